@@ -10,7 +10,7 @@ from textwrap import wrap
 from typing import TextIO
 
 from kcm_lite.cli._terminal import Styled, escape
-from kcm_lite.sim._analysis.changes import changes_of
+from kcm_lite.sim._analysis.changes import changes_of, upgrade_time
 from kcm_lite.sim._analysis.checks import CheckResult, check, is_upgrade
 from kcm_lite.sim._analysis.results import (
     MAX_LINES,
@@ -22,7 +22,7 @@ from kcm_lite.sim._analysis.results import (
     truncate,
     verdicts,
 )
-from kcm_lite.sim._analysis.workloads import WorkloadOutcome, upgrade_time
+from kcm_lite.sim._analysis.workloads import WorkloadOutcome
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.wording import omitted
 from kcm_lite.sim.report.chart import chart, encodable
@@ -118,7 +118,7 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
     ending: list[str] = []
     for change in changes_of(cluster, every_line=every_line):
         ending += map(look.bold, look.wrapped(change.line))
-        ending += _wrap_all((f"  {fact}" for fact in change.facts), look)
+        ending += _wrap_all(change.lines()[1:], look)
     ending += outcome_lines(found, scenario.until, every_line=every_line, look=look)
     ending += _wrap_all(findings(run, found), look)
     assertions = assertion_lines(run.outcomes, lines) if run.outcomes else []
@@ -166,11 +166,7 @@ def _upgrade_report(
     run: Run, found: Sequence[WorkloadOutcome], result: CheckResult, style: OutputStyle
 ) -> list[str]:
     """Return a report that fits on a screen for a typical chart."""
-    lines = [
-        line
-        for change in changes_of(run.cluster)
-        for line in (change.line, *(f"  {fact}" for fact in change.facts))
-    ]
+    lines = [line for change in changes_of(run.cluster) for line in change.lines()]
     since = upgrade_time(run.cluster) or 0.0  # earlier Jobs, such as install hooks, are left out
     shown = [o for o in found if o.state != "Complete" or o.data["finished"] >= since]
     many = len(shown) > SUMMARIZE_ABOVE
@@ -272,7 +268,6 @@ def summary_lines(found: Sequence[WorkloadOutcome], look: OutputStyle) -> list[s
     if len(bad) > MAX_LISTED:
         out.append(f"  ... {len(bad) - MAX_LISTED} more; use --all to show them")
     if late := next((a for a in found if common_state(a) == "unfinished"), None):
-        out += look.wrapped(
-            f"  increase --until to give unfinished workloads more time: {late.line}"
-        )
+        text = f"  increase --until to give unfinished workloads more time: {late.line}"
+        out += look.wrapped(text)
     return out

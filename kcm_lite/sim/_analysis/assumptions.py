@@ -6,7 +6,7 @@ list only fields that could change the outcome.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from kcm_lite.api._codec.serial import to_wire
@@ -16,10 +16,10 @@ from kcm_lite.api._scheduling.nodeaffinity import label_demands, named_nodes
 from kcm_lite.api._scheduling.priority import SYSTEM_CLASSES
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.core import Namespace, PersistentVolumeClaim, Pod, PodSpec
-from kcm_lite.api.meta import replace
 from kcm_lite.apiserver._plugins.podsecurity import ENFORCE_LABEL
 from kcm_lite.controllers.deployment.limits import is_rolling_update, max_unavailable, wanted
 from kcm_lite.reconcile.podutil import is_pod_active
+from kcm_lite.sim._analysis.services import pod_from_template
 from kcm_lite.sim._analysis.volumes import RECREATE, remedy_for_sharing
 from kcm_lite.sim._kubelet.config import references
 from kcm_lite.sim._kubelet.startchecks import defect_of, run_as, unsafe_sysctls
@@ -28,7 +28,7 @@ from kcm_lite.sim._scheduler.scoring import HOSTNAME
 from kcm_lite.sim._storage.state import BOUND, DEFAULT
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
+from kcm_lite.sim.report._common.history import accepted_writes, grouped, owner_uid
 from kcm_lite.sim.report._common.wording import first_names
 
 LOCAL_PROFILES = "the nodes have the Localhost security profiles"
@@ -85,7 +85,8 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
         and cluster.kubelets.profile.version == 1
     }
     storage = cluster._storage
-    for pod in _one_pod_per_owner(cluster):
+    pods = cluster.objects(Pod, namespace="")
+    for pod, *_ in grouped(pods, lambda pod: owner_uid(pod) or pod.metadata.uid).values():
         namespace, spec = pod.metadata.namespace, to_wire(pod.spec)
         granted |= dict.fromkeys(t for path, t in ASSUMED.items() if any(values_at(spec, path)))
         granted |= dict.fromkeys(_start_assumptions(cluster, pod.spec))
@@ -130,14 +131,6 @@ def _ignored_probes(cluster: Cluster, spec: PodSpec) -> Iterator[str]:
     for container in spec.containers if cluster.kubelets.profile.version > 1 else ():
         if (defect := defect_of(container, spec)) and defect.kind == "liveness":
             yield f"a probe that cannot run ({defect.cause})"
-
-
-def _one_pod_per_owner(cluster: Cluster) -> Iterable[Pod]:
-    """Return one pod per controller, and every standalone pod."""
-    first: dict[str, Pod] = {}
-    for pod in cluster.objects(Pod, namespace=""):
-        first.setdefault(owner_uid(pod) or pod.metadata.uid, pod)
-    return first.values()
 
 
 def assumption_lines(cluster: Cluster) -> list[str]:
@@ -235,10 +228,9 @@ def _rollout_risks(cluster: Cluster, claims: Mapping[str, PersistentVolumeClaim]
     """Return warnings by PVC for single-replica Deployments that keep the old pod in a rollout."""
     found = {}
     for d in cluster.objects(Deployment, namespace=""):
-        meta = replace(d.spec.template.metadata, namespace=d.metadata.namespace)
-        pod = Pod(metadata=meta, spec=d.spec.template.spec)
+        pod = pod_from_template(d.spec.template, d.metadata.namespace)
         for name, _ in pod_claims(pod):
-            claim = claims.get(key := f"{meta.namespace}/{name}")
+            claim = claims.get(key := f"{d.metadata.namespace}/{name}")
             if claim is None or wanted(d) != 1 or not is_rolling_update(d) or max_unavailable(d):
                 continue
             mode, effect = "ReadWriteOncePod", "the new pod cannot be scheduled"

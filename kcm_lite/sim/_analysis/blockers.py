@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, NamedTuple
 
 from kcm_lite.api._objects.conditions import find_condition, is_ready
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._scheduling.interpodaffinity import pod_terms
 from kcm_lite.api._scheduling.nodeaffinity import label_demands, named_nodes, requirement
 from kcm_lite.api._scheduling.resources import pod_requests
@@ -19,7 +20,7 @@ from kcm_lite.api._scheduling.topologyspread import spreads
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Event, Namespace, Node, Pod, PodSpec
-from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.api.meta import Object, ObjectMeta, controller_of
 from kcm_lite.api.selectors import Selector, SelectorError
 from kcm_lite.controllers.deployment.limits import by_creation, is_rolling_update, wanted
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
@@ -43,7 +44,7 @@ from kcm_lite.sim._scheduler.filters import (
 )
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import by_owner, is_owned_by, noted, owner_uid
+from kcm_lite.sim.report._common.history import grouped, is_owned_by, noted, owner_uid
 from kcm_lite.sim.report._common.wording import counted, first_names, format_taint
 from kcm_lite.sim.scenario._actions.drain import Drain, drains, is_drained
 from kcm_lite.sim.scenario._actions.nodeupgrade import NodeUpgrade
@@ -63,12 +64,12 @@ class FinalState:
         """All pods by the uid of their controller, the oldest first."""
         rank = {uid: i for i, uid in enumerate(self.cluster.kubelets.pods)}
         pods = self.cluster.objects(Pod, namespace="")
-        return by_owner(sorted(pods, key=lambda p: rank.get(p.metadata.uid, 0)))
+        return grouped(sorted(pods, key=lambda p: rank.get(p.metadata.uid, 0)), owner_uid)
 
     @cached_property
     def sets(self) -> dict[str, list[ReplicaSet]]:
-        """All ReplicaSets, indexed by the UID of their Deployment."""
-        return by_owner(self.cluster.objects(ReplicaSet, namespace=""))
+        """All ReplicaSets by the UID of their Deployment, the oldest first."""
+        return grouped(by_creation(self.cluster.objects(ReplicaSet, namespace="")), owner_uid)
 
     @cached_property
     def restarts(self) -> dict[str, Restarts]:
@@ -94,17 +95,16 @@ class FinalState:
 
 def unavailable_pods(scene: FinalState, d: Deployment) -> list[Pod]:
     """Return the unavailable pods of a Deployment's new ReplicaSet, oldest first."""
-    new = find_new_replica_set(d, by_creation(scene.sets.get(d.metadata.uid, [])))
-    if new is None:
-        return []
-    return _unavailable(scene, new.metadata.uid, new.spec.min_ready_seconds)
+    new = find_new_replica_set(d, scene.sets.get(d.metadata.uid, []))
+    return _unavailable(scene, new) if new else []
 
 
-def _unavailable(final: FinalState, uid: str, min_ready: int) -> list[Pod]:
+def _unavailable(final: FinalState, owner: Object) -> list[Pod]:
+    min_ready = value_at(owner, "spec.minReadySeconds") or 0
     now = final.cluster.clock.now()
     return [
         pod
-        for pod in final.pods.get(uid, [])
+        for pod in final.pods.get(owner.metadata.uid, [])
         if pod.metadata.deletion_timestamp is None
         if not is_pod_available(pod, min_ready, now) or _lost_node(final, pod)
     ]
@@ -118,39 +118,32 @@ def blockers_of(scene: FinalState, obj: Object) -> list[str]:
         return _deployment_blockers(scene, obj)
     if isinstance(obj, Job):
         pods = [p for p in scene.pods.get(obj.metadata.uid, []) if not is_pod_terminal(p)]
-        short = (obj.spec.parallelism or 0) > len(pods)
-        return [
-            *_create_error(scene, obj, short=short),
-            *describe_pods(scene, pods),
-            *start_failures(scene, obj),
-        ]
+        out = _create_error(scene, obj) if (obj.spec.parallelism or 0) > len(pods) else []
+        return out + describe_pods(scene, pods) + start_failures(scene, obj)
     if isinstance(obj, DaemonSet):
         return _replica_blockers(scene, obj, obj.status.desired_number_scheduled)
-    replicas = getattr(obj.spec, "replicas", None)  # type: ignore[attr-defined]
+    replicas = value_at(obj, "spec.replicas")
     return _replica_blockers(scene, obj, 1 if replicas is None else replicas)
 
 
 def _deployment_blockers(final: FinalState, d: Deployment) -> list[str]:
     """Diagnose the new ReplicaSet, and any old pods that must terminate first."""
-    sets = by_creation(final.sets.get(d.metadata.uid, []))
+    sets = final.sets.get(d.metadata.uid, [])
     new = find_new_replica_set(d, sets)
     old = [p for rs in sets if rs is not new for p in final.pods.get(rs.metadata.uid, [])]
-    out = []
-    if not is_rolling_update(d) and (left := [p for p in old if not is_pod_terminal(p)]):
-        out = describe_pods(final, left, "old ")
+    running = [] if is_rolling_update(d) else [p for p in old if not is_pod_terminal(p)]
+    out = describe_pods(final, running, "old ")
     if new is None:
         return out or ["no pods have been created from the new template yet"]
-    return out + _replica_blockers(final, new, wanted(d)) or [
-        "the Deployment's status is not up to date yet"
-    ]
+    out += _replica_blockers(final, new, wanted(d))
+    return out or ["the Deployment's status is not up to date yet"]
 
 
 def _replica_blockers(final: FinalState, rs: Object, replicas: int) -> list[str]:
     pods = final.pods.get(rs.metadata.uid, [])
     short = replicas - sum(map(is_pod_active, pods))
-    min_ready = getattr(rs.spec, "min_ready_seconds", 0)  # type: ignore[attr-defined]
-    out = _create_error(final, rs, short=short > 0)
-    out += describe_pods(final, _unavailable(final, rs.metadata.uid, min_ready))
+    out = _create_error(final, rs) if short > 0 else []
+    out += describe_pods(final, _unavailable(final, rs))
     if isinstance(rs, StatefulSet | DaemonSet) and (short > 0 or not out):  # these block new pods
         out += describe_pods(final, [p for p in pods if p.metadata.deletion_timestamp is not None])
     if short > 0 and not out:
@@ -158,14 +151,11 @@ def _replica_blockers(final: FinalState, rs: Object, replicas: int) -> list[str]
     return out
 
 
-def _create_error(final: FinalState, obj: Object, *, short: bool) -> list[str]:
-    """Return the API server's error if a rejected create left the workload short of pods."""
-    message = final.refused.get(obj.metadata.uid) if short else None
-    if message is None:
+def _create_error(final: FinalState, obj: Object) -> list[str]:
+    """Return the API server's error if it rejected a workload's last attempt to create a pod."""
+    if (message := final.refused.get(obj.metadata.uid)) is None:
         return []
-    _, separator, why = message.partition(
-        " failed error: "
-    )  # a StatefulSet names the pod before it
+    _, separator, why = message.partition(" failed error: ")  # a StatefulSet names the pod first
     return [why if separator else message.removeprefix("Error creating: ")]
 
 
@@ -174,24 +164,18 @@ def _create_error(final: FinalState, obj: Object, *, short: bool) -> list[str]:
 
 def describe_pods(scene: FinalState, pods: Iterable[Pod], adjective: str = "") -> list[str]:
     """Return one line per pod state, with a count and the first few pod names."""
-    groups: dict[str, list[str]] = {}
-    for pod in pods:
-        groups.setdefault(_pod_state(scene, pod), []).append(pod.metadata.name)
     return [
-        f"{counted(len(names), adjective + 'pod')} {state} ({first_names(names)})"
-        for state, names in groups.items()
+        f"{counted(len(group), adjective + 'pod')} {state} ({_names(group)})"
+        for state, group in grouped(pods, partial(_pod_state, scene)).items()
     ]
 
 
-def stuck_pods(
-    final: FinalState, include: Callable[[tuple[str, str]], bool] = lambda _: True
-) -> list[str]:
-    """Describe the pods without a controller that have not started or are in a crash loop.
+def _names(objects: Iterable[Object]) -> str:
+    return first_names([obj.metadata.name for obj in objects])
 
-    Args:
-        final: The final state.
-        include: Selects pods by namespace and name.
-    """
+
+def stuck_pods(final: FinalState, include: Callable[[ObjectMeta], bool]) -> list[str]:
+    """Describe the selected standalone pods that have not started or are in a crash loop."""
     bare = [p for p in final.cluster.objects(Pod, namespace="") if controller_of(p) is None]
     looping = {uid for uid, found in final.restarts.items() if found.looping} if bare else set()
     stuck = [
@@ -200,7 +184,7 @@ def stuck_pods(
         if pod.status.phase == "Pending"
         or pod.metadata.uid in looping
         or _start_problem(final.cluster, pod)
-        if include((pod.metadata.namespace, pod.metadata.name))
+        if include(pod.metadata)
     ]
     return describe_pods(final, stuck, "standalone ")
 
@@ -233,7 +217,10 @@ def _pod_state(final: FinalState, pod: Pod) -> str:
     if problem := _start_problem(final.cluster, pod):
         return problem
     if pod.status.phase == "Pending":
-        return _pending_state(final.cluster, pod)
+        if problem := mount_problem(final.cluster, pod) or container_problem(pod):
+            return f"not started: {problem}"
+        images = ", ".join(dict.fromkeys(c.image for c in pod.spec.containers))
+        return f"not started on {pod.spec.node_name}, image {images}"
     if pod.status.phase != "Running":
         return pod.status.phase.lower()
     state = final.cluster.kubelets.pods.get(pod.metadata.uid)
@@ -281,14 +268,6 @@ def _scheduler_message(cluster: Cluster, pod: Pod) -> str:
     return diagnosis.summary if diagnosis else condition.message
 
 
-def _pending_state(cluster: Cluster, pod: Pod) -> str:
-    """Describe a scheduled but pending pod by its waiting reason, or else by its images."""
-    if problem := mount_problem(cluster, pod) or container_problem(pod):
-        return f"not started: {problem}"
-    images = ", ".join(dict.fromkeys(c.image for c in pod.spec.containers))
-    return f"not started on {pod.spec.node_name}, image {images}"
-
-
 def terminating_namespaces(cluster: Cluster) -> list[str]:
     """Describe each namespace that is still being deleted, with the reasons in its status."""
     out = []
@@ -320,31 +299,20 @@ def upgrade_reports(cluster: Cluster) -> list[dict[str, Any]]:
             state, text = "stopped", f"stopped after {seconds:.1f} s with {count}: {job.error}"
         else:
             state, text = "finished", f"finished in {seconds:.1f} s: {count}"
-        out.append(
-            {
-                "state": state,
-                "nodes": [*job.nodes],
-                "upgraded": job.upgraded,
-                "seconds": round(seconds, 3),
-                "text": f"the node upgrade {text}",
-            }
-        )
+        data = {"state": state, "nodes": [*job.nodes], "upgraded": job.upgraded}
+        out.append(data | {"seconds": round(seconds, 3), "text": f"the node upgrade {text}"})
     return out
 
 
 def drain_reports(cluster: Cluster) -> list[dict[str, Any]]:
     """Return the outcome of each drain as JSON-compatible data."""
-    return [
-        {
-            "node": drain.node,
-            "drained": drain.ended is not None and not drain.failed,
-            "seconds": round(
-                (cluster.now if drain.ended is None else drain.ended) - drain.began, 3
-            ),
-            "heldUpBy": _drain_blockers(cluster, drain),
-        }
-        for drain in drains(cluster.trace)
-    ]
+    out = []
+    for drain in drains(cluster.trace):
+        drained = drain.ended is not None and not drain.failed
+        seconds = round((cluster.now if drain.ended is None else drain.ended) - drain.began, 3)
+        why = [] if drained else _drain_blockers(cluster, drain)
+        out.append({"node": drain.node, "drained": drained, "seconds": seconds, "heldUpBy": why})
+    return out
 
 
 def drain_lines(cluster: Cluster) -> list[str]:
@@ -363,22 +331,15 @@ def drain_lines(cluster: Cluster) -> list[str]:
 
 def _drain_blockers(cluster: Cluster, drain: Drain) -> list[str]:
     """Explain why pods remain on a node, listing rejected evictions first."""
-    if drain.ended is not None and not drain.failed:
-        return []
-    remaining = [s.pod for s in cluster.kubelets.pods.values() if is_drained(s.pod, drain.node)]
-    rejected: dict[str, list[str]] = {}
-    others = []
-    for pod in remaining:
-        why = drain.refused.get(pod.metadata.name)
-        if why is None or pod.metadata.deletion_timestamp is not None:
-            others.append(pod)
-        else:
-            rejected.setdefault(why, []).append(pod.metadata.name)
-    out = [
-        f"{counted(len(names))} not evicted ({first_names(names)}): {why}"
-        for why, names in rejected.items()
-    ]
-    return out + describe_pods(FinalState(cluster), others)
+
+    def rejection(pod: Pod) -> str | None:
+        return None if pod.metadata.deletion_timestamp else drain.refused.get(pod.metadata.name)
+
+    remaining = (s.pod for s in cluster.kubelets.pods.values() if is_drained(s.pod, drain.node))
+    groups = grouped(remaining, rejection)
+    others = describe_pods(FinalState(cluster), groups.pop(None, []))
+    out = [f"{counted(len(g))} not evicted ({_names(g)}): {why}" for why, g in groups.items()]
+    return out + others
 
 
 # ---- unschedulable pods
@@ -446,20 +407,14 @@ def _scheduling_hints(pod: Pod, reasons: Set[str], nodes: tuple[Node, ...]) -> I
     spec = pod.spec
     if not nodes:
         return
-    yield from _node_name_hints(spec, nodes)
+    existing = {node.metadata.name for node in nodes}
+    yield from (f"node {n} does not exist" for n in named_nodes(spec) or () if n not in existing)
     yield from _label_hints(spec, nodes)
     if TAINTED in reasons:
         yield from _taint_hints(spec, nodes)
     if reasons & TOPOLOGY_REASONS:
         yield from _topology_hints(pod, nodes)
     yield from _resource_hints(spec, reasons, nodes)
-
-
-def _node_name_hints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
-    existing = {node.metadata.name for node in nodes}
-    for name in named_nodes(spec) or ():
-        if name not in existing:
-            yield f"node {name} does not exist"
 
 
 def _label_hints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
@@ -478,13 +433,10 @@ def _label_hints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
 
 def _taint_hints(spec: PodSpec, nodes: tuple[Node, ...]) -> Iterator[str]:
     """Yield a hint for each taint that the pod does not tolerate."""
-    found: dict[str, list[str]] = {}
-    for node in nodes:
-        taint = untolerated(node.spec.taints, spec.tolerations)
-        if taint is not None:
-            found.setdefault(format_taint(taint), []).append(node.metadata.name)
-    for taint_text, names in found.items():
-        yield f"no toleration for the taint {taint_text} on {first_names(names)}"
+    taints = {node.metadata.name: untolerated(node.spec.taints, spec.tolerations) for node in nodes}
+    texts = {name: format_taint(taint) for name, taint in taints.items() if taint}
+    for text, names in grouped(texts, texts.get).items():
+        yield f"no toleration for the taint {text} on {first_names(names)}"
 
 
 def _topology_hints(pod: Pod, nodes: tuple[Node, ...]) -> Iterator[str]:
@@ -513,10 +465,8 @@ def _resource_hints(spec: PodSpec, reasons: Set[str], nodes: tuple[Node, ...]) -
     who = "each node has" if len(sizes) == 1 else "the nodes have"
     flags = ", ".join(NODE_FLAGS[name] for name in short if name in NODE_FLAGS)
     change = f"{flags} or " if flags else ""
-    yield (
-        f"{f'each pod requests {asked}, ' if asked else ''}{who} {has} "
-        f"(change this with {change}Node manifests)"
-    )
+    each = f"each pod requests {asked}, " if asked else ""
+    yield f"{each}{who} {has} (change this with {change}Node manifests)"
 
 
 def _format_allocatable(allocatable: Mapping[str, Any], names: list[str]) -> str:

@@ -8,8 +8,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import TEMPLATE_GENERATION, DaemonSet, Deployment, ReplicaSet, StatefulSet
@@ -22,7 +21,7 @@ from kcm_lite.sim._manifests.reading import Key, key_of
 from kcm_lite.sim.apply import SERVERS_OWN
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import noted
+from kcm_lite.sim.report._common.history import grouped, noted
 from kcm_lite.sim.report._common.wording import counted
 from kcm_lite.sim.scenario._actions.helm import Hook, Operation, is_hook
 from kcm_lite.sim.scenario._actions.newpods import has_new_template, pod_template
@@ -37,35 +36,24 @@ LONG_RUNNING = (Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationContr
 Ref = tuple[str, str, str]  # kind, namespace, name
 
 
-@dataclass(frozen=True)
-class Change:
-    """The report on one apply.
-
-    Attributes:
-        line: A one-line summary.
-        facts: The details, one per line.
-        data: The report as JSON-compatible data.
-    """
+class Change(NamedTuple):
+    """The report on one apply: a summary, its details, and the same as JSON-compatible data."""
 
     line: str
     facts: list[str]
     data: dict[str, Any]
 
+    def lines(self) -> list[str]:
+        """Return the summary followed by the indented details."""
+        return [self.line, *(f"  {fact}" for fact in self.facts)]
+
 
 def changes_of(cluster: Cluster, *, every_line: bool = False) -> list[Change]:
     """Return a report for each set of files that was applied during the run."""
-    releases = noted(cluster.trace, AppliedRelease)
-    users = _configuration_users(cluster) if releases else {}
-    operations = noted(cluster.trace, Operation) if releases else []
-    return [_change(applied, operations, users, every_line) for applied in releases]
+    return [_change(cluster, a, every_line) for a in noted(cluster.trace, AppliedRelease)]
 
 
-def _change(
-    applied: AppliedRelease,
-    operations: Sequence[Operation],
-    users: Mapping[Ref, list[tuple[Ref, bool]]],
-    every_line: bool,
-) -> Change:
+def _change(cluster: Cluster, applied: AppliedRelease, every_line: bool) -> Change:
     release, results = applied.release, applied.results
     omitted = [key[1:] for key in release.omitted]
     removed = [key[1:] for key in release.helm.removed] if release.helm else []
@@ -81,16 +69,13 @@ def _change(
         more = len(names) - len(shown)
         return ", ".join(shown) + (f" and {more} more (--all lists them)" if more else "")
 
-    entries = [_entry(result) for result in results]
-    groups: dict[str, list[str]] = {outcome: [] for outcome in OUTCOMES}
-    changed: list[str] = []  # a new chart version changes a label of every object
-    for result, entry in zip(results, entries, strict=True):
-        groups[entry["result"]].append(name := label(ref_of(result)))
-        if fields := [f for f in entry["fields"] if every_line or f != "metadata.labels"]:
-            changed.append(f"{name} ({listed(fields)})")
-    if release.helm:
-        groups["deleted"] = [label(key[1:]) for key in operations[-1].deleted]
-    counts = ", ".join(f"{len(names)} {outcome}" for outcome, names in groups.items() if names)
+    entries = [(ref_of(result), _entry(result)) for result in results]
+    groups = {o: [label(ref) for ref, entry in entries if entry["result"] == o] for o in OUTCOMES}
+    changed = [  # a new chart version changes a label of every object
+        f"{label(ref)} ({listed(fields)})"
+        for ref, entry in entries
+        if (fields := [f for f in entry["fields"] if every_line or f != "metadata.labels"])
+    ]
     shown = {"created": groups["created"], "changed": changed, "unchanged": groups["unchanged"]}
     facts = [f"{outcome}: {listed(names)}" for outcome, names in shown.items() if names]
     if relabeled := len(groups["changed"]) - len(changed):
@@ -100,61 +85,57 @@ def _change(
     ]
     if groups["skipped"]:
         facts.append(f"skipped, because the CRD is missing: {listed(groups['skipped'])}")
-    restarting = {ref_of(r): None for r, e in zip(results, entries, strict=True) if e["restarts"]}
+    restarting = dict.fromkeys(ref for ref, entry in entries if entry["restarts"])
     facts.append(f"restarts: {listed([*map(label, restarting)]) or 'no workload'}")
     warnings = [
         f"{label(ref_of(result))} has a new pod template, but its pods are not replaced: {why}"
         for result in results
         if (why := _keeps_pods(result))
     ]
-    for result, entry in zip(results, entries, strict=True):
-        ref = ref_of(result)
-        if ref[0] in CONFIGURATION and any(
-            f.startswith(("data", "binary")) for f in entry["fields"]
-        ):
-            # A restart would hang if the change has removed a key, which is reported as damage.
-            stale = [label(u) for u, fine in users.get(ref, ()) if fine and u not in restarting]
-            if stale:
-                warnings.append(
-                    f"{label(ref)} changed, but the pods that use it do not restart: "
-                    f"{listed(stale)}; environment variables keep their old values until you "
-                    "change the pod template or run kubectl rollout restart"
-                )
-            elif ref not in users:
-                warnings.append(
-                    f"{label(ref)} changed, but no running pod uses it, so none restarts"
-                )
+    users = _configuration_users(cluster)
+    for ref, entry in entries:
+        new_data = any(field.startswith(("data", "binary")) for field in entry["fields"])
+        if ref[0] not in CONFIGURATION or not new_data:
+            continue
+        # A restart would hang if the change has removed a key, which is reported as damage.
+        if stale := [label(u) for u, fine in users.get(ref, ()) if fine and u not in restarting]:
+            warnings.append(
+                f"{label(ref)} changed, but the pods that use it do not restart: {listed(stale)}; "
+                "environment variables keep their old values until you change the pod template "
+                "or run kubectl rollout restart"
+            )
+        elif ref not in users:
+            warnings.append(f"{label(ref)} changed, but no running pod uses it, so none restarts")
     facts += [f"warning: {text}" for text in warnings]
     if omitted:
-        names = listed([*map(label, omitted)])
         why = "not a part of the release" if release.helm else "not deleted by kubectl apply"
-        facts.append(f"not in the new manifests, and {why}: {names}")
+        facts.append(f"not in the new manifests, and {why}: {listed([*map(label, omitted)])}")
     data: dict[str, Any] = {
         "source": release.source,
         "t": applied.t,
-        "applied": entries,
+        "applied": [entry for _, entry in entries],
         "notDeleted": [*map(_subject, release.omitted)],
         "warnings": warnings,
     }
     source = "standard input" if release.source == "-" else release.source
     if release.helm:
-        install, upgrade = operations
+        install, upgrade = noted(cluster.trace, Operation)
         keys, hooks = _helm_keys(applied, upgrade), [*install.hooks, *upgrade.hooks]
+        groups["deleted"] = [label(key[1:]) for key in upgrade.deleted]
         facts.insert(0, helm_status(upgrade))
         for name, heading in HELM_HEADINGS.items():
             if keys[name]:
                 facts.append(f"{heading}: {listed([label(key[1:]) for key in keys[name]])}")
-        notable = [h for h in hooks if every_line or _is_notable(h)]
-        for event in dict.fromkeys(hook.event for hook in notable):
-            names = listed([_hook_text(hook) for hook in notable if hook.event == event])
-            facts.append(f"{event} hooks: {names}")
-        if install.error:
-            text = f"the old manifests were installed although their {abridged(install.error)}"
-            warnings.append(text)
-            facts.append(f"warning: {text}")
-        if services := [label(key[1:]) for key in upgrade.deleted if key[1] == "Service"]:
-            warnings.append(f"the clients of deleted Services are not checked: {listed(services)}")
-            facts.append(f"warning: {warnings[-1]}")
+        notable = (hook for hook in hooks if every_line or _is_notable(hook))
+        for event, group in grouped(notable, lambda hook: hook.event).items():
+            facts.append(f"{event} hooks: {listed([*map(_hook_text, group)])}")
+        more = []
+        if error := abridged(install.error):
+            more.append(f"the old manifests were installed although their {error}")
+        if services := [name for name in groups["deleted"] if name.startswith("Service/")]:
+            more.append(f"the clients of deleted Services are not checked: {listed(services)}")
+        warnings += more
+        facts += [f"warning: {text}" for text in more]
         data["notDeleted"] += map(_subject, keys.pop("notDeleted"))
         data["helm"] = {
             "status": upgrade.status,
@@ -163,6 +144,7 @@ def _change(
             **{name: [*map(_subject, found)] for name, found in keys.items()},
         }
         source += " with Helm"
+    counts = ", ".join(f"{len(names)} {outcome}" for outcome, names in groups.items() if names)
     return Change(f"applied {source} at {stamp(applied.t)}: {counts or 'no objects'}", facts, data)
 
 
@@ -224,6 +206,12 @@ def _hook_text(hook: Hook) -> str:
 def _hook_entry(hook: Hook) -> dict[str, Any]:
     names = "event", "state", "started", "ended", "deleted"
     return _subject(hook.key) | {name: getattr(hook, name) for name in names}
+
+
+def upgrade_time(cluster: Cluster) -> float | None:
+    """Return when the manifests of ``--apply`` were applied, if they were."""
+    found = (a.t for a in noted(cluster.trace, AppliedRelease) if a.release.where == "--apply")
+    return next(found, None)
 
 
 def objects_before_upgrade(cluster: Cluster) -> dict[Ref, Object]:

@@ -72,14 +72,11 @@ class Restarts:
 
 
 def restarts_by_workload(
-    trace: Trace, end: float, recovered: Container[str] = ()
+    trace: Trace, end: float, recovered: Container[str]
 ) -> dict[str, Restarts]:
     """Return the restarts by the UID of the topmost controller, or of a pod that has none.
 
-    Args:
-        trace: The run.
-        end: Its duration.
-        recovered: The UIDs of the pods that are known to have stopped crashing.
+    ``recovered`` has the UIDs of the pods that are known to have stopped crashing by time ``end``.
     """
     owners: dict[str, str] = {}
     restarted: dict[str, tuple[int, float]] = {}  # by pod: its restarts, and the time of the last

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kcm_lite.api._objects.paths import value_at
@@ -17,10 +17,9 @@ from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.apiserver.budgets import budgets_of
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim._analysis.changes import Ref, objects_before_upgrade, ref_of
-from kcm_lite.sim._analysis.failures import Failure
-from kcm_lite.sim._analysis.services import abandoned_pods, abandoned_ports, ingress_warnings
-from kcm_lite.sim._analysis.workloads import WorkloadOutcome, upgrade_time
+from kcm_lite.sim._analysis.changes import Ref, objects_before_upgrade, ref_of, upgrade_time
+from kcm_lite.sim._analysis.services import Found, abandoned_pods, abandoned_ports, ingress_warnings
+from kcm_lite.sim._analysis.workloads import WorkloadOutcome
 from kcm_lite.sim._kubelet.config import references
 from kcm_lite.sim._kubelet.startchecks import POD, defect_of
 from kcm_lite.sim.cluster import Cluster
@@ -29,33 +28,29 @@ from kcm_lite.sim.report._common.wording import counted, first_names
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario._actions.helm import Operation
 from kcm_lite.sim.scenario._actions.newpods import pod_template
-from kcm_lite.sim.scenario._actions.release import AppliedRelease, Result, stored
+from kcm_lite.sim.scenario._actions.release import AppliedRelease, stored
 
 MIN_MEMORY = 2**20
 """No container runtime can start a process with fewer bytes."""
 
-Found = Iterator[tuple[object, str]]
-"""Yields what identifies each finding across runs, and its message."""
 
-
-def damage_of(cluster: Cluster, outcomes: Sequence[WorkloadOutcome]) -> list[Failure]:
-    """Return the findings of the check ``damage``, which examines the state after ``--apply``."""
+def damage_of(cluster: Cluster, outcomes: Sequence[WorkloadOutcome]) -> Found:
+    """Yield the findings of the check ``damage``, which examines the state after ``--apply``."""
     if upgrade_time(cluster) is None:
-        return []
+        return
     before = objects_before_upgrade(cluster)
-    results = {ref_of(r): r for a in noted(cluster.trace, AppliedRelease) for r in a.results}
     deleted = [key[1:] for helm in noted(cluster.trace, Operation) for key in helm.deleted]
     found = {
         "pods": _broken_templates(cluster, before, {*deleted}),
         "volumes": _deleted_claims(deleted),
         "budgets": _blocking_budgets(cluster),
-        "replicas": _contested_replicas(cluster, results),
+        "replicas": _contested_replicas(cluster),
         "autoscalers": _broken_autoscalers(outcomes),
         "ingresses": ingress_warnings(cluster),
         "services": abandoned_pods(cluster, map(before.get, deleted)),
         "ports": abandoned_ports(cluster, before),
     }
-    return [Failure("damage", text, (rule, key)) for rule in found for key, text in found[rule]]
+    yield from (((rule, key), text) for rule in found for key, text in found[rule])
 
 
 def _ref(obj: Object) -> Ref:
@@ -177,18 +172,15 @@ def _blocking_budgets(cluster: Cluster) -> Found:
 def _broken_autoscalers(outcomes: Sequence[WorkloadOutcome]) -> Found:
     """Yield the autoscalers that cannot scale a built-in workload, unless it is scaled to zero."""
     for outcome in outcomes:
-        data, disabled = outcome.data, outcome.reason.startswith("ScalingDisabled")
-        kind = data.get("target", "").partition("/")[0]
-        if (
-            outcome.state == "stuck"
-            and kind in (Deployment.KIND, StatefulSet.KIND)
-            and not disabled
-        ):
-            yield (data["namespace"], data["target"]), outcome.line
+        target = outcome.data.get("target", "")
+        broken = outcome.state == "stuck" and not outcome.reason.startswith("ScalingDisabled")
+        if broken and target.startswith(("Deployment/", "StatefulSet/")):
+            yield (outcome.data["namespace"], target), outcome.line
 
 
-def _contested_replicas(cluster: Cluster, results: Mapping[Ref, Result]) -> Found:
+def _contested_replicas(cluster: Cluster) -> Found:
     """Yield the autoscaled workloads whose replica count is reset when they are applied."""
+    results = {ref_of(r): r for a in noted(cluster.trace, AppliedRelease) for r in a.results}
     for autoscaler in cluster.objects(HorizontalPodAutoscaler, namespace=""):
         spec, meta = autoscaler.spec, autoscaler.metadata
         kind, name = spec.scale_target_ref.kind, spec.scale_target_ref.name

@@ -28,9 +28,7 @@ from kcm_lite.sim._analysis.blockers import (
     upgrade_reports,
 )
 from kcm_lite.sim._analysis.changes import changes_of, unfinished_installation
-from kcm_lite.sim._analysis.checks import check, is_upgrade, regressions
-from kcm_lite.sim._analysis.damage import damage_of
-from kcm_lite.sim._analysis.failures import failures_of
+from kcm_lite.sim._analysis.checks import check, findings_of, is_upgrade, regressions
 from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.services import service_warnings
 from kcm_lite.sim._analysis.volumes import attachment_lines
@@ -41,7 +39,6 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.releases import api_note
-from kcm_lite.sim.nodes.machines import Machine
 from kcm_lite.sim.report._common.wording import MAX_NAMES, counted, omitted
 from kcm_lite.sim.report.tables import Table
 from kcm_lite.sim.report.timeline import Line, around, timeline
@@ -78,7 +75,7 @@ def diagnostics(cluster: Cluster, found: Iterable[WorkloadOutcome]) -> list[str]
     lines = [outage.line() for outage in service_outages(cluster)]
     lines += [upgrade["text"] for upgrade in upgrade_reports(cluster)]
     lines += [*drain_lines(cluster), *(line for group in groups for line in group.lines())]
-    lines += stuck_pods(FinalState(cluster), lambda pod: pod[1] not in unplaced)
+    lines += stuck_pods(FinalState(cluster), lambda pod: pod.name not in unplaced)
     lines += attachment_lines(cluster)
     lines += terminating_namespaces(cluster)
     lines += unfinished_installation(cluster)
@@ -94,16 +91,13 @@ def findings(run: Run, found: Iterable[WorkloadOutcome]) -> list[str]:
 def notes(run: Run, *, brief: bool = False) -> list[Sequence[str]]:
     """Return paragraphs that describe what the simulation assumed or skipped."""
     scenario, cluster = run.scenario, run.cluster
-    out = list[Sequence[str]]()
-    if lines := not_simulated(cluster, brief=brief):
-        out.append(lines)
     skipped = {text for kind in cluster.server.kinds for text in skipped_checks(kind.schema)}
-    if skipped := skipped.difference(scenario.notes):
-        out.append(sorted(skipped))
-    if assumptions := assumption_lines(cluster):
-        out.append(assumptions)
-    if remarks := (*scenario.notes, *cluster.kubelets.hints, *api_note(scenario.release)):
-        out.append(remarks)
+    out: list[Sequence[str]] = [
+        not_simulated(cluster, brief=brief),
+        sorted(skipped.difference(scenario.notes)),
+        assumption_lines(cluster),
+        (*scenario.notes, *cluster.kubelets.hints, *api_note(scenario.release)),
+    ]
     if count := cluster.faults.waiting:
         out.append([f"{count} {'fault has' if count == 1 else 'faults have'} not started"])
     if rejected := [r for r in run.refused if r.where != "--apply"]:  # those have their own lines
@@ -113,9 +107,8 @@ def notes(run: Run, *, brief: bool = False) -> list[Sequence[str]]:
         count, what = len(late), ", ".join(f"{step.do} at {step.at:g}" for step in late)
         verb = "action is" if count == 1 else "actions are"
         out.append([f"{count} {verb} scheduled after the end of the run: {what}"])
-    if warnings := [*_unknown_nodes(run), *_unchecked_intervals(scenario)]:
-        out.append(warnings)
-    return out
+    out.append([*_unknown_nodes(run), *_unchecked_intervals(scenario)])
+    return [paragraph for paragraph in out if paragraph]
 
 
 def not_simulated(cluster: Cluster, *, brief: bool = False) -> list[str]:
@@ -188,12 +181,14 @@ def truncate(lines: list[str], every_line: bool) -> list[str]:
 
 def final_state(cluster: Cluster) -> list[tuple[str, Table]]:
     """Return the heading and table for each reported kind that has objects."""
-    out = []
+    out, machines = [], cluster.machines.by_name.values()
+    existing = [n.metadata.name for n in cluster.objects(Namespace)]
+    namespaces = dict.fromkeys([cluster.namespace, *existing])
     for kind in FINAL_STATE_KINDS:
         resource = resource_named(kind)
-        if kind == "Node" and not any(map(_needs_attention, cluster.machines.by_name.values())):
+        if kind == "Node" and all(m.ready and not (m.unschedulable or m.taints) for m in machines):
             continue
-        for namespace in _namespaces(cluster) if resource.namespaced else [""]:
+        for namespace in namespaces if resource.namespaced else [""]:
             if cluster.objects(resource.type, namespace=namespace):
                 table = cluster.get(kind, namespace=namespace, wide=kind == "Pod")
                 if kind == "Pod":  # the columns after NODE would not fit a terminal
@@ -202,16 +197,6 @@ def final_state(cluster: Cluster) -> list[tuple[str, Table]]:
                 where = f" in {namespace}" if namespace not in ("", cluster.namespace) else ""
                 out.append((f"{resource.plural}{where}", table))
     return out
-
-
-def _needs_attention(machine: Machine) -> bool:
-    return not machine.ready or machine.unschedulable or bool(machine.taints)
-
-
-def _namespaces(cluster: Cluster) -> list[str]:
-    """Return the cluster's own namespace first, then the others."""
-    names = [n.metadata.name for n in cluster.objects(Namespace)]
-    return [cluster.namespace, *(n for n in names if n != cluster.namespace)]
 
 
 def verdicts(run: Run) -> list[WorkloadOutcome]:
@@ -249,7 +234,7 @@ JSON_VERSION = 1
 def as_json(run: Run) -> dict[str, Any]:
     """Return a run's timeline, final objects and outcomes as JSON-compatible data."""
     cluster, found = run.cluster, verdicts(run)
-    failures, damage = failures_of(run, found), damage_of(cluster, found)
+    failures = findings_of(run, found)
     objects = [
         encode(obj)
         for resource in RESOURCES
@@ -268,9 +253,9 @@ def as_json(run: Run) -> dict[str, Any]:
         "changes": [change.data for change in changes_of(cluster)],
         "outages": [outage.as_json() for outage in service_outages(cluster)],
         "nodeUpgrades": upgrade_reports(cluster),
-        "failures": [failure.as_json() for failure in failures],
-        "damage": [failure.message for failure in damage],
-        "regressions": [failure.as_json() for failure in regressions(run, [*failures, *damage])],
+        "failures": [failure.as_json() for failure in failures if failure.check != "damage"],
+        "damage": [failure.message for failure in failures if failure.check == "damage"],
+        "regressions": [failure.as_json() for failure in regressions(run, failures)],
         "warnings": [line.strip() for line in run.scenario._warnings],
         "skipped": [{"path": item.path, "reason": item.reason} for item in run.scenario._skipped],
         "notes": [line.strip() for paragraph in notes(run) for line in paragraph],

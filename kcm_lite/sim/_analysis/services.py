@@ -8,18 +8,22 @@ from typing import Any
 from kcm_lite.api._codec.fieldtable import kinds, normalize
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._objects.conditions import is_ready
-from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
-from kcm_lite.api.core import Pod, PodTemplateSpec, ReplicationController
+from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.services import Service, ServicePort
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
 from kcm_lite.client.informer import Cache
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.reconcile.servicepods import find_port, pods_of
+from kcm_lite.sim._analysis.changes import LONG_RUNNING, Ref
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.report._common.history import owner_uid
+from kcm_lite.sim.scenario._actions.newpods import pod_template
+
+Found = Iterator[tuple[tuple[object, ...], str]]
+"""Yields what identifies each finding across runs, and its message."""
 
 
 def service_warnings(cluster: Cluster) -> list[str]:
@@ -48,15 +52,12 @@ def service_warnings(cluster: Cluster) -> list[str]:
     return out + [text for _, text in ingress_warnings(cluster)]
 
 
-def ingress_warnings(cluster: Cluster) -> Iterator[tuple[tuple[object, ...], str]]:
+def ingress_warnings(cluster: Cluster) -> Found:
     """Yield each Ingress backend with an unknown port, or a deleted or misspelled Service."""
-    services: dict[str, dict[str, Service]] = {}  # by namespace and name
-    for service in cluster.objects(Service, namespace=""):
-        services.setdefault(service.metadata.namespace, {})[service.metadata.name] = service
     for obj in cluster.objects(resource_named("ingresses.networking.k8s.io").type, namespace=""):
         ingress, namespace = f"Ingress/{obj.metadata.name}", obj.metadata.namespace
         spec = normalize(encode(obj).get("spec"), "networking.v1.IngressSpec")
-        by_name = services.get(namespace, {})
+        by_name = {s.metadata.name: s for s in cluster.objects(Service, namespace=namespace)}
         for name, port in dict.fromkeys(_backends(spec)):
             backend = namespace, name, port
             if name not in by_name:  # unless it is deleted or misspelled, it is in other manifests
@@ -72,7 +73,7 @@ def ingress_warnings(cluster: Cluster) -> Iterator[tuple[tuple[object, ...], str
                 yield backend, f"{text} (ports: {has or 'none'})"
 
 
-def abandoned_pods(cluster: Cluster, deleted: Iterable[object]) -> Iterator[tuple[object, str]]:
+def abandoned_pods(cluster: Cluster, deleted: Iterable[object]) -> Found:
     """Yield each deleted Service whose pods are still ready, unless an Ingress shows its loss."""
     pods = index_pods(filter(is_ready, cluster.objects(Pod, namespace="")))
     reported = {backend[:2] for backend, _ in ingress_warnings(cluster)}
@@ -83,9 +84,7 @@ def abandoned_pods(cluster: Cluster, deleted: Iterable[object]) -> Iterator[tupl
             yield key, f"{text}, so clients of that name fail; keep it until they have moved"
 
 
-def abandoned_ports(
-    cluster: Cluster, before: Mapping[tuple[str, str, str], Object]
-) -> Iterator[tuple[object, str]]:
+def abandoned_ports(cluster: Cluster, before: Mapping[Ref, Object]) -> Found:
     """Yield each Service port whose target was a container port before an upgrade, but is not now.
 
     Such a port keeps its endpoints, because a container need not declare the ports that it opens.
@@ -161,7 +160,7 @@ def _representative_pods(cluster: Cluster) -> Iterator[Pod]:
         if key not in known:
             known.add(key)
             yield pod
-    for kind in (Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController):
+    for kind in LONG_RUNNING:
         for obj in cluster.objects(kind, namespace=""):
-            if (template := obj.spec.template) is not None:  # type: ignore[attr-defined]
+            if (template := pod_template(obj)) is not None:
                 yield pod_from_template(template, obj.metadata.namespace)

@@ -171,17 +171,16 @@ def _holder(cluster: Cluster, pod: Pod) -> tuple[str, str, list[Pod]] | None:
     volume = mounts.volume_of(obstacle.claim)
     if volume is None or allows_multi_attach(volume):
         return None
+    claim = obstacle.claim.partition("/")[2]
     for node, attached in mounts.attached.items():
         if obstacle.attachment in attached:
             users = mounts.users_of(obstacle.claim).items()
-            pods = [kubelets.pods[uid].pod for uid, where in users if where == node]
-            return obstacle.claim.partition("/")[2], node, pods
+            return claim, node, [kubelets.pods[uid].pod for uid, where in users if where == node]
     for attachment in map(spec_of, cluster.objects(VOLUME_ATTACHMENT)):  # on a deleted node
         source, node = attachment.get("source") or {}, attachment.get("nodeName", "")
-        if source.get("persistentVolumeName") == volume.metadata.name and node_problem(
-            cluster, node
-        ):
-            return obstacle.claim.partition("/")[2], node, []
+        name = source.get("persistentVolumeName")
+        if name == volume.metadata.name and node_problem(cluster, node):
+            return claim, node, []
     return None
 
 

@@ -13,6 +13,8 @@ from typing import Any
 
 import msgspec
 
+from kcm_lite.api._objects.conditions import has_condition
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.apps import REPLICA_FAILURE, DaemonSet, Deployment, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
@@ -33,17 +35,17 @@ from kcm_lite.sim._analysis.blockers import (
     start_failures,
     unavailable_pods,
 )
+from kcm_lite.sim._analysis.changes import Ref, upgrade_time
 from kcm_lite.sim._analysis.cronruns import CronRuns, cron_runs
 from kcm_lite.sim._kubelet.containers import command_result, is_sidecar
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import is_owned_by, noted
+from kcm_lite.sim.report._common.history import is_owned_by
 from kcm_lite.sim.report._common.wording import counted, first_names
-from kcm_lite.sim.report.deployments import Course, Point, courses
+from kcm_lite.sim.report.deployments import Course, courses
 from kcm_lite.sim.report.jobs import JobCourse, job_courses
-from kcm_lite.sim.report.timeline import bare
+from kcm_lite.sim.report.timeline import bare, name_of
 from kcm_lite.sim.report.verdicts import verdict_of
-from kcm_lite.sim.scenario._actions.release import AppliedRelease
 from kcm_lite.sim.scenario._setup.autoscalers import METRICS_DELAY, lacks_metrics
 from kcm_lite.trace import ApiWrite
 
@@ -89,29 +91,21 @@ def workload_outcomes(
     """
     out, final, upgrade = [], FinalState(cluster), upgrade_time(cluster)
     histories = courses(cluster.trace, end, all_kinds=True, upgrade=upgrade)
-    by_uid = {course.last.metadata.uid: course for course in histories}
+    rollouts = {c.last.metadata.uid: _Rollout(c, end, upgrade) for c in histories}
     for resource in RESOURCES:
         for obj in cluster.objects(resource.type, namespace=""):
             if isinstance(obj, Pod | Deployment | Job) or is_owned_by(obj, Deployment):
                 continue
             if verdict := verdict_of(obj):
-                outcome = _replicated_outcome(final, obj, verdict, settled)
-                if (course := by_uid.get(obj.metadata.uid)) is not None:
-                    outcome = _with_course(outcome, course, end, upgrade)
+                rollout = rollouts.get(obj.metadata.uid)
+                outcome = _replicated_outcome(final, obj, verdict, rollout, settled)
                 out.append(_with_restarts(outcome, final, obj))
-    for course in histories:
-        if isinstance(course.last, Deployment):
-            outcome = _deployment_outcome(final, course, end, settled, upgrade)
-            out.append(_with_restarts(outcome, final, course.last))
+    for rollout in rollouts.values():
+        if isinstance(d := rollout.course.last, Deployment):
+            out.append(_with_restarts(_deployment_outcome(final, rollout, settled), final, d))
     for job in job_courses(cluster.trace, end):
         out.append(_with_restarts(_job_outcome(final, job, end), final, job.last))
     return _labelled([*out, *cron_job_outcomes(cluster, end), *autoscaler_outcomes(cluster)])
-
-
-def upgrade_time(cluster: Cluster) -> float | None:
-    """Return when the manifests of ``--apply`` were applied, if they were."""
-    found = (a.t for a in noted(cluster.trace, AppliedRelease) if a.release.where == "--apply")
-    return next(found, None)
 
 
 def _labelled(outcomes: Sequence[WorkloadOutcome]) -> list[WorkloadOutcome]:
@@ -140,198 +134,88 @@ def _with_restarts(outcome: WorkloadOutcome, final: FinalState, obj: Object) -> 
     return replace(outcome, line=line, facts=(*outcome.facts, *facts), data=data, reason=reason)
 
 
-def _replicated_outcome(
-    final: FinalState, obj: Object, verdict: str, settled: bool
-) -> WorkloadOutcome:
-    """Return the outcome of a replicated workload that no Deployment owns."""
-    subject = f"{obj.KIND}/{obj.metadata.name}"
-    why = [] if verdict == "complete" else blockers_of(final, obj)
-    data: dict[str, Any] = {"namespace": obj.metadata.namespace}
-    data |= {"heldUpBy": why} if why else {}
-    if stuck := bool(settled and why and verdict == "progressing"):
-        data["stuck"] = True
-    line = f"{subject} is {'stuck' if stuck else verdict}" + (f": {why[0]}" if why else "")
-    facts = [f"held up by: {text}" for text in why[1:]]
-    if verdict == "complete" and isinstance(obj, StatefulSet | DaemonSet):
-        facts += _outdated_pods(obj)
-    return WorkloadOutcome(subject, verdict, line, tuple(facts), data, why[0] if why else "")
+def _format_seconds(seconds: float) -> str:
+    return f"{seconds:.1f} s" if seconds >= 1 else f"{seconds:.2f} s"
 
 
-def _with_course(
-    outcome: WorkloadOutcome, course: Course, end: float, upgrade: float | None
-) -> WorkloadOutcome:
-    """Add the duration and availability of a StatefulSet's or DaemonSet's latest rollout."""
-    stop = end if course.finished is None else course.finished
-    seconds = stop - course.changed
-    facts, numbers = _course_facts(course, end, upgrade)
-    if course.finished is None and "stuck" not in outcome.data:
-        facts.insert(0, f"the rollout has not finished after {_format_seconds(seconds)}")
-    elif course.finished is not None and not _predates(course, upgrade):
-        facts.insert(0, f"the rollout {_finished_in(course.changed, stop)}")
-    times = {"started": course.changed, "finished": course.finished, "seconds": round(seconds, 3)}
-    data = outcome.data | times | numbers
-    return replace(outcome, facts=(*outcome.facts, *facts), data=data, course=course)
+def _times(started: float, finished: float | None, end: float) -> dict[str, Any]:
+    """Return the JSON fields for the duration of a rollout or a Job."""
+    seconds = (end if finished is None else finished) - started
+    return {"started": started, "finished": finished, "seconds": round(seconds, 3)}
 
 
-def _predates(course: Course, upgrade: float | None) -> bool:
-    """Return whether the latest rollout started before ``--apply``."""
-    return upgrade is not None and course.changed < upgrade
+def _common_json(obj: Object, state: str, why: Condition | None) -> dict[str, Any]:
+    """Return the JSON fields with which Deployment and Job outcomes begin."""
+    data = {"subject": name_of(obj), "namespace": obj.metadata.namespace, "state": state}
+    return data | {"reason": why.reason if why else "", "message": why.message if why else ""}
 
 
-def _finished_in(start: float, stop: float) -> str:
-    return f"finished in {_format_seconds(stop - start)}, from {stamp(start)} to {stamp(stop)}"
+# ---- rollouts
 
 
-def _course_facts(
-    course: Course, end: float, upgrade: float | None
-) -> tuple[list[str], dict[str, Any]]:
-    """Return the pod counts during and after the latest rollout, as text and as data."""
-    points = course.window(end)
-    numbers = _rollout_stats(course, points, end if course.finished is None else course.finished)
-    if _predates(course, upgrade):
-        facts = [] if course.finished is not None else ["this rollout started before --apply"]
-    else:
-        facts = _describe_stats(course.last, points, numbers)
-    if (shortage := _availability_drop(course, end)) is not None:
-        numbers["shortage"] = shortage
-        recovered = "the end" if shortage["to"] is None else stamp(shortage["to"])
-        facts.append(
-            f"availability later fell to {shortage['available']} of {shortage['wanted']} "
-            f"(degraded for {_format_seconds(shortage['seconds'])} "
-            f"between {stamp(shortage['from'])} and {recovered})"
-        )
-    return facts, numbers
+class _Rollout:
+    """The latest rollout of a Deployment, StatefulSet or DaemonSet.
+
+    Attributes:
+        is_old: Whether it started before ``--apply``.
+        progress: How long it took, or has taken so far.
+        facts: Describes the pod counts during and after the rollout.
+        numbers: The same counts as JSON-compatible data.
+    """
+
+    def __init__(self, course: Course, end: float, upgrade: float | None) -> None:
+        self.course, self.times = course, _times(course.changed, course.finished, end)
+        self.is_old = upgrade is not None and course.changed < upgrade
+        start, stop = course.changed, end if course.finished is None else course.finished
+        took = _format_seconds(stop - start)
+        self.progress = f"has not finished after {took}"
+        if course.finished is not None:
+            self.progress = f"finished in {took}, from {stamp(start)} to {stamp(stop)}"
+        self.facts, self.numbers = _pod_counts(course, stop)
+        if self.is_old:
+            self.facts = ["this rollout started before --apply"] if course.finished is None else []
+        if (shortage := _availability_drop(course, end)) is not None:
+            self.numbers["shortage"] = shortage
+            recovered = "the end" if shortage["to"] is None else stamp(shortage["to"])
+            self.facts.append(
+                f"availability later fell to {shortage['available']} of {shortage['wanted']} "
+                f"(degraded for {_format_seconds(shortage['seconds'])} "
+                f"between {stamp(shortage['from'])} and {recovered})"
+            )
 
 
-def _outdated_pods(obj: StatefulSet | DaemonSet) -> Iterator[str]:
-    """Report the pods that the update strategy deliberately leaves on the old template."""
-    if isinstance(obj, StatefulSet):
-        pods, new = obj.status.replicas, obj.status.updated_replicas
-    else:
-        pods = obj.status.desired_number_scheduled
-        new = obj.status.updated_number_scheduled
-    if new >= pods:
-        return
-    if isinstance(obj, StatefulSet) and (rolling := obj.spec.update_strategy.rolling_update):
-        why = f": updateStrategy.rollingUpdate.partition is {rolling.partition}"
-    else:
-        why = " until deleted manually: updateStrategy.type is OnDelete"
-    yield f"{pods - new} of {counted(pods)} with the old template{why}"
-
-
-# ---- Deployment
-
-
-def _deployment_outcome(
-    final: FinalState, course: Course, end: float, settled: bool, upgrade: float | None
-) -> WorkloadOutcome:
-    d = course.last
-    subject = f"Deployment/{d.metadata.name}"
-    state, condition = _rollout_state(course, settled)
-    stop = end if course.finished is None else course.finished
-    seconds = stop - course.changed
-    open_end = course.finished is None and course.gone is None
-    pods = unavailable_pods(final, d) if open_end else []
-    why = blockers_of(final, d) if open_end and state != "paused" else []
-    if condition is not None:
-        first = _condition_text(condition)
-    else:
-        first = why[0] if why and state == "unfinished" else ""
-    head = {
-        "finished": f"{subject} has no new rollout"
-        if _predates(course, upgrade)
-        else f"{subject} {_finished_in(course.changed, stop)}",
-        "stuck": f"{subject} is stuck: {first or 'no further progress is possible'}",
-        "paused": f"{subject} is paused with {d.status.updated_replicas} of {wanted(d)} "
-        "pods updated",
-        "unfinished": f"{subject} has not finished after {_format_seconds(seconds)}"
-        + (f": {first}" if first else ""),
-        "deleted": f"{subject} was deleted",
-    }[state]
-    facts = [f"held up by: {text}" for text in why if bare(text) not in bare(head)]
-    if course.gone is not None:
-        facts.append(f"deleted at {stamp(course.gone[0])} ({course.gone[1]})")
-    counts, numbers = _course_facts(course, end, upgrade)
-    facts += counts
-    if "shortage" in numbers and numbers["shortage"]["to"] is None and course.gone is None:
-        # Pods without a node are explained by the scheduler's diagnostics.
-        placed = [pod for pod in unavailable_pods(final, d) if pod.spec.node_name]
-        facts += [f"still unavailable: {text}" for text in describe_pods(final, placed)]
-    data = _common_json(d, state, condition, course.changed, course.finished, seconds)
-    data |= {"notAvailable": [pod.metadata.name for pod in pods], "heldUpBy": why, **numbers}
-    return WorkloadOutcome(
-        subject, state, head, tuple(facts), data, why[0] if why else first, course
-    )
-
-
-def _common_json(
-    obj: Object,
-    state: str,
-    why: Condition | None,
-    started: float,
-    finished: float | None,
-    seconds: float,
-) -> dict[str, Any]:
-    """Return the JSON fields that Deployment and Job outcomes share."""
-    return {
-        "subject": f"{obj.KIND}/{obj.metadata.name}",
-        "namespace": obj.metadata.namespace,
-        "state": state,
-        "reason": why.reason if why else "",
-        "message": why.message if why else "",
-        "started": started,
-        "finished": finished,
-        "seconds": round(seconds, 3),
-    }
-
-
-def _rollout_state(course: Course, settled: bool) -> tuple[str, Condition | None]:
-    """Return a rollout's final state and its failure condition, if any."""
-    d = course.last
-    if course.finished is not None:
-        return "finished", None
-    if course.gone is not None:
-        return "deleted", None
-    progress = find_condition(d.status, PROGRESSING)
-    failure = find_condition(d.status, REPLICA_FAILURE)
-    if failure is not None and failure.status == "True":
-        return "stuck", failure
-    if progress is not None and progress.status == "False":
-        return "stuck", progress
-    if d.spec.paused:
-        return "paused", None
-    return ("stuck" if settled else "unfinished"), None
-
-
-def _condition_text(condition: Condition) -> str:
-    return f"{condition.reason}: {condition.message}"
-
-
-def _rollout_stats(course: Course, points: list[Point], stop: float) -> dict[str, Any]:
+def _pod_counts(course: Course, stop: float) -> tuple[list[str], dict[str, Any]]:
     """Return the peak pod count and, except for the initial rollout, the lowest availability."""
-    peak = max(points, key=lambda p: p.pods)
-    with_terminating = max(p.pods + p.terminating for p in points)
-    out: dict[str, Any] = {
-        "peak": peak.pods,
-        "peakAllowed": peak.ceiling,
-        "peakWithTerminating": with_terminating,
-    }
+    points = course.window(stop)
+    top = max(points, key=lambda p: p.pods)
+    total = max(p.pods + p.terminating for p in points)
+    surge = f", maxSurge {top.ceiling - top.wanted}" if top.wanted < top.pods <= top.ceiling else ""
+    more = f", {total} including terminating pods" if total > top.pods else ""
+    facts = [f"peak of {counted(top.pods)} ({top.wanted} desired{surge}){more}"]
+    numbers = {"peak": top.pods, "peakAllowed": top.ceiling, "peakWithTerminating": total}
     if course.is_first:
-        return out
+        return facts, numbers
     before = [p for p in course.points if p.t < course.changed][-1]
-    ends = [*(p.t for p in points[1:]), stop]
-    starts = [max(p.t, course.changed) for p in points]
-    spans = zip(points, starts, ends, strict=True)
-    below = sum(t - start for p, start, t in spans if p.available < p.floor)
-    lowest = min(points, key=lambda p: (p.available - p.floor, p.available))
+    spans = zip(points, [*(p.t for p in points[1:]), stop], strict=True)
+    below = round(sum(t - max(p.t, course.changed) for p, t in spans if p.available < p.floor), 3)
+    floor = min(points, key=lambda p: (p.available - p.floor, p.available)).floor
     least = min(points, key=lambda p: p.available)
-    return out | {
+    lowest_at, obj = max(least.t, course.changed), course.last
+    strategy = obj.spec.strategy if isinstance(obj, Deployment) else obj.spec.update_strategy
+    required = f"{floor} required" if strategy.type == "RollingUpdate" else "no minimum required"
+    required += f"; below the minimum for {_format_seconds(below)}" if below else ""
+    facts.append(f"at least {least.available} available (at {stamp(lowest_at)}), {required}")
+    if before.available < before.wanted:
+        share = f"{before.available} of {before.wanted}"
+        facts.append(f"the rollout started with only {share} pods available")
+    return facts, {
+        **numbers,
         "availableBefore": before.available,
         "wantedBefore": before.wanted,
         "lowestAvailable": least.available,
-        "lowestAt": max(least.t, course.changed),
-        "promised": lowest.floor,
-        "secondsBelow": round(below, 3),
+        "lowestAt": lowest_at,
+        "promised": floor,
+        "secondsBelow": below,
     }
 
 
@@ -361,34 +245,91 @@ def _availability_drop(course: Course, end: float) -> dict[str, Any] | None:
     }
 
 
-def _describe_stats(
-    d: Deployment | StatefulSet | DaemonSet, points: list[Point], n: dict[str, Any]
-) -> list[str]:
-    """Describe a rollout's peak pod count and lowest availability."""
-    top = max(points, key=lambda p: p.pods)
-    peak = f"peak of {counted(top.pods)} ({top.wanted} desired"
-    if top.wanted < top.pods <= top.ceiling:
-        peak += f", maxSurge {top.ceiling - top.wanted}"
-    peak += ")"
-    if n["peakWithTerminating"] > n["peak"]:
-        peak += f", {n['peakWithTerminating']} including terminating pods"
-    out = [peak]
-    if "promised" in n:
-        least = f"at least {n['lowestAvailable']} available"
-        strategy = d.spec.strategy if isinstance(d, Deployment) else d.spec.update_strategy
-        rolling = strategy.type == "RollingUpdate"
-        required = f"{n['promised']} required" if rolling else "no minimum required"
-        if n["secondsBelow"]:
-            required += f"; below the minimum for {_format_seconds(n['secondsBelow'])}"
-        out.append(f"{least} (at {stamp(n['lowestAt'])}), {required}")
-        if n["availableBefore"] < n["wantedBefore"]:
-            of = f"{n['availableBefore']} of {n['wantedBefore']}"
-            out.append(f"the rollout started with only {of} pods available")
-    return out
+def _replicated_outcome(
+    final: FinalState, obj: Object, verdict: str, rollout: _Rollout | None, settled: bool
+) -> WorkloadOutcome:
+    """Return the outcome of a replicated workload that no Deployment owns."""
+    why = [] if verdict == "complete" else blockers_of(final, obj)
+    data: dict[str, Any] = {"namespace": obj.metadata.namespace}
+    data |= {"heldUpBy": why} if why else {}
+    if stuck := bool(settled and why and verdict == "progressing"):
+        data["stuck"] = True
+    line = f"{name_of(obj)} is {'stuck' if stuck else verdict}" + (f": {why[0]}" if why else "")
+    facts = [f"held up by: {text}" for text in why[1:]]
+    if verdict == "complete" and isinstance(obj, StatefulSet | DaemonSet):
+        facts += _outdated_pods(obj)
+    if rollout is not None:
+        routine = stuck if rollout.course.finished is None else rollout.is_old
+        facts += rollout.facts if routine else [f"the rollout {rollout.progress}", *rollout.facts]
+        data |= rollout.times | rollout.numbers
+    reason, course = why[0] if why else "", rollout.course if rollout else None
+    return WorkloadOutcome(name_of(obj), verdict, line, tuple(facts), data, reason, course)
 
 
-def _format_seconds(seconds: float) -> str:
-    return f"{seconds:.1f} s" if seconds >= 1 else f"{seconds:.2f} s"
+def _outdated_pods(obj: StatefulSet | DaemonSet) -> Iterator[str]:
+    """Report the pods that the update strategy deliberately leaves on the old template."""
+    if isinstance(obj, StatefulSet):
+        pods, new = obj.status.replicas, obj.status.updated_replicas
+    else:
+        pods = obj.status.desired_number_scheduled
+        new = obj.status.updated_number_scheduled
+    if new >= pods:
+        return
+    if isinstance(obj, StatefulSet) and (rolling := obj.spec.update_strategy.rolling_update):
+        why = f": updateStrategy.rollingUpdate.partition is {rolling.partition}"
+    else:
+        why = " until deleted manually: updateStrategy.type is OnDelete"
+    yield f"{pods - new} of {counted(pods)} with the old template{why}"
+
+
+# ---- Deployment
+
+
+def _deployment_outcome(final: FinalState, rollout: _Rollout, settled: bool) -> WorkloadOutcome:
+    course, d = rollout.course, rollout.course.last
+    state, condition = _rollout_state(course, settled)
+    open_end = course.finished is None and course.gone is None
+    pods = unavailable_pods(final, d) if open_end else []
+    why = blockers_of(final, d) if open_end and state != "paused" else []
+    if condition is not None:
+        first = f"{condition.reason}: {condition.message}"
+    else:
+        first = why[0] if why and state == "unfinished" else ""
+    summaries = {
+        "finished": "has no new rollout" if rollout.is_old else rollout.progress,
+        "stuck": f"is stuck: {first or 'no further progress is possible'}",
+        "paused": f"is paused with {d.status.updated_replicas} of {wanted(d)} pods updated",
+        "unfinished": rollout.progress + (f": {first}" if first else ""),
+        "deleted": "was deleted",
+    }
+    line = f"{name_of(d)} {summaries[state]}"
+    facts = [f"held up by: {text}" for text in why if bare(text) not in bare(line)]
+    if course.gone is not None:
+        facts.append(f"deleted at {stamp(course.gone[0])} ({course.gone[1]})")
+    facts += rollout.facts
+    if (shortage := rollout.numbers.get("shortage")) and shortage["to"] is None and not course.gone:
+        # Pods without a node are explained by the scheduler's diagnostics.
+        placed = [pod for pod in unavailable_pods(final, d) if pod.spec.node_name]
+        facts += [f"still unavailable: {text}" for text in describe_pods(final, placed)]
+    data = _common_json(d, state, condition) | rollout.times
+    data |= {"notAvailable": [p.metadata.name for p in pods], "heldUpBy": why, **rollout.numbers}
+    reason = why[0] if why else first
+    return WorkloadOutcome(name_of(d), state, line, tuple(facts), data, reason, course)
+
+
+def _rollout_state(course: Course, settled: bool) -> tuple[str, Condition | None]:
+    """Return a rollout's final state and its failure condition, if any."""
+    d = course.last
+    if course.finished is not None:
+        return "finished", None
+    if course.gone is not None:
+        return "deleted", None
+    for name, status in ((REPLICA_FAILURE, "True"), (PROGRESSING, "False")):
+        if has_condition(d, name, status):
+            return "stuck", find_condition(d.status, name)
+    if d.spec.paused:
+        return "paused", None
+    return ("stuck" if settled else "unfinished"), None
 
 
 # ---- Job
@@ -396,8 +337,7 @@ def _format_seconds(seconds: float) -> str:
 
 def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOutcome:
     job, status = course.last, course.last.status
-    subject = f"Job/{job.metadata.name}"
-    verdict = course.verdict
+    subject, verdict = name_of(job), course.verdict
     stop = end if course.ended is None else course.ended
     seconds = stop - course.started
     why: list[str] = []
@@ -427,7 +367,8 @@ def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOu
         facts.append(f"{_format_seconds(course.backoff)} spent in backoff")
     if course.gone is not None:
         facts.append(f"deleted at {stamp(course.gone[0])} ({course.gone[1]})")
-    data = _common_json(job, state, verdict, course.started, course.ended, seconds) | {
+    data = _common_json(job, state, verdict) | {
+        **_times(course.started, course.ended, end),
         "pods": course.pods,
         "succeeded": status.succeeded,
         "failed": status.failed,
@@ -545,34 +486,31 @@ def _cron_job_outcome(
 
 def autoscaler_outcomes(cluster: Cluster) -> list[WorkloadOutcome]:
     """Return the outcome of each HPA in the cluster."""
-    autoscalers = cluster.objects(HorizontalPodAutoscaler, namespace="")
-    steps: dict[tuple[str, str, str], list[int]] = {}
-    for w in cluster.trace.of(ApiWrite, agent=AGENT) if autoscalers else ():
-        old: Any = w.old
-        new: Any = w.new
-        if w.subresource == "scale" and w.code < 300 and old is not None and new is not None:
-            key = (new.KIND, w.namespace, w.name)
-            steps.setdefault(key, [old.spec.replicas or 0]).append(new.spec.replicas or 0)
+    if not (autoscalers := cluster.objects(HorizontalPodAutoscaler, namespace="")):
+        return []
+    steps: dict[Ref, list[int]] = {}
+    for w in cluster.trace.of(ApiWrite, agent=AGENT, subresource="scale"):
+        if w.code < 300 and w.old is not None and w.new is not None:
+            before, after = (value_at(obj, "spec.replicas") or 0 for obj in (w.old, w.new))
+            steps.setdefault((w.new.KIND, w.namespace, w.name), [before]).append(after)
     since = cluster.clock.now() - timedelta(seconds=METRICS_DELAY)
-    starts = ((p, p.status.start_time) for p in cluster.objects(Pod, namespace="") if autoscalers)
-    starting = {pod.metadata.namespace for pod, start in starts if start and start > since}
-    return [
-        _autoscaler_outcome(hpa, steps, new_pods=hpa.metadata.namespace in starting)
-        for hpa in autoscalers
-    ]
+    pods = cluster.objects(Pod, namespace="")
+    starting = {p.metadata.namespace for p in pods if (p.status.start_time or since) > since}
+    return [_autoscaler_outcome(hpa, steps, starting) for hpa in autoscalers]
 
 
 def _autoscaler_outcome(
-    hpa: HorizontalPodAutoscaler, steps: Mapping[tuple[str, str, str], list[int]], *, new_pods: bool
+    hpa: HorizontalPodAutoscaler, steps: Mapping[Ref, list[int]], starting: set[str]
 ) -> WorkloadOutcome:
-    meta, ref, status = hpa.metadata, hpa.spec.scale_target_ref, hpa.status
-    subject, target = f"{hpa.KIND}/{meta.name}", f"{ref.kind}/{ref.name}"
-    sizes = steps.get((ref.kind, meta.namespace, ref.name), [])
-    data = {"subject": subject, "namespace": meta.namespace, "target": target, "sizes": sizes}
+    """Return an HPA's outcome; ``starting`` has the namespaces with pods too new for metrics."""
+    namespace, ref, status = hpa.metadata.namespace, hpa.spec.scale_target_ref, hpa.status
+    subject, target = name_of(hpa), f"{ref.kind}/{ref.name}"
+    sizes = steps.get((ref.kind, namespace, ref.name), [])
+    data = {"subject": subject, "namespace": namespace, "target": target, "sizes": sizes}
     required = (c for c in status.conditions if c.type in (ABLE_TO_SCALE, SCALING_ACTIVE))
     bad = next((c for c in required if c.status == "False"), None)
-    if bad is not None and not (new_pods and lacks_metrics(hpa)):
-        reason = _condition_text(bad)
+    if bad is not None and not (namespace in starting and lacks_metrics(hpa)):
+        reason = f"{bad.reason}: {bad.message}"
         line = f"{subject} cannot scale {target}: {reason}"
         return WorkloadOutcome(subject, "stuck", line, (), data | {"state": "stuck"}, reason)
     if not status.conditions:

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, TypeVar
 
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.trace import ApiWrite, Note, Trace
 
 T = TypeVar("T")
-O = TypeVar("O", bound=Object)  # noqa: E741 - an object
+K = TypeVar("K")
 
 
 def accepted_writes(trace: Trace, **equal: Any) -> Iterator[tuple[ApiWrite, Object]]:
@@ -37,9 +37,9 @@ def is_owned_by(obj: Object, kind: type[Object]) -> bool:
     return (ref := controller_of(obj)) is not None and ref.kind == kind.KIND
 
 
-def by_owner(objects: Iterable[O]) -> dict[str, list[O]]:
-    """Group objects by `owner_uid`, keeping their order."""
-    groups: dict[str, list[O]] = {}
-    for obj in objects:
-        groups.setdefault(owner_uid(obj), []).append(obj)
+def grouped(items: Iterable[T], key: Callable[[T], K]) -> dict[K, list[T]]:
+    """Group items by a key, keeping their order."""
+    groups: dict[K, list[T]] = {}
+    for item in items:
+        groups.setdefault(key(item), []).append(item)
     return groups
