@@ -6,7 +6,7 @@ Each column shows the lowest availability in its interval, so that brief dips re
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from itertools import count, groupby, pairwise
 
 from kcm_lite.sim.input.durations import stamp
@@ -47,7 +47,8 @@ def chart(course: Course, end: float, *, columns: int = 80, blocks: bool = True)
         return []
     start, stop = span
     highest = max(max(p.wanted, p.available) for p in _between(course.points, start, stop))
-    each = next(n for n in _round_numbers() if highest <= n * HEIGHT)
+    round_numbers = (n * 10**power for power in count() for n in (1, 2, 5))
+    each = next(n for n in round_numbers if highest <= n * HEIGHT)
     label = len(str(math.ceil(highest / each) * each))
     width = max(min(columns, 80) - len(INDENT) - label - 1, NARROWEST)
     step = (stop - start) / width
@@ -59,12 +60,9 @@ def chart(course: Course, end: float, *, columns: int = 80, blocks: bool = True)
         for i in range(width)
     ]
     slices[-1] = _between(course.points, stop, stop)[-1]  # always show the final state
-    return [*_plot_rows(slices, each, label, blocks), _time_axis(start, stop, label, width)]
-
-
-def _round_numbers() -> Iterator[int]:
-    """Yield 1, 2, 5, 10, 20, 50, ..."""
-    return (n * 10**power for power in count() for n in (1, 2, 5))
+    first, last = stamp(start), stamp(stop)
+    time_axis = f"{INDENT}{'':>{label}} {first}{last:>{width - len(first)}}"
+    return [*_plot_rows(slices, each, label, blocks), time_axis]
 
 
 def _changed_interval(course: Course, end: float) -> tuple[float, float] | None:
@@ -118,9 +116,3 @@ def _eighths(share: float) -> int:
     if share <= 0 or share >= 1:
         return 8 * (share > 0)
     return min(max(round(share * 8), 1), 7)
-
-
-def _time_axis(start: float, stop: float, label: int, width: int) -> str:
-    """Return the time axis, labeled with the start and end times."""
-    first, last = stamp(start), stamp(stop)
-    return f"{INDENT}{'':>{label}} {first}{last:>{width - len(first)}}"

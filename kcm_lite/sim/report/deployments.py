@@ -116,7 +116,7 @@ class _OwnerState(msgspec.Struct):
         changes: The changes in its pod counts.
     """
 
-    min_ready: int
+    min_ready: int = 0
     size: int = -1
     spans: list[tuple[str, float, float]] = []
     changes: list[Change] = []
@@ -159,8 +159,8 @@ def courses(
         _end_availability(reader, state, end, at_end=True)
     changes: dict[str, list[Change]] = {uid: [] for uid in reader.courses}
     for rs in reader.sets.values():
-        for uid in dict.fromkeys(owner for owner, _, _ in rs.spans):
-            changes[uid] += _changes_for(rs, uid)
+        for uid, start, stop in rs.spans:
+            changes[uid] += _changes_between(rs, start, stop)
     for uid, course in reader.courses.items():
         course.points = _points(reader.limits[uid], changes[uid])
     return [c for c in reader.courses.values() if all_kinds or isinstance(c.last, Deployment)]
@@ -176,7 +176,7 @@ def _read_workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
         if not keep:
             _change(course, d, w.t)
     if not isinstance(d, Deployment):  # it owns its pods directly
-        own = reader.sets.setdefault(uid, _OwnerState(0, spans=[(uid, w.t, math.inf)]))
+        own = reader.sets.setdefault(uid, _OwnerState(spans=[(uid, w.t, math.inf)]))
         own.min_ready = d.spec.min_ready_seconds
     course.last = d
     if w.new is None:
@@ -223,15 +223,13 @@ def _change(course: Course, d: _Rolling, t: float) -> None:
 
 def _read_replica_set(reader: _Reader, w: ApiWrite, rs: ReplicaSet) -> None:
     owner = owner_uid(rs) if w.new is not None else ""
-    known = reader.sets.get(rs.metadata.uid)
-    if known is None:
-        known = reader.sets[rs.metadata.uid] = _OwnerState(rs.spec.min_ready_seconds)
+    known = reader.sets.setdefault(rs.metadata.uid, _OwnerState())
     known.min_ready = rs.spec.min_ready_seconds
-    before = known.spans[-1] if known.spans else ("", 0.0, 0.0)
-    current = before[0] if before[2] == math.inf else ""
+    current, start, end = known.spans[-1] if known.spans else ("", 0.0, 0.0)
+    current = current if end == math.inf else ""
     if owner != current:
         if current:
-            known.spans[-1] = (current, before[1], w.t)
+            known.spans[-1] = (current, start, w.t)
         if owner in reader.courses:
             known.spans.append((owner, w.t, math.inf))
     size = 0 if w.new is None else wanted(rs)
@@ -280,15 +278,13 @@ def _end_availability(reader: _Reader, state: _PodState, t: float, *, at_end: bo
             owner.count(t, available=-1)
 
 
-def _changes_for(rs: _OwnerState, uid: str) -> Iterator[Change]:
-    """Yield a ReplicaSet's pod count changes while a Deployment owned it."""
-    for owner, start, end in rs.spans:
-        if owner == uid:
-            until = [c for c in rs.changes if c[0] < end]
-            yield _sum(start, [c for c in until if c[0] <= start])
-            yield from (c for c in until if c[0] > start)
-            if end < math.inf:
-                yield _sum(end, until, -1)
+def _changes_between(rs: _OwnerState, start: float, end: float) -> Iterator[Change]:
+    """Yield a ReplicaSet's pod count changes for the period in which a Deployment owned it."""
+    until = [c for c in rs.changes if c[0] < end]
+    yield _sum(start, [c for c in until if c[0] <= start])
+    yield from (c for c in until if c[0] > start)
+    if end < math.inf:
+        yield _sum(end, until, -1)
 
 
 def _sum(t: float, changes: list[Change], sign: int = 1) -> Change:

@@ -169,16 +169,14 @@ def explain(trace: Trace, resource: Resource, namespace: str, name: str) -> Expl
         reasons = _lease(trace, namespace, name)
     else:
         reasons = _workload(trace, resource, key)
-    merged = tuple(_merge_repeats(sorted(reasons, key=lambda r: r[0])))
-    if merged:
-        return Explanation(f"{resource.kind}/{name}", merged)
+    subject = f"{resource.kind}/{name}"
+    if merged := tuple(_merge_repeats(sorted(reasons, key=lambda r: r[0]))):
+        return Explanation(subject, merged)
     writes = trace.of(ApiWrite, resource=resource.name)
     known = {(w.namespace, w.name): None for w in writes if w.code < 300 and w.name}
     others = {where for where, other in known if other == name} - {namespace}
     hint = "" if (namespace, name) in known else _hint(resource, namespace, name, known)
-    return Explanation(
-        f"{resource.kind}/{name}", (), hint, others.pop() if len(others) == 1 else ""
-    )
+    return Explanation(subject, (), hint, others.pop() if len(others) == 1 else "")
 
 
 def _hint(resource: Resource, namespace: str, name: str, known: Iterable[tuple[str, str]]) -> str:
@@ -234,9 +232,7 @@ def _indirect_decision(decision: Decision) -> str:
 
 def _workers(resource: Resource | None) -> tuple[str, tuple[str, ...]]:
     """Return the work queue name and the controllers' user agents for a kind."""
-    if resource is None:
-        return "", ()
-    found = [c for c in REGISTERED.values() if c.kind is resource.type]
+    found = [c for c in REGISTERED.values() if resource and c.kind is resource.type]
     return next((c.queue for c in found if c.queue), ""), tuple(c.agent for c in found)
 
 

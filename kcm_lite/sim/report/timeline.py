@@ -187,7 +187,10 @@ def _write(w: ApiWrite) -> Iterator[Happening]:
     if w.agent != "user" and is_furniture(obj):
         return
     if isinstance(obj, Pod):
-        yield from _pod(w, old, new)
+        if isinstance(old, Pod) and isinstance(new, Pod):
+            yield from _pod(w, old, new)
+        else:
+            yield _of_pod(obj, f"{{pods}} created by {w.agent}" if new else "{pods} removed")
     elif isinstance(obj, Event):
         if isinstance(new, Event) and new.type != "Normal" and new.reason not in TOLD_ANYWAY:
             involved = new.involved_object
@@ -198,9 +201,12 @@ def _write(w: ApiWrite) -> Iterator[Happening]:
         how = f"deleted by {w.agent}" if w.verb == "delete" else f"removed ({w.agent})"
         yield Happening(name_of(obj), how)
     elif old is None:
-        yield Happening(name_of(obj), f"created by {w.agent}{_desired(new)}")
+        replicas = getattr(getattr(new, "spec", None), "replicas", None)
+        size = "" if replicas is None else f", replicas {replicas}"
+        yield Happening(name_of(obj), f"created by {w.agent}{size}")
     elif new.metadata.deletion_timestamp and not old.metadata.deletion_timestamp:
-        yield Happening(name_of(obj), f"deletion requested by {w.agent}{_finalizers(new)}")
+        waits = f", waiting for {', '.join(f)}" if (f := new.metadata.finalizers) else ""
+        yield Happening(name_of(obj), f"deletion requested by {w.agent}{waits}")
     elif isinstance(old, Node) and isinstance(new, Node) and w.subresource == "status":
         if is_ready(new) != is_ready(old):
             yield Happening(name_of(obj), "ready" if is_ready(new) else "no longer ready")
@@ -209,9 +215,8 @@ def _write(w: ApiWrite) -> Iterator[Happening]:
     elif isinstance(old, Lease) and isinstance(new, Lease):
         before, after = old.spec.holder_identity, new.spec.holder_identity
         if before != after:  # omit renewals
-            yield Happening(
-                name_of(obj), f"holder changed from {before or '<none>'} to {after or '<none>'}"
-            )
+            text = f"holder changed from {before or '<none>'} to {after or '<none>'}"
+            yield Happening(name_of(obj), text)
     elif isinstance(new, EndpointSlice) and w.agent != "user":
         yield Happening(name_of(obj), _endpoint_counts(new), replaces="endpoints")
     else:
@@ -258,25 +263,7 @@ def is_heartbeat(obj: Object) -> bool:
     return isinstance(obj, Lease) and obj.metadata.namespace == NODE_LEASES
 
 
-def _desired(obj: Any) -> str:
-    replicas = getattr(getattr(obj, "spec", None), "replicas", None)
-    return "" if replicas is None else f", replicas {replicas}"
-
-
-def _finalizers(obj: Object) -> str:
-    return f", waiting for {', '.join(f)}" if (f := obj.metadata.finalizers) else ""
-
-
-def _pod(w: ApiWrite, old: Object | None, new: Object | None) -> Iterator[Happening]:
-    assert old is None or isinstance(old, Pod)
-    assert new is None or isinstance(new, Pod)
-    if old is None:
-        assert new is not None
-        yield _of_pod(new, f"{{pods}} created by {w.agent}")
-        return
-    if new is None:
-        yield _of_pod(old, "{pods} removed")
-        return
+def _pod(w: ApiWrite, old: Pod, new: Pod) -> Iterator[Happening]:
     before, after = controller_of(old), controller_of(new)
     if before != after:
         if before is not None:
