@@ -21,7 +21,7 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.cli._logs import log_to_stderr
 from kcm_lite.cli._report import report
 from kcm_lite.cli._terminal import escape_lines, print_error, print_line
-from kcm_lite.manager.command import ParsedCommand, answer
+from kcm_lite.manager.command import answer
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
 from kcm_lite.manager.flags import FlagError, flags_of
@@ -178,38 +178,34 @@ def command(
     Raises:
         Refused: The input is invalid, or the manager exited with an error.
     """
-    own, parsed = OwnFlags(), ParsedCommand()
-    usage = _usage(columns)
+    own, completed = OwnFlags(), None
     try:
-        parsed = answer(words, now=now, columns=columns, usage=usage, more=flags_of(own))
-        if parsed.config is None:
+        parsed = answer(words, now=now, columns=columns, usage=_usage(columns), more=flags_of(own))
+        if (completed := parsed.config) is None:
             return list(parsed.lines), True
-        if remote is not None and parsed.config.config.client.host and not own.cluster:
+        if remote is not None and completed.config.client.host and not own.cluster:
             if own.all:
                 raise Refused("--all: no report is printed for a real cluster; remove --all")
             seconds = _until(own)
-            with _logging(parsed.config):
-                status = remote(parsed.config, say=say, token=own.token, seconds=seconds)
+            with _logging(completed):
+                status = remote(completed, say=say, token=own.token, seconds=seconds)
             return _ended(*status), True
-        _check_use(own)
+        if own.real_time and own.all:
+            raise Refused("--all: no report is printed with --real-time; remove --all")
+        if own.token and not own.real_time:
+            raise Refused("--token: the HTTPS server runs only in real time; add --real-time")
         scenario = _scenario(own)
         if own.real_time:
-            with _logging(parsed.config):
-                status = live(
-                    parsed.config, scenario, say=say, token=own.token, endless=not own.until
-                )
+            with _logging(completed):
+                status = live(completed, scenario, say=say, token=own.token, endless=not own.until)
             return _ended(*status), True
         # In simulated time, the report shows the failures, so the log is optional.
-        with (
-            _logging(parsed.config) if parsed.config.config._given_flags.get("v") else nullcontext()
-        ):
-            done, why = manage(parsed.config, scenario)
+        with _logging(completed) if completed.config._given_flags.get("v") else nullcontext():
+            done, why = manage(completed, scenario)
     except FlagError as error:
         raise Refused(f"{error} ({error.hint})" if error.hint else error) from None
     except InvalidOptions as error:
-        raise Refused(
-            *(_with_flag_value(problem, parsed.config) for problem in error.problems)
-        ) from None
+        raise Refused(*(_with_flag_value(p, completed) for p in error.problems)) from None
     except (BadInput, CommandError, StatusError) as error:
         raise Refused(f"{location_of(error) or f'--cluster={own.cluster}'}: {error}") from None
     lines = report(done, every_line=own.all)
@@ -248,14 +244,6 @@ def _with_flag_value(problem: Problem, completed: CompletedConfig | None) -> Pro
     flags = {} if completed is None else flags_of(completed.config.component)
     value = flags[problem.flag].value if problem.flag in flags else ""
     return problem if problem.value else replace(problem, value=str(value))
-
-
-def _check_use(own: OwnFlags) -> None:
-    """Reject flags that would have no effect."""
-    if own.real_time and own.all:
-        raise Refused("--all: no report is printed with --real-time; remove --all")
-    if own.token and not own.real_time:
-        raise Refused("--token: the HTTPS server runs only in real time; add --real-time")
 
 
 def _scenario(own: OwnFlags) -> Scenario:

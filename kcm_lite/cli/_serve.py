@@ -53,9 +53,8 @@ def scenario_of(args: argparse.Namespace) -> Scenario:
     if args.paths or args.scenario:
         options = Options(tuple(args.paths), args.scenario, seed=args.seed, nodes=args.nodes)
         found = read_input(replace(options, release=args.release))
-    found = replace(
-        found, faults=(*found.faults, *read_plan(json.loads(os.getenv(STARTUP_PLAN, "[]"))))
-    )
+    planned = read_plan(json.loads(os.getenv(STARTUP_PLAN, "[]")))
+    found = replace(found, faults=(*found.faults, *planned))
     profile = found.profile
     written = args.scenario or found.id != "default"
     if written and profile != Profile(version=profile.version):
@@ -81,8 +80,7 @@ def controllers_of(text: str) -> list[str]:
     unknown = [name for e in entries if (name := e.removeprefix("-")) not in {"*", *names.known}]
     if unknown:
         known = [*names.known, *names.aliases]
-        problem = 'unknown controller "{}"{}'
-        texts = [problem.format(name, nearest(name, known)) for name in unknown]
+        texts = [f'unknown controller "{name}"{nearest(name, known)}' for name in unknown]
         raise BadInput([Problem("--controllers", text) for text in texts])
     off = disabled_by_default(new_controller_descriptors())
     return [name for name in ALL_BUILDS if is_controller_enabled(name, off, entries)]

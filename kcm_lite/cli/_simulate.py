@@ -52,8 +52,9 @@ def main(args: argparse.Namespace) -> int:
     """Run the simulation, write the reports, and return the exit code."""
     options = options_of(args)
     try:
-        targets = check_outputs(args.json, args.html, args.markdown)
-        page = _html_renderer() if args.html is not None else None
+        paths = {"--json": args.json, "--html": args.html, "--markdown": args.markdown}
+        targets = check_outputs({flag: path for flag, path in paths.items() if path is not None})
+        renderers = {flag: _renderer(flag) for flag in targets}
         run = read_and_simulate(options)
     except BadInput as error:
         return print_error(*error.lines())
@@ -72,7 +73,7 @@ def main(args: argparse.Namespace) -> int:
         lines = explanation._lines() if args.all else in_short(explanation, MAX_LINES)
         print("", *(part for line in lines for part in style.wrapped(line, 12)), sep="\n", file=out)
     try:
-        write_outputs(run, targets, page)
+        write_outputs({flag: render(run) for flag, render in renderers.items()}, targets)
     except OSError as error:
         if error.filename is None:  # standard output, which main handles
             raise
@@ -91,20 +92,6 @@ def failed_checks(run: Run) -> list[str]:
     names = (f.check if f.check in checks else REGRESSION for f in found)
     lines = [f"--fail-on {name}: {f.message}" for name, f in zip(names, found, strict=True)]
     return truncate(lines, False)
-
-
-def _html_renderer() -> Callable[..., str]:
-    """Return the function that renders the HTML report (requires the viz extra).
-
-    Raises:
-        BadInput: The extra is not installed.
-    """
-    try:
-        from kcm_lite.viz.report import page
-    except ImportError as error:
-        text = f"--html needs the viz extra ({error.name}): {install_hint('viz')}"
-        raise BadInput([Problem("", text)]) from None
-    return page
 
 
 def read_and_simulate(options: Options) -> Run:
@@ -156,17 +143,32 @@ class Meter:
 # ---- output files
 
 
-def check_outputs(
-    json_path: str | None, html_path: str | None, markdown_path: str | None = None
-) -> dict[str, str]:
-    """Return the target of each flag that was given; ``-`` is standard output.
+def _renderer(flag: str) -> Callable[[Run], str]:
+    """Return the function that renders a run for ``--json``, ``--markdown`` or ``--html``.
+
+    Raises:
+        BadInput: The viz extra, which the HTML report requires, is not installed.
+    """
+    if flag == "--json":
+        return lambda r: escape_json(json.dumps(as_json(r), indent=1, ensure_ascii=False)) + "\n"
+    if flag == "--markdown":
+        return summary
+    try:
+        from kcm_lite.viz.report import page
+    except ImportError as error:
+        text = f"--html needs the viz extra ({error.name}): {install_hint('viz')}"
+        raise BadInput([Problem("", text)]) from None
+    return lambda r: escape_page(page(r))
+
+
+def check_outputs(paths: Mapping[str, str]) -> dict[str, str]:
+    """Return the target of each flag, given its path; ``-`` is standard output.
 
     Raises:
         BadInput: Two flags name the same target.
         OSError: A target cannot be written, or holds something other than a report.
     """
-    paths = {"--json": json_path, "--html": html_path, "--markdown": markdown_path}
-    targets = {f: "-" if is_stdout(Path(p)) else p for f, p in paths.items() if p is not None}
+    targets = {f: "-" if is_stdout(Path(p)) else p for f, p in paths.items()}
     for first, second in combinations(targets, 2):
         if same_target(targets[first], targets[second]):
             text = f"the two options cannot both write to {paths[first]}; use different paths"
@@ -177,19 +179,12 @@ def check_outputs(
     return targets
 
 
-def write_outputs(run: Run, targets: Mapping[str, str], page: Callable[[Run], str] | None) -> None:
-    """Write a run to the targets from `check_outputs`; ``page`` renders it for ``--html``.
+def write_outputs(texts: Mapping[str, str], targets: Mapping[str, str]) -> None:
+    """Write each flag's report to its target from `check_outputs`.
 
     Raises:
         OSError: A target cannot be written.
     """
-    texts = {}
-    if "--json" in targets:
-        texts["--json"] = escape_json(json.dumps(as_json(run), indent=1, ensure_ascii=False)) + "\n"
-    if page is not None:
-        texts["--html"] = escape_page(page(run))
-    if "--markdown" in targets:
-        texts["--markdown"] = summary(run)
     for flag, text in texts.items():
         if targets[flag] != "-":
             _check_output(flag, targets[flag])  # the file may have appeared during a long run
