@@ -225,11 +225,8 @@ def _node_shape(shape: NodeShape, options: Options) -> NodeShape:
     """Override the scenario's node settings with the command-line options."""
     given = {"cpu": options.node_cpu, "memory": options.node_memory, "pods": options.node_pods}
     allocatable = {name: amount for name, amount in given.items() if amount is not None}
-    return NodeShape(
-        allocatable={**shape.allocatable, **allocatable},
-        labels={**shape.labels, **dict(options.node_label)},
-        taints=shape.taints,
-    )
+    labels = {**shape.labels, **dict(options.node_label)}
+    return changed(shape, allocatable={**shape.allocatable, **allocatable}, labels=labels)
 
 
 def _locations(

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from kcm_lite.api._objects.conditions import has_condition
 from kcm_lite.api.apps import DaemonSet, Deployment
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import ContainerStateTerminated, Node, Pod
 from kcm_lite.api.meta import Object, controller_of, replace
-from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
+from kcm_lite.controllers.deployment.status import PROGRESSING
 from kcm_lite.controllers.deployment.templates import HASH_LABEL
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
 from kcm_lite.reconcile.revisions import REVISION_LABEL
@@ -27,18 +28,12 @@ from kcm_lite.sim.report._common.history import is_owned_by
 
 
 def broken_pods(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
-    """Return overrides that apply each pod's failure to its whole template, with notes.
-
-    Args:
-        objects: The loaded manifests, including their status.
-    """
+    """Return overrides that apply each pod's failure to its whole template, with notes."""
     manifests = list(objects)
     timed_out = {
         (d.metadata.namespace, d.metadata.name)
         for d in manifests
-        if isinstance(d, Deployment)
-        and (progress := find_condition(d.status, PROGRESSING)) is not None
-        and progress.status == "False"
+        if isinstance(d, Deployment) and has_condition(d, PROGRESSING, "False")
     }
     overrides: list[Override] = []
     lines = _missing_pod_notes(manifests, timed_out)
@@ -58,16 +53,18 @@ def broken_pods(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
 
 def _missing_pod_notes(objects: Iterable[Object], timed_out: set[tuple[str, str]]) -> list[str]:
     """Return a note for each timed-out Deployment that was exported without its pods."""
-    owners = [
-        (obj.metadata.namespace, ref.name.rpartition("-")[0])
-        for obj in objects
-        if isinstance(obj, Pod) and (ref := controller_of(obj)) is not None
-    ]
+    owners = {_deployment_of(obj) for obj in objects if isinstance(obj, Pod)}
     return [
         f"Deployment/{name} had exceeded its progress deadline; to see why, export its pods too: "
         "kubectl get deployments,replicasets,pods -o yaml"
-        for namespace, name in sorted(timed_out - {*owners})
+        for namespace, name in sorted(timed_out - owners)
     ]
+
+
+def _deployment_of(pod: Pod) -> tuple[str, str]:
+    """Return the namespace and name of a pod's Deployment, judging by its ReplicaSet's name."""
+    ref = controller_of(pod)
+    return pod.metadata.namespace, ref.name.rpartition("-")[0] if ref else ""
 
 
 def failing_jobs(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
@@ -106,7 +103,7 @@ def _exit_like(state: ContainerStateTerminated) -> Exit:
 
 def _failure_of(pod: Pod, timed_out: set[tuple[str, str]]) -> tuple[Mapping[str, Any], str]:
     """Return the behavior that reproduces a pod's failure, and a description of it."""
-    status, meta = pod.status, pod.metadata
+    status = pod.status
     for state in statuses_of(pod):
         reason = waiting_reason(state)
         if reason == CRASH_LOOP:
@@ -119,9 +116,7 @@ def _failure_of(pod: Pod, timed_out: set[tuple[str, str]]) -> tuple[Mapping[str,
             return {"never_pull": (state.name,)}, f"was in {reason}"
         if reason not in STARTING_REASONS:
             return {"never_start": True}, f"was in {reason}"
-    ref = controller_of(pod)
-    owner = ref.name.rpartition("-")[0] if ref is not None else ""
-    if status.phase == "Running" and not is_pod_ready(pod) and (meta.namespace, owner) in timed_out:
+    if status.phase == "Running" and not is_pod_ready(pod) and _deployment_of(pod) in timed_out:
         return {"never_ready": True}, "was not ready when the progress deadline expired"
     return {}, ""
 

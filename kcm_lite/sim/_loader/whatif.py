@@ -18,7 +18,7 @@ from kcm_lite.api._codec.yaml import ManifestError, load_documents
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
-from kcm_lite.api.core import Container, Pod, PodTemplateSpec, ReplicationController
+from kcm_lite.api.core import Pod, PodTemplateSpec, ReplicationController
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.sim._analysis.workloads import next_runs
 from kcm_lite.sim._kubelet.containers import command_result, helpers
@@ -297,7 +297,7 @@ def find_target(objects: Sequence[Object], questions: WhatIf, namespace: str) ->
     workloads = [*found.values()]
     first, have = flag(options_set(questions)[0]), ", ".join(found)
     if not found:
-        kinds = ", ".join(k.KIND for k in WORKLOADS)
+        kinds = _kind_names(WORKLOADS)
         raise BadInput([Problem(first, f"the manifests contain no workload ({kinds})")])
     if questions.target is None:
         fit = [o for o in workloads if not _unsupported_options(o, options_set(questions))]
@@ -312,29 +312,24 @@ def find_target(objects: Sequence[Object], questions: WhatIf, namespace: str) ->
         requested = f"{resource_named(kind).kind.lower()}/{name}"
     except Unknown:
         requested = questions.target
-    alike = [text for text, o in found.items() if name_of(o) == requested]
-    if (
-        requested not in found and len(alike) == 1
-    ):  # in another namespace, but the name is unambiguous
-        requested = alike[0]
-    if requested not in found:
-        hint = nearest(requested, found)
-        text = f"workload {show(questions.target)} was not found{hint}; available: {have}"
-        raise BadInput([Problem("--target", text)])
-    return found[requested]
+    if requested in found:
+        return found[requested]
+    if len(alike := [o for o in workloads if name_of(o) == requested]) == 1:
+        return alike[0]  # in another namespace, but the name is unambiguous
+    hint = nearest(requested, found)
+    text = f"workload {show(questions.target)} was not found{hint}; available: {have}"
+    raise BadInput([Problem("--target", text)])
 
 
 def _unsupported_options(target: Workload, names: Sequence[str]) -> list[Problem]:
     """Return a problem for each option that the target's kind does not support."""
-    return [
-        Problem(
-            flag(name),
-            f"this option cannot be used with {name_of(target)}; supported kinds: "
-            f"{', '.join(k.KIND for k in SUPPORTED_KINDS[name])}",
-        )
-        for name in names
-        if not isinstance(target, SUPPORTED_KINDS[name])
-    ]
+    text = f"this option cannot be used with {name_of(target)}; supported kinds: "
+    unsupported = (name for name in names if not isinstance(target, SUPPORTED_KINDS[name]))
+    return [Problem(flag(name), text + _kind_names(SUPPORTED_KINDS[name])) for name in unsupported]
+
+
+def _kind_names(kinds: Iterable[type[Object]]) -> str:
+    return ", ".join(kind.KIND for kind in kinds)
 
 
 # ---- actions
@@ -368,7 +363,7 @@ def _upgrade_step(
             overrides[key_of(target)] = _overrides(target, with_fields(what_if, **unset))
     for name in names:
         if not any(isinstance(target, SUPPORTED_KINDS[name]) for target in targets):
-            kinds = ", ".join(kind.KIND for kind in SUPPORTED_KINDS[name])
+            kinds = _kind_names(SUPPORTED_KINDS[name])
             text = f"this option describes the pods of --apply, which needs one of: {kinds}"
             problems.append(Problem(flag(name), text))
     return _step(what_if, "apply", {"release": upgrade, "overrides": overrides}, "--apply")
@@ -438,28 +433,26 @@ def _parse_action(text: str) -> dict[str, Any]:
 
 def new_images(target: Any, texts: Sequence[str], problems: list[Problem]) -> dict[str, str]:
     """Map container names to images, given strings such as ``web=app:2`` or ``app:2``."""
-    pod, path = template_of(target).spec, "--set-image"
-    containers: dict[str, Container] = {c.name: c for c in (*pod.init_containers, *pod.containers)}
+    pod, errors = template_of(target).spec, []
+    containers = {c.name: c for c in (*pod.init_containers, *pod.containers)}
     out: dict[str, str] = {}
     for text in texts:
         name, sign, image = text.rpartition("=")
-        if not image or image.split() != [image] or (sign and not name):
-            problems.append(Problem(path, f"got {show(text)}, want [NAME=]IMAGE"))
+        if image.split() != [image] or (sign and not name):
+            errors.append(f"got {show(text)}, want [NAME=]IMAGE")
         elif not sign and len(pod.containers) > 1:
             names = ", ".join(c.name for c in pod.containers)
-            problems.append(
-                Problem(path, f"the pod has several containers ({names}); use NAME={image}")
-            )
+            errors.append(f"the pod has several containers ({names}); use NAME={image}")
         elif sign and name not in containers:
-            missing = f'unable to find container named "{name}" in {name_of(target)}'
             hint = f"{nearest(name, containers)}; available containers: {', '.join(containers)}"
-            problems.append(Problem(path, missing + hint))
+            errors.append(f'unable to find container named "{name}" in {name_of(target)}{hint}')
         elif (name := name or pod.containers[0].name) in out:
-            problems.append(Problem(path, f"container {name} is specified twice"))
+            errors.append(f"container {name} is specified twice")
         elif containers[name].image == image:
-            problems.append(Problem(path, f"container {name} already uses the image {image}"))
+            errors.append(f"container {name} already uses the image {image}")
         else:
             out[name] = image
+    problems += (Problem("--set-image", text) for text in errors)
     return out
 
 
@@ -511,11 +504,9 @@ def _overrides(target: Workload, what_if: WhatIf) -> list[Override]:
 
 def _exit_override(pods: Match, code: int, duration: Span) -> Override:
     """Make pods exit with a code. Failing containers keep failing after each restart."""
-    changes: dict[str, Any] = {"exit": Exit(after=0.0, code=code), "restarts": -1 if code else 0}
-    if isinstance(duration, Range):
-        return Override(match=pods, changes=changes, ranges={EXIT_AFTER: duration})
-    changes["exit"] = Exit(after=duration, code=code)
-    return Override(match=pods, changes=changes)
+    after, ranges = (0.0, {EXIT_AFTER: duration}) if isinstance(duration, Range) else (duration, {})
+    changes = {"exit": Exit(after=after, code=code), "restarts": -1 if code else 0}
+    return Override(match=pods, changes=changes, ranges=ranges)
 
 
 # ---- CronJobs

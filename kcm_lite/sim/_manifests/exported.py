@@ -51,11 +51,13 @@ def adapted(objects: Iterable[Loaded], nodes: Collection[str]) -> tuple[list[Loa
         if isinstance(obj, Pod) and obj.metadata.uid and is_pod_terminal(obj):
             ended += 1
             continue
-        if refs := owners_of(obj):
-            obj = _with_owners(obj, _live_owners(obj, refs, known, lines))
+        if owners_of(obj):
+            obj = _with_known_owners(obj, known, lines)
         if not isinstance(obj, Inert):
             obj = replace(obj, metadata=replace(obj.metadata, **FRESH))
-            obj = _on_a_known_node(obj, nodes, lines)
+        if isinstance(obj, Pod) and obj.spec.node_name and obj.spec.node_name not in nodes:
+            lines.append(f"Pod/{obj.metadata.name}: its node {obj.spec.node_name} is not simulated")
+            obj = replace(obj, spec=replace(obj.spec, node_name=""))
         fresh.append(_unbound(obj, lines, has_nodes=has_nodes))
     if ended:
         lines.append(f"skipped {ended} finished {'pod' if ended == 1 else 'pods'}")
@@ -87,50 +89,30 @@ def owners_of(obj: Loaded) -> tuple[OwnerReference, ...]:
     return meta.owner_references
 
 
-def _with_owners(obj: Loaded, refs: tuple[OwnerReference, ...]) -> Loaded:
-    if not isinstance(obj, Inert):
-        return replace(obj, metadata=replace(obj.metadata, owner_references=refs))
-    meta = {**obj.raw["metadata"], "ownerReferences": [to_wire(ref) for ref in refs]}
-    return obj._replace(raw={**obj.raw, "metadata": meta})
-
-
 def _owner_key(ref: OwnerReference, obj: Loaded, known: Collection[Key]) -> Key | None:
     """Return the key of an owner that is among the known objects."""
-    for namespace in (key_of(obj)[2], ""):
-        key = (ref.api_version, ref.kind, namespace, ref.name)
-        if key in known:
-            return key
-    return None
+    keys = ((ref.api_version, ref.kind, namespace, ref.name) for namespace in (key_of(obj)[2], ""))
+    return next((key for key in keys if key in known), None)
 
 
-def _live_owners(
-    obj: Loaded, refs: Iterable[OwnerReference], known: Collection[Key], lines: list[str]
-) -> tuple[OwnerReference, ...]:
+def _with_known_owners(obj: Loaded, known: Collection[Key], lines: list[str]) -> Loaded:
     """Keep the references to known owners, and add a note to ``lines`` for each of the others."""
     _, kind, _, name = key_of(obj)
     kept = []
-    for ref in refs:
+    for ref in owners_of(obj):
         if _owner_key(ref, obj, known) is not None:
             kept.append(replace(ref, uid=LIVE_UID))
         else:
             lines.append(f"{kind}/{name}: its owner {ref.kind}/{ref.name} is not simulated")
-    return tuple(kept)
-
-
-def _on_a_known_node(obj: T, nodes: Collection[str], lines: list[str]) -> T:
-    if not isinstance(obj, Pod) or not obj.spec.node_name or obj.spec.node_name in nodes:
-        return obj
-    lines.append(f"Pod/{obj.metadata.name}: its node {obj.spec.node_name} is not simulated")
-    return replace(obj, spec=replace(obj.spec, node_name=""))
+    if not isinstance(obj, Inert):
+        return replace(obj, metadata=replace(obj.metadata, owner_references=tuple(kept)))
+    meta = {**obj.raw["metadata"], "ownerReferences": [to_wire(ref) for ref in kept]}
+    return obj._replace(raw={**obj.raw, "metadata": meta})
 
 
 def _depth(obj: Loaded, known: dict[Key, Object], visited: tuple[Key, ...] = ()) -> int:
     """Return an object's depth in the ownership graph, stopping at cycles."""
     if key_of(obj) in visited:
         return 0
-    above = 0
-    for ref in owners_of(obj):
-        key = _owner_key(ref, obj, known)
-        if key is not None:
-            above = max(above, 1 + _depth(known[key], known, (*visited, key_of(obj))))
-    return above
+    keys = filter(None, (_owner_key(ref, obj, known) for ref in owners_of(obj)))
+    return max((1 + _depth(known[key], known, (*visited, key_of(obj))) for key in keys), default=0)

@@ -78,7 +78,7 @@ def _read_file(path: str, *, named: bool) -> tuple[list[Document], list[Skipped]
     found = load_documents(read_text(path), path, strays=strays)
     # Helm prints these lines to standard output when it pulls a chart from an OCI registry.
     documents = [d for d in found if not (d.raw and d.raw.keys() <= {"Pulled", "Digest"})]
-    reasons = [*map(_non_manifest_reason, documents)]
+    reasons = ["" if is_scenario(d.raw) else foreign(d.raw, d.source) for d in documents]
     if strays and (named or not all(reasons)):
         raise strays[0]
     if not all(reasons):  # any other document in the file fails validation later
@@ -112,10 +112,6 @@ def _read_directory(folder: Path) -> tuple[list[Document], list[Skipped]]:
         documents += found
         skipped += more
     return documents, skipped
-
-
-def _non_manifest_reason(document: Document) -> str:
-    return "" if is_scenario(document.raw) else foreign(document.raw, document.source)
 
 
 _JSON_KEYS = {"scenario", "ok", "verdicts", "timeline", "expect", "objects"}
