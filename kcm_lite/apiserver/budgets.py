@@ -112,17 +112,13 @@ def _rejection(why: str, retry_after: int = 0) -> TooManyRequests:
 def denial_reason(name: str, status: PodDisruptionBudgetStatus) -> str:
     """Explain why a PDB allows no evictions."""
     condition = disruption_condition(status)
-    explained = condition is not None and condition.status == "False" and condition.message
-    budget = f"The disruption budget {name}"
-    if condition is not None and explained and condition.reason == SYNC_FAILED:
-        return (
-            f"{budget} does not allow evicting pods currently because it failed sync:"
-            f" {condition.message}"
-        )
+    reason, message = "", ""
+    if condition is not None and condition.status == "False":
+        reason, message = condition.reason, condition.message
+    text = f"The disruption budget {name} does not allow evicting pods currently"
+    if message and reason == SYNC_FAILED:
+        return f"{text} because it failed sync: {message}"
     if status.current_healthy <= status.desired_healthy:
         healthy = f"{status.desired_healthy} healthy pods and has {status.current_healthy}"
-        return f"{budget} needs {healthy} currently"
-    text = f"{budget} does not allow evicting pods currently"
-    if condition is not None and explained:
-        return f"{text} ({condition.reason}): {condition.message}"
-    return text
+        return f"The disruption budget {name} needs {healthy} currently"
+    return f"{text} ({reason}): {message}" if message else text

@@ -11,7 +11,7 @@ from typing import Any
 from kcm_lite.api._codec.serial import format_time
 from kcm_lite.api._custom.definition import approval, resource_of_definition
 from kcm_lite.api._custom.versions import as_stored
-from kcm_lite.api._kinds.lookup import plain
+from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api._kinds.strategy import STRATEGIES, strategy_of
 from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api._objects.frozen import frozen
@@ -28,9 +28,7 @@ from kcm_lite.apiserver.server import APIServer
 AGENT = "kube-apiserver"
 FINALIZER = CRD_FINALIZER
 
-_DEFINITIONS = plain("apiextensions.k8s.io/v1", "CustomResourceDefinition")
-assert _DEFINITIONS is not None
-DEFINITIONS: Resource = _DEFINITIONS
+DEFINITIONS = BY_TYPE[untyped("apiextensions.k8s.io/v1", "CustomResourceDefinition")]
 
 _Condition = tuple[str, bool, str, str]  # type, status, reason and message
 _NAME_GROUPS = (("plural", "singular", "shortNames"), ("kind", "listKind"))
@@ -59,10 +57,7 @@ class Extensions:
         if event.type == "DELETED":
             self._stop_serving(name)
             for other in self._definitions().values():  # it may have been waiting for a name
-                if (
-                    self._conflict(other) is None
-                    and self._served_spec(other) != other.extra["spec"]
-                ):
+                if not self._conflict(other) and self._served_spec(other) != other.extra["spec"]:
                     self._serve(other)
                     call_soon(self._establish, other.metadata.name)
         elif event.object.metadata.deletion_timestamp is not None:

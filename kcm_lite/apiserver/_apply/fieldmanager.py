@@ -115,9 +115,7 @@ class FieldManager:
         config = specified_fields(self._writable(manifest), request.body)
         before = None if live is None else self._writable(live)
         entries = () if live is None else live.metadata.managed_fields
-        manager = (
-            self.manager
-        )  # an applier keeps its fields when it switches to another API version
+        manager = self.manager  # an applier keeps its fields when it switches API versions
         previous = {
             manager if who._replace(api_version=manager.api_version) == manager else who: paths
             for who, paths in owners_of(entries).items()
@@ -215,15 +213,9 @@ def owners_after_update(
 def apply(
     live: JSON | None, config: JSON, owners: Owners, who: Manager, root: FieldType, *, force: bool
 ) -> tuple[JSON, Owners]:
-    """Apply a manifest, and return the merged object and its new field owners.
+    """Apply a manifest (``config``) as a manager, and return the merged object and its new owners.
 
-    Args:
-        live: The current object, or None if it does not exist.
-        config: The manifest.
-        owners: The fields that each manager owns.
-        who: The field manager that applies the manifest.
-        root: The object's type information.
-        force: Whether to take ownership of conflicting fields.
+    ``live`` is None if the object does not exist. ``force`` takes over conflicting fields.
 
     Raises:
         Conflict: The manifest would change fields that other managers own.
@@ -259,14 +251,10 @@ def merge(live: Any, config: Any, part: FieldType) -> Any:
     if isinstance(config, Mapping):
         out = dict(live)
         for step, (item, child_type) in inner.items():
-            name = step[2:]
-            out[name] = merge(live[name], item, child_type) if live.get(name) is not None else item
+            out[step[2:]] = merge(live.get(step[2:]), item, child_type)
         return out
     existing = {step: item for step, (item, _) in (children(live, part) or {}).items()}
-    new = {
-        s: merge(existing[s], item, child_type) if s in existing else item
-        for s, (item, child_type) in inner.items()
-    }
+    new = {s: merge(existing.get(s), item, child_type) for s, (item, child_type) in inner.items()}
     items = {**existing, **new}
     return [items[step] for step in _merged_order(existing, new)]
 
@@ -312,17 +300,13 @@ def without(value: Any, gone: frozenset[Path], part: FieldType) -> Any:
 
 
 def _conflict(conflicts: list[tuple[Manager, Path]]) -> Conflict:
+    reason = "FieldManagerConflict"
     causes = tuple(
-        Cause(
-            reason="FieldManagerConflict",
-            message=f"conflict with {manager}",
-            field=format_path(path),
-        )
+        Cause(reason=reason, message=f"conflict with {manager}", field=format_path(path))
         for manager, path in conflicts
     )
-    if len(conflicts) == 1:
-        manager, path = conflicts[0]
-        text = f"Apply failed with 1 conflict: conflict with {manager}: {format_path(path)}"
+    if len(causes) == 1:
+        text = f"Apply failed with 1 conflict: {causes[0].message}: {causes[0].field}"
         return Conflict(text, causes=causes)
     lines = []
     for manager in sorted({manager for manager, _ in conflicts}):
@@ -426,9 +410,8 @@ def changed_paths(old: Any, new: Any, part: FieldType, at: Path = ()) -> Iterato
     if at and (before is None or (old is ABSENT and not part.always)):
         yield at
     for step, (item, child_type) in inner.items():
-        yield from changed_paths(
-            (before or {}).get(step, (ABSENT,))[0], item, child_type, (*at, step)
-        )
+        old_item = before[step][0] if before and step in before else ABSENT
+        yield from changed_paths(old_item, item, child_type, (*at, step))
 
 
 def paths_in(value: Any, part: FieldType, at: Path = ()) -> Iterator[Path]:
@@ -450,12 +433,8 @@ def owners_of(entries: Iterable[JSON]) -> Owners:
     """Read ``metadata.managedFields``."""
     out: Owners = {}
     for entry in entries:
-        manager = Manager(
-            entry.get("manager", ""),
-            entry.get("operation", ""),
-            entry.get("apiVersion", ""),
-            entry.get("subresource", ""),
-        )
+        keys = "manager", "operation", "apiVersion", "subresource"
+        manager = Manager(*(entry.get(key, "") for key in keys))
         out[manager] = frozenset(from_fields(entry.get("fieldsV1") or {}))
     return out
 
@@ -485,17 +464,11 @@ def to_fields(paths: frozenset[Path]) -> dict[str, Any]:
     root: dict[str, Any] = {}
     for path in sorted(paths):
         node = root
-        for step in path:
+        for depth, step in enumerate(path):
+            if path[:depth] in paths:  # a leaf needs no marker
+                node["."] = {}
             node = node.setdefault(step, {})
-        node["."] = {}
-    return _without_dots(root)
-
-
-def _without_dots(node: dict[str, Any]) -> dict[str, Any]:
-    """Remove the ``.`` marker from leaf nodes."""
-    if set(node) == {"."}:
-        return {}
-    return {key: _without_dots(item) if key != "." else {} for key, item in node.items()}
+    return root
 
 
 def from_fields(fields: Mapping[str, Any], at: Path = ()) -> Iterator[Path]:

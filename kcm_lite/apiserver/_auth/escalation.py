@@ -61,10 +61,8 @@ def check_escalation(
         return
     else:
         rules = fields.get("rules") or ()
-    request, user_grants = (
-        request._replace(name=new.metadata.name),
-        list(grants(store, user, namespace)),
-    )
+    request = request._replace(name=new.metadata.name)
+    user_grants = list(grants(store, user, namespace))
     held = [rule for grant in user_grants for rule in grant.rules]
     if missing := _missing(held, rules):
         errors = " ".join(grant.error for grant in user_grants if grant.error)

@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import html
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple
 
-from kcm_lite.api._kinds.lookup import plain
+from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api.errors import Forbidden, NotFound
 from kcm_lite.api.golang import aggregate, quote
 from kcm_lite.api.meta import OpenObject
-from kcm_lite.api.scheme import Resource
+from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver._auth.users import MASTERS, User, account_username
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.apiserver.store import Store
@@ -21,7 +21,7 @@ from kcm_lite.apiserver.store import Store
 GROUP = "rbac.authorization.k8s.io"
 
 KINDS = {
-    kind: cast(Resource, plain(f"{GROUP}/v1", kind))
+    kind: resource_of(untyped(f"{GROUP}/v1", kind))
     for kind in ("ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding")
 }
 

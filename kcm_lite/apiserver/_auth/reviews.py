@@ -99,15 +99,13 @@ def review_access(reg: Registry, table: Table, request: Request) -> OpenObject:
 
 def _access_status(store: Store, spec: JSON) -> dict[str, Any]:
     """Return the status of a SubjectAccessReview that has a valid spec."""
-    user = User(spec.get("user") or "", spec.get("groups") or ())
-    return authorize(store, user, _attributes(spec))._asdict()
-
-
-def _attributes(spec: JSON) -> Attributes:
     if (url := spec.get("nonResourceAttributes")) is not None:
-        return Attributes(url.get("verb", ""), path=url.get("path", ""))
-    given = spec["resourceAttributes"]
-    return Attributes(*(given.get(name, "") for name in Attributes._fields[:-1]))
+        attributes = Attributes(url.get("verb", ""), path=url.get("path", ""))
+    else:
+        given = spec["resourceAttributes"]
+        attributes = Attributes(*(given.get(name, "") for name in Attributes._fields[:-1]))
+    user = User(spec.get("user") or "", spec.get("groups") or ())
+    return authorize(store, user, attributes)._asdict()
 
 
 def _validate_access_review(kind: str, namespace: str, spec: JSON) -> Iterator[Cause]:

@@ -171,7 +171,7 @@ def authenticate(
     try:
         valid_for = _common(claims.get("aud", [ISSUER]), audiences)
         user = _bound_user(reg, claims) if "exp" in claims else _legacy_user(reg, claims, token)
-    except Unauthorized as error:
+    except (Unauthorized, NotFound) as error:
         raise Unauthorized(f"[invalid bearer token, {error.message}]") from None
     return user, valid_for
 
@@ -224,10 +224,7 @@ def _legacy_user(reg: Registry, claims: JSON, token: str) -> User:
 
 
 def _account(reg: Registry, namespace: str, name: str, uid: str) -> Object:
-    try:
-        account = find(reg.store.tables[ServiceAccount], namespace, name)
-    except NotFound as error:
-        raise Unauthorized(error.message) from None
+    account = find(reg.store.tables[ServiceAccount], namespace, name)
     if (current := account.metadata.uid) != uid:
         raise Unauthorized(f"service account UID ({current}) does not match claim ({uid})")
     return account

@@ -20,7 +20,7 @@ from kcm_lite.apiserver._plugins.chain import CREATE, PODS, WRITE, enable
 from kcm_lite.apiserver._requests.fieldvalidation import patch_error, validate_fields
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid, key_of
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.apiserver.store import Sink, new_bookmark
+from kcm_lite.apiserver.store import Sink
 
 ORPHANED_PODS = (
     "child pods are preserved by default when jobs are deleted; set propagationPolicy=Background"
@@ -86,11 +86,6 @@ def _pod_log(server: APIServer, request: Request) -> str:
     if node not in server.store.tables[Node].objects:
         raise NotFound(f'pods "{node}" not found')  # sic
     return f"{name} is simulated: it runs no program, so there is no output.\n"
-
-
-def current_bookmark(server: APIServer, kind: type[Object]) -> WatchEvent:
-    """Return a BOOKMARK event for the current ``resourceVersion``."""
-    return new_bookmark(server.store, server.store.tables[kind], {})
 
 
 # ---- safeguards

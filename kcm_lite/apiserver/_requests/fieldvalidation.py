@@ -54,14 +54,9 @@ def duplicate_fields_in_patch(request: Request, duplicates: list[str]) -> list[s
 def unknown_fields_in_patch(
     old: Object, how: str, body: Any, validation: str, api_version: str = ""
 ) -> list[str]:
-    """Return a warning for each unknown field that a patch adds.
+    """Return a warning for each unknown field that a patch of the type ``how`` adds.
 
-    Args:
-        old: The object to patch.
-        how: The patch type.
-        body: The patch.
-        validation: How to handle unknown fields: ``Strict``, ``Warn`` or ``Ignore``.
-        api_version: The version whose schema declares the fields of a custom resource.
+    The schema of ``api_version`` declares the fields of a custom resource.
 
     Raises:
         Invalid: The patch adds unknown fields and validation is ``Strict``.
@@ -94,9 +89,8 @@ def _preview(old: Object, patch_type: str, body: Any) -> Mapping[str, Any] | Non
 
 def patch_error(old: Object, how: str, body: Any, refusal: Invalid) -> Invalid:
     """Return upstream's error for a patch whose result cannot be decoded."""
-    if [cause.field for cause in refusal.causes] != ["patch"]:
-        return refusal
-    if (result := _preview(old, how, body)) is None:
+    undecodable = [cause.field for cause in refusal.causes] == ["patch"]
+    if not undecodable or (result := _preview(old, how, body)) is None:
         return refusal
     try:
         decode(result, type(old))

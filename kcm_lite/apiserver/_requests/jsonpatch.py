@@ -94,38 +94,35 @@ def set_at(document: Any, path: Sequence[str], value: Any, *, insert: bool) -> A
     if not path:
         return value
     part, rest = path[0], path[1:]
-    if isinstance(document, Mapping):
-        if rest and part not in document:
-            raise JSONPatchError(f"missing path: {part}")
-        return {**document, part: set_at(document.get(part), rest, value, insert=insert)}
-    if not isinstance(document, list | tuple):
-        raise JSONPatchError(f"missing path: {part}")
-    index = list_index(document, part, end=insert and not rest)
-    items = list(document)
-    if rest or not insert:
-        items[index] = set_at(items[index], rest, value, insert=insert)
-    else:
-        items.insert(index, value)
-    return items
+    if not rest and isinstance(document, Mapping):
+        return {**document, part: value}
+    if not rest and insert and isinstance(document, list | tuple):
+        index = list_index(document, part, end=True)
+        return [*document[:index], value, *document[index:]]
+    copy, key = _copy_and_key(document, part)
+    copy[key] = set_at(copy[key], rest, value, insert=insert)
+    return copy
 
 
 def remove_at(document: Any, path: Sequence[str]) -> Any:
     """Return a copy of the document with the value at a path removed."""
     if not path:
         raise JSONPatchError("the whole document cannot be removed")
-    part, rest = path[0], path[1:]
-    if isinstance(document, Mapping) and part in document:
-        if rest:
-            return {**document, part: remove_at(document[part], rest)}
-        return {key: value for key, value in document.items() if key != part}
-    if not isinstance(document, list | tuple):
-        raise JSONPatchError(f"missing path: {part}")
-    items, index = list(document), list_index(document, part, end=False)
-    if rest:
-        items[index] = remove_at(items[index], rest)
+    copy, key = _copy_and_key(document, path[0])
+    if path[1:]:
+        copy[key] = remove_at(copy[key], path[1:])
     else:
-        del items[index]
-    return items
+        del copy[key]
+    return copy
+
+
+def _copy_and_key(document: Any, part: str) -> tuple[Any, str | int]:
+    """Return a shallow copy of a map or a list, and the key or index of an existing child."""
+    if isinstance(document, Mapping) and part in document:
+        return dict(document), part
+    if isinstance(document, list | tuple):
+        return list(document), list_index(document, part, end=False)
+    raise JSONPatchError(f"missing path: {part}")
 
 
 def edit_wire_form(old: Object, edit: Callable[[Any], Any]) -> Any:

@@ -21,14 +21,10 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._auth.writes import AUTHORIZATION
 from kcm_lite.apiserver._plugins.chain import enable
-from kcm_lite.apiserver._requests.external import (
-    STRICT_EVENTS,
-    current_bookmark,
-    isolate_watchers,
-    limit_pods,
-)
+from kcm_lite.apiserver._requests.external import STRICT_EVENTS, isolate_watchers, limit_pods
 from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.server import APIServer
+from kcm_lite.apiserver.store import new_bookmark
 from kcm_lite.apiserver.transport import Latency, Watch, send
 from kcm_lite.clock import VirtualClock
 from kcm_lite.eventloop import SECOND, entered, spin
@@ -211,7 +207,7 @@ class Live:
 
     def bookmark(self, watch: Watch, kind: type[Object]) -> None:
         """Send a bookmark to a watch. The bookmark never overtakes earlier events."""
-        send(watch, current_bookmark(self.server, kind))
+        send(watch, new_bookmark(self.server.store, self.server.store.tables[kind], {}))
         self._deliver()
 
 
