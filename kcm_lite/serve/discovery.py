@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 from base64 import b64encode
+from collections.abc import Iterator
 from typing import Any
 
 from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, LATEST, APIResource
@@ -64,44 +65,44 @@ def group_list(served: Kinds) -> dict[str, Any]:
 
 def resource_list(served: Kinds, api_version: str) -> dict[str, Any] | None:
     """Return the resources of a version; None if there is no such version."""
-    resources = []
-    for entry in served.entries():
-        if entry.api_version == api_version:
-            resources += _resources(entry)
+    resources = [item for entry in _entries(served, api_version) for item in _resources(entry)]
     if not resources:
         return None
     head = {"kind": "APIResourceList"} | ({} if api_version == "v1" else {"apiVersion": "v1"})
     return {**head, "groupVersion": api_version, "resources": resources}
 
 
-def _resources(entry: APIResource) -> list[dict[str, Any]]:
-    fields: dict[str, Any] = {"namespaced": entry.namespaced, "kind": entry.kind}
-    main = {
+def _entries(served: Kinds, api_version: str) -> list[APIResource]:
+    return [entry for entry in served.entries() if entry.api_version == api_version]
+
+
+def _resources(entry: APIResource) -> Iterator[dict[str, Any]]:
+    yield {
         "name": entry.plural,
         "singularName": entry.singular or entry.kind.lower(),
-        **fields,
+        "namespaced": entry.namespaced,
+        "kind": entry.kind,
         "verbs": list(entry.verbs),
         **_named(entry),
+        **({"storageVersionHash": _storage_hash(entry)} if "watch" in entry.verbs else {}),
     }
-    if "watch" in entry.verbs:
-        main["storageVersionHash"] = _storage_hash(entry)
-    out = [main]
+    for subresource in _subresources(entry):
+        yield {
+            "name": f"{entry.plural}/{subresource['subresource']}",
+            "singularName": "",
+            "namespaced": entry.namespaced,
+            **{key: value for key, value in subresource["responseKind"].items() if value},
+            "verbs": subresource["verbs"],
+        }
+
+
+def _subresources(entry: APIResource) -> Iterator[dict[str, Any]]:
+    """Yield the description of each subresource in the aggregated format."""
     for name in entry.subresources:
-        version, kind, verbs = SUBRESOURCES.get(name, ("", "", CHANGES))
-        group_version = (
-            dict(zip(("group", "version"), version.split("/"), strict=False)) if version else {}
-        )
-        out.append(
-            {
-                "name": f"{entry.plural}/{name}",
-                "singularName": "",
-                "namespaced": entry.namespaced,
-                **group_version,
-                "kind": kind or entry.kind,
-                "verbs": list(verbs),
-            }
-        )
-    return out
+        api_version, kind, verbs = SUBRESOURCES.get(name, ("", "", CHANGES))
+        group, _, version = api_version.rpartition("/")
+        response_kind = {"group": group, "version": version, "kind": kind or entry.kind}
+        yield {"subresource": name, "responseKind": response_kind, "verbs": list(verbs)}
 
 
 def _named(entry: APIResource) -> dict[str, Any]:
@@ -120,18 +121,11 @@ def aggregated(served: Kinds, core: bool) -> dict[str, Any]:
     items = []
     for group, names in served.groups().items():
         if (group == "") is core:
-            listed = [
-                {
-                    "version": version,
-                    "resources": [
-                        _described(entry)
-                        for entry in served.entries()
-                        if entry.api_version == (f"{group}/{version}" if group else version)
-                    ],
-                    "freshness": "Current",
-                }
-                for version in names
-            ]
+            listed = []
+            for version in names:
+                entries = _entries(served, f"{group}/{version}" if group else version)
+                resources = [_described(entry) for entry in entries]
+                listed.append({"version": version, "resources": resources, "freshness": "Current"})
             items.append({"metadata": {"name": group} if group else {}, "versions": listed})
     return {
         "kind": "APIGroupDiscoveryList",
@@ -142,18 +136,12 @@ def aggregated(served: Kinds, core: bool) -> dict[str, Any]:
 
 
 def _described(entry: APIResource) -> dict[str, Any]:
-    fields: dict[str, Any] = {
+    return {
         "resource": entry.plural,
         "responseKind": {"group": "", "version": "", "kind": entry.kind},
         "scope": "Namespaced" if entry.namespaced else "Cluster",
         "singularResource": entry.singular or entry.kind.lower(),
         "verbs": list(entry.verbs),
         **_named(entry),
+        **({"subresources": list(_subresources(entry))} if entry.subresources else {}),
     }
-    parts = []
-    for name in entry.subresources:
-        api_version, kind, verbs = SUBRESOURCES.get(name, ("", "", CHANGES))
-        group, _, version = api_version.rpartition("/")
-        response_kind = {"group": group, "version": version, "kind": kind or entry.kind}
-        parts.append({"subresource": name, "responseKind": response_kind, "verbs": list(verbs)})
-    return fields | ({"subresources": parts} if parts else {})

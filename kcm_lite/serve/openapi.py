@@ -13,6 +13,7 @@ from functools import cache
 from typing import Any
 
 from kcm_lite.api._codec.fieldtable import Field, fields_of, is_atomic, type_of
+from kcm_lite.api._codec.protobuf import encode_field
 from kcm_lite.api._custom.openapi import METADATA_DESCRIPTIONS, in_version_two, published
 from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, LATEST, APIResource
 
@@ -90,11 +91,9 @@ def schema_of(kind: str, found: dict[str, Schema]) -> Schema:
     if kind in NAMED:
         name = f"io.k8s.apimachinery.pkg.{NAMED[kind]}"
         found[name] = dict(PLAIN[kind])
-        return {"$ref": f"#/components/schemas/{name}"}
-    if "." not in kind:
+    elif "." not in kind:
         return dict(PLAIN[kind])
-    name = schema_name(kind)
-    if name not in found:
+    elif (name := schema_name(kind)) not in found:
         found[name] = {}  # types may refer to themselves
         found[name] = _struct(kind, found)
     return {"$ref": f"#/components/schemas/{name}"}
@@ -132,10 +131,8 @@ def _field(item: Field, found: dict[str, Schema]) -> Schema:
     elif item.keys == ("atomic",):
         out["x-kubernetes-map-type"] = "atomic"
     if item.merge is not None:
-        strategies = [
-            *(["merge"] if item.kind[:2] == "[]" else []),
-            *(["retainKeys"] * item.retain),
-        ]
+        strategies = ["merge"] if item.kind[:2] == "[]" else []
+        strategies += ["retainKeys"] if item.retain else []
         out["x-kubernetes-patch-strategy"] = ",".join(strategies) or "replace"
         if item.merge:
             out["x-kubernetes-patch-merge-key"] = item.merge
@@ -143,28 +140,21 @@ def _field(item: Field, found: dict[str, Schema]) -> Schema:
 
 
 def document(entries: Iterable[APIResource], schemas: Mapping[str, Schema]) -> dict[str, Any]:
-    """Return the OpenAPI document for an API version.
-
-    Args:
-        entries: The resources in that API version.
-        schemas: The schemas of custom resources, by kind.
-    """
+    """Return the OpenAPI document for an API version. ``schemas`` has those of CRDs, by kind."""
     found: dict[str, Schema] = {}
     paths: dict[str, Any] = {}
     for entry in entries:
         group, _, version = entry.api_version.rpartition("/")
         gvk = {"group": group, "version": version, "kind": entry.kind}
-        name = type_of(entry.api_version, entry.kind)
-        if name:
-            ref = schema_of(name, found)
-            found[schema_name(name)]["x-kubernetes-group-version-kind"] = [gvk]
+        if built_in := type_of(entry.api_version, entry.kind):
+            name = schema_name(built_in)
+            schema_of(built_in, found)
         else:
-            own = ".".join([*reversed(group.split(".")), version, entry.kind])
+            name = ".".join([*reversed(group.split(".")), version, entry.kind])
             meta = schema_of("meta.v1.ObjectMeta", found)
-            found[own] = published(schemas.get(entry.kind) or {"type": "object"}, meta)
-            found[own]["x-kubernetes-group-version-kind"] = [gvk]
-            ref = {"$ref": f"#/components/schemas/{own}"}
-        paths |= _paths(entry, gvk, ref)
+            found[name] = published(schemas.get(entry.kind) or {"type": "object"}, meta)
+        found[name]["x-kubernetes-group-version-kind"] = [gvk]
+        paths |= _paths(entry, gvk, {"$ref": f"#/components/schemas/{name}"})
     components = {"schemas": dict(sorted(found.items()))}
     return {"openapi": "3.0.0", "info": INFO, "paths": paths, "components": components}
 
@@ -177,7 +167,7 @@ def _paths(entry: APIResource, gvk: Mapping[str, str], ref: Schema) -> dict[str,
 
     def operation(verb: str) -> dict[str, Any]:
         names = PARAMETERS.get(verb, PARAMETERS["list"])
-        action = {"create": "post", "update": "put", "get": "get"}.get(verb, verb)
+        action = {"create": "post", "update": "put"}.get(verb, verb)
         out: dict[str, Any] = {
             "parameters": [
                 {"name": name, "in": "query", "schema": {"type": "string", "uniqueItems": True}}
@@ -188,14 +178,13 @@ def _paths(entry: APIResource, gvk: Mapping[str, str], ref: Schema) -> dict[str,
             "x-kubernetes-group-version-kind": gvk,
         }
         if verb == "patch":
-            strategies = [
-                f"application/{patch_type}"
-                for patch_type in PATCH_TYPES
-                if _strategic(entry, patch_type)
-            ]
-            body = {"schema": {"type": "object"}}
-            strategies.append("application/apply-patch+yaml")
-            out["requestBody"] = {"content": dict.fromkeys(strategies, body), "required": True}
+            built_in = type_of(entry.api_version, entry.kind)  # the others have no merge keys
+            supported = [name for name in PATCH_TYPES if built_in or "strategic" not in name]
+            content = {
+                f"application/{name}": {"schema": {"type": "object"}}
+                for name in (*supported, "apply-patch+yaml")
+            }
+            out["requestBody"] = {"content": content, "required": True}
         elif verb in ("create", "update"):
             out["requestBody"] = {"content": {"*/*": {"schema": ref}}, "required": True}
         return out
@@ -211,11 +200,6 @@ def _paths(entry: APIResource, gvk: Mapping[str, str], ref: Schema) -> dict[str,
     return out
 
 
-def _strategic(entry: APIResource, patch_type: str) -> bool:
-    """Whether a kind supports a patch type. Custom resources lack strategic merge patch."""
-    return "strategic" not in patch_type or bool(type_of(entry.api_version, entry.kind))
-
-
 @cache
 def _built_in(entries: tuple[APIResource, ...]) -> str:
     return json.dumps(document(entries, {}), separators=(",", ":"))
@@ -229,11 +213,7 @@ def text_of(entries: tuple[APIResource, ...], schemas: Mapping[str, Schema]) -> 
 
 
 def index(versions: Mapping[str, str]) -> dict[str, Any]:
-    """Return the ``/openapi/v3`` index, which lists the URL of each document.
-
-    Args:
-        versions: The document of each API version.
-    """
+    """Return the ``/openapi/v3`` index, which lists the URL of each API version's document."""
     paths = {}
     for version, text in versions.items():
         path = f"{'apis' if '/' in version else 'api'}/{version}"
@@ -251,12 +231,8 @@ def protobuf_two() -> bytes:
     kubectl falls back to this document only for kinds that it did not find elsewhere, so the
     document can be empty.
     """
-
-    def field(number: int, value: bytes) -> bytes:
-        return bytes([number << 3 | 2, len(value)]) + value
-
-    info = field(1, INFO["title"].encode()) + field(2, INFO["version"].encode())
-    return field(1, b"2.0") + field(2, info)
+    info = encode_field(1, INFO["title"].encode()) + encode_field(2, INFO["version"].encode())
+    return encode_field(1, b"2.0") + encode_field(2, info)
 
 
 def _is_custom(schema: Schema) -> bool:

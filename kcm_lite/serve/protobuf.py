@@ -71,12 +71,10 @@ def message(data: bytes, kind: str) -> dict[str, Any]:
         item = known.get(number)
         if item is None:
             continue
+        is_additional_items = kind == CRD_SCHEMA and item.name == "additionalItems"
         if item.inline:
             out |= message(value, item.kind)
-        elif item.json_type in SCHEMA_UNIONS or (kind, item.name) == (
-            CRD_SCHEMA,
-            "additionalItems",
-        ):
+        elif item.json_type in SCHEMA_UNIONS or is_additional_items:
             out[item.name] = _schema_union(value, boolean=item.name != "items")
         elif item.kind[:2] == "[]":
             out.setdefault(item.name, []).append(scalar(value, item.kind[2:]))

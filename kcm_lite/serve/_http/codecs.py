@@ -75,11 +75,7 @@ class ResponseFormat(NamedTuple):
 
 
 def negotiate(accept: str, shapes: Sequence[str] = SHAPES) -> ResponseFormat:
-    """Choose the first supported format in an Accept header.
-
-    Args:
-        accept: The Accept header.
-        shapes: The supported alternatives to the full object.
+    """Choose the first format in an Accept header that is the full object or one of ``shapes``.
 
     Raises:
         NotAcceptable: None of the formats is supported.
@@ -105,12 +101,7 @@ def media_of(content_type: str) -> str:
 
 
 def read_body(body: bytes, content_type: str, kind: type[Object]) -> Any:
-    """Parse a JSON, YAML or protobuf request body.
-
-    Args:
-        body: The raw request body.
-        content_type: The Content-Type header.
-        kind: The expected object type.
+    """Parse a JSON, YAML or protobuf request body, which should be an object of ``kind``.
 
     Raises:
         UnsupportedMediaType: The media type is not supported.
@@ -226,8 +217,7 @@ def status_of(error: StatusError) -> dict[str, Any]:
         status["metadata"]["continue"] = error.continue_token
     if error.reason and error.reason != "Unknown":
         status["reason"] = error.reason
-    details = _details(error)
-    if details is not None:
+    if (details := _details(error)) is not None:
         status["details"] = details
     status["code"] = error.code
     return status
@@ -292,8 +282,6 @@ def table_of(
     """Return a Table with one row per object.
 
     Args:
-        resource: The resource type of the objects.
-        objects: The objects, in row order.
         now: The current time, for computing ages.
         include: How much of the object each row includes: ``None``, ``Metadata`` or ``Object``.
         printed: The ``additionalPrinterColumns`` of a CRD.
@@ -304,10 +292,8 @@ def table_of(
         columns = BUILT_IN["Scale"]
     for obj in objects:
         row, full = Row(obj, now), wire_form(obj)
-        about = (
-            None if include == "None" else full if include == "Object" else partial_metadata(full)
-        )
-        rows.append({"cells": [column.cell(row) for column in columns], "object": about})
+        included = {"None": None, "Object": full}.get(include, partial_metadata(full))
+        rows.append({"cells": [column.cell(row) for column in columns], "object": included})
     return {
         "kind": "Table",
         "apiVersion": "meta.k8s.io/v1",

@@ -112,24 +112,19 @@ async def dispatch(live: Live, call: Call) -> Reply:
     Raises:
         StatusError: The request is malformed, or the server rejected it.
     """
-    resource = call.place.resource
-    entry = live.server.kinds.entry_at(resource.api_version, resource.plural) or entry_of(resource)
-    in_url = (
-        live.server.kinds.entry_at(call.place.api_version, resource.plural)
-        if resource._versions
-        else None
-    )
+    resource, kinds = call.place.resource, live.server.kinds
+    entry = kinds.entry_at(resource.api_version, resource.plural) or entry_of(resource)
+    in_url = kinds.entry_at(call.place.api_version, resource.plural) if resource._versions else None
     if call.place.subresource not in ("", *(in_url or entry).subresources):
         raise NotFound(NOT_FOUND)
-    release = live.server.kinds.release
-    with using(SERVED_RELEASE, release):
+    with using(SERVED_RELEASE, kinds.release):
         request, warnings = _parse(call)
     if is_review(request):
         return Reply(review(live.server.registry, call.token, call.user, request), 201)
 
     def handle(request: Request) -> Response:
         live.snapshots.check(request)
-        with using(SERVED_RELEASE, release):
+        with using(SERVED_RELEASE, kinds.release):
             return live.skipped.respond(live.server, request)
 
     response: Response = await live.call(request, handle)
@@ -231,19 +226,16 @@ def split_path(served: Kinds, path: str) -> tuple[str, list[str]]:
         UnknownPath: No group has this path.
         NotFound: The group has no such version.
     """
-    parts = [part for part in path.split("/") if part]
-    if parts[:1] == ["api"] and len(parts) > 1:
-        if parts[1] != "v1":
+    match [part for part in path.split("/") if part]:
+        case ["api", "v1", *rest]:
+            return "v1", rest
+        case ["api", _, *_]:
             raise NotFound(NOT_FOUND)
-        return "v1", parts[2:]
-    if parts[:1] != ["apis"] or len(parts) < 3:
-        raise UnknownPath
-    group, version, *rest = parts[1:]
-    if not group or group not in (known := served.groups()):
-        raise UnknownPath
-    if version not in known[group]:
-        raise NotFound(NOT_FOUND)
-    return f"{group}/{version}", rest
+        case ["apis", group, version, *rest] if group in (known := served.groups()):
+            if version not in known[group]:
+                raise NotFound(NOT_FOUND)
+            return f"{group}/{version}", rest
+    raise UnknownPath
 
 
 def split_namespace(parts: list[str]) -> tuple[str, list[str]]:
