@@ -12,8 +12,6 @@ from functools import partial
 from pathlib import Path
 from secrets import token_urlsafe
 
-from aiohttp import web
-
 from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import Service, ServicePort, ServiceSpec
@@ -25,7 +23,6 @@ from kcm_lite.apiserver._plugins.podsecurity import POD_SECURITY
 from kcm_lite.apiserver._plugins.servicenetwork import create_service_network
 from kcm_lite.manager._runtime.gc import collect
 from kcm_lite.manager._runtime.process import ProcessRunner, interruptible, raise_connection_limits
-from kcm_lite.manager._security.pki import self_signed, server_tls_context
 from kcm_lite.reconcile.loop import Sign
 from kcm_lite.serve._cluster.fieldowners import FIELD_OWNERS
 from kcm_lite.serve._cluster.generatedsecrets import excuse_generated_secrets
@@ -33,7 +30,8 @@ from kcm_lite.serve._cluster.live import GuardedLive
 from kcm_lite.serve._cluster.nodeleases import restore_node_leases
 from kcm_lite.serve._cluster.notices import SkippedChecks
 from kcm_lite.serve._cluster.retention import Compactor, expire_events
-from kcm_lite.serve._http.handler import ApiHandler
+from kcm_lite.serve._http.handler import HOST as HOST
+from kcm_lite.serve._http.handler import ApiHandler, certificate, listening
 from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
 from kcm_lite.sim._network.loadbalancers import assign_load_balancers
@@ -44,12 +42,8 @@ from kcm_lite.sim.scenario._setup.served import ServedCluster
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import populate
 
-HOST = "127.0.0.1"
-
 _MAX_TRACE_RECORDS = 100_000
 """The number of trace records to keep. Without a limit, the trace would grow indefinitely."""
-
-_MAX_HEADER_BYTES = 1 << 20  # as in kube-apiserver; long selectors exceed aiohttp's 8 kB
 
 MANAGER = "kube-controller-manager"
 LEASE_SECONDS = 2**31 - 1
@@ -157,8 +151,7 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
         OSError: The port is taken, or the kubeconfig cannot be written without losing data.
     """
     raise_connection_limits()
-    chain, key = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
-    root_ca = chain[chain.rindex(b"-----BEGIN CERTIFICATE-----") :]
+    _, root_ca = certificate()
     token, reject = token_urlsafe(), settings.skipped_checks == "error"
     skipped = SkippedChecks(reject=reject, services=settings._webhook_services)
     with interruptible():  # a large scenario is slow to load
@@ -177,26 +170,12 @@ async def run(scenario: Scenario, settings: Settings, say: Callable[[str], None]
         live = GuardedLive(cluster, settings.speed, skipped)
         cleanup.push_async_callback(live.runner.close)
         handler = ApiHandler(live, token, cluster=cluster)
-        runner = web.AppRunner(
-            handler.application(),
-            access_log=None,
-            shutdown_timeout=1.0,
-            handler_cancellation=True,
-            max_line_size=_MAX_HEADER_BYTES,
-            max_field_size=_MAX_HEADER_BYTES,
-        )
-        await runner.setup()
-        cleanup.push_async_callback(runner.cleanup)
-        site = web.TCPSite(runner, HOST, settings.port, ssl_context=server_tls_context(chain, key))
-        await site.start()
-        port = runner.addresses[0][1]
-        handler.address = f"{HOST}:{port}"
-        text = kubeconfig(f"https://{handler.address}", root_ca, token, cluster.namespace)
+        url = await cleanup.enter_async_context(listening(handler, settings.port, grace_period=1.0))
         path = settings.kubeconfig or cleanup.enter_context(temporary_path(say))
         check_path(path)
         with interruptible():  # a named pipe blocks until it has a reader
-            write_private(path, text)
-        say(f"Serving a simulated cluster on https://{handler.address}; stop it with Ctrl-C.")
+            write_private(path, kubeconfig(url, root_ca, token, cluster.namespace))
+        say(f"Serving a simulated cluster on {url}; stop it with Ctrl-C.")
         say(f"export KUBECONFIG={shlex.quote(str(path))}")
         compactor = Compactor(cluster, _MAX_TRACE_RECORDS)
         cleanup.callback(asyncio.create_task(compactor.run()).cancel)

@@ -5,8 +5,12 @@ from __future__ import annotations
 import hashlib
 import json
 import logging
-from collections.abc import Awaitable, Iterable, Mapping, Sequence
+import ssl
+from collections.abc import AsyncIterator, Awaitable, Iterable, Mapping, Sequence
+from contextlib import asynccontextmanager
 from dataclasses import replace
+from datetime import UTC, datetime
+from functools import cache
 from typing import Any
 
 import msgspec
@@ -23,6 +27,9 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, WatchEvent
 from kcm_lite.apiserver._auth.rbac import Denied
 from kcm_lite.apiserver._auth.reviews import REVIEWS
+from kcm_lite.apiserver.server import APIServer
+from kcm_lite.client.metrics import Registry
+from kcm_lite.manager._security.pki import self_signed, server_tls_context
 from kcm_lite.serve import discovery, openapi
 from kcm_lite.serve._cluster.live import Live
 from kcm_lite.serve._cluster.notices import Notices
@@ -38,7 +45,6 @@ from kcm_lite.serve._http.codecs import (
     warning_header,
 )
 from kcm_lite.serve._http.control import CONTROL_PREFIX, handle_control
-from kcm_lite.serve._http.metrics import metrics_text
 from kcm_lite.serve._http.rest import (
     NOT_ALLOWED,
     NOT_FOUND,
@@ -55,24 +61,21 @@ from kcm_lite.serve._http.rest import (
 from kcm_lite.serve._http.watches import Broken, begin, stream
 from kcm_lite.sim.cluster import Cluster
 
+HOST = "127.0.0.1"
+
 MAX_CACHED_EVENTS = 256
 """The maximum number of serialized watch events to cache."""
 
 HEALTH = ("/healthz", "/livez", "/readyz")
 
+_MAX_HEADER_BYTES = 1 << 20  # as in kube-apiserver; long selectors exceed aiohttp's 8 kB
 _CACHE_HEADERS = {"Cache-Control": "public", "Vary": "Accept"}
 
 log = logging.getLogger("kcm_lite.serve")
 
 
 class ApiHandler:
-    """The HTTP API of a simulated cluster.
-
-    Args:
-        live: The cluster.
-        token: The administrator's bearer token.
-        address: The server's host and port.
-    """
+    """The HTTP API of a simulated cluster, at a host and port. ``token`` is the administrator's."""
 
     def __init__(
         self, live: Live, token: str, address: str = "", *, cluster: Cluster | None = None
@@ -97,12 +100,12 @@ class ApiHandler:
             return web.Response(status=404, text="404 page not found\n")
         except web.HTTPRequestEntityTooLarge:
             text = f"Request entity too large: limit is {MAX_REQUEST_BYTES}"
-            return self._error_response(TooLarge(text))
+            return _error_response(TooLarge(text))
         except Denied as error:
             self._denied.add(error.message)
             return _json_response(status_of(error) | {"details": error.details}, error.code)
         except StatusError as error:
-            return self._error_response(error)
+            return _error_response(error)
         except Broken:
             return _abort(request)
         except OSError as error:  # an injected fault: the client gets no response
@@ -111,14 +114,7 @@ class ApiHandler:
         except Exception as error:
             failure = self.live.errors.report(error, f"{request.method} {request.raw_path!r:.200}")
             # A watch has already sent its status line.
-            return _abort(request) if request.writer.output_size else self._error_response(failure)
-
-    def _error_response(self, error: StatusError) -> web.Response:
-        headers = [("Warning", warning_header(text)) for text in error._warnings]
-        if error.retry_after:
-            headers.append(("Retry-After", str(error.retry_after)))
-        status = status_of(error)
-        return _json_response(status, status=status["code"], headers=headers)
+            return _abort(request) if request.writer.output_size else _error_response(failure)
 
     async def _handle(self, request: web.Request) -> web.StreamResponse:
         path = request.path
@@ -129,7 +125,7 @@ class ApiHandler:
             body = await handle_control(request, user, self.live, self._cluster, self._denied)
             return _json_response(body)
         if path == "/metrics":
-            return web.Response(text=metrics_text(self.live.server))
+            return web.Response(text=_metrics(self.live.server))
         accept = request.headers.get("Accept", "")
         if path == "/openapi/v2" and "proto-openapi.spec.v2" in accept.partition(",")[0]:
             document = openapi.protobuf_two()
@@ -183,11 +179,8 @@ class ApiHandler:
         return []
 
     async def _converted(self, objects: Sequence[Object], call: Call) -> Sequence[Object]:
-        """Convert stored objects to the requested version, if a webhook does that."""
-        webhooks = self.live.skipped.webhooks
-        if (converter := webhooks.converter(call.place.resource.type)) is None:
-            return objects
-        return await webhooks.in_version(converter, objects, call.place.api_version)
+        kind, version = call.place.resource.type, call.place.api_version
+        return await self.live.skipped.webhooks.in_version(kind, objects, version)
 
     def _discovery(self, path: str, form: ResponseFormat) -> web.Response | None:
         """Serve the version, discovery and OpenAPI endpoints. Return None for other paths."""
@@ -323,6 +316,43 @@ class ApiHandler:
         return response
 
 
+@cache
+def certificate() -> tuple[ssl.SSLContext, bytes]:
+    """Return the TLS context that this process serves with, and its root CA in PEM format."""
+    chain, key = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
+    return server_tls_context(chain, key), chain[chain.rindex(b"-----BEGIN CERTIFICATE-----") :]
+
+
+@asynccontextmanager
+async def listening(handler: ApiHandler, port: int, grace_period: float) -> AsyncIterator[str]:
+    """Serve HTTPS, and yield the URL. Afterward, requests have ``grace_period`` seconds to end."""
+    runner = web.AppRunner(
+        handler.application(),
+        access_log=None,
+        shutdown_timeout=grace_period,
+        handler_cancellation=True,
+        max_line_size=_MAX_HEADER_BYTES,
+        max_field_size=_MAX_HEADER_BYTES,
+    )
+    await runner.setup()
+    try:
+        await web.TCPSite(runner, HOST, port, ssl_context=certificate()[0]).start()
+        handler.address = f"{HOST}:{runner.addresses[0][1]}"
+        yield f"https://{handler.address}"
+    finally:
+        await runner.cleanup()
+
+
+def _metrics(server: APIServer) -> str:
+    """Return the number of stored objects of each resource, in the Prometheus text format."""
+    metrics = Registry()
+    stored = metrics.gauge("apiserver_storage_objects", "Number of stored objects.", ["resource"])
+    for resource in server.kinds:
+        count = len(server.store.tables[resource.type].objects)
+        stored.with_labels(resource.group_resource).set(count)
+    return metrics.expose()
+
+
 def _version(release: str) -> dict[str, str]:
     """Return the ``/version`` document of a cluster that emulates a Kubernetes version."""
     if release == LATEST:
@@ -374,6 +404,14 @@ def _json_response(
     # No charset parameter: some clients recognize a Status only by the exact media type.
     body = _json_line(document)
     return web.Response(status=status, headers=headers, body=body, content_type=JSON)
+
+
+def _error_response(error: StatusError) -> web.Response:
+    headers = [("Warning", warning_header(text)) for text in error._warnings]
+    if error.retry_after:
+        headers.append(("Retry-After", str(error.retry_after)))
+    status = status_of(error)
+    return _json_response(status, status=status["code"], headers=headers)
 
 
 def _warnings(call: Call, texts: Iterable[str] = ()) -> list[tuple[str, str]]:

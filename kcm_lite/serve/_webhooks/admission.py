@@ -23,6 +23,7 @@ from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver._auth.users import UserRequest
 from kcm_lite.apiserver._plugins.chain import forbidden
 from kcm_lite.apiserver._plugins.matching import (
+    JSON,
     Write,
     configured,
     fields_of,
@@ -37,15 +38,8 @@ from kcm_lite.apiserver.server import APIServer
 from kcm_lite.controllers.namespace import AGENT as NAMESPACE_CONTROLLER
 from kcm_lite.serve._webhooks.client import CallError, Services, endpoint_of
 from kcm_lite.serve._webhooks.conversion import Converter
-from kcm_lite.serve._webhooks.exchange import (
-    Call,
-    Exchange,
-    internal_error,
-    review_version,
-)
+from kcm_lite.serve._webhooks.exchange import Call, Progress, internal_error, review_version
 from kcm_lite.serve._webhooks.review import Verdict, admission_request
-
-JSON = Mapping[str, Any]
 
 
 class _Invocation(NamedTuple):
@@ -63,7 +57,6 @@ class Admission:
     Attributes:
         request: The request as it arrived. Verbs change it before they pass it to plugins.
         exchange: The answers so far, or None if the request cannot wait for webhooks.
-        dry_run: Whether the client asked for a dry run.
         report: Logs a webhook that is not called.
         log: Logs a failed call that the failure policy ignores.
     """
@@ -72,8 +65,7 @@ class Admission:
     services: Services
     request: Request
     converter: Converter | None
-    exchange: Exchange | None
-    dry_run: bool
+    exchange: Progress | None
     report: Callable[[str], None]
     log: Callable[[str], None]
 
@@ -150,7 +142,7 @@ class Admission:
             cause = f" for a write by {quote(self.request.agent)}" if endpoint else ""
             self._skip(f"{description}{cause}{unless_conditions(webhook)}")
             return None
-        request = admission_request(write, version, self.dry_run)
+        request = admission_request(write, version, self.exchange.dry_run)
         request["object"] = new and self._document(new, version, operation)
         request["oldObject"] = old and self._document(old, version, operation)
         if not self._conditions_hold(description, webhook, write, request):
@@ -212,12 +204,10 @@ class Admission:
         if type(obj) is not self.request.type:
             return wire_form(obj)
         if self.converter and self.exchange:
-            source = obj if operation == "DELETE" else marked(obj, self._version(self.converter))
+            requested = self.converter.version_for(self.request)
+            source = obj if operation == "DELETE" else marked(obj, requested)
             obj = self.converter.convert(self.exchange, [source], version)[0]
         return from_storage_version(resource_of(obj), version, wire_form(obj))
-
-    def _version(self, converter: Converter) -> str:
-        return self.request.api_version or converter.storage_version
 
     def _patched(self, invocation: _Invocation, obj: Object | None, patch: list[JSON]) -> Object:
         """Apply a webhook's patch, and set the defaults of any fields that it added."""
@@ -239,7 +229,7 @@ class Admission:
         except (JSONPatchError, BadRequest) as error:
             raise internal_error(str(error)) from None
         if self.converter and self.exchange:
-            target = self._version(self.converter)
+            target = self.converter.version_for(self.request)
             new = self.converter.convert(self.exchange, [marked(new, version)], target)[0]
         new = in_namespace(resource, obj.metadata.namespace, new)
         # These were checked before admission, so a webhook must not change them.

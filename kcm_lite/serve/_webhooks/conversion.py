@@ -24,7 +24,7 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, OpenObject, object_key, replace
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheme import Resource
+from kcm_lite.api.scheme import BY_TYPE, Resource
 from kcm_lite.api.validation.field import aggregate
 from kcm_lite.api.validation.meta import validate_annotations, validate_labels
 from kcm_lite.apiserver.admission import quotas
@@ -61,6 +61,10 @@ class Converter(NamedTuple):
         name = quote(self.resource.group_resource)
         return f"kcm-lite did not call the conversion webhook of the CRD {name}"
 
+    def version_for(self, request: Request) -> str:
+        """Return the API version in which a request sees objects."""
+        return request.api_version or self.storage_version
+
     def convert(self, exchange: Exchange, objects: Sequence[Object], target: str) -> list[Object]:
         """Return marked objects in another version, without marks.
 
@@ -85,10 +89,8 @@ class Converter(NamedTuple):
                 raise CallError(result.message or status)
         except CallError as error:
             raise StatusError(f"{source} failed: {error}") from None
-        if len(results := response.converted_objects or []) != len(documents):
-            raise StatusError(
-                f"{source} returned {len(results)} objects, expected {len(documents)}"
-            )
+        if (count := len(results := response.converted_objects or [])) != len(documents):
+            raise StatusError(f"{source} returned {count} objects, expected {len(documents)}")
         for i, document in zip(positions, results, strict=True):
             try:
                 converted[i] = self._read(document, objects[i], target)
@@ -119,16 +121,16 @@ def _without_timestamps(document: dict[str, Any]) -> dict[str, Any]:
     return {**document, "metadata": metadata}
 
 
-def converter_of(store: Store, resource: Resource, services: Services) -> Converter | None:
+def converter_of(store: Store, services: Services, kind: type[Object]) -> Converter | None:
     """Return the conversion webhook that a kind has now, if any."""
-    if not resource._versions:
+    if (resource := BY_TYPE.get(kind)) is None or not resource._versions:
         return None
     crd = store.tables[DEFINITIONS.type].objects.get(resource.group_resource)
     spec = crd.extra["spec"] if isinstance(crd, OpenObject) else {}
     if (conversion := spec.get("conversion") or {}).get("strategy") != "Webhook":
         return None
     return Converter(
-        store.tables[resource.type].resource,
+        store.tables[kind].resource,
         endpoint_of(conversion["webhook"]["clientConfig"], services),
         review_version(conversion["webhook"]["conversionReviewVersions"]),
         f"{resource.group}/{storage_name(spec)[0]}",
@@ -144,8 +146,7 @@ def serve_converted(
     exchange, a new object is stored as it is, and is converted when a client reads it.
     """
     resource, table = converter.resource, reg.store.tables[request.type]
-    version = request.api_version or converter.storage_version
-    key = key_of(request.namespace, request.name)
+    version, key = converter.version_for(request), key_of(request.namespace, request.name)
     scratch = _scratch(reg, table)
     copied = scratch.store.tables[request.type]
     if (old := table.objects.get(key) if request.verb != "create" else None) is not None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Sequence
-from functools import reduce
+from functools import partial, reduce
 from typing import Any
 
 from kcm_lite.api._codec.serial import convert, to_wire
@@ -13,7 +13,6 @@ from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, object_key, replace
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheme import BY_TYPE
 from kcm_lite.apiserver._plugins.chain import WRITE, enable
 from kcm_lite.apiserver._plugins.matching import PHASES, TYPES
 from kcm_lite.apiserver.deletion import begin, check_preconditions
@@ -23,8 +22,9 @@ from kcm_lite.apiserver.server import APIServer, route
 from kcm_lite.apiserver.subresources import scale_of, with_replicas
 from kcm_lite.serve._webhooks.admission import Admission
 from kcm_lite.serve._webhooks.client import Services, WebhookClient
-from kcm_lite.serve._webhooks.conversion import Converter, converter_of, serve_converted
-from kcm_lite.serve._webhooks.exchange import Exchange, Suspended
+from kcm_lite.serve._webhooks.conversion import converter_of, serve_converted
+from kcm_lite.serve._webhooks.exchange import Exchange, Progress, Suspended
+from kcm_lite.sim.faults.wire import Answer
 
 _WITH_PLUGINS = frozenset({"", "status", "approval"})
 """The subresources for which the verbs run admission plugins. Scaling counts as an update."""
@@ -36,26 +36,11 @@ class Eviction(OpenObject, frozen=True):
     API_VERSION = "policy/v1"
 
 
-class Progress(Exchange):
-    """What a request keeps between its attempts.
-
-    Attributes:
-        seed: Gives every attempt the same generated name and UID.
-        deletions: The objects that a deletecollection has yet to delete, and those it has deleted.
-    """
-
-    def __init__(self, request: Request, seed: int) -> None:
-        super().__init__()
-        self.seed = seed
-        self.dry_run = request.dry_run  # --skipped-checks=error adds a dry run of its own
-        self.deletions: dict[bool, tuple[list[Object], list[Object]]] = {}
-
-
 class Webhooks:
     """Adds webhooks to an API server.
 
-    Only a request that `attempt` runs can wait for a webhook. The simulated kubelets, the scheduler
-    and the initial manifests call the server directly, so their webhooks are skipped checks.
+    Only a `suspendable` handler can wait for a webhook. The simulated kubelets, the scheduler and
+    the initial manifests call the server directly, so their webhooks are skipped checks.
 
     Args:
         server: The API server, whose ``handle`` method is wrapped.
@@ -73,27 +58,16 @@ class Webhooks:
     ) -> None:
         self._server, self._services, self._report, self._log = server, services, report, log
         self.client = WebhookClient()
+        self.converter = partial(converter_of, server.store, services)
         self._progress: Progress | None = None
         self._admission: Admission | None = None
         kinds = *(TYPES[f"{phase}WebhookConfiguration"] for phase in PHASES), DEFINITIONS.type
         self._tables = [server.store.tables[kind] for kind in kinds]
         self._next = server.handle
         server.handle = self._handle  # type: ignore[method-assign]
-        enable(
-            server.registry,
-            Plugin(
-                "MutatingAdmissionWebhook", WRITE, subresources=_WITH_PLUGINS, admit=self._admit
-            ),
-            Plugin(
-                "ValidatingAdmissionWebhook", WRITE, subresources=_WITH_PLUGINS, check=self._check
-            ),
-        )
-
-    def converter(self, kind: type[Object]) -> Converter | None:
-        """Return the conversion webhook of a kind, if it has one."""
-        if (resource := BY_TYPE.get(kind)) is None:
-            return None
-        return converter_of(self._server.store, resource, self._services)
+        webhooks = partial(Plugin, verbs=WRITE, subresources=_WITH_PLUGINS)
+        enable(server.registry, webhooks("MutatingAdmissionWebhook", admit=self._admit))
+        enable(server.registry, webhooks("ValidatingAdmissionWebhook", check=self._check))
 
     def may_apply(self, request: Request) -> bool:
         """Whether a request could need a webhook. `in_version` converts what is only read."""
@@ -106,33 +80,34 @@ class Webhooks:
             or (definitions.objects and self.converter(request.type))
         )
 
-    def begin(self, request: Request) -> Progress:
-        """Return the state for the attempts of a new request."""
-        return Progress(request, self._server.registry.rng.getrandbits(64))
+    def suspendable(self, handler: Answer, request: Request) -> Answer:
+        """Wrap the handler that passes a new request to the server.
 
-    def attempt(
-        self, progress: Progress, handler: Callable[[Request], Any], request: Request
-    ) -> Any:
-        """Run a handler that passes a request to the server.
-
-        Raises:
-            Suspended: Run it again after the calls have been sent.
+        When the result raises `Suspended`, send the calls and run it again.
         """
-        self._progress = progress
-        try:
-            return handler(request)
-        finally:
-            self._progress = None
+        seed = self._server.registry.rng.getrandbits(64)
+        progress = Progress(self.client, seed, dry_run=request.dry_run)
+
+        def attempt(request: Request) -> Any:
+            self._progress = progress
+            try:
+                return handler(request)
+            finally:
+                self._progress = None
+
+        return attempt
 
     async def in_version(
-        self, converter: Converter, objects: Sequence[Object], api_version: str
-    ) -> list[Object]:
-        """Convert stored objects for a response."""
-        exchange = Exchange()
+        self, kind: type[Object], objects: Sequence[Object], api_version: str
+    ) -> Sequence[Object]:
+        """Convert stored objects for a response, if their kind has a conversion webhook."""
+        if (converter := self.converter(kind)) is None:
+            return objects
+        exchange = Exchange(self.client)
         try:
             return converter.convert(exchange, objects, api_version)
         except Suspended as suspended:
-            await exchange.send(self.client, suspended.calls)
+            await suspended.send()
         return converter.convert(exchange, objects, api_version)
 
     def _handle(self, request: Request) -> Any:
@@ -142,33 +117,26 @@ class Webhooks:
         reg, converter = self._server.registry, self.converter(request.type)
         if converter and not converter.endpoint:
             converter = None
-        dry_run = progress.dry_run if progress else request.dry_run
         admission = Admission(
-            self._server,
-            self._services,
-            request,
-            converter,
-            progress,
-            dry_run,
-            self._report,
-            self._log,
+            self._server, self._services, request, converter, progress, self._report, self._log
         )
         # A watcher's nested request cannot wait, because the outer one has been stored.
         self._progress, self._admission, rng = None, admission, reg.rng
         if progress and request.verb != "deletecollection":
             reg.rng = random.Random(progress.seed)
         try:
-            return self._serve(admission, progress)
+            return self._serve(admission)
         finally:
             self._progress, self._admission, reg.rng = progress, outer, rng
 
-    def _serve(self, admission: Admission, progress: Progress | None) -> Any:
+    def _serve(self, admission: Admission) -> Any:
         """Admit the requests that admission plugins do not see, and handle the request."""
-        request = admission.request
+        request, converter, progress = admission.request, admission.converter, admission.exchange
         route(request.type, request.verb, request.subresource)
         if request.verb == "deletecollection":
-            return self._delete_collection(admission, progress.deletions if progress else {})
-        old = self._stored(request.type, key_of(request.namespace, request.name))
+            return self._delete_collection(admission)
+        key = key_of(request.namespace, request.name)
+        old = self._server.store.tables[request.type].objects.get(key)
         if request.verb == "delete" and old is not None:
             self._admit_delete(admission, old)
         elif request.subresource == "finalize" and old is not None:
@@ -177,15 +145,11 @@ class Webhooks:
             request = replace(request, body=admission.admit(request.body, None))
         elif request.subresource == "eviction":
             request = replace(request, options=_admit_eviction(admission))
-        elif admission.converter and request.verb != "delete" and self.may_apply(request):
-            version = request.api_version or admission.converter.storage_version
-            if progress is None and old is not None and version_of(old) != version:
-                self._report(admission.converter.skipped())
-            return serve_converted(self._server.registry, admission.converter, progress, request)
+        elif converter and request.verb != "delete" and self.may_apply(request):
+            if progress is None and old and version_of(old) != converter.version_for(request):
+                self._report(converter.skipped())
+            return serve_converted(self._server.registry, converter, progress, request)
         return self._next(request)
-
-    def _stored(self, kind: type[Object], key: str) -> Object | None:
-        return self._server.store.tables[kind].objects.get(key)
 
     def _admit_delete(self, admission: Admission, old: Object) -> None:
         request = admission.request
@@ -196,11 +160,10 @@ class Webhooks:
         if not is_pending and request.agent != AGENT:  # the server's own cleanup is exempt
             admission.admit(None, old)
 
-    def _delete_collection(
-        self, admission: Admission, deletions: dict[bool, tuple[list[Object], list[Object]]]
-    ) -> tuple[Object, ...]:
+    def _delete_collection(self, admission: Admission) -> tuple[Object, ...]:
         """Admit and delete one object after another, and stop at the first rejection."""
-        request = admission.request
+        request, table = admission.request, self._server.store.tables[admission.request.type]
+        deletions = admission.exchange.deletions if admission.exchange else {}
         if request.dry_run not in deletions:
             listed = self._next(replace(request, verb="list")).items
             if not listed:
@@ -208,7 +171,7 @@ class Webhooks:
             deletions[request.dry_run] = list(reversed(listed)), []
         remaining, deleted = deletions[request.dry_run]
         while remaining:
-            if (old := self._stored(request.type, object_key(remaining[-1]))) is not None:
+            if (old := table.objects.get(object_key(remaining[-1]))) is not None:
                 self._admit_delete(admission, old)
                 namespace, name = old.metadata.namespace, old.metadata.name
                 single = replace(request, verb="delete", namespace=namespace, name=name)

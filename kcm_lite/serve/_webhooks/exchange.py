@@ -9,7 +9,8 @@ from __future__ import annotations
 import asyncio
 import json
 import time
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Hashable, Mapping, Sequence
+from functools import partial
 from typing import Any, Generic, NamedTuple, TypeVar
 from uuid import uuid4
 
@@ -17,6 +18,7 @@ import msgspec
 
 from kcm_lite.api.errors import Cause, InternalError, ServerTimeout
 from kcm_lite.api.golang import quote
+from kcm_lite.api.meta import Object
 from kcm_lite.serve._webhooks.client import CallError, Endpoint, WebhookClient
 
 T = TypeVar("T", bound="Response")
@@ -42,10 +44,14 @@ class Call(NamedTuple):
 
 
 class Suspended(BaseException):
-    """The request needs answers. This is not an error, so ``except Exception`` lets it through."""
+    """The request needs answers. This is not an error, so ``except Exception`` lets it through.
 
-    def __init__(self, calls: Sequence[Call]) -> None:
-        self.calls = calls
+    Attributes:
+        send: Calls the webhooks, records their answers, and returns the errors of the failed calls.
+    """
+
+    def __init__(self, send: Callable[[], Coroutine[Any, Any, list[CallError]]]) -> None:
+        self.send = send
 
 
 class InvalidResponse(CallError):
@@ -69,7 +75,8 @@ class _Review(msgspec.Struct, Generic[T], rename="camel"):
 class Exchange:
     """The answers that one request has received."""
 
-    def __init__(self) -> None:
+    def __init__(self, client: WebhookClient) -> None:
+        self._client = client
         self._answers: dict[Hashable, tuple[str, bytes] | CallError] = {}
         self._deadline = time.monotonic() + REQUEST_TIMEOUT
 
@@ -78,7 +85,7 @@ class Exchange:
         if missing := [call for call in calls if call.key not in self._answers]:
             if time.monotonic() > self._deadline:
                 raise ServerTimeout("Timeout: request did not complete within requested timeout")
-            raise Suspended(missing)
+            raise Suspended(partial(self._send, missing))
 
     def response(self, call: Call, kind: type[T]) -> T:
         """Return the response to a call, or suspend the request.
@@ -106,20 +113,33 @@ class Exchange:
                 raise InvalidResponse(f"expected webhook response of {expected}, got {got}")
         return response
 
-    async def send(self, client: WebhookClient, calls: Sequence[Call]) -> list[CallError]:
-        """Call the webhooks, record their answers, and return the errors of the failed calls."""
-
-        async def send_one(call: Call) -> None:
-            request = {"uid": (uid := str(uuid4())), **call.request}
-            review = {"kind": call.kind, "apiVersion": call.api_version, "request": request}
-            try:
-                body = await client.post(call.endpoint, json.dumps(review).encode(), call.timeout)
-                self._answers[call.key] = uid, body
-            except CallError as error:
-                self._answers[call.key] = error
-
-        await asyncio.gather(*map(send_one, calls))
+    async def _send(self, calls: Sequence[Call]) -> list[CallError]:
+        await asyncio.gather(*map(self._send_one, calls))
         return [a for call in calls if isinstance(a := self._answers[call.key], CallError)]
+
+    async def _send_one(self, call: Call) -> None:
+        request = {"uid": (uid := str(uuid4())), **call.request}
+        review = {"kind": call.kind, "apiVersion": call.api_version, "request": request}
+        try:
+            body = await self._client.post(call.endpoint, json.dumps(review).encode(), call.timeout)
+            self._answers[call.key] = uid, body
+        except CallError as error:
+            self._answers[call.key] = error
+
+
+class Progress(Exchange):
+    """What a write keeps between its attempts.
+
+    Attributes:
+        seed: Gives every attempt the same generated name and UID.
+        dry_run: Whether the client asked for a dry run. ``--skipped-checks=error`` adds its own.
+        deletions: The objects that a deletecollection has yet to delete, and those it has deleted.
+    """
+
+    def __init__(self, client: WebhookClient, seed: int, *, dry_run: bool) -> None:
+        super().__init__(client)
+        self.seed, self.dry_run = seed, dry_run
+        self.deletions: dict[bool, tuple[list[Object], list[Object]]] = {}
 
 
 def review_version(accepted: Sequence[str]) -> str:

@@ -76,9 +76,8 @@ class Verdict(Response):
     def operations(self) -> list[Mapping[str, Any]]:
         """Return the decoded JSON patch, or raise `CallError`."""
         try:
-            return (
-                msgspec.json.decode(self.patch or b"[]", type=list[Mapping[str, Any]] | None) or []
-            )
+            decoded = msgspec.json.decode(self.patch or b"[]", type=list[Mapping[str, Any]] | None)
+            return decoded or []
         except (ValueError, RecursionError) as error:
             raise _UndecodablePatch(str(error)) from None
 

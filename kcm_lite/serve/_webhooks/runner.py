@@ -3,22 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
-from functools import partial
+from collections.abc import Callable
 from typing import Any
 
 from kcm_lite.api.request import Request
-from kcm_lite.serve._webhooks.dispatch import Progress, Webhooks
-from kcm_lite.serve._webhooks.exchange import Call, Suspended
+from kcm_lite.serve._webhooks.dispatch import Webhooks
+from kcm_lite.serve._webhooks.exchange import Suspended
 from kcm_lite.sim.faults.wire import Answer
 
 
 class Runner:
     """Runs requests on the cluster's event loop, and calls their webhooks on the real one.
 
-    Args:
-        webhooks: The API server's webhooks.
-        resume: Runs a function on the cluster's event loop.
+    ``resume`` runs a function on the cluster's event loop.
 
     Attributes:
         suspended: The requests whose calls `start_calls` has yet to start.
@@ -26,7 +23,7 @@ class Runner:
 
     def __init__(self, webhooks: Webhooks, resume: Callable[[Callable[[], None]], None]) -> None:
         self._webhooks, self._resume = webhooks, resume
-        self.suspended: list[tuple[Progress, Sequence[Call], Callable[[], None]]] = []
+        self.suspended: list[tuple[Suspended, Callable[[], None]]] = []
         self._tasks: set[asyncio.Task[None]] = set()
 
     @property
@@ -45,13 +42,13 @@ class Runner:
         if not self._webhooks.may_apply(request):
             respond(handler)
             return
-        progress = self._webhooks.begin(request)
+        handler = self._webhooks.suspendable(handler, request)
 
         def attempt() -> None:
             try:
-                respond(partial(self._webhooks.attempt, progress, handler))
+                respond(handler)
             except Suspended as suspended:
-                self.suspended.append((progress, suspended.calls, retry))
+                self.suspended.append((suspended, retry))
 
         def retry() -> None:
             if not reply.cancelled():  # as upstream, a write is dropped if its client is gone
@@ -66,10 +63,8 @@ class Runner:
             task.add_done_callback(self._tasks.discard)
         self.suspended.clear()
 
-    async def _call(
-        self, progress: Progress, calls: Sequence[Call], retry: Callable[[], None]
-    ) -> None:
-        await progress.send(self._webhooks.client, calls)
+    async def _call(self, suspended: Suspended, retry: Callable[[], None]) -> None:
+        await suspended.send()
         self._resume(retry)
 
     async def close(self) -> None:

@@ -15,24 +15,20 @@ import time
 import warnings
 from collections.abc import Callable, Coroutine, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import AbstractContextManager, ExitStack, suppress
-from datetime import UTC, datetime
+from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, suppress
 from functools import partial
 from pathlib import Path
 from secrets import token_urlsafe
 from typing import Any
 from unittest.mock import patch
 
-from aiohttp import web
-
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._auth.tokens import sign
-from kcm_lite.manager._security.pki import self_signed, server_tls_context
 from kcm_lite.serve._cluster.live import NO_LATENCY, GuardedLive
 from kcm_lite.serve._cluster.notices import SkippedChecks
-from kcm_lite.serve._http.handler import ApiHandler
+from kcm_lite.serve._http.handler import ApiHandler, certificate, listening
 from kcm_lite.serve._webhooks.exchange import Suspended
-from kcm_lite.serve.command import HOST, begin
+from kcm_lite.serve.command import begin
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
 from kcm_lite.sim.scenario.parse import DEFAULT, Scenario
 from kcm_lite.testing._isolation.variables import cluster_variables
@@ -43,10 +39,6 @@ _TICK = 0.05
 _GUARD = ("/bin/sh", "-c", "read line; kill -s KILL 0")
 """Leads the operator's process group, and kills the group if this process dies without cleanup."""
 
-_CHAIN, _KEY = self_signed("localhost", [HOST], datetime.now(UTC), elliptic=True)
-_CA = _CHAIN[_CHAIN.rindex(b"-----BEGIN CERTIFICATE-----") :]
-"""All runs share one CA, because it appears in every namespace."""
-
 
 class ExternalRun(Run):
     """A command that reads ``KUBECONFIG``, in real time."""
@@ -55,10 +47,11 @@ class ExternalRun(Run):
         self._command, self._token = [*map(str, command)], token_urlsafe()
         controllers, skipped = options.pop("controllers"), SkippedChecks()
         cleanup.callback(_warn_of, skipped)
+        _, self._root_ca = certificate()  # the same in all runs, because every namespace has it
         cluster = begin(
             Scenario("default", qps=DEFAULT[0], burst=DEFAULT[1], **options),
             controllers,
-            root_ca=_CA,
+            root_ca=self._root_ca,
             _token_signer=partial(sign, self._token),
             _skipped=skipped,
         )
@@ -78,24 +71,16 @@ class ExternalRun(Run):
     def _wait_for(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
         return self._thread.submit(self._loop.run, coroutine).result()
 
-    async def _listen(self, path: Path) -> web.AppRunner:
-        handler = ApiHandler(self._live, self._token, cluster=self.cluster)
-        server = web.AppRunner(
-            handler.application(), access_log=None, shutdown_timeout=0.01, handler_cancellation=True
-        )
-        await server.setup()
-        await web.TCPSite(server, HOST, 0, ssl_context=server_tls_context(_CHAIN, _KEY)).start()
-        handler.address = f"{HOST}:{server.addresses[0][1]}"
-        write_private(path, kubeconfig(f"https://{handler.address}", _CA, self._token))
-        return server
-
     def start(self) -> None:
         """Start the command with a new port, which no earlier process can reach."""
         cleanup = self._process_cleanup
         cleanup.close()
         super().start()
-        server = self._wait_for(self._listen(path := self._folder / f"kubeconfig-{self.starts}"))
-        cleanup.callback(lambda: self._wait_for(server.cleanup()))
+        handler = ApiHandler(self._live, self._token, cluster=self.cluster)
+        server, path = AsyncExitStack(), self._folder / f"kubeconfig-{self.starts}"
+        url = self._wait_for(server.enter_async_context(listening(handler, 0, grace_period=0.01)))
+        cleanup.callback(lambda: self._wait_for(server.aclose()))
+        write_private(path, kubeconfig(url, self._root_ca, self._token))
         variables = {k: v for k, v in os.environ.items() if k not in cluster_variables()}
         guard = subprocess.Popen(_GUARD, stdin=subprocess.PIPE, process_group=0)
         self._group = cleanup.enter_context(guard).pid
@@ -125,16 +110,16 @@ class ExternalRun(Run):
         def intercept(request: Request) -> Any:
             if not self.starts or self.cluster.clock.is_running():  # a step can advance time
                 return handle(request)
-            progress, started = webhooks.begin(request), time.monotonic()
+            attempt, started = webhooks.suspendable(handle, request), time.monotonic()
             with patch.object(server, "handle", handle):  # other clients go on meanwhile
                 while True:
                     try:
-                        return webhooks.attempt(progress, handle, request)
+                        return attempt(request)
                     except Suspended as suspended:
-                        errors = self._wait_for(progress.send(webhooks.client, suspended.calls))
+                        errors = self._wait_for(suspended.send())
                     if errors:  # the policy Ignore would make the outcome depend on timing
                         wait(str(errors[0]), time.monotonic() - started)
-                        progress = webhooks.begin(request)
+                        attempt = webhooks.suspendable(handle, request)
 
         return patch.object(server, "handle", intercept)
 
