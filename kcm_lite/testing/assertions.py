@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from inspect import iscoroutine
 from typing import Any, TypeVar
 
@@ -128,18 +128,17 @@ def assert_never_fewer(
         LookupError: The workload never existed.
     """
     __tracebackhide__ = True
-    counts = _until_now(cluster, pod_counts(cluster, ref, namespace))
+    counts = _counts_until_now(cluster, ref, namespace)
     if start is None:
         reached = [count.t for count in counts if count.available >= least]
         if not reached:
             most = max(count.available for count in counts)
             raise AssertionError(f"{ref}: never had {least} available pods, only {most}")
         start = reached[0]
-    _check(
-        cluster,
-        [c for c in _since(counts, start) if c.available < least],
-        lambda c: f"{ref}: {c.available} available pods, expected at least {least}",
-    )
+    for count in _since(counts, start):
+        if count.available < least:
+            text = f"{ref}: {count.available} available pods, expected at least {least}"
+            raise AssertionError(_with_timeline(cluster, text, count.t))
 
 
 def assert_never_more(
@@ -159,12 +158,10 @@ def assert_never_more(
         LookupError: The workload never existed.
     """
     __tracebackhide__ = True
-    counts = _until_now(cluster, pod_counts(cluster, ref, namespace))
-    _check(
-        cluster,
-        [c for c in _since(counts, start) if c.pods > most],
-        lambda c: f"{ref}: {c.pods} pods, expected at most {most}",
-    )
+    for count in _since(_counts_until_now(cluster, ref, namespace), start):
+        if count.pods > most:
+            text = f"{ref}: {count.pods} pods, expected at most {most}"
+            raise AssertionError(_with_timeline(cluster, text, count.t))
 
 
 def assert_expected(cluster: Cluster, *expectations: Mapping[str, Any]) -> None:
@@ -192,20 +189,14 @@ def assert_expected(cluster: Cluster, *expectations: Mapping[str, Any]) -> None:
             raise AssertionError(_with_timeline(cluster, text, outcome.t))
 
 
-def _until_now(cluster: Cluster, counts: Iterable[Count]) -> list[Count]:
-    return [count for count in counts if count.t <= cluster.now]
+def _counts_until_now(cluster: Cluster, ref: str, namespace: str) -> list[Count]:
+    return [count for count in pod_counts(cluster, ref, namespace) if count.t <= cluster.now]
 
 
 def _since(counts: list[Count], start: float) -> list[Count]:
     """Return the count in effect at ``start``, followed by all later counts."""
     before = [count._replace(t=start) for count in counts if count.t <= start]
     return [*before[-1:], *(count for count in counts if count.t > start)]
-
-
-def _check(cluster: Cluster, violations: list[Count], describe: Callable[[Count], str]) -> None:
-    __tracebackhide__ = True
-    if violations:
-        raise AssertionError(_with_timeline(cluster, describe(violations[0]), violations[0].t))
 
 
 def _with_timeline(cluster: Cluster, text: str, t: float) -> str:

@@ -80,11 +80,8 @@ class PodWatch:
         """Record the current state of the pods."""
         with self._changed:
             self._pods = tuple(filter(is_pod_active, pods))
-            now = Count(
-                round(time.monotonic() - self._start, 3),
-                len(self._pods),
-                sum(map(is_ready, self._pods)),
-            )
+            elapsed = round(time.monotonic() - self._start, 3)
+            now = Count(elapsed, len(self._pods), sum(map(is_ready, self._pods)))
             if not self.counts or self.counts[-1][1:] != now[1:]:
                 self.counts.append(now)
             self._changed.notify_all()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import warnings
-from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from pathlib import Path
@@ -21,13 +20,12 @@ from kcm_lite.testing._isolation.environment import (
     isolated_teardown,
     set_cluster_variables,
 )
-from kcm_lite.testing._isolation.variables import cluster_variables
+from kcm_lite.testing._isolation.network import cluster_variables
 from kcm_lite.testing._server.cluster import Served, serving
-from kcm_lite.testing._server.process import ServerProcess
 
 
-class IsolatedTest(ABC):
-    """Isolates a test until `close`. A subclass provides the cluster."""
+class IsolatedTest:
+    """Isolates a test until `close`. A subclass sets ``_result`` and calls `_isolate`."""
 
     _ca_file: Path | None = None
 
@@ -39,11 +37,6 @@ class IsolatedTest(ABC):
         self._handed_out = False
         self._denied: Sequence[str] = ()  # the requests that RBAC denied during the test
         self._result: Served | Exception
-        self._start()
-
-    @abstractmethod
-    def _start(self) -> None:
-        """Set ``_result``, and call `_isolate`."""
 
     def _isolate(self, kubeconfig: Path | None) -> None:
         self._running.enter_context(isolated(kubeconfig, self._count_use, self._ca_file))
@@ -57,10 +50,6 @@ class IsolatedTest(ABC):
         if isinstance(self._result, Exception):
             raise self._result
         return self._result
-
-    def _hand_out(self) -> Served:
-        self._handed_out = True
-        return self.result()
 
     def _outlives_test(self, fixture: Any) -> bool:
         """Return whether a wider-scoped fixture can keep using the cluster after this test."""
@@ -97,7 +86,7 @@ class IsolatedTest(ABC):
 
     def raise_if_died(self) -> None:
         """Raise `RuntimeError` if the server has died."""
-        if isinstance(self._result, Served) and isinstance(self._result.process, ServerProcess):
+        if isinstance(self._result, Served):
             self._result.process.raise_if_died()
 
     def _release(self) -> None:
@@ -121,12 +110,13 @@ class ServedTest(IsolatedTest):
     """Starts a test's own cluster, and stops it on `close`."""
 
     def __init__(self, item: pytest.Item) -> None:
+        super().__init__(item)
         self._faults: Sequence[Fault] = ()
         self._failed = False
         if hasattr(item, "callspec"):
             with suppress(BadInput):  # raised by the kcm_faults fixture
                 self._faults = read_plan(item.callspec.params.get("kcm_faults", ()))
-        super().__init__(item)
+        self._start()
 
     def _start(self) -> None:
         paths, options = self._arguments()
@@ -134,7 +124,6 @@ class ServedTest(IsolatedTest):
         try:
             server = serving(paths, {"speed": 1.0, **options}, self._faults)
             self._result = self._running.enter_context(server)
-            assert isinstance(self._result.process, ServerProcess)
             kubeconfig = self._result.kubeconfig
             self._denied = self._result.process.notices["denied"]
         except Exception as error:  # raised by kcm_served, not by the fixture that came first
@@ -152,12 +141,8 @@ class ServedTest(IsolatedTest):
         """Return a value that changes with the marker and with the files that it names."""
         paths, options = self._arguments()
         roots = [Path(str(path)).absolute() for path in (*paths, options.get("scenario")) if path]
-        found = [
-            file
-            for root in roots
-            for file in (root, *(f for f in root.rglob("*") if f.suffix in SUFFIXES))
-        ]
-        times = {f: f.stat().st_mtime_ns for f in found if f.is_file()}
+        nested = [file for root in roots for file in root.rglob("*") if file.suffix in SUFFIXES]
+        times = {file: file.stat().st_mtime_ns for file in roots + nested if file.is_file()}
         return paths, options, self._faults, times
 
     def cluster(self, faults: Sequence[Fault]) -> Served:
@@ -169,36 +154,28 @@ class ServedTest(IsolatedTest):
                 warnings.filterwarnings("ignore", "kcm-lite: a fault never fired")
                 self._running.close()  # the test has not used this cluster's faults
             self._start()
-        return self._hand_out()
+        self._handed_out = True
+        return self.result()
 
 
 class SharedTest(IsolatedTest):
-    """Isolates a test that uses the shared cluster, and cleans up after it.
-
-    Args:
-        shared: The cluster, or the reason why it did not start.
-    """
+    """Isolates a test on the shared cluster, which may have failed to start, and cleans up."""
 
     def __init__(self, item: pytest.Item, shared: Served | Exception) -> None:
-        self._shared = shared
-        if isinstance(shared, Served):  # cached fixtures need the file in later tests
-            self._ca_file = shared.kubeconfig.with_name("ca.crt")
-        self._namespace = ""
         super().__init__(item)
-
-    def _start(self) -> None:
-        self._result = self._shared
-        if isinstance(self._result, Served) and self._result.process.poll() is not None:
-            self._result = RuntimeError("the kcm_shared cluster stopped during an earlier test")
-        if isinstance(self._result, Served):
-            self._isolate(self._result.kubeconfig)
+        if isinstance(shared, Served) and shared.process.poll() is not None:
+            shared = RuntimeError("the kcm_shared cluster stopped during an earlier test")
+        self._result, self._namespace = shared, ""
+        if isinstance(shared, Served):
+            self._ca_file = shared.kubeconfig.with_name("ca.crt")  # cached fixtures keep using it
+            self._isolate(shared.kubeconfig)
         else:
-            self._item.add_report_section("setup", "kcm_shared", str(self._result))
+            item.add_report_section("setup", "kcm_shared", str(shared))
             self._isolate(None)
 
     def in_namespace(self, faults: Sequence[Fault]) -> Served:
         """Create the test's namespace, and return the value of the ``kcm_namespace`` fixture."""
-        shared = self._hand_out()
+        self._handed_out, shared = True, self.result()
         self._namespace = shared._admin.request("POST", "/kcm-lite/namespaces")
         path = shared.kubeconfig.with_name(self._namespace)
         write_private(path, shared._admin.kubeconfig_in(self._namespace))
@@ -237,7 +214,6 @@ class SharedTest(IsolatedTest):
         cluster = self._result
         if not isinstance(cluster, Served) or cluster.process.poll() is not None:
             return
-        assert isinstance(cluster.process, ServerProcess)
         body, report = {"namespace": self._namespace}, None
         with cluster.process.tolerating_exit():
             report = cluster._admin.request("POST", "/kcm-lite/end-test", body)

@@ -16,8 +16,7 @@ import pytest
 from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.testing._isolation.clients import MODULES, ClientPatcher
 from kcm_lite.testing._isolation.imports import when_imported
-from kcm_lite.testing._isolation.network import block_configured_servers
-from kcm_lite.testing._isolation.variables import cluster_variables
+from kcm_lite.testing._isolation.network import block_configured_servers, cluster_variables
 
 # Invalid on purpose: with a missing or empty kubeconfig, kubectl connects to localhost:8080.
 # Go clients quote the kind in their error, and Python clients the context.

@@ -1,4 +1,4 @@
-"""Block requests and connections to clusters that the test did not start."""
+"""Find the clusters that the environment points to, and block requests and connections to them."""
 
 from __future__ import annotations
 
@@ -7,14 +7,26 @@ import re
 import socket
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
-
-import pytest
 
 from kcm_lite.testing._server.process import served_ports
 
+if TYPE_CHECKING:  # the search for crash bugs works without pytest
+    import pytest
+
 _Address = tuple[str, int]
+_VARIABLES = (
+    "KUBECONFIG",
+    "KUBERNETES_MASTER",
+    "KUBERNETES_SERVICE_HOST",
+    "KUBERNETES_SERVICE_PORT",
+)
+
+
+def cluster_variables() -> dict[str, str]:
+    """Return the environment variables that select a cluster."""
+    return {k: v for k, v in os.environ.items() if k in _VARIABLES or k.startswith("HELM_KUBE")}
 
 
 def check_url(url: str) -> None:

@@ -31,7 +31,7 @@ from kcm_lite.serve._webhooks.exchange import Suspended
 from kcm_lite.serve.command import begin
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
 from kcm_lite.sim.scenario.parse import DEFAULT, Scenario
-from kcm_lite.testing._isolation.variables import cluster_variables
+from kcm_lite.testing._isolation.network import cluster_variables
 from kcm_lite.testing._search.runs import Run
 
 _TICK = 0.05

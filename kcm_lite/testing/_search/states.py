@@ -12,6 +12,7 @@ import re
 from base64 import b64decode, b64encode
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from kcm_lite.api._codec.redaction import REDACTED
@@ -130,14 +131,13 @@ class Baseline:
                 aliases[address] = f"<IP of {label}>"
         known = "|".join(map(re.escape, sorted(aliases, key=len, reverse=True)))
         reference = re.compile(rf"(?<![a-z0-9])({known})(?![a-z0-9])")
+        resolve = partial(reference.sub, lambda match: aliases[match[0]])
         state: State = []
         for obj in objects:
             label = self._label(obj)
             if (kinds is None or obj.KIND in kinds) and not self._ignored(label):
                 fields = {
-                    reference.sub(lambda m: aliases[m[0]], path): _TIME.sub(
-                        "<time>", reference.sub(lambda m: aliases[m[0]], value)
-                    )
+                    resolve(path): _TIME.sub("<time>", resolve(value))
                     for path, value in _flatten(_content(obj), "", obj.metadata.generation)
                     if not self._ignored(path)
                 }

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
@@ -33,11 +32,11 @@ class Served:
 
     Attributes:
         kubeconfig: The path to the administrator's kubeconfig.
-        process: The server. ``terminate()`` stops it early; ``kill()`` counts as a crash.
+        process: The server's ``Popen``. ``terminate()`` stops it; ``kill()`` counts as a crash.
     """
 
     kubeconfig: Path
-    process: subprocess.Popen[str]
+    process: ServerProcess
     _files: ExitStack = field(default_factory=ExitStack, init=False, repr=False, compare=False)
 
     @cached_property
