@@ -91,7 +91,7 @@ def state_of(objects: Iterable[Object], namespace: str) -> EndState:
     """Normalize objects. Names outside ``namespace`` are prefixed with their own namespace."""
     objects = list(_merge_slices(objects))
     wires = [encode(obj) for obj in objects]
-    names = {obj.metadata.name: name for obj, name in _template_names(objects, wires)}
+    names = dict(_template_names(objects, wires))
     found = [
         (_label(obj, names, namespace), tuple(sorted(_flatten(_content(obj, wire, names)))))
         for obj, wire in zip(objects, wires, strict=True)
@@ -118,13 +118,13 @@ def _merge_slices(objects: Iterable[Object]) -> Iterator[Object]:
 
 def _template_names(
     objects: Iterable[Object], wires: Iterable[Mapping[str, Any]]
-) -> Iterator[tuple[Object, str]]:
-    """Yield each object that is named after its template hash, with a stable name."""
+) -> Iterator[tuple[str, str]]:
+    """Yield each name that ends with a template hash, and a stable name to replace it."""
     for obj, wire in zip(objects, wires, strict=True):
-        value = obj.metadata.labels.get(HASH, "")
+        name, value = obj.metadata.name, obj.metadata.labels.get(HASH, "")
         template = (wire.get("spec") or {}).get("template")
-        if value and template and obj.metadata.name.endswith(f"-{value}"):
-            yield obj, f"{obj.metadata.name.removesuffix(value)}{_template_digest(template)}"
+        if value and template and name.endswith(f"-{value}"):
+            yield name, f"{name.removesuffix(value)}{_template_digest(template)}"
 
 
 def _template_digest(template: Mapping[str, Any]) -> str:
@@ -167,14 +167,13 @@ def _content(obj: Object, wire: Mapping[str, Any], names: Mapping[str, str]) -> 
         "deleting": "deletionTimestamp" in meta,
     }
     if isinstance(obj, Pod):
-        out |= {
+        return out | {
             "images": [c.image for c in obj.spec.containers],
             "scheduled": bool(obj.spec.node_name),
             "phase": obj.status.phase,
             "reason": obj.status.reason,
             "ready": is_ready(obj),
         }
-        return out
     if isinstance(obj, EndpointSlice | Endpoints):
         return out | _endpoint_counts(obj)
     rest = {k: v for k, v in wire.items() if k not in ("apiVersion", "kind", "metadata", "status")}
@@ -237,8 +236,6 @@ def _flatten(value: Any, path: str = "") -> Iterator[str]:
 
 def differences(expected: EndState, found: EndState) -> list[str]:
     """Return one line for each difference between the expected and actual states."""
-    if expected == found:
-        return []
     missing, extra = Counter(expected.objects), Counter(found.objects)
     missing, extra = missing - extra, extra - missing
     out = []

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple, TypeVar
 
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
@@ -67,6 +67,8 @@ from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
 from kcm_lite.sim.checks._state import LAG, ClusterState, Rule, apply_write, is_ready
 from kcm_lite.trace import ApiWrite, Trace
 
+O = TypeVar("O", bound=Object)  # noqa: E741 - an object
+
 KIND_OF = {
     REPLICA_SET.agent: "ReplicaSet",
     REPLICATION_CONTROLLER.agent: "ReplicationController",
@@ -79,10 +81,12 @@ KIND_OF = {
 
 CONTROLLERS = frozenset({*KIND_OF, COLLECTOR, TTL})
 
-
 REVISION = "deployment.kubernetes.io/revision"
 DESIRED = "deployment.kubernetes.io/desired-replicas"
 SECOND = 1.0  # times in objects are whole seconds
+
+RULES: dict[str, tuple[str, Rule]] = {}
+"""The description and check function of each invariant, by name."""
 
 
 class Violation(NamedTuple):
@@ -111,9 +115,32 @@ def violations(trace: Trace) -> list[Violation]:
     return out
 
 
+def _rule(name: str, description: str) -> Callable[[Rule], Rule]:
+    """Return a decorator that adds a check to `RULES`."""
+
+    def register(check: Rule) -> Rule:
+        RULES[name] = description, check
+        return check
+
+    return register
+
+
+def _objects(state: ClusterState, kind: type[O]) -> Iterator[O]:
+    return (obj for obj in state.objects.values() if isinstance(obj, kind))
+
+
+def _find(state: ClusterState, kind: type[O], key: str) -> O | None:
+    return next((obj for obj in _objects(state, kind) if object_key(obj) == key), None)
+
+
+def _owned(state: ClusterState, kind: type[O], owner: Object) -> list[O]:
+    return [obj for obj in _objects(state, kind) if state.owner(obj) is owner]
+
+
 # ---- ownership
 
 
+@_rule("owned", "a controller deletes only objects owned by the kind it manages")
 def _check_deletion_ownership(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.verb == "delete" and w.agent in KIND_OF and w.old is not None:
         ref, kind = controller_of(w.old), KIND_OF[w.agent]
@@ -122,6 +149,7 @@ def _check_deletion_ownership(state: ClusterState, w: ApiWrite) -> Iterator[tupl
             yield w.old, f"belongs to {owner}, was deleted by {w.agent}"
 
 
+@_rule("orphaned", "an object is never garbage collected while it has a live owner")
 def _check_garbage_collection(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.verb != "delete" or w.agent != COLLECTOR or w.old is None:
         return
@@ -134,6 +162,7 @@ def _check_garbage_collection(state: ClusterState, w: ApiWrite) -> Iterator[tupl
             yield w.old, f"was garbage collected although {ref.kind}/{ref.name} still exists"
 
 
+@_rule("adopted", "a terminating object never adopts and is never adopted")
 def _check_adoption(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.old is None or w.new is None or w.agent not in CONTROLLERS:
         return
@@ -149,6 +178,7 @@ def _check_adoption(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, 
 # ---- pod counts
 
 
+@_rule("size", "no pod is created in excess of replicas or parallelism")
 def _check_max_pods(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.resource != "pods" or w.old is not None or w.agent not in KIND_OF:
         return
@@ -160,6 +190,7 @@ def _check_max_pods(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, 
             yield owner, f"has {now} active pods, maximum {maximum}"
 
 
+@_rule("enough", "a ReplicaSet deletes only surplus pods")
 def _check_min_pods(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     sets = (REPLICA_SET.agent, REPLICATION_CONTROLLER.agent)
     if w.resource != "pods" or w.verb != "delete" or w.agent not in sets:
@@ -172,17 +203,6 @@ def _check_min_pods(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, 
             yield owner, f"has {left} active pods left, minimum {minimum}"
 
 
-def _sets_of(state: ClusterState, d: Deployment) -> list[ReplicaSet]:
-    uid = d.metadata.uid
-    return [
-        obj
-        for obj in state.objects.values()
-        if isinstance(obj, ReplicaSet)
-        and (ref := controller_of(obj)) is not None
-        and ref.uid == uid
-    ]
-
-
 def _scaling_write(
     state: ClusterState, w: ApiWrite
 ) -> tuple[Deployment, ReplicaSet, int, int] | None:
@@ -193,16 +213,18 @@ def _scaling_write(
     return d, w.new, wanted(w.old) if isinstance(w.old, ReplicaSet) else 0, wanted(w.new)
 
 
+@_rule("surge", "a Deployment's ReplicaSets never scale up beyond replicas + maxSurge")
 def _check_max_surge(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     found = _scaling_write(state, w)
     if found is None or found[3] <= found[2]:
         return
     d, _, before, after = found
-    maximum, total = wanted(d) + max_surge(d), sum(map(wanted, _sets_of(state, d))) + after - before
-    if total > maximum:
+    total = sum(map(wanted, _owned(state, ReplicaSet, d))) + after - before
+    if total > (maximum := wanted(d) + max_surge(d)):
         yield d, f"has {total} replicas across its ReplicaSets, maximum {maximum}"
 
 
+@_rule("floor", "a rolling update never reduces availability below replicas - maxUnavailable")
 def _check_min_available(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     found = _scaling_write(state, w)
     if found is None or found[3] >= found[2] or not is_rolling_update(found[0]):
@@ -211,7 +233,7 @@ def _check_min_available(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
     if w.old is None or w.old.metadata.annotations.get(DESIRED) != str(wanted(d)):
         return  # the Deployment was scaled, so its ReplicaSets scale proportionally
     kept = now = 0
-    for other in _sets_of(state, d):
+    for other in _owned(state, ReplicaSet, d):
         wait = other.spec.min_ready_seconds
         ages = [w.t - t for t in state.pods.get(other.metadata.uid, {}).values() if t is not None]
         now += sum(age >= wait + LAG for age in ages)  # available even in a stale cache
@@ -224,6 +246,7 @@ def _check_min_available(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
 # ---- monotonic fields
 
 
+@_rule("forward", "revisions and observed generations never decrease")
 def _check_monotonic(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.agent not in CONTROLLERS or w.old is None or w.new is None:
         return
@@ -238,6 +261,7 @@ def _check_monotonic(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object,
             yield new, f"has observed generation {before}, then {after}"
 
 
+@_rule("ends", "a finished Job keeps its result, and only finished Jobs are cleaned up")
 def _check_finished_job(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if isinstance(w.old, Job) and isinstance(w.new, Job):
         for type in ("Complete", "Failed"):
@@ -245,15 +269,12 @@ def _check_finished_job(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Obje
                 yield w.new, f"is no longer {type}"
         if is_condition_true(w.new, "Complete") and is_condition_true(w.new, "Failed"):
             yield w.new, "is both Complete and Failed"
-    if (
-        w.agent == TTL
-        and w.verb == "delete"
-        and not (isinstance(w.old, Job) and needs_cleanup(w.old))
-    ):
-        assert w.old is not None
+    expires = isinstance(w.old, Job) and needs_cleanup(w.old)
+    if w.agent == TTL and w.verb == "delete" and w.old is not None and not expires:
         yield w.old, "was deleted although it is unfinished or has no TTL"
 
 
+@_rule("counts", "a Job counts each pod in uncountedTerminatedPods exactly once")
 def _check_job_counts(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old, new = w.old, w.new
     if w.agent != JOB or not isinstance(old, Job) or not isinstance(new, Job):
@@ -274,8 +295,7 @@ def _check_job_counts(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object
     else:
         good = [uid for uid in was.succeeded if uid not in now.succeeded]
         moved += good
-        if new.status.succeeded - old.status.succeeded != len(good):
-            more = new.status.succeeded - old.status.succeeded
+        if (more := new.status.succeeded - old.status.succeeded) != len(good):
             yield new, f"counts {more} successes, expected {len(good)}"
     state.counted.update(moved)
     for uid, n in Counter((*now.succeeded, *now.failed)).items():
@@ -288,6 +308,7 @@ def _indexes(job: Job) -> Iterator[int]:
         yield from range(first, last + 1)
 
 
+@_rule("freed", "a finished pod keeps its finalizer until the Job status records it")
 def _check_job_finalizer(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old, new = w.old, w.new
     if w.agent != JOB or not isinstance(old, Pod) or not is_pod_terminal(old):
@@ -299,12 +320,11 @@ def _check_job_finalizer(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
     if w.t - state.ended.get(old.metadata.uid, w.t) <= LAG:
         return  # it was active when the sync began
     job = state.owner(old)
-    if not isinstance(job, Job) or job.metadata.deletion_timestamp is not None or _is_finished(job):
+    if not isinstance(job, Job) or job.metadata.deletion_timestamp or is_job_finished(job):
         return
     uncounted = job.status.uncounted_terminated_pods or NOTHING
-    if old.metadata.uid in (*uncounted.succeeded, *uncounted.failed) or not has_valid_index(
-        old, job
-    ):
+    recorded = old.metadata.uid in (*uncounted.succeeded, *uncounted.failed)
+    if recorded or not has_valid_index(old, job):
         return
     if old.status.phase == "Succeeded" and is_indexed(job):
         done = parse_indexes(job.status.completed_indexes, job.spec.completions or 0)
@@ -315,25 +335,16 @@ def _check_job_finalizer(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
     yield job, f"released pod {old.metadata.name} ({old.status.phase}) before it was counted"
 
 
-def _is_finished(job: Job) -> bool:
-    return is_condition_true(job, "Complete") or is_condition_true(job, "Failed")
-
-
 # ---- CronJobs and HorizontalPodAutoscalers
 
 
+@_rule("once", "a CronJob creates one Job per scheduled time and respects concurrencyPolicy Forbid")
 def _check_cron_job_runs(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     owner = state.owner(w.new)
     if w.agent != CRON_JOB or w.old is not None or not isinstance(owner, CronJob):
         return
     assert w.new is not None
-    run = w.new.metadata.annotations.get(SCHEDULED_AT)
-    uid = owner.metadata.uid
-    others = [
-        job
-        for job in state.objects.values()
-        if isinstance(job, Job) and (ref := controller_of(job)) is not None and ref.uid == uid
-    ]
+    run, others = w.new.metadata.annotations.get(SCHEDULED_AT), _owned(state, Job, owner)
     if run and any(job.metadata.annotations.get(SCHEDULED_AT) == run for job in others):
         yield owner, f"has two Jobs scheduled for {run}"
     # Forbid does not cover Jobs that a user has created from the CronJob.
@@ -343,14 +354,15 @@ def _check_cron_job_runs(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
         yield owner, f"starts a Job while {running[0]} is active, despite concurrencyPolicy Forbid"
 
 
+@_rule("bounds", "an autoscaler keeps its target between minReplicas and maxReplicas")
 def _check_hpa_bounds(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.agent != AUTOSCALER or w.subresource != "scale" or w.new is None:
         return
     replicas = getattr(w.new.spec, "replicas", 0)  # type: ignore[attr-defined]
     bounds = [
         (hpa.spec.min_replicas or 0, hpa.spec.max_replicas)
-        for hpa in state.objects.values()
-        if isinstance(hpa, HorizontalPodAutoscaler) and hpa.metadata.namespace == w.namespace
+        for hpa in _objects(state, HorizontalPodAutoscaler)
+        if hpa.metadata.namespace == w.namespace
         if (hpa.spec.scale_target_ref.kind, hpa.spec.scale_target_ref.name) == (w.new.KIND, w.name)
     ]
     if bounds and not any(minimum <= replicas <= maximum for minimum, maximum in bounds):
@@ -361,6 +373,7 @@ def _check_hpa_bounds(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object
 # ---- namespaces and ServiceAccounts
 
 
+@_rule("emptied", "a namespace is removed only when it is empty")
 def _check_namespace_empty(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if isinstance(w.old, Namespace) and w.new is None:
         name = w.old.metadata.name
@@ -369,6 +382,7 @@ def _check_namespace_empty(state: ClusterState, w: ApiWrite) -> Iterator[tuple[O
             yield w.old, f"was removed while it still contained {len(left)} objects"
 
 
+@_rule("account", "the ServiceAccount controller only creates missing default accounts")
 def _check_default_account(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     account = w.old or w.new
     if w.agent == ACCOUNTS and account and (w.old or account.metadata.name != "default"):
@@ -376,9 +390,6 @@ def _check_default_account(state: ClusterState, w: ApiWrite) -> Iterator[tuple[O
 
 
 # ---- StatefulSets and DaemonSets
-
-
-O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
 
 def _created(state: ClusterState, w: ApiWrite, agent: str, kind: type[O]) -> tuple[Pod, O] | None:
@@ -393,6 +404,12 @@ def _created(state: ClusterState, w: ApiWrite, agent: str, kind: type[O]) -> tup
     return w.new, owner
 
 
+def _active_pods(state: ClusterState, owner: Object) -> Iterator[Pod]:
+    pods = map(state.objects.get, state.pods.get(owner.metadata.uid, ()))
+    return (pod for pod in pods if isinstance(pod, Pod))
+
+
+@_rule("numbered", "a StatefulSet creates pods only within its ordinal range")
 def _check_ordinal_range(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     found = _created(state, w, STATEFUL_SET, StatefulSet)
     if found is None:
@@ -403,6 +420,7 @@ def _check_ordinal_range(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
         yield sts, f"creates {pod.metadata.name}, although its highest ordinal is {last}"
 
 
+@_rule("in order", "an OrderedReady StatefulSet never skips an ordinal")
 def _check_ordinal_order(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     found = _created(state, w, STATEFUL_SET, StatefulSet)
     if found is None:
@@ -410,11 +428,7 @@ def _check_ordinal_order(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
     pod, sts = found
     if sts.spec.pod_management_policy == "Parallel":
         return
-    names = {
-        state.objects[uid].metadata.name
-        for uid in state.pods.get(sts.metadata.uid, ())
-        if uid in state.objects
-    }
+    names = {other.metadata.name for other in _active_pods(state, sts)}
     for number in range(first_ordinal(sts), ordinal(pod)):
         name = f"{sts.metadata.name}-{number}"
         if name not in names and w.t - state.left.get(sts.metadata.uid, -math.inf) > LAG:
@@ -422,14 +436,14 @@ def _check_ordinal_order(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
             return
 
 
+@_rule("one a node", "a DaemonSet has one active pod per node, or two with surge")
 def _check_pods_per_node(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     found = _created(state, w, DAEMON_SET, DaemonSet)
     if found is None:
         return
     pod, ds = found
     node, maximum = target_node(pod), 1 + (surge_count(ds, 1) > 0)
-    others = [state.objects.get(uid) for uid in state.pods.get(ds.metadata.uid, ())]
-    existing = sum(isinstance(other, Pod) and target_node(other) == node for other in others)
+    existing = sum(target_node(other) == node for other in _active_pods(state, ds))
     if existing + 1 > maximum:
         yield ds, f"has {existing + 1} active pods on {node}, maximum {maximum}"
 
@@ -437,11 +451,7 @@ def _check_pods_per_node(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Obj
 # ---- node health and eviction
 
 
-def _node(state: ClusterState, name: str) -> Node | None:
-    found = (o for o in state.objects.values() if isinstance(o, Node))
-    return next((node for node in found if node.metadata.name == name), None)
-
-
+@_rule("vouched", "the node controller never declares a node ready")
 def _check_node_readiness(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.agent != NODE_LIFECYCLE or not isinstance(w.new, Node):
         return
@@ -449,38 +459,37 @@ def _check_node_readiness(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Ob
         yield w.new, "was declared ready without a heartbeat from its kubelet"
 
 
+@_rule("evicted", "no pod is evicted for taints that it tolerates forever")
 def _check_taint_eviction(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     if w.agent != TAINT_EVICTION or w.verb != "delete" or not isinstance(w.old, Pod):
         return
-    node = _node(state, w.old.spec.node_name)
-    taints = no_execute_taints(node)
+    taints = no_execute_taints(_find(state, Node, w.old.spec.node_name))
     if taints and min_toleration_seconds(taints, w.old.spec.tolerations) is None:
         yield w.old, f"was evicted from {w.old.spec.node_name}, whose taints it tolerates forever"
 
 
+@_rule("forced", "a pod is never force-deleted while its node exists and is in service")
 def _check_force_deletion(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old = w.old
     if w.agent != POD_GC or not isinstance(old, Pod) or is_pod_terminal(old):
         return
-    node = _node(state, old.spec.node_name)
+    node = _find(state, Node, old.spec.node_name)
     if old.metadata.deletion_timestamp is not None and not old.spec.node_name:
         return
     if node is not None and not any(t.key == OUT_OF_SERVICE for t in node.spec.taints):
         yield old, f"was force-deleted although its node {old.spec.node_name} exists"
 
 
+@_rule("noted", "a ready pod is evicted only if its PodDisruptionBudget allows it")
 def _check_disruption_budget(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old = w.old
     if w.subresource != "eviction" or not isinstance(old, Pod) or not is_ready(old):
         return
     if old.metadata.deletion_timestamp is not None or old.status.phase != "Running":
         return
-    for pdb in state.objects.values():
-        if not isinstance(pdb, PodDisruptionBudget):
-            continue
-        if pdb.metadata.namespace != w.namespace or not _selects(pdb, old):
-            continue
-        if old.metadata.name not in pdb.status.disrupted_pods:
+    for pdb in _objects(state, PodDisruptionBudget):
+        covers = pdb.metadata.namespace == w.namespace and _selects(pdb, old)
+        if covers and old.metadata.name not in pdb.status.disrupted_pods:
             yield old, f"was evicted without being recorded in {pdb.metadata.name}"
 
 
@@ -494,6 +503,7 @@ def _selects(pdb: PodDisruptionBudget, pod: Pod) -> bool:
 # ---- endpoints and quotas
 
 
+@_rule("reachable", "a pod receives no traffic before it first becomes ready")
 def _check_endpoints(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     new = w.new
     if isinstance(new, EndpointSlice):
@@ -513,10 +523,10 @@ def _check_endpoints(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object,
 def _service(state: ClusterState, found: EndpointSlice | Endpoints) -> Object | None:
     if isinstance(found, EndpointSlice):
         return state.owner(found)
-    services = (o for o in state.objects.values() if isinstance(o, Service))
-    return next((s for s in services if object_key(s) == object_key(found)), None)
+    return _find(state, Service, object_key(found))
 
 
+@_rule("within", "no request that exceeds the remaining quota is admitted")
 def _check_quota(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str]]:
     old, new = w.old, w.new
     if w.agent != "kube-apiserver" or not isinstance(old, ResourceQuota):
@@ -526,68 +536,3 @@ def _check_quota(state: ClusterState, w: ApiWrite) -> Iterator[tuple[Object, str
         used, hard = parse_quantity(amount), parse_quantity(new.status.hard[name])
         if used > hard and used > parse_quantity(old.status.used[name]):
             yield new, f"admits {amount} {name}, maximum {new.status.hard[name]}"
-
-
-RULES: Mapping[str, tuple[str, Rule]] = {
-    "owned": (
-        "a controller deletes only objects owned by the kind it manages",
-        _check_deletion_ownership,
-    ),
-    "orphaned": (
-        "an object is never garbage collected while it has a live owner",
-        _check_garbage_collection,
-    ),
-    "adopted": ("a terminating object never adopts and is never adopted", _check_adoption),
-    "size": ("no pod is created in excess of replicas or parallelism", _check_max_pods),
-    "enough": ("a ReplicaSet deletes only surplus pods", _check_min_pods),
-    "surge": (
-        "a Deployment's ReplicaSets never scale up beyond replicas + maxSurge",
-        _check_max_surge,
-    ),
-    "floor": (
-        "a rolling update never reduces availability below replicas - maxUnavailable",
-        _check_min_available,
-    ),
-    "forward": ("revisions and observed generations never decrease", _check_monotonic),
-    "ends": (
-        "a finished Job keeps its result, and only finished Jobs are cleaned up",
-        _check_finished_job,
-    ),
-    "counts": ("a Job counts each pod in uncountedTerminatedPods exactly once", _check_job_counts),
-    "freed": (
-        "a finished pod keeps its finalizer until the Job status records it",
-        _check_job_finalizer,
-    ),
-    "once": (
-        "a CronJob creates one Job per scheduled time and respects concurrencyPolicy Forbid",
-        _check_cron_job_runs,
-    ),
-    "bounds": (
-        "an autoscaler keeps its target between minReplicas and maxReplicas",
-        _check_hpa_bounds,
-    ),
-    "emptied": ("a namespace is removed only when it is empty", _check_namespace_empty),
-    "account": (
-        "the ServiceAccount controller only creates missing default accounts",
-        _check_default_account,
-    ),
-    "numbered": ("a StatefulSet creates pods only within its ordinal range", _check_ordinal_range),
-    "in order": ("an OrderedReady StatefulSet never skips an ordinal", _check_ordinal_order),
-    "one a node": (
-        "a DaemonSet has one active pod per node, or two with surge",
-        _check_pods_per_node,
-    ),
-    "vouched": ("the node controller never declares a node ready", _check_node_readiness),
-    "evicted": ("no pod is evicted for taints that it tolerates forever", _check_taint_eviction),
-    "forced": (
-        "a pod is never force-deleted while its node exists and is in service",
-        _check_force_deletion,
-    ),
-    "noted": (
-        "a ready pod is evicted only if its PodDisruptionBudget allows it",
-        _check_disruption_budget,
-    ),
-    "reachable": ("a pod receives no traffic before it first becomes ready", _check_endpoints),
-    "within": ("no request that exceeds the remaining quota is admitted", _check_quota),
-}
-"""The description and check function of each invariant, by name."""
