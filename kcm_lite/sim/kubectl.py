@@ -235,7 +235,8 @@ class Rollout:
                 raise CommandError(str(error)) from None
         else:
             d = _as_deployment(target, obj, "rollbacker")
-            patch, patch_type = _undo_patch(d, self._sets(d), to_revision), "json"
+            source = _set_of_revision(d, self._revisions(d), to_revision)
+            patch, patch_type = _undo_patch(d, source), "json"
         if patch is None:
             text = f"current template already matches revision {to_revision}"
             return said(target, f"skipped rollback ({text})")
@@ -255,8 +256,7 @@ class Rollout:
             found = {r.revision: (template_of(r.data), _cause(r)) for r in revisions}
         else:
             d = _as_deployment(target, obj, "history viewer", revision)
-            sets = {n: rs for rs in self._sets(d) if (n := number_of(rs)) is not None}
-            found = {n: (rs.spec.template, _cause(rs)) for n, rs in sets.items()}
+            found = {n: (rs.spec.template, _cause(rs)) for n, rs in self._revisions(d)}
         if not found:
             return f"{said(target, '').rstrip()}\nNo rollout history found."
         if revision == 0:
@@ -285,9 +285,10 @@ class Rollout:
             )
         return status_text(d)
 
-    def _sets(self, d: Deployment) -> list[ReplicaSet]:
-        sets = self._server.list(ReplicaSet, d.metadata.namespace).items
-        return [rs for rs in sets if owner_uid(rs) == d.metadata.uid]
+    def _revisions(self, d: Deployment) -> list[tuple[int, ReplicaSet]]:
+        listed = self._server.list(ReplicaSet, d.metadata.namespace).items
+        owned = (rs for rs in listed if owner_uid(rs) == d.metadata.uid)
+        return [(n, rs) for rs in owned if (n := number_of(rs)) is not None]
 
 
 def status_text(d: Deployment) -> str:
@@ -334,9 +335,8 @@ def _as_deployment(target: Target, obj: Object, what: str, revision: int = 0) ->
     return obj
 
 
-def _undo_patch(d: Deployment, sets: list[ReplicaSet], number: int) -> list[dict[str, Any]] | None:
+def _undo_patch(d: Deployment, source: ReplicaSet) -> list[dict[str, Any]] | None:
     """Return the JSON patch that restores a revision, or None if its template already matches."""
-    source = _set_of_revision(d, sets, number)
     if d.spec.paused:
         raise CommandError(
             "you cannot rollback a paused deployment; resume it first with "
@@ -355,9 +355,8 @@ def _undo_patch(d: Deployment, sets: list[ReplicaSet], number: int) -> list[dict
     ]
 
 
-def _set_of_revision(d: Deployment, sets: list[ReplicaSet], number: int) -> ReplicaSet:
+def _set_of_revision(d: Deployment, known: list[tuple[int, ReplicaSet]], number: int) -> ReplicaSet:
     """Return the ReplicaSet for a revision; 0 means the previous revision."""
-    known = [(n, rs) for rs in sets if (n := number_of(rs)) is not None]
     if number:
         found = [rs for n, rs in known if n == number]
         if not found:
@@ -371,14 +370,12 @@ def _set_of_revision(d: Deployment, sets: list[ReplicaSet], number: int) -> Repl
 
 def _described(template: PodTemplateSpec, cause: str | None) -> list[str]:
     """Format the main fields of a pod template in the style of ``kubectl describe``."""
-    meta = template.metadata
+    meta, spec = template.metadata, template.spec
     annotations = {**meta.annotations, **({CHANGE_CAUSE: cause} if cause else {})}
+    groups = {"Init Containers": spec.init_containers, "Containers": spec.containers}
     out = ["Pod Template:", *_pairs("  Labels:\t", meta.labels, "=")]
     out += _pairs("  Annotations:\t", annotations, ": ") if annotations else []
-    for title, group in (
-        ("Init Containers", template.spec.init_containers),
-        ("Containers", template.spec.containers),
-    ):
+    for title, group in groups.items():
         out += [f"  {title}:"] if group else []
         for c in group:
             ports = ", ".join(f"{p.container_port}/{p.protocol or 'TCP'}" for p in c.ports)
@@ -412,12 +409,9 @@ def rollback_patch(
         LookupError: The revision does not exist.
     """
     history = revisions_of(server, obj)
-    if number:
-        found = [revision for revision in history if revision.revision == number]
-    else:
-        found = history[-2:-1]
-        if not found:
-            raise LookupError("no last revision to roll back to")
+    if not number and len(history) < 2:
+        raise LookupError("no last revision to roll back to")
+    found = [r for r in history if r.revision == number] if number else history[-2:]
     if not found:
         raise LookupError(f"unable to find specified revision {number} in history")
     data: dict[str, Any] = to_wire(found[0].data)

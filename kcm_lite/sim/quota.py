@@ -49,7 +49,7 @@ class QuotaLoop:
 
     def __init__(self, server: APIServer, clock: Clock, *, delay: float) -> None:
         self.server, self.clock, self.delay = server, clock, delay
-        self._quotas: dict[str, ResourceQuota] = {}  # by namespace/name
+        self._quotas = server.store.tables[ResourceQuota].objects
         self._due: dict[str, None] = {}
         self._watched = set[type[Object]]()
         self._new_kinds = _Callback(self._watch_kinds)  # the server keeps a weak reference
@@ -69,13 +69,8 @@ class QuotaLoop:
     def _on_quota(self, event: WatchEvent) -> None:
         quota = event.object
         assert isinstance(quota, ResourceQuota)
-        key = object_key(quota)
-        if event.type == "DELETED":
-            self._quotas.pop(key, None)
-            return
-        self._quotas[key] = quota
-        if quota.spec.hard != quota.status.hard:
-            self._schedule(key)
+        if event.type != "DELETED" and quota.spec.hard != quota.status.hard:
+            self._schedule(object_key(quota))
 
     def _on_object(self, event: WatchEvent) -> None:
         if not self._quotas:
@@ -95,7 +90,7 @@ class QuotaLoop:
         due, self._due = self._due, {}
         for key in due:
             quota = self._quotas.get(key)
-            if quota is None:
+            if not isinstance(quota, ResourceQuota):
                 continue
             status = quota_status(self.server.registry, quota)
             if status != quota.status:
