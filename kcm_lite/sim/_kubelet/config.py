@@ -5,8 +5,8 @@ See: upstream ``pkg/kubelet/kubelet_pods.go`` and ``pkg/volume`` (configmap, sec
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterable, Iterator
+from typing import NamedTuple
 
 from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import ConfigMap, Container, PodSpec
@@ -15,6 +15,7 @@ from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver._plugins.podreferences import TOKEN_VOLUME
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.sim._manifests.kinds import resource_named
+from kcm_lite.sim._storage.mounts import used_volumes
 
 FIELDS = {"ConfigMap": "configMap", "Secret": "secret"}
 """The prefix of the fields that refer to each kind."""
@@ -51,8 +52,7 @@ def env_references(container: Container) -> Iterator[Reference]:
 
 def volume_references(spec: PodSpec) -> Iterator[Reference]:
     """Yield the references in a pod's volumes. The kubelet sets up only those that are mounted."""
-    containers = (*spec.init_containers, *spec.containers)
-    mounted = {m.get("name") for c in containers for m in c.extra.get("volumeMounts") or ()}
+    mounted = used_volumes(spec, "volumeMounts")
     for volume in spec.volumes:
         if volume["name"].startswith(TOKEN_VOLUME):
             continue  # pods must also start while the root CA publisher is disabled
@@ -79,7 +79,6 @@ class ConfigSources:
     unless it has been deleted or is due to be created.
 
     Args:
-        server: The API server.
         on_change: Called with the namespace of an object that has been created or updated.
         strict: Assume nothing, as a real kubelet does.
 
@@ -134,8 +133,7 @@ def _has_key(obj: Object, ref: Reference, key: str) -> bool:
     if isinstance(obj, ConfigMap):  # only a volume can use binary data
         return key in obj.data or (bool(ref.volume) and key in obj.binary_data)
     assert isinstance(obj, OpenObject)
-    data: Mapping[str, Any] = obj.extra.get("data") or {}
-    return key in data
+    return key in (obj.extra.get("data") or {})
 
 
 def _missing_key(ref: Reference, namespace: str, key: str) -> str:

@@ -71,9 +71,6 @@ class Kubelets:
     """Runs all kubelets from one queue of pod transitions, which includes the bindings.
 
     Args:
-        server: The API server.
-        clock: The cluster's clock.
-        machines: The nodes.
         profile: Defines how pods behave.
         chance: The source of random values for the profile's ranges and percentages.
         watch: The watch latency, in seconds.
@@ -108,7 +105,7 @@ class Kubelets:
     ) -> None:
         self.server, self.clock, self.machines, self.profile = server, clock, machines, profile
         self.binder = binder or Binder(server, clock, machines, watch=watch)
-        self.binder.plan = self._plan_binding
+        self.binder.plan = lambda due, state: self._transitions.add(due, "bind", state)
         self.scheduler = self.binder.scheduler
         self.enabled = enabled
         if enabled:
@@ -221,12 +218,9 @@ class Kubelets:
             self.hints[_IGNORES_GRACE] = None
         return stop
 
-    def _plan_binding(self, due: float, state: PodState) -> None:
-        self._plan(due, "bind", state)
-
     def _plan(self, due: float, kind: str, state: PodState) -> None:
-        """Schedule a transition."""
-        if not self.enabled and kind != "bind":
+        """Schedule a transition other than *bind*."""
+        if not self.enabled:
             return
         if self.profile.gap and kind in GRIDDED:
             self._transitions.add_aligned(due, kind, state, self._rank(state), self.profile.gap)
@@ -294,11 +288,9 @@ class Kubelets:
 
     def _fail_admission(self, state: PodState, reason: str, message: str) -> None:
         state.done = True
-        status = replace(
-            state.pod.status, phase="Failed", reason=reason, message=f"Pod was rejected: {message}"
-        )
         self.events.record(state.pod, reason, message, None, "Warning")
-        self._report(state, replace(status, start_time=self.clock.timestamp()))
+        status = replace(state.pod.status, phase="Failed", start_time=self.clock.timestamp())
+        self._report(state, replace(status, reason=reason, message=f"Pod was rejected: {message}"))
 
     def _admit(self, state: PodState) -> bool:
         """Return whether the kubelet admits a pod, and otherwise reject it."""
@@ -322,18 +314,12 @@ class Kubelets:
         plan = self._start_plan
         if plan is None or not plan.is_for(spec, behaviour):
             plan = self._start_plan = StartPlan.of(spec, behaviour, self.profile.version)
-        if (plan.needs_admission or OS_LABEL in state.pod.metadata.labels) and not self._admit(
-            state
-        ):
+        meta = state.pod.metadata
+        if (plan.needs_admission or OS_LABEL in meta.labels) and not self._admit(state):
             return
-        if (
-            plan.needs_runtime
-            or (
-                plan.references
-                and self.config.problem(state.pod.metadata.namespace, plan.references)
-            )
-            or (state.demands.claims and not self._can_mount(state.pod))
-        ):
+        lacks_config = plan.references and self.config.problem(meta.namespace, plan.references)
+        lacks_volumes = state.demands.claims and not self._can_mount(state.pod)
+        if plan.needs_runtime or lacks_config or lacks_volumes:
             state.runtime = PodRuntime(state.pod, behaviour, self._environment)
             self._sync(state, due)
             return
@@ -362,22 +348,13 @@ class Kubelets:
         return runtime_status(state, self.clock.timestamp(), self._host_ips(state))
 
     def _ready(self, state: PodState, due: float) -> None:
-        if not state.done and state.started is not None and state.runtime is None:
-            self._set_ready(state, True)
+        if state.runtime is None:
+            self.set_ready(state, True)
 
     def _correct(self, state: PodState, due: float) -> None:
         """Restore a pod's status after another client changed it, as a real kubelet does."""
         if not state.done and is_pod_ready(state.pod) != state.ready:
             self._report(state, self._status(state))
-
-    def _set_ready(self, state: PodState, ready: bool) -> None:
-        if state.runtime is not None:
-            for run in state.runtime.main:
-                run.ready = ready and run.state.running is not None
-            self._report_runtime(state)
-            return
-        _update_readiness(state, ready, self.clock.timestamp())
-        self._report(state, running_status(state))
 
     def _exit(self, state: PodState, due: float) -> None:
         """Finish a pod that runs as a whole. Version 1 can restart it in place instead."""
@@ -446,9 +423,7 @@ class Kubelets:
         if state.runtime is None:
             assert state.started is not None
             state.runtime = PodRuntime(pod, state.behaviour, self._environment)
-            state.runtime.resume(
-                state.since, state.started, ready=state.ready, restarts=state.restarts
-            )
+            state.runtime.resume(state.since, state.started, state.ready, state.restarts)
         return state.runtime
 
     def _forget_runtime(self, state: PodState) -> None:
@@ -549,8 +524,15 @@ class Kubelets:
 
     def set_ready(self, seen: PodState, ready: bool) -> None:
         """Override the readiness of a running pod."""
-        if seen.started is not None and not seen.done:
-            self._set_ready(seen, ready)
+        if seen.started is None or seen.done:
+            return
+        if seen.runtime is None:
+            _update_readiness(seen, ready, self.clock.timestamp())
+            self._report(seen, running_status(seen))
+        else:
+            for run in seen.runtime.main:
+                run.ready = ready and run.state.running is not None
+            self._report_runtime(seen)
 
     def _report(self, state: PodState, status: PodStatus) -> None:
         meta = state.pod.metadata

@@ -17,7 +17,7 @@ import msgspec
 
 from kcm_lite.api.core import Container, Event, EventSource, Pod, PodStatus
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.meta import replace
+from kcm_lite.api.meta import object_key, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.client.events import (
@@ -76,8 +76,6 @@ class PodEvents:
     """Records scheduler and kubelet events for all pods.
 
     Args:
-        server: The API server.
-        clock: The cluster's clock.
         machines: The simulated nodes. An unresponsive kubelet does not stop containers.
         schedules: Whether the simulated scheduler is the default scheduler.
         runs_pods: Whether the simulated kubelets are the ones that write pod statuses.
@@ -117,21 +115,16 @@ class PodEvents:
         before, observed.pod = observed.pod, pod
         if not pod.spec.node_name:
             return
-        if not before.spec.node_name:
-            self._scheduled(pod)
+        # Other schedulers record their own events.
+        if not before.spec.node_name and self.schedules and pod.spec.scheduler_name == SCHEDULER:
+            text = f"Successfully assigned {object_key(pod)} to {pod.spec.node_name}"
+            self.record(pod, "Scheduled", text, source=SCHEDULER)
         if not self._runs_pods:
             return
         if pod.status is not before.status:
             self._follow(observed, before.status)
         if (deleted or pod.metadata.deletion_timestamp is not None) and not observed.stopped:
             self._stop(observed, before.status)
-
-    def _scheduled(self, pod: Pod) -> None:
-        """Record a Scheduled event. Non-default schedulers record their own."""
-        if self.schedules and pod.spec.scheduler_name == SCHEDULER:
-            meta, node = pod.metadata, pod.spec.node_name
-            text = f"Successfully assigned {meta.namespace}/{meta.name} to {node}"
-            self.record(pod, "Scheduled", text, source=SCHEDULER)
 
     def _follow(self, observed: ObservedPod, before: PodStatus) -> None:
         """Report containers that have started or been restarted, and a missed deadline."""

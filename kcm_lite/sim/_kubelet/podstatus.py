@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
-from functools import lru_cache
 from types import MappingProxyType
 from typing import Any
 
@@ -67,17 +66,11 @@ class PodState(msgspec.Struct, eq=False):
 
 
 HOST_IPS = (PodIP(ip="127.0.0.1"),)
-_HOSTS = [str(number) for number in range(1, 251)]
-
-
-@lru_cache(maxsize=16)
-def _network(number: int) -> str:
-    return f"10.{1 + number // 250}.{number % 250}."
 
 
 def _pod_ip(state: PodState) -> str:
-    high, low = divmod(state.index, 250)
-    return _network(high) + _HOSTS[low]
+    network, host = divmod(state.index, 250)
+    return f"10.{1 + network // 250}.{network % 250}.{host + 1}"
 
 
 # ---- pods that run as a whole
@@ -178,10 +171,9 @@ def runtime_status(
     else:
         phase = "Pending"
     ip, earlier = _pod_ip(state) if runtime.mounted else "", state.behaviour.initial_restart_count
-    pending = () if runtime.initialized else runtime.init
-    incomplete = " ".join(run.spec.name for run in pending if not run.initialized)
+    unready, incomplete = runtime.unready, runtime.incomplete
     own = _conditions(
-        before.conditions, now, state.ready_since, phase, runtime.unready, incomplete, bool(ip)
+        before.conditions, now, state.ready_since, phase, unready, incomplete, bool(ip)
     )
     return replace(
         before,

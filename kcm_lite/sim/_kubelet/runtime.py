@@ -161,7 +161,6 @@ class PodRuntime:
         pod: The latest version of the pod.
         mounted: Whether its volumes and its sandbox are set up.
         error: Why they can never be set up.
-        initialized: Whether its init containers have completed.
         conditions: The conditions to add when the pod finishes.
     """
 
@@ -172,7 +171,7 @@ class PodRuntime:
         self.init = [ContainerRun(c, True, state) for c in spec.init_containers]
         self.main = [ContainerRun(c, False, state) for c in spec.containers]
         self.runs = [*self.init, *self.main]
-        self.mounted = self.initialized = False
+        self.mounted = False
         self.error = ""
         self.conditions: tuple[Condition, ...] = ()
         self._unpullable = {run.spec.image for run in self.runs if cannot_pull(run.spec, behaviour)}
@@ -224,6 +223,12 @@ class PodRuntime:
         """The names of the containers that keep the pod from being ready, separated by spaces."""
         serving = (run for run in self.runs if not run.init or is_sidecar(run.spec))
         return " ".join(run.spec.name for run in serving if not run.ready)
+
+    @property
+    def incomplete(self) -> str:
+        """The names of the init containers that the pod is waiting for, separated by spaces."""
+        pending = self.init if self._launched <= len(self.init) else ()
+        return " ".join(run.spec.name for run in pending if not run.initialized)
 
     @property
     def exit_code(self) -> int | None:
@@ -283,10 +288,10 @@ class PodRuntime:
             if run.state.running and PodRuntime._exit_killed not in run.pending:
                 self._plan_outages(run)
 
-    def resume(self, since: float, stamp: datetime, *, ready: bool, restarts: int) -> None:
+    def resume(self, since: float, stamp: datetime, ready: bool, restarts: int) -> None:
         """Take over a pod that has run as a whole, and whose containers started at ``since``."""
         now, self._now = self._now, since
-        self.mounted = self.initialized = True
+        self.mounted = True
         self._launched = len(self.runs)
         for run in self.runs:
             run.restarts, run.ready, run.started = restarts, ready, True
@@ -298,7 +303,7 @@ class PodRuntime:
         """Terminate all containers for good."""
         for run in self.runs:
             if run.state.running:
-                self._terminate(run, code, self.env.clock.timestamp())
+                self._terminate(run, code)
             elif run.state.waiting and run.last_state.terminated:
                 run.state, run.last_state = run.last_state, ContainerState()
             run.pending.clear()
@@ -333,7 +338,6 @@ class PodRuntime:
                 return
             run = self.runs[self._launched]
             self._launched += 1
-            self.initialized = not run.init
             self._start(run)
 
     def _start(self, run: ContainerRun) -> None:
@@ -440,9 +444,8 @@ class PodRuntime:
             self._record(run, "Unhealthy", f"{kind.capitalize()} probe failed")
         text = f"Container {run.spec.name} {run.killed_by}"
         again = "" if self._policy(run) == "Never" else ", will be restarted"
-        self._record(
-            run, "Killing", HOOK_FAILED if run.has(HOOK_FAILED) else text + again, "Normal"
-        )
+        message = HOOK_FAILED if run.has(HOOK_FAILED) else text + again
+        self._record(run, "Killing", message, "Normal")
         run.exit = stop_of((run.spec,), self.behaviour, grace, self.env.version)
         run.pending = {PodRuntime._exit_killed: self._now + run.exit.after}
 
@@ -462,7 +465,7 @@ class PodRuntime:
 
     def _exited(self, run: ContainerRun, *, restart: bool) -> None:
         assert run.exit is not None
-        self._terminate(run, run.exit.code, self.env.clock.timestamp())
+        self._terminate(run, run.exit.code)
         if restart and not _restarts(self._policy(run), run.exit.code):
             self._start(run)  # if this exit were reported, the API server would treat it as final
         elif restart:
@@ -471,9 +474,9 @@ class PodRuntime:
         else:
             run.done, run.ready = True, run.init and run.exit.code == 0
 
-    def _terminate(self, run: ContainerRun, code: int, stamp: datetime) -> None:
+    def _terminate(self, run: ContainerRun, code: int) -> None:
         assert run.state.running is not None
-        run.state = terminated(code, run.state.running.started_at, stamp)
+        run.state = terminated(code, run.state.running.started_at, self.env.clock.timestamp())
         run.ready = run.started = False
         run.pending = {}
 

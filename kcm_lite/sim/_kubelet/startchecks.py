@@ -22,6 +22,7 @@ from kcm_lite.apiserver._plugins.podsecuritystandards import SAFE_SYSCTLS
 from kcm_lite.sim._kubelet.probes import probe_of
 from kcm_lite.sim._kubelet.shell.commands import interpret
 from kcm_lite.sim._kubelet.shell.expansion import REFERENCE, expand_references, variables_of
+from kcm_lite.sim._storage.mounts import used_volumes
 
 INVALID_IMAGE, CONFIG_ERROR = "InvalidImageName", "CreateContainerConfigError"
 HOOK_FAILED = "FailedPostStartHook"
@@ -172,22 +173,15 @@ def _uses(port: str) -> str:
 
 def setup_error(pod: Pod, claims: Mapping[str, PersistentVolumeClaim]) -> tuple[str, str] | None:
     """Return the event's reason and message if a pod's volumes or sandbox cannot be set up."""
-    for message in _volume_errors(pod, claims):
-        return "FailedMount", message
-    return ("FailedCreatePodSandBox", message) if (message := _sandbox_error(pod)) else None
-
-
-def _volume_errors(pod: Pod, claims: Mapping[str, PersistentVolumeClaim]) -> Iterator[str]:
-    containers = (*pod.spec.init_containers, *pod.spec.containers)
     for name, volume in pod_claims(pod):
         if (claim := claims.get(f"{pod.metadata.namespace}/{name}")) is None:
             continue
         mode = claim.spec.volume_mode or "Filesystem"
         field = "volumeMounts" if mode == "Block" else "volumeDevices"
-        if any(
-            use["name"] == volume["name"] for c in containers for use in c.extra.get(field) or ()
-        ):
-            yield f"volume {volume['name']} has volumeMode {mode}, but is specified in {field}"
+        if volume["name"] in used_volumes(pod.spec, field):
+            message = f"volume {volume['name']} has volumeMode {mode}, but is specified in {field}"
+            return "FailedMount", message
+    return ("FailedCreatePodSandBox", message) if (message := _sandbox_error(pod)) else None
 
 
 def _sandbox_error(pod: Pod) -> str:

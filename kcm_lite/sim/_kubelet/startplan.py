@@ -71,17 +71,14 @@ def _ready_time(container: Container, behaviour: Behaviour) -> float:
 
 def _is_simple(container: Container, spec: PodSpec, behaviour: Behaviour, version: int) -> bool:
     """Return whether a container counts as started immediately, and never waits to restart."""
-    responds, end, policy = (
-        behaviour.ready_after,
-        exit_of(container, behaviour),
-        spec.restart_policy,
-    )
+    responds, policy = behaviour.ready_after, spec.restart_policy
     if (
         container.restart_policy
         or probes.startup_time(container, responds)
         or probes.startup_kill(container, responds)
     ):
         return False
+    end = exit_of(container, behaviour)
     if end is None or policy == "Never" or (policy == "OnFailure" and not end.code):
         return True
     if version > 1 or not is_scripted(container, behaviour):

@@ -21,8 +21,6 @@ class NodeAddresses:
     """Gives an address to every node that has none.
 
     Args:
-        server: The API server.
-        clock: The cluster's clock.
         by_node: The mapping in which to store internal addresses, by node name.
     """
 

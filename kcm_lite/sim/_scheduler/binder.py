@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any
 
 from kcm_lite.api._objects.conditions import find_condition
-from kcm_lite.api._objects.storage import pod_claims
+from kcm_lite.api._objects.storage import claims_of as claim_keys
 from kcm_lite.api.core import Binding, Namespace, ObjectReference, Pod
 from kcm_lite.api.errors import Conflict, Forbidden, NotFound, StatusError
 from kcm_lite.api.meta import (
@@ -35,7 +35,7 @@ from kcm_lite.sim._scheduler.preemption import PREEMPTED, Preemption
 from kcm_lite.sim._scheduler.scheduler import Diagnosis, Scheduler
 from kcm_lite.sim._scheduler.siblings import Siblings
 from kcm_lite.sim._storage.scheduling import Claims, VolumeRules, claims_of
-from kcm_lite.sim._storage.state import BINDER, Storage
+from kcm_lite.sim._storage.state import BINDER, CLASSES, VOLUMES, Storage
 from kcm_lite.sim._storage.waiting import Waiting
 from kcm_lite.sim.nodes.machines import Machines
 from kcm_lite.trace import Decision
@@ -44,20 +44,15 @@ RETRY = 1.0  # minimum seconds between scheduling attempts for a pod
 UNCLAIMED_TIMEOUT = 10.0  # seconds until a pod that another scheduler has not touched gets an Event
 ROUNDING = 1e-6  # planned times come back rounded
 AGENT, COMPONENT = "scheduler", "default-scheduler"
-VOLUMES, CLASSES = "volumes", "classes"  # what a pod can wait for, besides the key of a PVC
 
 
 class Binder:
     """Schedules and performs pod bindings.
 
     Args:
-        server: The API server.
-        clock: The cluster's clock.
-        machines: The nodes.
         plan: Schedules a call of `bind` for a given time. `Kubelets` replaces it, so that bindings
             and the other transitions of pods run in one order.
         watch: The watch latency, in seconds.
-        storage: The PVCs, volumes and StorageClasses.
         enabled: Whether to schedule pods. If not, another process has to bind them.
 
     Attributes:
@@ -88,9 +83,7 @@ class Binder:
         self.volumes = VolumeRules(self.storage, machines)
         self._for_storage = Waiting()
         self.assumed: dict[str, PodInfo] = {}
-        self.storage.on_claim.append(self._for_storage.notify)
-        self.storage.on_volumes = partial(self._for_storage.notify, VOLUMES)
-        self.storage.on_classes = partial(self._for_storage.notify, CLASSES)
+        self.storage.on_change.append(self._for_storage.notify)
         machines.on_change = self.look_again
         server.subscribe(Namespace, self.occupancy.on_namespace)
 
@@ -294,10 +287,8 @@ class Binder:
         return None
 
     def _wait_for_storage(self, info: PodInfo, due: float, more: tuple[str, ...]) -> None:
-        meta = info.pod.metadata
-        keys = (f"{meta.namespace}/{name}" for name, _ in pod_claims(info.pod))
-        retry = partial(self._retry_after, info, due)
-        self._for_storage.add(meta.uid, (*keys, CLASSES, *more), retry)
+        keys = *claim_keys(info.pod), CLASSES, *more
+        self._for_storage.add(info.pod.metadata.uid, keys, partial(self._retry_after, info, due))
 
     def _assume(self, info: PodInfo, node: str) -> None:
         """Count an unbound pod on a node."""
@@ -387,13 +378,12 @@ class UnschedulableReporter:
         """Update the pod's status and emit an Event if the reason or nominated node has changed."""
         if not self.record(pod, why) and nominated == pod.status.nominated_node_name:
             return
-        now = self.clock.timestamp()
         condition = Condition(
             type="PodScheduled",
             status="False",
             reason="Unschedulable",
             message=why,
-            last_transition_time=now,
+            last_transition_time=self.clock.timestamp(),
         )
         pod = _nominated(pod, nominated)
         with suppress(NotFound, Conflict, Forbidden):  # the pod or its namespace is being deleted
@@ -408,10 +398,8 @@ class UnschedulableReporter:
 
     def emit(self, pod: Pod, kind: str, reason: str, message: str) -> None:
         """Create an Event about a pod."""
-        meta, now = pod.metadata, self.clock.timestamp()
-        about, name = (COMPONENT, pod.KIND, meta.namespace, meta.name), self._names.next(meta.name)
-        occurrence = Occurrence(about, pod, kind, reason, message, name, now)
+        name, now = self._names.next(pod.metadata.name), self.clock.timestamp()
+        occurrence = Occurrence((), pod, kind, reason, message, name, now)
+        event = make_event(COMPONENT, occurrence, EventLog(1, now, name))
         with suppress(NotFound, Forbidden):  # the namespace is being deleted
-            self.server.create(
-                make_event(COMPONENT, occurrence, EventLog(1, now, name)), agent=AGENT
-            )
+            self.server.create(event, agent=AGENT)

@@ -12,16 +12,18 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TypeVar
 
-from kcm_lite.api._objects.storage import pod_claims
+from kcm_lite.api._objects.storage import claims_of
 from kcm_lite.api._scheduling.interpodaffinity import PodTerm, pod_terms, preferred_terms
 from kcm_lite.api._scheduling.topologyspread import Spread
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.request import WatchEvent
-from kcm_lite.api.selectors import EQUALS, IN, Labels, Selector
+from kcm_lite.api.selectors import Labels, Selector
+from kcm_lite.client._labels import required_labels
 from kcm_lite.sim._scheduler.podinfo import NodeUsage, PodInfo, demands_of
 from kcm_lite.sim.nodes.machines import Machines
 
 K = TypeVar("K")
+Label = tuple[str, str]
 
 MAX_TALLIES = 1000
 """The limit on cached counts. With more distinct selectors than this, recounting is cheaper."""
@@ -79,16 +81,6 @@ class Tally:
         return None if domain is None else self.counts[domain]
 
 
-class Bucket:
-    """The bound pods that have a label, and the tallies that can only match such pods."""
-
-    __slots__ = ("pods", "tallies")
-
-    def __init__(self) -> None:
-        self.pods: dict[PodInfo, None] = {}
-        self.tallies: list[Tally] = []
-
-
 class Occupancy:
     """The pods on every node, with cached counts per topology domain.
 
@@ -97,7 +89,7 @@ class Occupancy:
         epoch: Incremented when a `Tally` is discarded, or a bound pod brings a new affinity term.
         repelled: For each anti-affinity term, the counts of the pods that declare it.
         nominated: The pods that are waiting for room on each node, by node name and UID.
-        priorities: The number of bound pods with each priority.
+        priorities: The number of bound pods with each priority, which can be zero.
         claims: The number of bound pods that use each PVC, by key.
     """
 
@@ -108,15 +100,16 @@ class Occupancy:
         self.namespaces: dict[str, Labels] = {}
         self.repelled: dict[PodTerm, Tally] = {}
         self.nominated: dict[str, dict[str, PodInfo]] = {}
-        self.priorities: dict[int, int] = {}
+        self.priorities: dict[int, int] = defaultdict(int)
         self.claims: dict[str, int] = {}
         self._nominations: dict[str, str] = {}  # the node, by uid
         self._weighted: dict[tuple[PodTerm, int], Tally] = {}  # like `repelled`, for preferences
         self._declaring: dict[PodInfo, None] = {}  # the pods that can have affinity terms
         self._tallies: dict[Hashable, Tally] = {}
         self._domains: dict[Hashable, dict[str, str]] = {}
-        self._buckets: dict[str, dict[str, Bucket]] = {}  # by label key and value
-        self._unindexed: list[Tally] = []  # the tallies that are in no bucket
+        self._indexed_keys: set[str] = set()  # the label keys that selectors have required
+        self._pods_by_label: dict[Label, dict[PodInfo, None]] = defaultdict(dict)
+        self._tallies_by_label: dict[Label | None, list[Tally]] = {}  # None if they require none
         # The tallies of the last active and the last terminating pod. The next is usually alike.
         self._last_match: dict[bool, tuple[object, list[Tally]]] = {}
         self._log: list[str] = []  # the node of each of the latest changes
@@ -137,11 +130,10 @@ class Occupancy:
 
     def add(self, seen: PodInfo) -> None:
         """Count a pod on its node."""
-        pod, priority = seen.pod, seen.demands.priority
-        node = pod.spec.node_name
+        pod, node = seen.pod, seen.pod.spec.node_name
         seen.place = usage = self.places[node]
         usage.pods[pod.metadata.uid] = seen
-        self.priorities[priority] = self.priorities.get(priority, 0) + 1
+        self.priorities[seen.demands.priority] += 1
         if seen.demands.neighbours:
             self._declaring[seen] = None
         self._index(seen, pod)
@@ -150,13 +142,10 @@ class Occupancy:
 
     def remove(self, seen: PodInfo, pod: Pod) -> None:
         """Remove a pod from the counts. ``pod`` must be the version that was counted."""
-        usage, priority = seen.place, seen.demands.priority
-        assert usage is not None
+        assert seen.place is not None
+        del seen.place.pods[pod.metadata.uid]
         seen.place = None
-        del usage.pods[pod.metadata.uid]
-        self.priorities[priority] -= 1
-        if not self.priorities[priority]:
-            del self.priorities[priority]
+        self.priorities[seen.demands.priority] -= 1
         self._declaring.pop(seen, None)
         self._shift(pod.spec.node_name, seen, pod, -1)
         self._unindex(seen, pod)
@@ -220,8 +209,7 @@ class Occupancy:
         for port in demands.ports:
             (usage.ports.append if by > 0 else usage.ports.remove)(port)
         if demands.claims:
-            for name, _ in pod_claims(pod):
-                key = f"{pod.metadata.namespace}/{name}"
+            for key in claims_of(pod):
                 if count := self.claims.pop(key, 0) + by:
                     self.claims[key] = count
         self._count(node, info, pod, by)
@@ -240,11 +228,8 @@ class Occupancy:
 
     def _tallies_of(self, pod: Pod) -> list[Tally]:
         """Return the tallies that count a pod."""
-        tallies, labels = self._unindexed, pod.metadata.labels
-        for key, buckets in self._buckets.items():
-            if key in labels and (bucket := buckets.get(labels[key])) is not None:
-                tallies = tallies + bucket.tallies
-        return [tally for tally in tallies if tally.wants(pod)]
+        groups = map(self._tallies_by_label.get, (None, *pod.metadata.labels.items()))
+        return [tally for group in groups for tally in group or () if tally.wants(pod)]
 
     # ---- the log of changes
 
@@ -262,36 +247,31 @@ class Occupancy:
     # ---- the index by label, which keeps the cost per pod independent of other workloads
 
     def _index(self, info: PodInfo, pod: Pod) -> None:
-        labels = pod.metadata.labels
-        for key, buckets in self._buckets.items():
-            if key in labels:
-                buckets[labels[key]].pods[info] = None
+        for label in pod.metadata.labels.items():
+            if label[0] in self._indexed_keys:
+                self._pods_by_label[label][info] = None
 
     def _unindex(self, info: PodInfo, pod: Pod) -> None:
-        labels = pod.metadata.labels
-        for key, buckets in self._buckets.items():
-            if key in labels:
-                bucket = buckets[labels[key]]
-                del bucket.pods[info]
-                if not bucket.pods and not bucket.tallies:
-                    del buckets[labels[key]]
+        for label in pod.metadata.labels.items():
+            if label[0] in self._indexed_keys:
+                del self._pods_by_label[label][info]
+                if not self._pods_by_label[label]:
+                    del self._pods_by_label[label]
 
     def _bound(self) -> Iterator[PodInfo]:
         return (info for usage in self.places.values() for info in usage.pods.values())
 
-    def _bucket_for(self, selector: Selector) -> Bucket | None:
-        """Return the least used bucket that contains every pod that a selector matches, if any."""
-        found = []
-        for needed in selector.requirements or ():
-            if needed.operator in (EQUALS, IN) and len(needed.values) == 1:
-                key = needed.key
-                if key not in self._buckets:
-                    buckets = self._buckets[key] = defaultdict(Bucket)
-                    for info in self._bound():
-                        if key in info.pod.metadata.labels:
-                            buckets[info.pod.metadata.labels[key]].pods[info] = None
-                found.append(self._buckets[key][needed.values[0]])
-        return min(found, key=lambda b: (len(b.tallies), len(b.pods)), default=None)
+    def _rarest_label(self, selector: Selector) -> Label | None:
+        """Return the least used of the labels that a selector requires, and index them all."""
+        required = required_labels(selector)
+        if not required.keys() <= self._indexed_keys:
+            self._indexed_keys.update(required)
+            for info in self._bound():
+                self._index(info, info.pod)
+        return min(required.items(), key=self._use_of, default=None)
+
+    def _use_of(self, label: Label) -> tuple[int, int]:
+        return len(self._tallies_by_label.get(label, ())), len(self._pods_by_label.get(label, ()))
 
     # ---- tallies
 
@@ -301,14 +281,8 @@ class Occupancy:
             return
         self._version = self.machines.version
         self.epoch += 1
-        self._last_match = {}
-        for cache in (self._tallies, self._domains, self._unindexed, self.repelled, self._weighted):
-            cache.clear()
-        for buckets in self._buckets.values():
-            for value, bucket in list(buckets.items()):
-                bucket.tallies.clear()
-                if not bucket.pods:
-                    del buckets[value]
+        self._tallies, self._tallies_by_label, self._last_match = {}, {}, {}
+        self._domains, self.repelled, self._weighted = {}, {}, {}
         for info in self._declaring:
             self._declare(info.pod.spec.node_name, info.pod, 1)
 
@@ -331,9 +305,9 @@ class Occupancy:
         found = self._tallies.get(key)
         if found is None:
             found = self._tallies[key] = Tally(wants, nodes())
-            bucket, self._last_match = self._bucket_for(selector), {}
-            (bucket.tallies if bucket else self._unindexed).append(found)
-            for info in bucket.pods if bucket else self._bound():
+            label, self._last_match = self._rarest_label(selector), {}
+            self._tallies_by_label.setdefault(label, []).append(found)
+            for info in self._pods_by_label.get(label, ()) if label else self._bound():
                 if wants(info.pod):
                     found.shift(info.pod.spec.node_name, 1)
         return found

@@ -62,12 +62,8 @@ def demands_of(spec: PodSpec) -> Demands:
         bool(spreads or affinity.get("podAffinity") or affinity.get("podAntiAffinity")),
         scored_amounts(spec),
         spec.priority or 0,
-        bool(spec.volumes) and any(map(_is_claim, spec.volumes)),
+        any("persistentVolumeClaim" in v or "ephemeral" in v for v in spec.volumes),
     )
-
-
-def _is_claim(volume: Mapping[str, object]) -> bool:
-    return "persistentVolumeClaim" in volume or "ephemeral" in volume
 
 
 NOTHING = demands_of(PodSpec())
@@ -90,7 +86,7 @@ class PodInfo(Protocol):
     place: NodeUsage | None
 
 
-class NodeUsage:
+class NodeUsage(msgspec.Struct, eq=False):
     """The pods on a node and the resources that they use.
 
     Everything but ``pods`` includes the pods that `Occupancy.supposing` adds or removes.
@@ -104,10 +100,9 @@ class NodeUsage:
         memory: The bytes that the pods count for in scoring.
     """
 
-    __slots__ = ("count", "cpu", "memory", "pods", "ports", "taken")
-
-    def __init__(self) -> None:
-        self.pods: dict[str, PodInfo] = {}
-        self.taken: dict[str, int] = {}
-        self.ports: list[HostPort] = []
-        self.count = self.cpu = self.memory = 0
+    pods: dict[str, PodInfo] = {}
+    taken: dict[str, int] = {}
+    ports: list[HostPort] = []
+    count: int = 0
+    cpu: int = 0
+    memory: int = 0

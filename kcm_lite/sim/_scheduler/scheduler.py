@@ -34,15 +34,7 @@ from kcm_lite.sim._scheduler.preemption import (
     ineligible,
 )
 from kcm_lite.sim._scheduler.ranking import Ranking
-from kcm_lite.sim._scheduler.scoring import (
-    Candidate,
-    Preferences,
-    node_traits,
-    preferences_of,
-    resource_score,
-    scores,
-    unbeaten,
-)
+from kcm_lite.sim._scheduler.scoring import Candidate, Preferences, preferences_of, scores, unbeaten
 from kcm_lite.sim._scheduler.siblings import Siblings
 from kcm_lite.sim.nodes.machines import Machine, Machines
 
@@ -80,8 +72,6 @@ class Scheduler:
     """Chooses nodes for pods. It makes no requests.
 
     Args:
-        machines: The nodes.
-        occupancy: The pods on each node.
         siblings: The source of selectors for default spreading.
         budgets: Returns the cluster's PodDisruptionBudgets.
 
@@ -151,16 +141,9 @@ class Scheduler:
         fit = [m for m in self._eligible(demands) if not first_failure(occupancy, m, pod, demands)]
         if len(fit) < 2:
             return fit[0].name if fit else None
-        candidates = [
-            Candidate(
-                m.name,
-                [position],
-                node_traits(m, pod.spec),
-                resource_score(m, occupancy.places[m.name], demands),
-            )
-            for position, m in enumerate(fit)
-        ]
-        return _best(candidates, preferences_of(occupancy, self._siblings, pod))[0].node
+        preferences = preferences_of(occupancy, self._siblings, pod)
+        candidates = Ranking(occupancy, fit, pod.spec, preferences.tallies()).candidates()
+        return fit[_distance(_best(candidates, preferences), 0, len(fit))].name
 
     def _prepare(self, pod: Pod, demands: Demands) -> tuple[Preferences, Ranking]:
         """Return a pod's preferences and groups of nodes, which are usually the previous pod's."""
@@ -231,30 +214,29 @@ class Scheduler:
     def _diagnose(self, pod: Pod, demands: Demands) -> Diagnosis:
         occupancy, nodes = self.occupancy, self.machines.by_name
         occupancy.refresh()
-        if demands.volumes and demands.volumes.problem and demands.names != ():
-            why = demands.volumes.problem
-            return Diagnosis(
-                f"0/{len(nodes)} nodes are available: {why}.", frozenset({why}), NO_STATE
-            )
+        headline = f"0/{len(nodes)} nodes are available:"
+        if demands.volumes and (why := demands.volumes.problem) and demands.names != ():
+            return Diagnosis(f"{headline} {why}.", frozenset({why}), NO_STATE)
         eligible = self._eligible(demands)  # checking all nodes would make a DaemonSet quadratic
         results = {m.name: first_failure(occupancy, m, pod, demands) for m in eligible}
         failures = {name: failure for name, failure in results.items() if failure}
         reasons = frozenset(reason for failure in failures.values() for reason in failure.reasons)
         summary = unavailable(len(nodes), failures.values(), NOT_NAMED)
         if demands.names == ():
-            summary = f"0/{len(nodes)} nodes are available: {TERMS_CONFLICT}."
+            summary = f"{headline} {TERMS_CONFLICT}."
         prefix = f"{NO_CLAIMS}, preemption:"
         if why := ineligible(occupancy, pod, failures):
             return Diagnosis(summary, reasons, f"{prefix} {why}", pod.status.nominated_node_name)
         helpful = [nodes[name] for name, failure in failures.items() if not failure.final]
         found: Preemption | list[FilterFailure] = [NOTHING_TO_PREEMPT] * len(helpful)
-        if any(priority < demands.priority for priority in occupancy.priorities):
+        if any(
+            pods and priority < demands.priority for priority, pods in occupancy.priorities.items()
+        ):
             found = find_preemption(occupancy, pod, demands, helpful, self._budgets())
         if isinstance(found, Preemption):
             return Diagnosis(summary, reasons, "", found.node, found)
-        return Diagnosis(
-            summary, reasons, f"{prefix} {unavailable(len(nodes), found, NOT_HELPFUL)}"
-        )
+        why = unavailable(len(nodes), found, NOT_HELPFUL)
+        return Diagnosis(summary, reasons, f"{prefix} {why}")
 
     def obstacles(self, pod: Pod) -> dict[str, FilterFailure | None]:
         """Return the reasons why a pod does not fit each node, by node name."""

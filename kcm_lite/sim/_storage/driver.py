@@ -5,8 +5,9 @@ See: kubernetes-csi ``external-provisioner``, ``external-resizer`` and ``externa
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from contextlib import suppress
+from functools import partial
 from typing import Any, cast
 
 from kcm_lite.api._codec.serial import convert
@@ -59,10 +60,6 @@ class Driver:
     """Does the work of every CSI driver, instantly.
 
     Args:
-        server: The API server.
-        clock: The cluster's clock.
-        machines: The nodes.
-        storage: The PVCs, volumes and classes.
         delay: Seconds from a change to the driver's write.
         provisions: Whether to create, expand and delete volumes.
         attaches: Whether to complete VolumeAttachments.
@@ -85,13 +82,13 @@ class Driver:
         self.provisions, self.attaches = provisions, attaches
         self.zonal = False
         self._server, self._clock, self._machines = server, clock, machines
-        self._storage, self._delay = storage, delay
+        self._storage, self._later = storage, partial(clock.call_later, delay)
         self._names = EventNames(clock, PROVISIONER)
         self._next_zone = 0  # spreads volumes with immediate binding across zones
         self._topologies: tuple[object, list[Labels]] = None, []  # for the last class and nodes
         self._failed: dict[str, str] = {}  # the error, by PVC
         self._missing: dict[str, str] = {}  # the volume that each attachment is waiting for
-        storage.on_claim.append(self._on_claim)
+        storage.on_change.append(self._on_claim)
         server.subscribe(PERSISTENT_VOLUME, self._on_volume)
         server.subscribe(VOLUME_ATTACHMENT, self._on_attachment)
 
@@ -100,9 +97,6 @@ class Driver:
         if self.provisions and default_class(self._storage.classes.values()) is None:
             with separate_uids(self._server), suppress(AlreadyExists):
                 self._server.create(convert(STANDARD_CLASS, STORAGE_CLASS), agent=PROVISIONER)
-
-    def _later(self, step: Callable[[str], None], key: str) -> None:
-        self._clock.call_later(self._delay, step, key)
 
     # ---- provisioning
 
@@ -182,18 +176,13 @@ class Driver:
 
     def _fail(self, claim: PersistentVolumeClaim, storage_class: OpenObject, why: str) -> None:
         """Emit an Event about a PVC whenever the reason for its failure changes."""
-        meta, now = claim.metadata, self._clock.timestamp()
-        text = (
-            f'failed to provision volume with StorageClass "{storage_class.metadata.name}": {why}'
-        )
-        if self._failed.get(object_key(claim)) == text:
+        key, class_name = object_key(claim), storage_class.metadata.name
+        text = f'failed to provision volume with StorageClass "{class_name}": {why}'
+        if self._failed.get(key) == text:
             return
-        self._failed[object_key(claim)] = text
-        about, name = (
-            (PROVISIONER, claim.KIND, meta.namespace, meta.name),
-            self._names.next(meta.name),
-        )
-        occurrence = Occurrence(about, claim, "Warning", "ProvisioningFailed", text, name, now)
+        self._failed[key] = text
+        name, now = self._names.next(claim.metadata.name), self._clock.timestamp()
+        occurrence = Occurrence((), claim, "Warning", "ProvisioningFailed", text, name, now)
         with suppress(StatusError):  # the namespace is being deleted
             event = make_event(PROVISIONER, occurrence, EventLog(1, now, name))
             self._server.create(event, agent=PROVISIONER)

@@ -18,7 +18,7 @@ from kcm_lite.api._objects.storage import (
     with_annotations,
 )
 from kcm_lite.api._volumematching import is_accessible
-from kcm_lite.api.core import Node, Pod
+from kcm_lite.api.core import Node, Pod, PodSpec
 from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver.server import APIServer
@@ -45,15 +45,16 @@ class Obstacle(NamedTuple):
     attachment: str = ""
 
 
+def used_volumes(spec: PodSpec, *fields: str) -> set[str]:
+    """Return the volumes that containers name in fields such as ``volumeMounts``."""
+    containers = (*spec.init_containers, *spec.containers)
+    return {use.get("name") for c in containers for f in fields for use in c.extra.get(f) or ()}
+
+
 def mounted_claims(pod: Pod) -> Iterator[tuple[str, str, bool]]:
     """Yield the key, volume name and ephemerality of each PVC that a container uses."""
     for name, source in pod_claims(pod):
-        if any(
-            use.get("name") == source.get("name")
-            for container in (*pod.spec.containers, *pod.spec.init_containers)
-            for field in ("volumeMounts", "volumeDevices")
-            for use in container.extra.get(field) or ()
-        ):
+        if source["name"] in used_volumes(pod.spec, "volumeMounts", "volumeDevices"):
             yield f"{pod.metadata.namespace}/{name}", source["name"], "ephemeral" in source
 
 
@@ -61,10 +62,6 @@ class Mounts:
     """The volume managers of all kubelets. They watch pods and nodes once a volume exists.
 
     Args:
-        server: The API server.
-        clock: The cluster's clock.
-        machines: The nodes.
-        storage: The PVCs and volumes.
         retry: Called with the UID of a waiting pod when its volumes may be ready.
         reports: Whether to write the annotation and the status of nodes.
 
@@ -86,11 +83,11 @@ class Mounts:
         self._storage, self._retry, self._reports = storage, retry, reports
         self.attached: dict[str, frozenset[str]] = {}
         self._waiting = Waiting()
-        self._pods: dict[str, tuple[str, list[str]]] = {}  # by UID: the node and the PVCs
+        self._pods: dict[str, list[str]] = {}  # by UID: the PVCs
         self._users: dict[str, dict[str, str]] = {}  # by PVC: the node of each pod
         self._in_use: dict[str, dict[tuple[str, str], str]] = {}  # by node, and by pod and PVC
         self._unreported: dict[str, None] = {}
-        storage.on_claim.append(self._on_claim)
+        storage.on_change.append(self._on_claim)
         self._cancel = server.subscribe(PERSISTENT_VOLUME, self._begin)
 
     def obstacle(self, pod: Pod) -> Obstacle | None:
@@ -103,10 +100,8 @@ class Mounts:
                 return Obstacle(key, self._unprocessed(key, name))
             machine = self._machines.by_name.get(node)
             if machine is not None and not is_accessible(volume, machine.labels):
-                subject = (
-                    f'MountVolume.NodeAffinity check failed for volume "{volume.metadata.name}"'
-                )
-                return Obstacle(key, f"{subject} : no matching NodeSelectorTerms")
+                check = f'MountVolume.NodeAffinity check failed for volume "{volume.metadata.name}"'
+                return Obstacle(key, f"{check} : no matching NodeSelectorTerms")
             attachment = attachable_name(volume, storage.drivers)
             waits = attachment and ATTACH_DETACH in storage.controllers
             if waits and attachment not in self.attached.get(node, ()):
@@ -169,16 +164,15 @@ class Mounts:
         if not node or not pod.spec.volumes:
             return
         if event.type == "DELETED" or is_pod_terminal(pod):
-            for key in self._pods.pop(uid, (node, ()))[1]:
+            for key in self._pods.pop(uid, ()):
                 del self._users[key][uid]
                 if not self._users[key]:
                     del self._users[key]
                 if self._in_use.get(node, {}).pop((uid, key), None):
                     self.report(node)
         elif uid not in self._pods:
-            keys = [*dict.fromkeys(key for key, _, _ in mounted_claims(pod))]
-            self._pods[uid] = node, keys
-            for key in keys:
+            self._pods[uid] = [*dict.fromkeys(key for key, _, _ in mounted_claims(pod))]
+            for key in self._pods[uid]:
                 self._users.setdefault(key, {})[uid] = node
                 self._use(uid, node, key)
 
@@ -215,7 +209,6 @@ class Mounts:
             before = list(extra.pop("volumesInUse", None) or ())
             in_use = sorted({*self._in_use.get(name, {}).values()})
             if in_use != before and not self._machines.by_name[name].frozen:
-                status = replace(
-                    node.status, extra=extra | ({"volumesInUse": in_use} if in_use else {})
-                )
+                extra |= {"volumesInUse": in_use} if in_use else {}
+                status = replace(node.status, extra=extra)
                 self._server.update(replace(node, status=status), subresource="status", agent=AGENT)

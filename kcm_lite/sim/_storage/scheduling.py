@@ -25,7 +25,7 @@ from kcm_lite.api._objects.storage import (
 )
 from kcm_lite.api._volumematching import bound_to, is_accessible, preference
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
-from kcm_lite.api.meta import Object, OpenObject, object_key
+from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.selectors import Labels
 from kcm_lite.sim._storage.state import BINDER, Storage, is_bound
 from kcm_lite.sim.nodes.machines import Machines
@@ -71,15 +71,13 @@ class VolumeDemands(NamedTuple):
         exclusive: The keys of the PVCs that no other pod may be using.
         affinity: The nodes that satisfy the node affinity of the bound volumes.
         bindable: The nodes on which the unbound PVCs can get volumes.
-        zones: The nodes that match the zone labels of the bound volumes.
-        nodes: The nodes that are in all three sets.
+        nodes: The nodes that are in both sets, and match the zone labels of the bound volumes.
     """
 
     problem: str
     exclusive: tuple[str, ...]
     affinity: Nodes
     bindable: Nodes
-    zones: Nodes
     nodes: Nodes
 
 
@@ -179,7 +177,7 @@ class VolumeRules:
         waits = claims.delayed and BINDER in self._storage.controllers
         bindable = self._bindable(claims.delayed) if waits else None
         nodes = _common((affinity, bindable, zones))
-        return VolumeDemands(claims.problem, claims.exclusive, affinity, bindable, zones, nodes)
+        return VolumeDemands(claims.problem, claims.exclusive, affinity, bindable, nodes)
 
     def nodes_for(self, volume: OpenObject) -> Nodes:
         """Return the nodes that satisfy a volume's node affinity and zone labels."""
@@ -264,12 +262,8 @@ Offers = dict[str, list[OpenObject]]
 
 def _assign(offers: Sequence[Offers], node: str) -> list[OpenObject | None]:
     """Give each PVC the smallest volume on a node that no earlier PVC has taken."""
-    taken: set[str] = set()
-    out = []
+    out: list[OpenObject | None] = []
     for offer in offers:
         here = (*offer.get(node, ()), *offer.get(ANY_NODE, ()))
-        best = min((v for v in here if object_key(v) not in taken), key=preference, default=None)
-        if best is not None:
-            taken.add(object_key(best))
-        out.append(best)
+        out.append(min((v for v in here if v not in out), key=preference, default=None))
     return out

@@ -45,6 +45,9 @@ DEFAULT = "a default StorageClass exists"
 BOUND = "volume claims are bound"
 """The assumption about a PVC that no controller is there to create or bind."""
 
+VOLUMES, CLASSES = "volumes", "classes"
+"""Stand for a change to a volume that is or was unclaimed, and for one to a StorageClass."""
+
 _MATCHED = ("capacity", "accessModes", "volumeMode", "nodeAffinity", "volumeAttributesClassName")
 
 
@@ -57,15 +60,13 @@ class Storage:
     """The storage objects of a cluster, by key.
 
     Args:
-        server: The API server.
         strict: Assume no object, as in a real cluster.
 
     Attributes:
         controllers: The controllers that are known to run. Pods wait only for these. A controller
             in another process is added when it first acts.
-        on_claim: Called with the key of a PVC after it or its volume has changed.
-        on_volumes: Called after a change to a volume that is or was unclaimed.
-        on_classes: Called after a StorageClass has changed.
+        on_change: Called with the key of a PVC after it or its volume has changed, or with
+            `VOLUMES` or `CLASSES`.
     """
 
     def __init__(self, server: APIServer, *, strict: bool = False) -> None:
@@ -78,9 +79,7 @@ class Storage:
         self.drivers: Mapping[str, OpenObject] = table(CSI_DRIVER)
         self.strict = strict
         self.controllers: set[str] = set()
-        self.on_claim: list[Callable[[str], None]] = []
-        self.on_volumes: Callable[[], None] = lambda: None
-        self.on_classes: Callable[[], None] = lambda: None
+        self.on_change: list[Callable[[str], None]] = []
         self._mentioned: set[tuple[str, str]] = set()  # by kind and key: never assumed to exist
         self._has_default = False
         self._indexed: dict[str, OpenObject] = {}
@@ -191,10 +190,7 @@ class Storage:
             listed = replace(volume, status={"phase": "Available"}) if new else volume
             index.setdefault(key, {})[name] = listed
         for claim in dict.fromkeys(claim_key_of(v) for v in (old, volume) if v is not None):
-            if claim:
-                self._claim_changed(claim)
-            else:
-                self.on_volumes()
+            self._notify(claim or VOLUMES)
 
     def _on_claim(self, event: WatchEvent) -> None:
         claim = event.object
@@ -202,15 +198,15 @@ class Storage:
             self._mention(claim)
         elif event.type == "MODIFIED" and STORAGE_PROVISIONER in claim.metadata.annotations:
             self.controllers.add(BINDER)
-        self._claim_changed(object_key(claim))
+        self._notify(object_key(claim))
 
-    def _claim_changed(self, key: str) -> None:
-        for listener in self.on_claim:
+    def _notify(self, key: str) -> None:
+        for listener in self.on_change:
             listener(key)
 
     def _on_class(self, event: WatchEvent) -> None:
         self._mention(event.object)
-        self.on_classes()
+        self._notify(CLASSES)
 
     def _on_attachment(self, event: WatchEvent) -> None:
         if self.strict:  # only a served cluster can have a controller in another process

@@ -12,6 +12,7 @@ import math
 from contextlib import suppress
 from datetime import timedelta
 
+from kcm_lite.api._objects.storage import with_annotations
 from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.core import Node
 from kcm_lite.api.errors import Forbidden, NotFound, StatusError
@@ -26,13 +27,7 @@ KUBELET = "kubelet"
 
 
 class Heartbeats:
-    """Maintains the Leases of all nodes.
-
-    Args:
-        server: The API server.
-        clock: The cluster's clock.
-        interval: Seconds between renewals.
-    """
+    """Maintains the Leases of all nodes, which are renewed every ``interval`` seconds."""
 
     def __init__(self, server: APIServer, clock: Clock, interval: float = INTERVAL) -> None:
         self.server, self.clock, self.interval = server, clock, interval
@@ -63,12 +58,13 @@ class Heartbeats:
             return
         self._since[meta.name] = self.clock.time()
         owner = OwnerReference(api_version="v1", kind="Node", name=meta.name, uid=meta.uid)
-        every = {RENEWED_EVERY: f"{self.interval:g}"}
+        old = self._lease(meta.name)  # a node of the same name may have left one
         lease = Lease(
             metadata=ObjectMeta(
                 name=meta.name,
                 namespace=NODE_LEASES,
-                annotations=every,
+                resource_version=old.metadata.resource_version if old else "",
+                annotations={RENEWED_EVERY: f"{self.interval:g}"},
                 owner_references=(owner,),
             ),
             spec=LeaseSpec(
@@ -77,7 +73,8 @@ class Heartbeats:
                 renew_time=self.clock.now(),
             ),
         )
-        self._write(lease)
+        with suppress(NotFound, Forbidden):  # the namespace has been deleted
+            self.server.update(lease, agent=KUBELET)  # updating a missing Lease creates it
 
     def stop(self, name: str, last: float | None = None) -> None:
         """Stop a node's heartbeats.
@@ -100,36 +97,20 @@ class Heartbeats:
 
     async def _renew_forever(self) -> None:
         """Write every renewal, for a node lifecycle controller that ignores the annotation."""
-        leases = self.server.store.tables[Lease].objects
         while True:
             await self.clock.sleep(self.interval, background=True)
             for name in self._since:
-                lease = leases.get(f"{NODE_LEASES}/{name}")
+                lease = self._lease(name)
                 if lease is not None and RENEWED_EVERY in lease.metadata.annotations:
                     with suppress(StatusError):  # an admission policy can reject it
                         self._set(name, f"{self.interval:g}", 0.0)
 
-    def _set(self, name: str, every: str | None, offset: float) -> None:
+    def _lease(self, name: str) -> Lease | None:
         lease = self.server.store.tables[Lease].objects.get(f"{NODE_LEASES}/{name}")
-        if not isinstance(lease, Lease):
-            return
-        annotations = {k: v for k, v in lease.metadata.annotations.items() if k != RENEWED_EVERY}
-        if every is not None:
-            annotations[RENEWED_EVERY] = every
-        renewed = self.clock.now() + timedelta(seconds=offset)
-        updated = replace(
-            lease,
-            metadata=replace(lease.metadata, annotations=annotations),
-            spec=replace(lease.spec, renew_time=renewed),
-        )
-        self.server.update(updated, agent=KUBELET)
+        return lease if isinstance(lease, Lease) else None
 
-    def _write(self, lease: Lease) -> None:
-        """Create a lease, or take over the one that a node of the same name has left."""
-        meta = lease.metadata
-        old = self.server.store.tables[Lease].objects.get(f"{NODE_LEASES}/{meta.name}")
-        if old is not None:
-            version = old.metadata.resource_version
-            lease = replace(lease, metadata=replace(meta, resource_version=version))
-        with suppress(NotFound, Forbidden):  # the namespace has been deleted
-            self.server.update(lease, agent=KUBELET)  # updating a missing Lease creates it
+    def _set(self, name: str, every: str | None, offset: float) -> None:
+        if (lease := self._lease(name)) is not None:
+            spec = replace(lease.spec, renew_time=self.clock.now() + timedelta(seconds=offset))
+            lease = with_annotations(replace(lease, spec=spec), {RENEWED_EVERY: every})
+            self.server.update(lease, agent=KUBELET)

@@ -18,6 +18,7 @@ See `Load` for the optional keys.
 from __future__ import annotations
 
 from bisect import bisect_right
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any
@@ -181,8 +182,7 @@ def parse_load(value: Iterable[Load | Mapping[str, Any]]) -> tuple[Load, ...]:
     problems: list[Problem] = []
     out: list[Load] = []
     for i, item in enumerate(value):
-        found = (item,) if isinstance(item, Load) else check_load([item], f"load[{i}]", problems)
-        out += found
+        out += (item,) if isinstance(item, Load) else check_load([item], f"load[{i}]", problems)
     if problems:
         raise BadInput(problems)
     return tuple(out)
@@ -235,7 +235,7 @@ class SimulatedMetrics(MetricsClient):
     ) -> dict[str, PodMetric]:
         """Return the metrics of the pods that have run for a full sample window."""
         at = self.clock.now() - timedelta(seconds=self.clock.time() % SCRAPE)
-        out: dict[str, PodMetric] = {}
+        totals = Counter[str]()
         for load in self._of(namespace):
             if load.metric != metric or load.target is None:
                 continue
@@ -243,13 +243,10 @@ class SimulatedMetrics(MetricsClient):
                 if not selector.matches(pod.metadata.labels) or not _is_measured(pod, at):
                     continue
                 serving = load.container or pod.spec.containers[0].name
-                value = used if container in ("", serving) else 0
-                before = out.get(pod.metadata.name)
-                value += before.value if before is not None else 0
-                out[pod.metadata.name] = PodMetric(value, at, SCRAPE)
-        if not out:
+                totals[pod.metadata.name] += used if container in ("", serving) else 0
+        if not totals:
             raise _no_metrics(api)
-        return out
+        return {name: PodMetric(value, at, SCRAPE) for name, value in totals.items()}
 
     def shares(self, load: Load, namespace: str) -> Iterator[tuple[Pod, int]]:
         """Yield each running pod of the target with its share of the load, oldest first."""

@@ -12,6 +12,7 @@ import msgspec
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api._objects.storage import with_annotations
 from kcm_lite.api._scheduling.resources import amounts, read
 from kcm_lite.api.core import Node, NodeSpec, NodeStatus, Taint
 from kcm_lite.api.errors import Conflict, NotFound
@@ -126,10 +127,8 @@ def own_labels(name: str) -> dict[str, str]:
 
 def node_conditions(*, ready: bool, now: datetime) -> tuple[Condition, ...]:
     """Return the node conditions that a kubelet reports."""
-    rows = [(kind, "False", reason) for kind, reason in PRESSURES]
-    rows.append(
-        ("Ready", "True", "KubeletReady") if ready else ("Ready", "False", "KubeletNotReady")
-    )
+    readiness = ("True", "KubeletReady") if ready else ("False", "KubeletNotReady")
+    rows = [*((kind, "False", reason) for kind, reason in PRESSURES), ("Ready", *readiness)]
     return tuple(
         Condition(
             type=kind,
@@ -144,13 +143,10 @@ def node_conditions(*, ready: bool, now: datetime) -> tuple[Condition, ...]:
 
 def with_ready(node: Node, ready: bool, now: datetime) -> Node:
     """Return the node with new conditions. Unchanged conditions keep their transition time."""
-    before = {c.type: c for c in node.status.conditions}
-    updated = node_conditions(ready=ready, now=now)
+    since = {(c.type, c.status): c.last_transition_time for c in node.status.conditions}
     kept = tuple(
-        replace(c, last_transition_time=before[c.type].last_transition_time)
-        if c.type in before and before[c.type].status == c.status
-        else c
-        for c in updated
+        replace(c, last_transition_time=since.get((c.type, c.status), now))
+        for c in node_conditions(ready=ready, now=now)
     )
     return replace(node, status=replace(node.status, conditions=kept))
 
@@ -262,8 +258,7 @@ def _with_ttl(reg: Registry, request: Request, node: Object, old: Object | None)
     if request.field_manager or request.patch_type == "apply" or not lacks_ttl(node):
         return node
     ttl = initial_ttl(len(reg.store.tables[Node].objects) + (old is None))
-    meta = replace(node.metadata, annotations={**node.metadata.annotations, TTL: ttl})
-    return replace(node, metadata=meta)
+    return with_annotations(node, {TTL: ttl})
 
 
 def report_node(server: APIServer, name: str, ready: bool, now: datetime) -> None:
