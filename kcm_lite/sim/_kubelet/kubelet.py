@@ -130,7 +130,7 @@ class Kubelets:
         if binder is None:
             Driver(server, clock, machines, storage, watch + call)
         self._environment = Environment(
-            clock, self.config, self.events.record, profile.version, self._mount, storage.claims
+            clock, self.config, self.events.record, profile.version, self._mounts, storage.claims
         )
         self._start_plan: StartPlan | None = None  # the last one, which most pods can reuse
         self._blocked: dict[str, PodState] = {}  # by uid, waiting for a ConfigMap or Secret
@@ -434,15 +434,6 @@ class Kubelets:
     def _can_mount(self, pod: Pod) -> bool:
         invalid = self.profile.version > 1 and setup_error(pod, self._environment.claims)
         return not (invalid or self._mounts.obstacle(pod))
-
-    def _mount(self, pod: Pod) -> bool:
-        """Return whether a pod's PVCs can be mounted, and otherwise wait until they can."""
-        if (obstacle := self._mounts.obstacle(pod)) is None:
-            return True
-        self._mounts.wait(pod, obstacle)
-        if obstacle.message:
-            self.events.record(pod, "FailedMount", obstacle.message, None, "Warning")
-        return False
 
     def _on_volumes(self, uid: str) -> None:
         self._plan(self.clock.time() + SYNC_DELAY, "sync", self.pods[uid])

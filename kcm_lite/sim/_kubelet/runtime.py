@@ -45,6 +45,7 @@ from kcm_lite.sim._kubelet.startchecks import (
     defect_of,
     setup_error,
 )
+from kcm_lite.sim._storage.mounts import Mounts
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
 INITIAL_BACKOFF, MAX_BACKOFF = 10.0, 300.0
@@ -75,7 +76,6 @@ class Environment(NamedTuple):
     Attributes:
         record: Records an event from its pod, reason, message, container and type.
         version: The version of the scenario format.
-        mount: Returns whether a pod's PVCs are ready. If not, the pod is synced when they may be.
         claims: The PVCs, by namespace and name.
     """
 
@@ -83,7 +83,7 @@ class Environment(NamedTuple):
     config: ConfigSources
     record: Callable[[Pod, str, str, Container | None, str], None]
     version: int
-    mount: Callable[[Pod], bool]
+    mounts: Mounts
     claims: Mapping[str, PersistentVolumeClaim]
 
 
@@ -189,7 +189,10 @@ class PodRuntime:
             if problem := self.env.config.problem(namespace, volume_references(self.pod.spec)):
                 self._record(None, "FailedMount", problem)
                 return
-            if not self.env.mount(self.pod):
+            if obstacle := self.env.mounts.obstacle(self.pod):
+                self.env.mounts.wait(self.pod, obstacle)
+                if obstacle.message:
+                    self._record(None, "FailedMount", obstacle.message)
                 return
             if self.env.version > 1 and (error := setup_error(self.pod, self.env.claims)):
                 self._record(None, *error)

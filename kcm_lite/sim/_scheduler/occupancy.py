@@ -89,7 +89,7 @@ class Occupancy:
         epoch: Incremented when a `Tally` is discarded, or a bound pod brings a new affinity term.
         repelled: For each anti-affinity term, the counts of the pods that declare it.
         nominated: The pods that are waiting for room on each node, by node name and UID.
-        priorities: The number of bound pods with each priority, which can be zero.
+        priorities: For each priority that has occurred, the number of bound pods that have it.
         claims: The number of bound pods that use each PVC, by key.
     """
 

@@ -229,9 +229,8 @@ class Scheduler:
             return Diagnosis(summary, reasons, f"{prefix} {why}", pod.status.nominated_node_name)
         helpful = [nodes[name] for name, failure in failures.items() if not failure.final]
         found: Preemption | list[FilterFailure] = [NOTHING_TO_PREEMPT] * len(helpful)
-        if any(
-            pods and priority < demands.priority for priority, pods in occupancy.priorities.items()
-        ):
+        in_use = (priority for priority, pods in occupancy.priorities.items() if pods)
+        if any(priority < demands.priority for priority in in_use):
             found = find_preemption(occupancy, pod, demands, helpful, self._budgets())
         if isinstance(found, Preemption):
             return Diagnosis(summary, reasons, "", found.node, found)
