@@ -171,3 +171,16 @@ def test_a_service_loses_its_class_with_its_load_balancer(api, namespace):
     path = api.create(service(type="LoadBalancer", loadBalancerClass="a"), namespace)
     response = api.request("PATCH", path, {"spec": {"type": "ClusterIP"}}, MERGE)
     assert "loadBalancerClass" not in response.json()["spec"]
+
+
+@pytest.mark.parametrize(
+    "obj",
+    [
+        manifest(RBAC, "Role", rules=[]),
+        manifest("discovery.k8s.io/v1", "EndpointSlice", addressType="IPv4", endpoints=[]),
+    ],
+    ids=lambda obj: obj["kind"],
+)
+def test_an_empty_list_is_returned_as_null(both, namespace, obj):
+    created = both.compare("POST", collection_of(obj, namespace), obj)
+    assert created.status == 201 and None in created.json().values()
