@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any
+from typing import Any, ClassVar
 
 import pytest
 
@@ -11,9 +11,11 @@ from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._custom.extensions import check
 from kcm_lite.api._custom.schemas import defaulted, pruned, unknown
 from kcm_lite.api.errors import Invalid, NotFound
-from kcm_lite.api.scheme import define
+from kcm_lite.api.meta import Object
+from kcm_lite.api.scheme import define, register, unregister
 from kcm_lite.sim.cluster import Cluster
-from tests.support.serve import served
+from tests.support.manifests import crd, manifest
+from tests.support.serve import collection_of, served, served_cluster
 
 SCHEMA: dict[str, Any] = {
     "type": "object",
@@ -265,3 +267,31 @@ def test_other_versions_show_the_same_objects() -> None:
 def test_a_kind_that_does_not_join_has_a_class_of_its_own() -> None:
     one, other = (define("Widget", "example.com/v1", "widgets") for _ in "ab")
     assert one.type is not other.type
+
+
+def test_a_registered_class_keeps_the_fields_that_only_its_crd_declares():
+    class Widget(Object, frozen=True, kw_only=True):
+        API_VERSION: ClassVar[str] = "typed.example.com/v1"
+
+        size: int = 0
+
+    fields = {"size": {"type": "integer", "default": 5}, "color": {"type": "string"}}
+    definition = crd("typed", {"properties": fields})
+    obj = manifest(Widget.API_VERSION, "Widget", size=0, color="red", other=1)
+    path = collection_of(obj)
+
+    async def main():
+        async with served_cluster() as wire:
+            await wire.ask("POST", collection_of(definition), definition)
+            created = await (await wire.ask("POST", path, obj)).json()
+            assert (created["color"], "other" in created) == ("red", False)
+            assert wire.live.server.get(Widget, "default", "a").size == 0
+            await wire.ask("PUT", f"{path}/a", created | {"size": 2, "color": "blue"})
+            updated = await (await wire.ask("GET", f"{path}/a")).json()
+            assert (updated["size"], updated["color"]) == (2, "blue")
+
+    register(Widget, "widgets")
+    try:
+        asyncio.run(main())
+    finally:
+        unregister(Widget)

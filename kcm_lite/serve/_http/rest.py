@@ -21,13 +21,14 @@ from kcm_lite.api.core import Binding
 from kcm_lite.api.errors import BadRequest, MethodNotSupported, NotFound
 from kcm_lite.api.fieldselectors import parse_field_selector
 from kcm_lite.api.golang import parse_int
-from kcm_lite.api.meta import DeleteOptions, Object, replace
+from kcm_lite.api.meta import DeleteOptions, Object, OpenObject, replace
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import Resource
 from kcm_lite.api.selectors import SelectorError, parse_selector
 from kcm_lite.api.validation.field import not_supported
 from kcm_lite.apiserver._auth.reviews import is_review, review
 from kcm_lite.apiserver._auth.users import ADMINISTRATOR, User, UserRequest
+from kcm_lite.apiserver._plugins.crdschema import as_written, definition_of
 from kcm_lite.apiserver._requests.external import Response
 from kcm_lite.apiserver._requests.fieldvalidation import duplicate_fields_in_patch
 from kcm_lite.serve._cluster.live import Live
@@ -118,7 +119,7 @@ async def dispatch(live: Live, call: Call) -> Reply:
     if call.place.subresource not in ("", *(in_url or entry).subresources):
         raise NotFound(NOT_FOUND)
     with using(SERVED_RELEASE, kinds.release):
-        request, warnings = _parse(call)
+        request, warnings = _parse(call, kinds)
     if is_review(request):
         return Reply(review(live.server.registry, call.token, call.user, request), 201)
 
@@ -138,7 +139,7 @@ async def dispatch(live: Live, call: Call) -> Reply:
     return Reply(result, 201 if response.created else 200, [*warnings, *response.warnings])
 
 
-def _parse(call: Call) -> tuple[Request, list[str]]:
+def _parse(call: Call, served: Kinds) -> tuple[Request, list[str]]:
     """Return the API request, and warnings about anything that was left out of it."""
     info, query = call.place, call.query
     request: Request = UserRequest(
@@ -168,10 +169,10 @@ def _parse(call: Call) -> tuple[Request, list[str]]:
             request = replace(request, body=body)
             return request, duplicate_fields_in_patch(request, _duplicates(request, call))
         case _:
-            return _parse_object(with_write_options(request, query), call)
+            return _parse_object(with_write_options(request, query), call, served)
 
 
-def _parse_object(request: Request, call: Call) -> tuple[Request, list[str]]:
+def _parse_object(request: Request, call: Call, served: Kinds) -> tuple[Request, list[str]]:
     info, kind = call.place, _BODY_TYPES.get(request.subresource, request.type)
     raw = read_body(call.body, call.content_type, kind)
     if request.subresource in ("", "status"):
@@ -188,6 +189,8 @@ def _parse_object(request: Request, call: Call) -> tuple[Request, list[str]]:
     )
     if request.verb == "create" and info.resource.namespaced and not info.namespace:
         raise MethodNotSupported(NOT_ALLOWED)
+    if not isinstance(obj, OpenObject) and definition_of(kind, served.own):
+        obj = as_written(obj, raw)  # a registered class may lack fields of its CRD
     return replace(request, body=obj, field_validation=""), warnings
 
 
