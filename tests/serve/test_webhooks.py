@@ -22,7 +22,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.testing.served import served
 from tests.parity.client import Client
-from tests.support.manifests import config_map, manifest
+from tests.support.manifests import config_map, manifest, secret
 from tests.support.serve import collection_of
 from tests.support.webhooks import (
     SKIPPED,
@@ -35,6 +35,7 @@ from tests.support.webhooks import (
     deny,
     patch,
     rule,
+    webhook,
     webhook_server,
 )
 
@@ -209,6 +210,16 @@ def test_strict_mode_calls_each_webhook_once_and_rejects_only_what_it_skips(hook
     assert (selected.status, "for a field selector" in selected.text) == (500, True)
     assert [item["spec"]["replicas"] for item in by_name.json()["items"]] == [1]
     assert (unevaluated.status, "match condition" in unevaluated.text) == (500, True)
+
+
+def test_a_webhook_that_the_namespace_controller_skips_is_reported():
+    with pytest.warns(UserWarning, match="did not call the webhook"), served() as cluster:
+        api = Client(cluster.kubeconfig)
+        namespace = api.create(manifest("v1", "Namespace"))
+        api.create(secret(), "a")
+        api.create(webhook("a", rule("secrets", "DELETE")))
+        api.request("DELETE", namespace)
+        cluster.advance(60)
 
 
 def test_match_conditions_are_not_evaluated_without_the_library(monkeypatch):

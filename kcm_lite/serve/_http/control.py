@@ -138,6 +138,7 @@ def _end_test(cluster: Cluster, namespace: Any, live: Live, denied: Notices) -> 
     report |= {"denied": denied.take(), "skipped": live.skipped.log.take()}
     cluster.faults.clear()
     if namespace:
+        live.skipped.webhooks.finished_namespaces.add(str(namespace))
         with suppress(NotFound, Conflict):  # the test has deleted it
             cluster.server.delete(Namespace, "", str(namespace))
     return report

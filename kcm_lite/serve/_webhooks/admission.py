@@ -35,7 +35,6 @@ from kcm_lite.apiserver._requests.jsonpatch import JSONPatchError, edit_wire_for
 from kcm_lite.apiserver._requests.strategies import kind_strategy
 from kcm_lite.apiserver.registry import in_namespace
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.controllers.namespace import AGENT as NAMESPACE_CONTROLLER
 from kcm_lite.serve._webhooks.client import CallError, Services, endpoint_of
 from kcm_lite.serve._webhooks.conversion import Converter
 from kcm_lite.serve._webhooks.exchange import Call, Progress, internal_error, review_version
@@ -154,8 +153,6 @@ class Admission:
         return _Invocation(webhook, version, call)
 
     def _skip(self, webhook: str) -> None:
-        if self.request.agent == NAMESPACE_CONTROLLER:
-            return  # on a shared cluster, a test would be blamed for the previous test's cleanup
         self.report(message := f"kcm-lite did not call {webhook}")
         if isinstance(self.request, UserRequest):
             skip(message)

@@ -47,6 +47,10 @@ class Webhooks:
         services: The Services whose webhooks can be called.
         report: Logs a webhook that is not called.
         log: Logs a failed call that the failure policy ignores.
+
+    Attributes:
+        finished_namespaces: The namespaces of finished tests on a shared cluster. The webhooks that
+            their deletion skips are not logged, because the next test would be blamed for them.
     """
 
     def __init__(
@@ -58,6 +62,7 @@ class Webhooks:
     ) -> None:
         self._server, self._services, self._report, self._log = server, services, report, log
         self.client = WebhookClient()
+        self.finished_namespaces: set[str] = set()
         self.converter = partial(converter_of, server.store, services)
         self._progress: Progress | None = None
         self._admission: Admission | None = None
@@ -117,8 +122,10 @@ class Webhooks:
         reg, converter = self._server.registry, self.converter(request.type)
         if converter and not converter.endpoint:
             converter = None
+        is_cleanup = (request.namespace or request.name) in self.finished_namespaces
+        report = (lambda message: None) if is_cleanup else self._report
         admission = Admission(
-            self._server, self._services, request, converter, progress, self._report, self._log
+            self._server, self._services, request, converter, progress, report, self._log
         )
         # A watcher's nested request cannot wait, because the outer one has been stored.
         self._progress, self._admission, rng = None, admission, reg.rng
