@@ -8,30 +8,24 @@ from __future__ import annotations
 import dataclasses
 import warnings
 from base64 import b64decode
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 from kcm_lite.api._certificates.pem import der_blocks
 from kcm_lite.api._codec.serial import format_time
+from kcm_lite.api._rules.formats import indexed, validate_first_use
+from kcm_lite.api._rules.notation import ANY, Errors, Raw, Rule, check, default, enum, must
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain
-from kcm_lite.api.validation.field import (
-    Causes,
-    duplicate,
-    forbidden,
-    invalid,
-    not_supported,
-    required,
-)
+from kcm_lite.api.validation.field import Causes, forbidden, invalid
 
 if TYPE_CHECKING:
     from cryptography import x509
 
     from kcm_lite.api.scheme import Strategy
 
-Raw = Mapping[str, Any]
 
 MIN_SECONDS = 600
 KEY_USAGES = {
@@ -121,31 +115,25 @@ def subject_of(request: x509.CertificateSigningRequest) -> x509.Name:
 # ---- the spec
 
 
-def validate_request_spec(spec: Raw, path: str) -> Causes:
+def validate_request_spec(spec: Raw, path: str) -> Errors:
     """Check a CSR's spec. Without ``cryptography``, the request's content is not checked."""
-    causes: Causes = []
-    text = spec.get("request") or ""
+    text = spec.get("request", "")
     try:
         if not parse_request(text).is_signature_valid:
             raise ValueError("x509: the signature of the request is invalid")
     except ValueError as error:
-        causes.append(invalid(f"{path}.request", text, str(error)))
+        yield invalid(f"{path}.request", text, str(error))
     except ImportError:
         pass
-    usages, known = spec.get("usages") or (), sorted([*KEY_USAGES, *EXTENDED_USAGES])
-    if not usages:
-        causes.append(required(f"{path}.usages"))
-    for i, usage in enumerate(usages):
-        if usage not in known:
-            causes.append(not_supported(f"{path}.usages[{i}]", usage, known))
-        if usage in usages[:i]:
-            causes.append(duplicate(f"{path}.usages[{i}]", usage))
-    causes += _validate_signer_name(spec.get("signerName") or "", f"{path}.signerName")
-    seconds = spec.get("expirationSeconds")
-    if seconds is not None and seconds < MIN_SECONDS:
-        detail = "may not specify a duration less than 600 seconds (10 minutes)"
-        causes.append(invalid(f"{path}.expirationSeconds", seconds, detail))
-    return causes
+    usage = enum(*sorted([*KEY_USAGES, *EXTENDED_USAGES]))
+    used: set[str] = set()
+    detail = "may not specify a duration less than 600 seconds (10 minutes)"
+    rule: Rule = {
+        "usages!": [(usage, lambda name, at: validate_first_use(name, used, at))],
+        "signerName": default("", _validate_signer_name),
+        "expirationSeconds": must(lambda seconds: seconds >= MIN_SECONDS, detail),
+    }
+    yield from check(rule, spec, path)
 
 
 def _validate_signer_name(name: str, path: str) -> Causes:
@@ -196,10 +184,10 @@ def strategy(
             replace(new, extra=old.extra), old
         ),
         prepare_for_status_update=lambda new, old: _prepare_status(new, old, approval, now),
-        validate_status_update=lambda new, old: (
-            base.validate_update(replace(new, status=old.status), old)
-            + _validate_status(new, old, approval)
-        ),
+        validate_status_update=lambda new, old: [
+            *base.validate_update(replace(new, status=old.status), old),
+            *_validate_status(new, old, approval),
+        ],
     )
 
 
@@ -224,24 +212,29 @@ def _prepare_status(new: OpenObject, old: OpenObject, approval: bool, now: datet
     return replace(new, extra=old.extra, status={k: v for k, v in status.items() if v})
 
 
-def _validate_status(new: OpenObject, old: OpenObject, approval: bool) -> Causes:
-    before = {condition.get("type") for condition in conditions_of(old)}
+def _validate_status(new: OpenObject, old: OpenObject, approval: bool) -> Errors:
+    kinds: set[str] = set()
+    for condition, at in indexed(conditions_of(new), CONDITIONS):
+        kind = condition.get("type", "")
+        allowed = ("True",) if kind in FINAL else ("False", "True", "Unknown")
+        yield from check({"type!": ANY, "status!": enum(*allowed)}, condition, at)
+        if kind in DECISIONS and {kind, *kinds}.issuperset(DECISIONS):
+            yield invalid(CONDITIONS, kind, "Approved and Denied conditions are mutually exclusive")
+        yield from validate_first_use(kind, kinds, f"{at}.type")
     certificate, issued = (status_of(csr).get("certificate") for csr in (new, old))
-    causes = _validate_conditions(conditions := conditions_of(new))
-    if certificate and certificate != issued and (problem := _check_certificate(certificate)):
-        causes.append(invalid(CERTIFICATE, "<certificate data>", problem))
-    kinds = {condition.get("type") for condition in conditions}
+    is_new = certificate and certificate != issued
+    if is_new and not der_blocks(b64decode(certificate or ""), b"CERTIFICATE"):
+        detail = "must contain at least one CERTIFICATE PEM block"
+        yield invalid(CERTIFICATE, "<certificate data>", detail)
+    before = {condition.get("type") for condition in conditions_of(old)}
     for kind in FINAL:
         if kind in before and kind not in kinds:
-            detail = f"updates may not remove a condition of type {quote(kind)}"
-            causes.append(forbidden(CONDITIONS, detail))
+            yield forbidden(CONDITIONS, f"updates may not remove a condition of type {quote(kind)}")
     for kind in DECISIONS:
         if kind in kinds and kind not in before and not approval:
-            detail = f"updates may not add a condition of type {quote(kind)}"
-            causes.append(forbidden(CONDITIONS, detail))
+            yield forbidden(CONDITIONS, f"updates may not add a condition of type {quote(kind)}")
     if issued and certificate != issued:
-        causes.append(forbidden(CERTIFICATE, "updates may not modify existing certificate content"))
-    return causes
+        yield forbidden(CERTIFICATE, "updates may not modify existing certificate content")
 
 
 def _with_timestamps(condition: Raw, old: Raw, now: str) -> Raw:
@@ -251,30 +244,3 @@ def _with_timestamps(condition: Raw, old: Raw, now: str) -> Raw:
     )
     updated = condition.get("lastUpdateTime")
     return {**condition, "lastUpdateTime": updated or now, "lastTransitionTime": transition or now}
-
-
-def _validate_conditions(conditions: Sequence[Raw]) -> Causes:
-    causes: Causes = []
-    seen: set[str] = set()
-    for i, condition in enumerate(conditions):
-        at, kind, status = f"{CONDITIONS}[{i}]", condition.get("type", ""), condition.get("status")
-        allowed = ("True",) if kind in FINAL else ("False", "True", "Unknown")
-        if not kind:
-            causes.append(required(f"{at}.type"))
-        if not status:
-            causes.append(required(f"{at}.status"))
-        elif status not in allowed:
-            causes.append(not_supported(f"{at}.status", status, allowed))
-        if kind in DECISIONS and {kind, *seen}.issuperset(DECISIONS):
-            detail = "Approved and Denied conditions are mutually exclusive"
-            causes.append(invalid(CONDITIONS, kind, detail))
-        if kind in seen:
-            causes.append(duplicate(f"{at}.type", kind))
-        seen.add(kind)
-    return causes
-
-
-def _check_certificate(text: str) -> str:
-    """Return what is wrong with ``status.certificate``, or an empty string."""
-    found = der_blocks(b64decode(text), b"CERTIFICATE")
-    return "" if found else "must contain at least one CERTIFICATE PEM block"

@@ -6,27 +6,35 @@ See: kubernetes ``pkg/apis/admissionregistration/validation`` and k8s.io/apiserv
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any
 from urllib.parse import urlsplit
 
 from kcm_lite.api._rules.formats import (
+    indexed,
     is_dns1035_label,
     validate_first_use,
-    validate_format,
     validate_kind,
+    validate_max_items,
 )
 from kcm_lite.api._rules.notation import (
     ANY,
+    QUALIFIED,
+    SERVICE_PORT,
     SUBDOMAIN,
     Checks,
+    Errors,
     Raw,
     Rule,
+    between,
+    check,
+    default,
     enum,
     in_spec,
     must,
-    needs,
     one_field,
+    require,
     selector,
     text,
     unique,
@@ -34,17 +42,13 @@ from kcm_lite.api._rules.notation import (
     wildcard_alone,
 )
 from kcm_lite.api.errors import Cause
-from kcm_lite.api.validation.content import (
-    is_dns1123_subdomain,
-    is_qualified_name,
-    is_valid_port_num,
-)
-from kcm_lite.api.validation.field import Causes, duplicate, invalid, one_of, required, too_many
+from kcm_lite.api.validation.content import is_dns1123_subdomain
+from kcm_lite.api.validation.field import Causes, invalid, required
 from kcm_lite.api.validation.meta import all_invalid
 
 # --- matching requests ---------------------------------------------------------------------------
 
-_NOT_EMPTY: Rule = [lambda name, path: () if name else [required(path)]]
+_NOT_EMPTY: Rule = [require("")]
 _RULES: Rule = [
     {
         "operations!": (
@@ -78,30 +82,21 @@ _REINVOCATION = enum("IfNeeded", "Never")
 _MAX_CONDITIONS = 64
 
 
-def _validate_match_conditions(owner: Raw, path: str) -> Iterator[Cause]:
+def _validate_match_conditions(owner: Raw, path: str) -> Errors:
     """Check the ``matchConditions`` of a webhook or of a policy's spec."""
-    conditions, path = owner.get("matchConditions") or (), f"{path}.matchConditions"
-    if len(conditions) > _MAX_CONDITIONS:
-        yield too_many(path, len(conditions), _MAX_CONDITIONS)
+    conditions, path = owner.get("matchConditions", ()), f"{path}.matchConditions"
+    yield from validate_max_items(conditions, _MAX_CONDITIONS, path)
     names: set[str] = set()
     variables = ("authorizer", *_params(owner))
-    for i, condition in enumerate(conditions):
-        at, condition = f"{path}[{i}]", condition or {}
-        source, name = (condition.get("expression") or "").strip(), condition.get("name") or ""
+    for condition, at in indexed(conditions, path):
+        source, name = condition.get("expression", "").strip(), condition.get("name", "")
         yield from _expression(source, f"{at}.expression", variables, "bool")
-        yield from validate_format(name, is_qualified_name, f"{at}.name")
-        if name in names:
-            yield duplicate(f"{at}.name", name)
-        names.add(name)
+        yield from QUALIFIED(name, f"{at}.name")
+        yield from validate_first_use(name, names, f"{at}.name")
 
 
 def _params(spec: Raw) -> tuple[str, ...]:
     return () if spec.get("paramKind") is None else ("params",)
-
-
-def _items(spec: Raw, field: str, path: str) -> Iterator[tuple[Raw, str]]:
-    for i, item in enumerate(spec.get(field) or ()):
-        yield item or {}, f"{path}.{field}[{i}]"
 
 
 def _expression(
@@ -118,26 +113,18 @@ def _expression(
 # --- webhooks ------------------------------------------------------------------------------------
 
 
-def _validate_webhooks(raw: Raw, path: str) -> Causes:
+def _validate_webhooks(webhooks: Sequence[Raw], path: str) -> Errors:
     """Check the names, side effects, timeouts, addresses and conditions of webhooks."""
-    causes: Causes = []
     names: set[str] = set()
-    for i, webhook in enumerate(raw.get("webhooks") or ()):
-        at, webhook = f"webhooks[{i}]", webhook or {}
-        name = webhook.get("name") or ""
+    for webhook, at in indexed(webhooks, path):
+        name = webhook.get("name", "")
         messages = is_dns1123_subdomain(name)
         if not messages and name.count(".") < 2:
             messages = ["should be a domain with at least three segments separated by dots"]
-        causes += all_invalid(f"{at}.name", name, messages)
-        causes += validate_first_use(name, names, f"{at}.name")
-        effects = webhook.get("sideEffects") or ""
-        causes += one_of(effects, ("None", "NoneOnDryRun"), f"{at}.sideEffects")
-        if (seconds := webhook.get("timeoutSeconds")) is not None and not 1 <= seconds <= 30:
-            detail = "the timeout value must be between 1 and 30 seconds"
-            causes.append(invalid(f"{at}.timeoutSeconds", seconds, detail))
-        causes += validate_client_config(webhook.get("clientConfig") or {}, f"{at}.clientConfig")
-        causes += _validate_match_conditions(webhook, at)
-    return causes
+        yield from all_invalid(f"{at}.name", name, messages)
+        yield from validate_first_use(name, names, f"{at}.name")
+        yield from check(_CALL, webhook, at)
+        yield from _validate_match_conditions(webhook, at)
 
 
 _FORM = "desired format: https://host[/path]"
@@ -151,7 +138,7 @@ def validate_client_config(config: Mapping[str, Any], path: str) -> Iterator[Cau
     elif url is not None:
         yield from _validate_url(url, f"{path}.url")
     else:
-        yield from _validate_service(service or {}, f"{path}.service")
+        yield from check(_SERVICE, service, f"{path}.service")
 
 
 def _validate_url(text: str, path: str) -> Iterator[Cause]:
@@ -174,44 +161,42 @@ def _validate_url(text: str, path: str) -> Iterator[Cause]:
             yield invalid(path, part, f"{subject} not permitted in the URL")
 
 
-def _validate_service(service: Mapping[str, Any], path: str) -> Iterator[Cause]:
-    yield from (required(f"{path}.{key}") for key in ("name", "namespace") if not service.get(key))
-    if (port := service.get("port")) is not None:
-        for message in is_valid_port_num(port):
-            yield invalid(f"{path}.port", port, f"port is not valid: {message}")
-    if (target := service.get("path") or "/") == "/":
+def _validate_url_path(target: str, path: str) -> Errors:
+    if target in ("", "/"):
         return
     if not target.startswith("/"):
-        yield invalid(f"{path}.path", target, "must start with a '/'")
+        yield invalid(path, target, "must start with a '/'")
     for i, segment in enumerate(target[1:].removesuffix("/").split("/")):
         if not segment:
-            yield invalid(f"{path}.path", target, f"segment[{i}] may not be empty")
+            yield invalid(path, target, f"segment[{i}] may not be empty")
         for message in is_dns1123_subdomain(segment) if segment else ():
-            yield invalid(f"{path}.path", target, f"segment[{i}]: {message}")
+            yield invalid(path, target, f"segment[{i}]: {message}")
 
 
-_WEBHOOK_VALUES: Rule = {
-    "webhooks": [
-        {
-            **_MATCHING,
-            "admissionReviewVersions": (
-                unique(),
-                [text(is_dns1035_label, optional=False)],
-                must({"v1", "v1beta1"}.intersection, "must include at least one of v1, v1beta1"),
-            ),
-            "reinvocationPolicy": _REINVOCATION,
-            "rules": _RULES,
-        }
-    ]
+_SERVICE: Rule = {"name!": ANY, "namespace!": ANY, "port": SERVICE_PORT, "path": _validate_url_path}
+_CALL: Rule = {
+    "sideEffects!": enum("None", "NoneOnDryRun"),
+    "timeoutSeconds": between(1, 30, "the timeout value must be between 1 and 30 seconds"),
+    "clientConfig": default({}, validate_client_config),
+}
+_WEBHOOK: Rule = {
+    **_MATCHING,
+    "admissionReviewVersions": (
+        unique(),
+        [text(is_dns1035_label, optional=False)],
+        must({"v1", "v1beta1"}.intersection, "must include at least one of v1, v1beta1"),
+    ),
+    "reinvocationPolicy": _REINVOCATION,
+    "rules": _RULES,
 }
 
 
 # --- policies ------------------------------------------------------------------------------------
 
 
-def _validate_policy_spec(spec: Raw, path: str) -> Causes:
+def _validate_expressions(spec: Raw, path: str) -> Errors:
     """Check the expressions of a validating or mutating admission policy."""
-    causes = list(_validate_match_conditions(spec, path))
+    yield from _validate_match_conditions(spec, path)
     composed = ("variables",) if spec.get("variables") or spec.get("mutations") else ()
     for_messages = _params(spec) + composed
     variables = (*for_messages, "authorizer")
@@ -220,17 +205,13 @@ def _validate_policy_spec(spec: Raw, path: str) -> Causes:
         ("validations", "expression", "bool"),
         ("auditAnnotations", "valueExpression", ""),
     ):
-        for item, at in _items(spec, field, path):
+        for item, at in indexed(spec.get(field), f"{path}.{field}"):
             missing = f"{key} is not specified"
-            causes += _expression(item.get(key), f"{at}.{key}", variables, result, missing)
-    for item, at in _items(spec, "validations", path):
-        if source := item.get("messageExpression"):
-            causes += _expression(source, f"{at}.messageExpression", for_messages, "string")
-    for item, at in _items(spec, "mutations", path):
-        for key in ("applyConfiguration", "jsonPatch"):
-            if (patch := item.get(key)) is not None:
-                causes += _expression(patch.get("expression"), f"{at}.{key}.expression", variables)
-    return causes
+            yield from _expression(item.get(key), f"{at}.{key}", variables, result, missing)
+    message = when(bool, partial(_expression, variables=for_messages, result="string"))
+    yield from check({"validations": [{"messageExpression": message}]}, spec, path)
+    patch = {"expression": default("", partial(_expression, variables=variables))}
+    yield from check({"mutations": [{"applyConfiguration": patch, "jsonPatch": patch}]}, spec, path)
 
 
 _POLICY: Rule = {
@@ -253,7 +234,7 @@ _VALIDATIONS: Rule = (
     {"validations": [{"reason": enum("Forbidden", "Invalid", "RequestEntityTooLarge")}]},
     when(
         lambda spec: not spec.get("auditAnnotations"),
-        needs("validations", "validations or auditAnnotations must contain at least one item"),
+        {"validations": require("validations or auditAnnotations must contain at least one item")},
     ),
 )
 _ACTIONS: Rule = (
@@ -267,8 +248,8 @@ _ACTIONS: Rule = (
 )
 
 
-_WEBHOOKS = Checks((_validate_webhooks, _WEBHOOK_VALUES))
-_EXPRESSIONS = in_spec(_validate_policy_spec)
+_WEBHOOKS = Checks({"webhooks": (_validate_webhooks, [_WEBHOOK])})
+_EXPRESSIONS = in_spec(_validate_expressions)
 _MUTATIONS: Rule = {"mutations!": ANY, "reinvocationPolicy!": _REINVOCATION}
 
 KINDS = {

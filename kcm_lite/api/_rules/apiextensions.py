@@ -5,7 +5,7 @@ See: k8s.io/apiextensions-apiserver ``pkg/apis/apiextensions/validation``.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 
 from kcm_lite.api._custom.definition import (
     APPROVAL,
@@ -21,24 +21,16 @@ from kcm_lite.api._custom.tree import resolve, subschemas
 from kcm_lite.api._kinds.notices import warn
 from kcm_lite.api._kinds.strategy import raise_generation
 from kcm_lite.api._objects.equality import json_equal
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.admissionregistration import validate_client_config
-from kcm_lite.api._rules.formats import validate_kind, validate_label
-from kcm_lite.api._rules.notation import Checks, Raw, in_spec
+from kcm_lite.api._rules.formats import indexed, validate_kind, validate_label, validate_max_items
+from kcm_lite.api._rules.notation import Checks, Errors, Raw, Rule, check, in_spec, when
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.content import is_dns1123_subdomain
-from kcm_lite.api.validation.field import (
-    Causes,
-    duplicate,
-    each,
-    forbidden,
-    invalid,
-    one_of,
-    required,
-    too_many,
-)
+from kcm_lite.api.validation.field import Causes, duplicate, forbidden, invalid, one_of, required
 from kcm_lite.api.validation.meta import immutable, validate_generic_meta
 
 COLUMN_TYPES = ("boolean", "date", "integer", "number", "string")
@@ -62,7 +54,7 @@ def validate_crd_spec(spec: Raw, path: str, *, internal_paths: bool = False) -> 
     shared: Causes = []
     for i, version in enumerate(versions):
         where = f"{path}.versions[{i}]"
-        if (version.get("schema") or {}).get("openAPIV3Schema") is None:
+        if value_at(version, "schema.openAPIV3Schema") is None:
             causes.append(required(f"{where}.schema.openAPIV3Schema"))
         causes += validate_label(version.get("name") or "", f"{where}.name")
         causes += _validate_deprecation(version, f"{where}.deprecationWarning")
@@ -76,7 +68,7 @@ def validate_crd_spec(spec: Raw, path: str, *, internal_paths: bool = False) -> 
         causes += validate_label(versions[0].get("name") or "", f"{path}.version")
     needed = ("plural", "singular", "kind", "listKind") if internal_paths else ("plural", "kind")
     causes += [required(f"{path}.names.{key}") for key in needed if not names.get(key)]
-    causes += validate_names(names, f"{path}.names")
+    causes += check(_NAMES, names, f"{path}.names")
     causes += shared
     if (conversion := spec.get("conversion")) is not None:
         causes += _validate_conversion(conversion, path)
@@ -100,16 +92,18 @@ def _validate_group(group: str, path: str) -> Iterator[Cause]:
         yield invalid(path, group, "should be a domain with at least one dot")
 
 
-def validate_names(names: Raw, path: str) -> Iterator[Cause]:
-    """Validate those of a CRD's requested or accepted names that are set."""
-    for key in ("plural", "singular", "kind", "listKind"):
-        if name := names.get(key):
-            validate = validate_kind if key in ("kind", "listKind") else validate_label
-            yield from validate(name, f"{path}.{key}")
-    yield from each(names.get("shortNames") or (), validate_label, f"{path}.shortNames")
+def _validate_list_kind(names: Raw, path: str) -> Errors:
     if names.get("kind") and names["kind"] == names.get("listKind"):
         yield invalid(f"{path}.listKind", names["kind"], "kind and listKind may not be the same")
-    yield from each(names.get("categories") or (), validate_label, f"{path}.categories")
+
+
+_NAMES: Rule = (
+    dict.fromkeys(("plural", "singular"), when(bool, validate_label)),
+    dict.fromkeys(("kind", "listKind"), when(bool, validate_kind)),
+    {"shortNames": [validate_label]},
+    _validate_list_kind,
+    {"categories": [validate_label]},
+)
 
 
 def _validate_versions(versions: Sequence[Raw], path: str) -> Iterator[Cause]:
@@ -142,10 +136,9 @@ def _validate_deprecation(version: Raw, path: str) -> Iterator[Cause]:
 
 
 def _validate_schema(version: Raw, path: str) -> Iterator[Cause]:
-    if (version.get("schema") or {}).get("openAPIV3Schema") is not None:
+    if (schema := value_at(version, "schema.openAPIV3Schema")) is not None:
         has_status = "status" in (version.get("subresources") or {})
-        where = f"{path}.openAPIV3Schema"
-        yield from validate_schema(schema_of(version), where, has_status=has_status)
+        yield from validate_schema(schema, f"{path}.openAPIV3Schema", has_status=has_status)
 
 
 def _validate_subresources(version: Raw, path: str) -> Iterator[Cause]:
@@ -184,8 +177,8 @@ def _validate_path(value: str | None, path: str) -> Causes:
 
 def _validate_selectable_fields(version: Raw, path: str) -> Iterator[Cause]:
     names = set()
-    for i, field in enumerate(version.get("selectableFields") or ()):
-        value, where = field.get("jsonPath"), f"{path}[{i}].jsonPath"
+    for field, at in indexed(version.get("selectableFields"), path):
+        value, where = field.get("jsonPath"), f"{at}.jsonPath"
         if not value:
             yield required(where)
             continue
@@ -207,8 +200,7 @@ def _validate_selectable_fields(version: Raw, path: str) -> Iterator[Cause]:
         if name in names:
             yield duplicate(where, value)
         names.add(name)
-    if len(names) > MAX_SELECTABLE_FIELDS:
-        yield too_many(path, len(names), MAX_SELECTABLE_FIELDS)
+    yield from validate_max_items(names, MAX_SELECTABLE_FIELDS, path)
 
 
 _PARTS = {
@@ -243,40 +235,13 @@ def _validate_conversion(conversion: Raw, spec_path: str) -> Iterator[Cause]:
         yield invalid(versions_path, versions, "must include at least one of v1, v1beta1")
 
 
-def validate_stored_versions(stored: Sequence[str], versions: Sequence[Raw]) -> Iterator[Cause]:
-    """Check that every version in which objects may be stored is still defined."""
-    path = "status.storedVersions"
-    if not stored:
-        yield invalid(path, None, "must have at least one stored version")
-    for version in versions if stored else ():
-        if version.get("storage") and (name := version.get("name", "")) not in stored:
-            yield invalid(path, stored, f"must have the storage version {name}")
-    for i, name in enumerate(stored):
-        if all(version.get("name", "") != name for version in versions):
-            detail = (
-                f"missing from spec.versions; {name} was previously a storage version, and must"
-                " remain in spec.versions until a storage migration ensures no data remains"
-                f" persisted in {name} and removes {name} from status.storedVersions"
-            )
-            yield invalid(f"{path}[{i}]", name, detail)
-
-
-def validate_approval(group: str, annotations: Mapping[str, str]) -> Iterator[Cause]:
-    """Check the approval annotation of a CRD."""
-    reason, message = approval(group, annotations)
-    if reason == "MissingAnnotation":
-        yield required(f"metadata.annotations[{APPROVAL}]", message)
-    elif reason == "InvalidAnnotation":
-        yield invalid(f"metadata.annotations[{APPROVAL}]", annotations[APPROVAL], message)
-
-
 def check_definition(obj: OpenObject) -> Causes:
     """Return a CRD's validation errors."""
     spec, causes = obj.extra.get("spec") or {}, []
     if obj.metadata.name != f"{(spec.get('names') or {}).get('plural')}.{spec.get('group')}":
         text = 'must be spec.names.plural+"."+spec.group'
         causes.append(invalid("metadata.name", obj.metadata.name, text))
-    causes += validate_crd_spec(spec, "spec", internal_paths=True) + _check_state(obj)
+    causes += [*validate_crd_spec(spec, "spec", internal_paths=True), *_check_state(obj)]
     if not causes:
         _warn_about_formats(spec, {})
     return causes
@@ -299,35 +264,42 @@ def _unrecognized_formats(spec: Raw) -> list[str]:
     ]
 
 
-def _check_state(obj: OpenObject) -> Causes:
-    """Check that a CRD's stored versions and annotations agree with its spec."""
-    spec, status = obj.extra.get("spec") or {}, obj.status or {}
-    return [
-        *validate_stored_versions(status.get("storedVersions") or (), spec.get("versions") or ()),
-        *validate_approval(spec.get("group") or "", obj.metadata.annotations),
-    ]
+def _check_state(obj: OpenObject) -> Errors:
+    """Check that a CRD defines every version that may be stored, and has any approval it needs."""
+    path, annotations = "status.storedVersions", obj.metadata.annotations
+    stored, versions = value_at(obj, path) or (), value_at(obj, "spec.versions") or ()
+    if not stored:
+        yield invalid(path, None, "must have at least one stored version")
+    for version in versions if stored else ():
+        if version.get("storage") and (name := version.get("name", "")) not in stored:
+            yield invalid(path, stored, f"must have the storage version {name}")
+    for name, at in indexed(stored, path):
+        if all(version.get("name", "") != name for version in versions):
+            detail = (
+                f"missing from spec.versions; {name} was previously a storage version, and must"
+                " remain in spec.versions until a storage migration ensures no data remains"
+                f" persisted in {name} and removes {name} from status.storedVersions"
+            )
+            yield invalid(at, name, detail)
+    reason, message = approval(value_at(obj, "spec.group") or "", annotations)
+    if reason == "MissingAnnotation":
+        yield required(f"metadata.annotations[{APPROVAL}]", message)
+    elif reason == "InvalidAnnotation":
+        yield invalid(f"metadata.annotations[{APPROVAL}]", annotations[APPROVAL], message)
 
 
 def _validate_update(new: OpenObject, old: OpenObject) -> Causes:
     spec, was = new.extra["spec"], old.extra["spec"]
     if json_equal(spec, was):  # validating a large schema takes long
-        return _check_state(new)
+        return list(_check_state(new))
     causes = validate_crd_spec(spec, "spec", internal_paths=True)
     # Upstream lets the scope and kind change until the CRD is established, and here a kind is
     # served from the start.
-    causes += immutable(spec.get("scope", ""), was["scope"], "spec.scope")
-    causes += immutable(spec["names"].get("kind", ""), was["names"]["kind"], "spec.names.kind")
-    causes += immutable(spec.get("group", ""), was["group"], "spec.group")
-    plural = spec["names"].get("plural", "")
-    causes += immutable(plural, was["names"]["plural"], "spec.names.plural")
+    for path in ("spec.scope", "spec.names.kind", "spec.group", "spec.names.plural"):
+        causes += immutable(value_at(new, path) or "", value_at(old, path), path)
     if not causes:
         _warn_about_formats(spec, was)
-    return causes + _check_state(new)
-
-
-def _validate_status_update(new: OpenObject, old: OpenObject) -> Causes:
-    names = (new.status or {}).get("acceptedNames") or {}
-    return list(validate_names(names, "status.acceptedNames"))
+    return [*causes, *_check_state(new)]
 
 
 def _prepare_for_create(obj: OpenObject) -> OpenObject:
@@ -355,7 +327,7 @@ DEFINITION = Rules[OpenObject](
     prepare_for_update=_prepare_for_update,
     validate=_validate_new,
     validate_update=_validate_update,
-    validate_status_update=_validate_status_update,
+    validate_status_update=lambda new, old: check({"status": {"acceptedNames": _NAMES}}, new),
     unconditional_update=False,
 )
 

@@ -3,10 +3,17 @@
 from __future__ import annotations
 
 from kcm_lite.api._rules.formats import is_dns1035_label, validate_format
-from kcm_lite.api._rules.notation import ANY, SUBDOMAIN, Checks, Errors, Raw, Rule, between
+from kcm_lite.api._rules.notation import (
+    ANY,
+    SERVICE_PORT,
+    SUBDOMAIN,
+    Checks,
+    Errors,
+    Raw,
+    Rule,
+    between,
+)
 from kcm_lite.api.validation.field import invalid, required
-
-_PORT = between(1, 65535, "port is not valid: must be between 1 and 65535, inclusive")
 
 
 def _api_service(raw: Raw, path: str) -> Errors:
@@ -28,7 +35,7 @@ def _api_service(raw: Raw, path: str) -> Errors:
 _SPEC: Rule = {
     "group": SUBDOMAIN,
     "groupPriorityMinimum": between(1, 20_000, "must be positive and less than 20000"),
-    "service": {"namespace!": ANY, "name!": ANY, "port": _PORT},
+    "service": {"namespace!": ANY, "name!": ANY, "port": SERVICE_PORT},
     "versionPriority": between(1, 1000, "must be positive and less than 1000"),
 }
 

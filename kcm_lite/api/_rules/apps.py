@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from kcm_lite.api._kinds import defaults, strategy
@@ -17,12 +18,13 @@ from kcm_lite.api._kinds.strategy import (
 )
 from kcm_lite.api._rules.core.persistentvolumes import check_claim_spec
 from kcm_lite.api._rules.core.pods import (
-    validate_pod_annotations,
     validate_pod_template,
     validate_selected,
+    validate_template_meta,
 )
 from kcm_lite.api._rules.core.podspecdiff import show_internal
 from kcm_lite.api._rules.formats import validate_enum, validate_format
+from kcm_lite.api._rules.notation import LABEL, Errors, Rule, check, enum, must, never, require
 from kcm_lite.api.apps import (
     RECREATE,
     ROLLBACK_TO,
@@ -38,9 +40,9 @@ from kcm_lite.api.apps import (
     ReplicaSetStatus,
     RollingUpdateDaemonSet,
     RollingUpdateDeployment,
-    RollingUpdateStatefulSet,
     StatefulSet,
     StatefulSetSpec,
+    StatefulSetUpdateStrategy,
     template_generation,
 )
 from kcm_lite.api.core import PodTemplateSpec, ReplicationController, ReplicationControllerStatus
@@ -62,9 +64,7 @@ from kcm_lite.api.validation.meta import (
     new,
     nonnegative,
     updated,
-    validate_annotations,
     validate_label_selector,
-    validate_labels,
     validate_meta,
     validate_meta_update,
 )
@@ -264,45 +264,36 @@ def _validate_rollback(revision: str) -> Causes:
 
 def validate_strategy(strategy: DeploymentStrategy, path: str) -> Causes:
     """Check the strategy type, and that ``rollingUpdate`` is set only for rolling updates."""
-    rolling = strategy.rolling_update
     if strategy.type == RECREATE:
-        if rolling is None:
-            return []
-        detail = f"may not be specified when strategy `type` is '{RECREATE}'"
-        return [forbidden(f"{path}.rollingUpdate", detail)]
-    if strategy.type == ROLLING_UPDATE:
-        if rolling is None:
-            detail = "this should be defaulted and never be nil"
-            return [required(f"{path}.rollingUpdate", detail)]
-        return _validate_rolling_update(rolling, f"{path}.rollingUpdate")
-    shown = show_internal(strategy, "DeploymentStrategy")
-    return [not_supported(path, shown, (RECREATE, ROLLING_UPDATE))]
+        rule = never(f"may not be specified when strategy `type` is '{RECREATE}'")
+    elif strategy.type == ROLLING_UPDATE:
+        rule = require("this should be defaulted and never be nil", _validate_rolling_update)
+    else:
+        shown = show_internal(strategy, "DeploymentStrategy")
+        return [not_supported(path, shown, (RECREATE, ROLLING_UPDATE))]
+    return check({"rollingUpdate": rule}, strategy, path)
 
 
-def _validate_rolling_update(rolling: RollingUpdateDeployment, path: str) -> Causes:
+def _validate_rolling_update(rolling: RollingUpdateDeployment, path: str) -> Errors:
     unavailable, surge = rolling.max_unavailable or 0, rolling.max_surge or 0
-    causes = validate_positive_int_or_percent(unavailable, f"{path}.maxUnavailable")
-    causes += validate_positive_int_or_percent(surge, f"{path}.maxSurge")
+    yield from validate_positive_int_or_percent(unavailable, f"{path}.maxUnavailable")
+    yield from validate_positive_int_or_percent(surge, f"{path}.maxSurge")
     if not number_of(unavailable) and not number_of(surge):
-        detail = "may not be 0 when `maxSurge` is 0"
-        causes.append(invalid(f"{path}.maxUnavailable", unavailable, detail))
-    return causes + validate_not_more_than_100_percent(unavailable, f"{path}.maxUnavailable")
+        yield invalid(f"{path}.maxUnavailable", unavailable, "may not be 0 when `maxSurge` is 0")
+    yield from validate_not_more_than_100_percent(unavailable, f"{path}.maxUnavailable")
 
 
 def validate_deployment_status_update(new: Deployment, old: Deployment) -> Causes:
     """Check that status counts are consistent and ``collisionCount`` does not decrease."""
-    causes = validate_meta_update(new.metadata, old.metadata) + _validate_status(new.status)
-    return causes + not_decremented(new.status.collision_count, old.status.collision_count)
-
-
-def _validate_status(status: DeploymentStatus) -> Causes:
-    causes = nonnegative(status.observed_generation, "status.observedGeneration")
+    causes, status = validate_meta_update(new.metadata, old.metadata), new.status
+    causes += nonnegative(status.observed_generation, "status.observedGeneration")
     rest = {
         "unavailableReplicas": status.unavailable_replicas,
         "terminatingReplicas": status.terminating_replicas,
         "collisionCount": status.collision_count,
     }
-    return causes + validate_counts(status, {"updatedReplicas": status.updated_replicas}, rest)
+    causes += validate_counts(status, {"updatedReplicas": status.updated_replicas}, rest)
+    return causes + not_decremented(status.collision_count, old.status.collision_count)
 
 
 DEPLOYMENT = Rules[Deployment](
@@ -336,14 +327,9 @@ CHANGEABLE = (
 
 def validate_stateful_set(sts: StatefulSet) -> Causes:
     """Check a new StatefulSet. Its name is used in pod hostnames, so it cannot contain dots."""
-    spec = sts.spec
-    causes = validate_meta(sts.metadata, rule=is_dns1123_label) + _check_policies(spec)
-    for i, claim in enumerate(spec.volume_claim_templates):
-        causes += check_claim_spec(claim.spec, f"spec.volumeClaimTemplates[{i}].spec")
-    causes += _check_numbers(spec)
-    if spec.service_name:
-        causes += validate_format(spec.service_name, is_dns1123_label, "spec.serviceName")
-    return causes + _check_pods(spec, full=True)
+    claims: Rule = {"volumeClaimTemplates": [{"spec": check_claim_spec}]}
+    rule: Rule = (_POLICIES, claims, _NUMBERS, {"serviceName": LABEL}, _check_pods)
+    return validate_meta(sts.metadata, rule=is_dns1123_label) + check(rule, sts.spec, "spec")
 
 
 def validate_stateful_set_update(new: StatefulSet, old: StatefulSet) -> Causes:
@@ -352,8 +338,8 @@ def validate_stateful_set_update(new: StatefulSet, old: StatefulSet) -> Causes:
     Full template validation is skipped if the stored spec was already invalid.
     """
     causes = validate_meta_update(new.metadata, old.metadata)
-    full = not _check_spec(old.spec, full=True)
-    causes += _check_spec(new.spec, full=full)
+    full = not check((_POLICIES, _NUMBERS, _check_pods), old.spec, "spec")
+    causes += check((_POLICIES, _NUMBERS, partial(_check_pods, full=full)), new.spec, "spec")
     kept = {name: getattr(old.spec, name) for name in CHANGEABLE}
     if replace(new.spec, **kept) != old.spec:
         detail = (
@@ -365,64 +351,61 @@ def validate_stateful_set_update(new: StatefulSet, old: StatefulSet) -> Causes:
     return causes
 
 
-def _check_spec(spec: StatefulSetSpec, *, full: bool) -> Causes:
-    return _check_policies(spec) + _check_numbers(spec) + _check_pods(spec, full=full)
-
-
-def _check_policies(spec: StatefulSetSpec) -> Causes:
-    causes: Causes = []
-    order, strategy = spec.pod_management_policy, spec.update_strategy
-    if order not in (ORDERED_READY, PARALLEL):
-        detail = f"must be '{ORDERED_READY}' or '{PARALLEL}'"
-        causes.append(invalid("spec.podManagementPolicy", order, detail))
-    rolling, path = strategy.rolling_update, "spec.updateStrategy"
+def _check_stateful_strategy(strategy: StatefulSetUpdateStrategy, path: str) -> Errors:
     types, detail = [ROLLING_UPDATE, ON_DELETE], f"must be '{ROLLING_UPDATE}' or '{ON_DELETE}'"
     if is_enabled("StatefulSetRecreateStrategy"):
         types.append(RECREATE)
         detail = f"must be '{ROLLING_UPDATE}', '{ON_DELETE}', or '{RECREATE}'"
     if strategy.type not in types:
-        shown = show_internal(strategy, "StatefulSetUpdateStrategy")
-        causes.append(invalid(path, shown, detail))
-    elif rolling is not None and strategy.type != ROLLING_UPDATE:
+        yield invalid(path, show_internal(strategy, "StatefulSetUpdateStrategy"), detail)
+    elif (rolling := strategy.rolling_update) is not None and strategy.type != ROLLING_UPDATE:
         shown = show_internal(rolling, "RollingUpdateStatefulSetStrategy")
         detail = f"only allowed for updateStrategy '{ROLLING_UPDATE}'"
-        causes.append(invalid(f"{path}.rollingUpdate", shown, detail))
-    elif rolling is not None:
-        causes += _check_rolling_update(rolling, f"{path}.rollingUpdate")
-    if (policy := spec.persistent_volume_claim_retention_policy) is not None:
-        path = "spec.persistentVolumeClaimRetentionPolicy"
-        causes += validate_enum(policy.when_deleted, (RETAIN, DELETE), f"{path}.whenDeleted")
-        causes += validate_enum(policy.when_scaled, (RETAIN, DELETE), f"{path}.whenScaled")
-    return causes
+        yield invalid(f"{path}.rollingUpdate", shown, detail)
+    else:
+        yield from check(_ROLLING_UPDATE, rolling, f"{path}.rollingUpdate")
 
 
-def _check_rolling_update(rolling: RollingUpdateStatefulSet, path: str) -> Causes:
-    causes = nonnegative(rolling.partition, f"{path}.partition")
-    if (unavailable := rolling.max_unavailable) is None:
-        return causes
-    causes += validate_positive_int_or_percent(unavailable, f"{path}.maxUnavailable")
-    if number_of(unavailable) == 0:
-        causes.append(invalid(f"{path}.maxUnavailable", unavailable, "cannot be 0"))
-    return causes + validate_not_more_than_100_percent(unavailable, f"{path}.maxUnavailable")
+_ROLLING_UPDATE: Rule = {
+    "partition": nonnegative,
+    "maxUnavailable": (
+        validate_positive_int_or_percent,
+        must(number_of, "cannot be 0"),
+        validate_not_more_than_100_percent,
+    ),
+}
+_POLICIES: Rule = {
+    "podManagementPolicy": must(
+        lambda order: order in (ORDERED_READY, PARALLEL),
+        f"must be '{ORDERED_READY}' or '{PARALLEL}'",
+    ),
+    "updateStrategy": _check_stateful_strategy,
+    "persistentVolumeClaimRetentionPolicy": {
+        "whenDeleted": enum(RETAIN, DELETE),
+        "whenScaled": enum(RETAIN, DELETE),
+    },
+}
+_NUMBERS: Rule = {
+    "replicas": nonnegative,
+    "minReadySeconds": nonnegative,
+    "ordinals": {"start": nonnegative},
+}
 
 
-def _check_numbers(spec: StatefulSetSpec) -> Causes:
-    causes = nonnegative(spec.replicas, "spec.replicas")
-    causes += nonnegative(spec.min_ready_seconds, "spec.minReadySeconds")
-    first = None if spec.ordinals is None else spec.ordinals.start
-    return causes + nonnegative(first, "spec.ordinals.start")
-
-
-def _check_pods(spec: StatefulSetSpec, *, full: bool) -> Causes:
+def _check_pods(spec: StatefulSetSpec, path: str, full: bool = True) -> Errors:
     """Check the selector and template. ``full`` enables full validation of the pod spec."""
-    causes, path = _validate_selector(spec.selector, "statefulset"), "spec.template"
+    yield from _validate_selector(spec.selector, "statefulset")
+    template, path = _effective_template(spec), f"{path}.template"
     try:
         selector = label_selector_as_selector(spec.selector)
     except SelectorError:
-        causes.append(invalid("spec.selector", spec.selector))
+        yield invalid("spec.selector", spec.selector)
     else:
-        causes += _check_template(_effective_template(spec), selector, path, full=full)
-    return causes + _validate_restarts(spec.template, path, "StatefulSet")
+        yield from validate_selected(template, selector, path)
+        if full:
+            yield from validate_pod_template(template, path)
+        yield from validate_template_meta(template, path)  # a second time, as upstream does
+    yield from _validate_restarts(spec.template, path, "StatefulSet")
 
 
 def _effective_template(spec: StatefulSetSpec) -> PodTemplateSpec:
@@ -435,19 +418,6 @@ def _effective_template(spec: StatefulSetSpec) -> PodTemplateSpec:
     others = [volume for volume in pod.volumes if volume.get("name") not in claims]
     pod = replace(pod, hostname="", subdomain="", volumes=(*claimed, *others))
     return replace(spec.template, spec=pod)
-
-
-def _check_template(
-    template: PodTemplateSpec, selector: Selector, path: str, *, full: bool
-) -> Causes:
-    """Check a pod template. Metadata errors are reported twice, as they are upstream."""
-    labels, annotations = template.metadata.labels, template.metadata.annotations
-    causes = validate_selected(template, selector, path)
-    if full:
-        causes += validate_pod_template(template, path)
-    causes += validate_labels(labels, f"{path}.labels")
-    causes += validate_annotations(annotations, f"{path}.annotations")
-    return causes + validate_pod_annotations(annotations, template.spec, f"{path}.annotations")
 
 
 def validate_stateful_set_status_update(new: StatefulSet, old: StatefulSet) -> Causes:
@@ -498,35 +468,28 @@ def check_daemon_set(ds: DaemonSet) -> Causes:
         text = ds.metadata.annotations[TEMPLATE_GENERATION]
         where = f"metadata.annotations[{TEMPLATE_GENERATION}]"
         causes.append(invalid(where, text, "must be a number"))
-    causes += _check_strategy(spec.update_strategy, "spec.updateStrategy")
+    causes += _check_daemon_strategy(spec.update_strategy, "spec.updateStrategy")
     return causes + nonnegative(spec.revision_history_limit, "spec.revisionHistoryLimit")
 
 
-def _check_strategy(strategy: DaemonSetUpdateStrategy, path: str) -> Causes:
-    if strategy.type == ON_DELETE:
-        return []
-    if strategy.type != ROLLING_UPDATE:
+def _check_daemon_strategy(strategy: DaemonSetUpdateStrategy, path: str) -> Errors:
+    if strategy.type == ROLLING_UPDATE:
+        yield from check({"rollingUpdate!": _check_daemon_rolling_update}, strategy, path)
+    elif strategy.type != ON_DELETE:
         shown = show_internal(strategy, "DaemonSetUpdateStrategy")
-        return [not_supported(path, shown, (ROLLING_UPDATE, ON_DELETE))]
-    if strategy.rolling_update is None:
-        return [required(f"{path}.rollingUpdate")]
-    return _check_daemon_rolling_update(strategy.rolling_update, f"{path}.rollingUpdate")
+        yield not_supported(path, shown, (ROLLING_UPDATE, ON_DELETE))
 
 
-def _check_daemon_rolling_update(rolling: RollingUpdateDaemonSet, path: str) -> Causes:
+def _check_daemon_rolling_update(rolling: RollingUpdateDaemonSet, path: str) -> Errors:
     """Check ``maxUnavailable`` and ``maxSurge``. Exactly one of them must be nonzero."""
     unavailable, surge = rolling.max_unavailable or 0, rolling.max_surge or 0
-    limits = ((unavailable, f"{path}.maxUnavailable"), (surge, f"{path}.maxSurge"))
-    causes: Causes = []
     for rule in (validate_positive_int_or_percent, validate_not_more_than_100_percent):
-        for value, where in limits:
-            causes += rule(value, where)
+        yield from rule(unavailable, f"{path}.maxUnavailable")
+        yield from rule(surge, f"{path}.maxSurge")
     if number_of(unavailable) and number_of(surge):
-        detail = "may not be set when maxUnavailable is non-zero"
-        causes.append(invalid(f"{path}.maxSurge", surge, detail))
+        yield invalid(f"{path}.maxSurge", surge, "may not be set when maxUnavailable is non-zero")
     elif not number_of(unavailable) and not number_of(surge):
-        causes.append(required(f"{path}.maxUnavailable", "cannot be 0 when maxSurge is 0"))
-    return causes
+        yield required(f"{path}.maxUnavailable", "cannot be 0 when maxSurge is 0")
 
 
 def validate_daemon_set_status_update(new: DaemonSet, old: DaemonSet) -> Causes:

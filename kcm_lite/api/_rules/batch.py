@@ -6,20 +6,24 @@ See: kubernetes ``pkg/apis/batch/validation`` and ``pkg/registry/batch/job``.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sized
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
-from typing import Any
 
 from kcm_lite.api._kinds import defaults, strategy
 from kcm_lite.api._kinds.gates import is_enabled
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.core.pods import validate_pod_template, validate_selected
 from kcm_lite.api._rules.core.podspecdiff import show_internal, show_template
 from kcm_lite.api._rules.formats import (
+    indexed,
     validate_domain_prefixed_path,
     validate_enum,
+    validate_first_use,
     validate_format,
+    validate_max_items,
 )
+from kcm_lite.api._rules.notation import QUALIFIED, Errors, Rule, at_most, check, reject, require
 from kcm_lite.api.batch import (
     ALLOW,
     CONTROLLER_UID,
@@ -35,9 +39,7 @@ from kcm_lite.api.batch import (
     Job,
     JobSpec,
     JobStatus,
-    JobTemplateSpec,
     OnExitCodes,
-    OnPodCondition,
     PodFailurePolicy,
     PodFailurePolicyRule,
     SuccessPolicy,
@@ -51,10 +53,10 @@ from kcm_lite.api.core import PodSpec
 from kcm_lite.api.cron import load_location, parse_schedule
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import parse_int, quote
-from kcm_lite.api.meta import ObjectMeta, replace
+from kcm_lite.api.meta import replace
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
-from kcm_lite.api.validation.content import is_dns1123_label, is_qualified_name
+from kcm_lite.api.validation.content import is_dns1123_label, max_len_message
 from kcm_lite.api.validation.field import (
     Causes,
     duplicate,
@@ -65,7 +67,6 @@ from kcm_lite.api.validation.field import (
     one_of,
     required,
     too_long,
-    too_many,
 )
 from kcm_lite.api.validation.meta import (
     IMMUTABLE,
@@ -79,6 +80,13 @@ from kcm_lite.api.validation.meta import (
 MOST_PARALLEL = MOST_FAILED_INDEXES = COMPLETIONS_SOFT_LIMIT = 100_000
 LIMIT_FOR_HIGH_COMPLETIONS = 10_000
 LONGEST_MANAGED_BY = 63
+_IMMUTABLE_FIELDS = (
+    "completionMode",
+    "podFailurePolicy",
+    "backoffLimitPerIndex",
+    "managedBy",
+    "successPolicy",
+)
 
 
 def validate_job(job: Job, *, prefixed_labels: bool = True) -> Causes:
@@ -90,12 +98,10 @@ def validate_job(job: Job, *, prefixed_labels: bool = True) -> Causes:
     causes = validate_meta(job.metadata)
     causes += _validate_generated_selector(job, prefixed_labels)
     causes += _validate_spec_with_selector(job.spec)
-    if job.spec.completion_mode == INDEXED and (job.spec.completions or 0) > 0:
-        name = job.metadata.name
-        longest = f"{name}-{(job.spec.completions or 0) - 1}"
-        if is_dns1123_label(longest):
-            detail = f"will not able to create pod with invalid DNS label: {longest}"
-            causes.append(invalid("metadata.name", name, detail))
+    name, last = job.metadata.name, (job.spec.completions or 0) - 1
+    if is_indexed(job) and last >= 0 and is_dns1123_label(longest := f"{name}-{last}"):
+        detail = f"will not able to create pod with invalid DNS label: {longest}"
+        causes.append(invalid("metadata.name", name, detail))
     return causes
 
 
@@ -108,55 +114,37 @@ def validate_job_update(new: Job, old: Job) -> Causes:
     causes += _validate_completions_update(new.spec, old.spec)
     causes += immutable(new.spec.selector, old.spec.selector, "spec.selector")
     causes += _validate_template_update(new, old)
-    for name, path, kind in (
-        ("completion_mode", "completionMode", ""),
-        ("pod_failure_policy", "podFailurePolicy", "PodFailurePolicy"),
-        ("backoff_limit_per_index", "backoffLimitPerIndex", ""),
-        ("managed_by", "managedBy", ""),
-        ("success_policy", "successPolicy", "SuccessPolicy"),
-    ):
-        now = getattr(new.spec, name)
-        if now != getattr(old.spec, name):
-            shown = show_internal(now, kind) if kind and now is not None else now
-            causes.append(invalid(f"spec.{path}", shown, IMMUTABLE))
+    for field in _IMMUTABLE_FIELDS:
+        if (now := value_at(new.spec, field)) != value_at(old.spec, field):
+            if isinstance(now, PodFailurePolicy | SuccessPolicy):
+                now = show_internal(now, type(now).__name__)
+            causes.append(invalid(f"spec.{field}", now, IMMUTABLE))
     return causes
 
 
 # ---- selector and labels
 
 
-def _validate_generated_selector(job: Job, prefixed: bool) -> Causes:
-    spec, meta = job.spec, job.metadata
+def _validate_generated_selector(job: Job, prefixed: bool) -> Errors:
+    spec, meta, labels = job.spec, job.metadata, job.spec.template.metadata.labels
     if spec.manual_selector or spec.selector is None:
-        return []
-    causes: Causes = [] if meta.uid else [required("metadata.uid")]
+        return
+    if not meta.uid:
+        yield required("metadata.uid")
     expected = {LEGACY_CONTROLLER_UID: meta.uid, LEGACY_JOB_NAME: meta.name}
     if prefixed:
         expected |= {CONTROLLER_UID: meta.uid, JOB_NAME: meta.name}
     for key, value in expected.items():
-        causes += _has_label(spec.template.metadata, key, value)
-    try:
+        path, detail = f"spec.template.metadata.labels[{key}]", f"must be '{value}'"
+        if labels.get(key) != value:
+            yield invalid(path, labels, detail) if key in labels else required(path, detail)
+    with suppress(SelectorError):  # reported when the selector itself is validated
         if not label_selector_as_selector(spec.selector).matches(expected):
-            detail = "`selector` not auto-generated"
-            causes.append(invalid("spec.selector", spec.selector, detail))
-    except SelectorError:
-        pass  # reported when the selector itself is validated
-    return causes
-
-
-def _has_label(meta: ObjectMeta, key: str, value: str) -> Causes:
-    path, detail = f"spec.template.metadata.labels[{key}]", f"must be '{value}'"
-    if key not in meta.labels:
-        return [required(path, detail)]
-    return [] if meta.labels[key] == value else [invalid(path, meta.labels, detail)]
+            yield invalid("spec.selector", spec.selector, "`selector` not auto-generated")
 
 
 def _validate_spec_with_selector(spec: JobSpec) -> Causes:
-    causes = validate_job_spec(spec)
-    if spec.selector is None:
-        causes.append(required("spec.selector"))
-    else:
-        causes += validate_label_selector(spec.selector, "spec.selector")
+    causes = validate_job_spec(spec) + check({"selector!": validate_label_selector}, spec, "spec")
     with suppress(SelectorError):  # reported above
         selector = label_selector_as_selector(spec.selector)
         causes += validate_selected(spec.template, selector, "spec.template")
@@ -166,111 +154,75 @@ def _validate_spec_with_selector(spec: JobSpec) -> Causes:
 # ---- spec
 
 
+_PER_INDEX = ("backoffLimitPerIndex", "maxFailedIndexes")
+_COUNTS = (
+    *("parallelism", "completions", "activeDeadlineSeconds", "backoffLimit"),
+    *("ttlSecondsAfterFinished", *_PER_INDEX),
+)
+_ONLY_INDEXED = "requires indexed completion mode"
+
+
 def validate_job_spec(spec: JobSpec) -> Causes:
     """Check a Job spec except for its selector. CronJob templates use this check too."""
-    causes: Causes = []
-    for value, name in (
-        (spec.parallelism, "parallelism"),
-        (spec.completions, "completions"),
-        (spec.active_deadline_seconds, "activeDeadlineSeconds"),
-        (spec.backoff_limit, "backoffLimit"),
-        (spec.ttl_seconds_after_finished, "ttlSecondsAfterFinished"),
-        (spec.backoff_limit_per_index, "backoffLimitPerIndex"),
-        (spec.max_failed_indexes, "maxFailedIndexes"),
-    ):
-        causes += nonnegative(value, f"spec.{name}")
+    causes = check(dict.fromkeys(_COUNTS, nonnegative), spec, "spec")
     if spec.max_failed_indexes is not None and spec.backoff_limit_per_index is None:
-        detail = "when maxFailedIndexes is specified"
-        causes.append(required("spec.backoffLimitPerIndex", detail))
-    if spec.managed_by is not None:
-        causes += _validate_managed_by(spec.managed_by)
-    causes += _validate_completion_mode(spec)
+        causes.append(required("spec.backoffLimitPerIndex", "when maxFailedIndexes is specified"))
+    if (manager := spec.managed_by) is not None:
+        causes += validate_domain_prefixed_path(manager, "spec.managedBy")
+        if len(manager.encode()) > LONGEST_MANAGED_BY:
+            causes.append(too_long("spec.managedBy", LONGEST_MANAGED_BY))
+    causes += validate_enum(spec.completion_mode, (NON_INDEXED, INDEXED), "spec.completionMode")
+    if spec.completion_mode == INDEXED:
+        causes += _validate_indexed(spec)
+    elif spec.completion_mode in (None, NON_INDEXED):
+        causes += check(dict.fromkeys(_PER_INDEX, reject(_ONLY_INDEXED)), spec, "spec")
     if spec.pod_failure_policy is not None:
         causes += validate_pod_failure_policy(spec, spec.pod_failure_policy)
     if spec.success_policy is not None:
         causes += validate_success_policy(spec, spec.success_policy)
     causes += validate_pod_replacement_policy(spec)
     causes += validate_pod_template(spec.template, "spec.template")
-    return causes + _validate_restart_policy(spec)
+    return [*causes, *_validate_restart_policy(spec)]
 
 
-def _validate_managed_by(name: str) -> Causes:
-    path = "spec.managedBy"
-    causes = validate_domain_prefixed_path(name, path)
-    if len(name.encode()) > LONGEST_MANAGED_BY:
-        causes.append(too_long(path, LONGEST_MANAGED_BY))
-    return causes
-
-
-def _validate_completion_mode(spec: JobSpec) -> Causes:
-    mode = spec.completion_mode
-    causes = validate_enum(mode, (NON_INDEXED, INDEXED), "spec.completionMode")
-    if mode == INDEXED:
-        causes += _validate_indexed(spec)
-    elif mode in (None, NON_INDEXED):
-        for value, name in (
-            (spec.backoff_limit_per_index, "backoffLimitPerIndex"),
-            (spec.max_failed_indexes, "maxFailedIndexes"),
-        ):
-            if value is not None:
-                detail = "requires indexed completion mode"
-                causes.append(invalid(f"spec.{name}", value, detail))
-    return causes
-
-
-def _at_most(value: int | None, limit: int, name: str, when: str = "") -> Causes:
-    if value is None or value <= limit:
-        return []
-    return [invalid(f"spec.{name}", value, f"must be less than or equal to {limit}{when}")]
-
-
-def _validate_indexed(spec: JobSpec) -> Causes:
-    causes: Causes = []
+def _validate_indexed(spec: JobSpec) -> Errors:
     completions, failed = spec.completions, spec.max_failed_indexes
-    if completions is None:
-        causes.append(required("spec.completions", f"when completion mode is {INDEXED}"))
-    when = f" when completion mode is {INDEXED}"
-    causes += _at_most(spec.parallelism, MOST_PARALLEL, "parallelism", when)
+    when = f"when completion mode is {INDEXED}"
+    rule: Rule = {"completions": require(when), "parallelism": at_most(MOST_PARALLEL, f" {when}")}
+    yield from check(rule, spec, "spec")
     if completions is not None and failed is not None and failed > completions:
-        detail = "must be less than or equal to completions"
-        causes.append(invalid("spec.maxFailedIndexes", failed, detail))
-    causes += _at_most(failed, MOST_FAILED_INDEXES, "maxFailedIndexes")
+        yield invalid("spec.maxFailedIndexes", failed, "must be less than or equal to completions")
+    yield from at_most(MOST_FAILED_INDEXES)(failed or 0, "spec.maxFailedIndexes")
     if (completions or 0) > COMPLETIONS_SOFT_LIMIT and spec.backoff_limit_per_index is not None:
+        above = f"above {COMPLETIONS_SOFT_LIMIT}"
         if failed is None:
-            detail = f"must be specified when completions is above {COMPLETIONS_SOFT_LIMIT}"
-            causes.append(required("spec.maxFailedIndexes", detail))
-        when = (
-            f" when completions are above {COMPLETIONS_SOFT_LIMIT}"
-            " and used with backoff limit per index"
-        )
-        causes += _at_most(spec.parallelism, LIMIT_FOR_HIGH_COMPLETIONS, "parallelism", when)
-        causes += _at_most(failed, LIMIT_FOR_HIGH_COMPLETIONS, "maxFailedIndexes", when)
-    return causes
+            yield required(
+                "spec.maxFailedIndexes", f"must be specified when completions is {above}"
+            )
+        when = f" when completions are {above} and used with backoff limit per index"
+        limit = at_most(LIMIT_FOR_HIGH_COMPLETIONS, when)
+        yield from check({"parallelism": limit, "maxFailedIndexes": limit}, spec, "spec")
 
 
-def _validate_restart_policy(spec: JobSpec) -> Causes:
+def _validate_restart_policy(spec: JobSpec) -> Errors:
     path, policy = "spec.template.spec.restartPolicy", spec.template.spec.restart_policy
     if policy in ("", "Always"):
-        return [required(path, 'valid values: "OnFailure", "Never"')]
-    if policy not in ("OnFailure", "Never"):
-        return [not_supported(path, policy, ("OnFailure", "Never"))]
-    if spec.pod_failure_policy is not None and policy != "Never":
-        detail = 'only "Never" is supported when podFailurePolicy is specified'
-        return [invalid(path, policy, detail)]
-    return []
+        yield required(path, 'valid values: "OnFailure", "Never"')
+    elif policy not in ("OnFailure", "Never"):
+        yield not_supported(path, policy, ("OnFailure", "Never"))
+    elif spec.pod_failure_policy is not None and policy != "Never":
+        yield invalid(path, policy, 'only "Never" is supported when podFailurePolicy is specified')
 
 
 # ---- updates
 
 
-def _validate_completions_update(new: JobSpec, old: JobSpec) -> Causes:
+def _validate_completions_update(new: JobSpec, old: JobSpec) -> Errors:
     path, completions = "spec.completions", new.completions
     if new.completion_mode != INDEXED:
-        return immutable(completions, old.completions, path)
-    if completions in (old.completions, None) or completions == new.parallelism:
-        return []
-    detail = "can only be modified in tandem with spec.parallelism"
-    return [invalid(path, completions, detail)]
+        yield from immutable(completions, old.completions, path)
+    elif completions not in (old.completions, None, new.parallelism):
+        yield invalid(path, completions, "can only be modified in tandem with spec.parallelism")
 
 
 def may_change_template(job: Job) -> bool:
@@ -283,51 +235,35 @@ def may_change_template(job: Job) -> bool:
     return bool(job.spec.suspend) and known and status.active == 0
 
 
-def _validate_template_update(new: Job, old: Job) -> Causes:
+def _validate_template_update(new: Job, old: Job) -> Errors:
     template, before = new.spec.template, old.spec.template
     if not may_change_template(old):
-        if template == before:
-            return []
-        return [invalid("spec.template", show_template(template), IMMUTABLE)]
-    spec = _with_resources(_with_directives(before.spec, template.spec), template.spec)
-    if spec == template.spec:
-        return []
-    shown = show_internal(template.spec, "PodSpec")
-    return [invalid("spec.template.spec", shown, IMMUTABLE)]
+        if template != before:
+            yield invalid("spec.template", show_template(template), IMMUTABLE)
+    elif template.spec != _with_mutable_fields(before.spec, template.spec):
+        yield invalid("spec.template.spec", show_internal(template.spec, "PodSpec"), IMMUTABLE)
 
 
-def _with_directives(old: PodSpec, new: PodSpec) -> PodSpec:
-    """Return the old spec with the scheduling directives copied from the new spec."""
-    return replace(
-        old,
-        affinity=_node_affinity_of(new.affinity, old.affinity),
-        node_selector=new.node_selector,
-        tolerations=new.tolerations,
-        scheduling_gates=new.scheduling_gates,
-    )
-
-
-def _node_affinity_of(
-    new: Mapping[str, Any] | None, old: Mapping[str, Any] | None
-) -> Mapping[str, Any] | None:
-    """Return the old affinity with the new one's node affinity."""
-    rest = {k: v for k, v in (old or {}).items() if k != "nodeAffinity"}
-    if new is None:
-        return rest or None
-    return rest | {k: v for k, v in new.items() if k == "nodeAffinity"}
-
-
-def _with_resources(old: PodSpec, new: PodSpec) -> PodSpec:
-    """Return the old spec with the container resources copied from the new spec."""
-    changes = {}
+def _with_mutable_fields(old: PodSpec, new: PodSpec) -> PodSpec:
+    """Return the old spec with the new one's scheduling directives and container resources."""
+    affinity = {k: v for k, v in (old.affinity or {}).items() if k != "nodeAffinity"}
+    affinity |= {k: v for k, v in (new.affinity or {}).items() if k == "nodeAffinity"}
+    containers = {}
     for name in ("containers", "init_containers"):
         was, now = getattr(old, name), getattr(new, name)
         if len(was) == len(now):
-            changes[name] = tuple(
+            containers[name] = tuple(
                 replace(a, resources=b.resources) if a.name == b.name else a
                 for a, b in zip(was, now, strict=True)
             )
-    return replace(old, **changes)
+    return replace(
+        old,
+        affinity=None if new.affinity is None and not affinity else affinity,
+        node_selector=new.node_selector,
+        tolerations=new.tolerations,
+        scheduling_gates=new.scheduling_gates,
+        **containers,
+    )
 
 
 # --- failure policies, success policies and indexes ----------------------------------------------
@@ -347,66 +283,48 @@ def _one_of(value: str, allowed: tuple[str, ...], path: str) -> Causes:
     return one_of(value, allowed, path, f"valid values: [{' '.join(map(quote, allowed))}]")
 
 
-def _max_items(items: Sized, limit: int, path: str) -> Causes:
-    return [too_many(path, len(items), limit)] if len(items) > limit else []
-
-
 def validate_pod_failure_policy(spec: JobSpec, policy: PodFailurePolicy) -> Causes:
     """Check the rules in a Job's ``podFailurePolicy``."""
     path = "spec.podFailurePolicy.rules"
-    causes = _max_items(policy.rules, MOST_RULES, path)
+    causes = validate_max_items(policy.rules, MOST_RULES, path)
     return causes + each(policy.rules, partial(_validate_rule, spec), path)
 
 
-def _validate_rule(spec: JobSpec, rule: PodFailurePolicyRule, path: str) -> Causes:
-    causes: Causes = []
+def _validate_rule(spec: JobSpec, rule: PodFailurePolicyRule, path: str) -> Errors:
     if rule.action != "FailIndex":
-        causes += _one_of(rule.action, ACTIONS, f"{path}.action")
+        yield from _one_of(rule.action, ACTIONS, f"{path}.action")
     elif spec.backoff_limit_per_index is None:
-        detail = "requires the backoffLimitPerIndex to be set"
-        causes.append(invalid(f"{path}.action", rule.action, detail))
+        yield invalid(f"{path}.action", rule.action, "requires the backoffLimitPerIndex to be set")
     codes, conditions = rule.on_exit_codes, rule.on_pod_conditions
     if codes is not None:
-        causes += _validate_exit_codes(spec, codes, f"{path}.onExitCodes")
-    if conditions:
-        causes += _validate_conditions(conditions, f"{path}.onPodConditions")
+        yield from _validate_exit_codes(spec, codes, f"{path}.onExitCodes")
+    yield from validate_max_items(conditions, MOST_PATTERNS, f"{path}.onPodConditions")
+    for pattern, at in indexed(conditions, f"{path}.onPodConditions"):
+        yield from QUALIFIED(pattern.type, f"{at}.type")
+        yield from _one_of(pattern.status, CONDITION_STATUSES, f"{at}.status")
     if codes is not None and conditions:
-        detail = "specifying both OnExitCodes and OnPodConditions is not supported"
-        causes.append(omitted(path, detail))
+        yield omitted(path, "specifying both OnExitCodes and OnPodConditions is not supported")
     if codes is None and not conditions:
-        detail = "specifying one of OnExitCodes and OnPodConditions is required"
-        causes.append(omitted(path, detail))
-    return causes
+        yield omitted(path, "specifying one of OnExitCodes and OnPodConditions is required")
 
 
-def _validate_conditions(patterns: tuple[OnPodCondition, ...], path: str) -> Causes:
-    causes = _max_items(patterns, MOST_PATTERNS, path)
-    for i, pattern in enumerate(patterns):
-        name = pattern.type
-        causes += validate_format(name, is_qualified_name, f"{path}[{i}].type")
-        causes += _one_of(pattern.status, CONDITION_STATUSES, f"{path}[{i}].status")
-    return causes
-
-
-def _validate_exit_codes(spec: JobSpec, codes: OnExitCodes, path: str) -> Causes:
-    causes = _one_of(codes.operator, OPERATORS, f"{path}.operator")
+def _validate_exit_codes(spec: JobSpec, codes: OnExitCodes, path: str) -> Errors:
+    yield from _one_of(codes.operator, OPERATORS, f"{path}.operator")
     pod = spec.template.spec
     names = {container.name for container in (*pod.containers, *pod.init_containers)}
     if codes.container_name is not None and codes.container_name not in names:
         detail = "must be one of the container or initContainer names in the pod template"
-        causes.append(invalid(f"{path}.containerName", codes.container_name, detail))
-    path, values = f"{path}.values", codes.values
+        yield invalid(f"{path}.containerName", codes.container_name, detail)
+    path, values, used = f"{path}.values", codes.values, set[int]()
     if not values:
-        causes.append(invalid(path, values, "at least one value is required"))
-    causes += _max_items(values, MOST_EXIT_CODES, path)
-    for i, value in enumerate(values):
+        yield invalid(path, values, "at least one value is required")
+    yield from validate_max_items(values, MOST_EXIT_CODES, path)
+    for value, at in indexed(values, path):
         if codes.operator == "In" and value == 0:
-            causes.append(invalid(f"{path}[{i}]", value, "must not be 0 for the In operator"))
-        if value in values[:i]:
-            causes.append(duplicate(f"{path}[{i}]", value))
+            yield invalid(at, value, "must not be 0 for the In operator")
+        yield from validate_first_use(value, used, at)
     if list(values) != sorted(values):
-        causes.append(invalid(path, values, "must be ordered"))
-    return causes
+        yield invalid(path, values, "must be ordered")
 
 
 def validate_pod_replacement_policy(spec: JobSpec) -> Causes:
@@ -419,43 +337,30 @@ def validate_success_policy(spec: JobSpec, policy: SuccessPolicy) -> Causes:
     """Check ``successPolicy``, which is allowed only for Indexed Jobs."""
     path = "spec.successPolicy"
     if spec.completion_mode != INDEXED:
-        shown = show_internal(policy, "SuccessPolicy")
-        return [invalid(path, shown, "requires indexed completion mode")]
-    path = f"{path}.rules"
-    causes: Causes = []
-    if not policy.rules:
-        detail = "at least one rules must be specified when the successPolicy is specified"
-        causes.append(required(path, detail))
-    causes += _max_items(policy.rules, MOST_RULES, path)
-    return causes + each(policy.rules, partial(_validate_success_rule, spec), path)
+        return [invalid(path, show_internal(policy, "SuccessPolicy"), _ONLY_INDEXED)]
+    missing = "at least one rules must be specified when the successPolicy is specified"
+    rules = require(missing, [partial(_validate_success_rule, spec)])
+    causes = validate_max_items(policy.rules, MOST_RULES, f"{path}.rules")
+    return causes + check({"rules": rules}, policy, path)
 
 
-def _validate_success_rule(spec: JobSpec, rule: SuccessPolicyRule, path: str) -> Causes:
-    causes: Causes = []
-    count, indexes, completions = rule.succeeded_count, rule.succeeded_indexes, spec.completions
+def _validate_success_rule(spec: JobSpec, rule: SuccessPolicyRule, path: str) -> Errors:
+    count, indexes = rule.succeeded_count, rule.succeeded_indexes
+    completions, total = spec.completions or 0, 0
     if count is None and indexes is None:
-        detail = "at least one of succeededCount or succeededIndexes must be specified"
-        causes.append(required(path, detail))
-    total = 0
+        yield required(path, "at least one of succeededCount or succeededIndexes must be specified")
+    limits = [at_most(completions, " (the number of specified completions)")]
     if indexes is not None:
+        at = f"{path}.succeededIndexes"
         if len(indexes.encode()) > LONGEST_INDEXES:
-            causes.append(too_long(f"{path}.succeededIndexes", LONGEST_INDEXES))
+            yield too_long(at, LONGEST_INDEXES)
         try:
-            total = check_indexes(indexes, completions or 0)
+            total = check_indexes(indexes, completions)
         except ValueError as error:
-            detail = f"error parsing succeededIndexes: {error}"
-            causes.append(invalid(f"{path}.succeededIndexes", indexes, detail))
-    if count is not None:
-        path = f"{path}.succeededCount"
-        causes += nonnegative(count, path)
-        for limit, what in (
-            (completions or 0, "the number of specified completions"),
-            (total, "the number of indexes in the specified succeededIndexes field"),
-        ):
-            if count > limit and (indexes is not None or what.endswith("completions")):
-                detail = f"must be less than or equal to {limit} ({what})"
-                causes.append(invalid(path, count, detail))
-    return causes
+            yield invalid(at, indexes, f"error parsing succeededIndexes: {error}")
+        what = "the number of indexes in the specified succeededIndexes field"
+        limits.append(at_most(total, f" ({what})"))
+    yield from check({"succeededCount": (nonnegative, *limits)}, rule, path)
 
 
 def check_indexes(text: str, completions: int) -> int:
@@ -504,10 +409,8 @@ def overlap_of(completed: str, failed: str, completions: int) -> int | None:
     def intervals(text: str) -> list[tuple[int, int]]:
         found = []
         for part in text.split(","):
-            try:
+            with suppress(ValueError):
                 found.append(index_interval(part, completions))
-            except ValueError:
-                continue
         return found
 
     done, bad = intervals(completed), intervals(failed)
@@ -557,20 +460,17 @@ def _changed(new: Job, old: Job, *names: str) -> bool:
     )
 
 
-def _validate_counts(status: JobStatus) -> Causes:
-    causes: Causes = []
+def _validate_counts(status: JobStatus) -> Errors:
     for name in ("active", "succeeded", "failed", "ready", "terminating"):
-        causes += nonnegative(getattr(status, name), f"status.{name}")
+        yield from nonnegative(getattr(status, name), f"status.{name}")
     uncounted, uids = status.uncounted_terminated_pods or _NOTHING, set[str]()
     for name in ("succeeded", "failed"):
-        for i, uid in enumerate(getattr(uncounted, name)):
-            path = f"status.uncountedTerminatedPods.{name}[{i}]"
+        for uid, at in indexed(getattr(uncounted, name), f"status.uncountedTerminatedPods.{name}"):
             if not uid:
-                causes.append(invalid(path, uid, "must not be empty"))
+                yield invalid(at, uid, "must not be empty")
             elif uid in uids:
-                causes.append(duplicate(path, uid))
+                yield duplicate(at, uid)
             uids.add(uid)
-    return causes
 
 
 def _of_end(new: Job, old: Job) -> Iterator[Cause]:
@@ -724,80 +624,65 @@ _ZONE_PART = re.compile(r"[A-Za-z.\-_0-9+]{1,14}")
 
 def validate_cron_job(cron_job: CronJob) -> Causes:
     """Check a new CronJob."""
-    causes = validate_meta(cron_job.metadata) + _validate_cron_job_spec(cron_job.spec, None)
-    name = cron_job.metadata.name
-    if len(name) > LONGEST_NAME:
-        detail = f"must be no more than {LONGEST_NAME} characters"
-        causes.append(invalid("metadata.name", name, detail))
+    causes = [*validate_meta(cron_job.metadata), *_validate_cron_job_spec(cron_job.spec, None)]
+    if len(name := cron_job.metadata.name) > LONGEST_NAME:
+        causes.append(invalid("metadata.name", name, max_len_message(LONGEST_NAME)))
     return causes
 
 
 def validate_cron_job_update(new: CronJob, old: CronJob) -> Causes:
     """Check a CronJob update. Existing legacy values, such as ``TZ`` in a schedule, are allowed."""
-    return validate_meta_update(new.metadata, old.metadata) + _validate_cron_job_spec(
-        new.spec, old.spec
-    )
+    causes = validate_meta_update(new.metadata, old.metadata)
+    return [*causes, *_validate_cron_job_spec(new.spec, old.spec)]
 
 
-def _validate_cron_job_spec(spec: CronJobSpec, old: CronJobSpec | None) -> Causes:
-    causes: Causes = []
+def _validate_cron_job_spec(spec: CronJobSpec, old: CronJobSpec | None) -> Errors:
     if spec.schedule:
-        causes += _validate_schedule(spec, allow_zone=old is not None and "TZ" in old.schedule)
+        yield from _validate_schedule(spec, allow_zone=old is not None and "TZ" in old.schedule)
     else:
-        causes.append(required("spec.schedule"))
-    causes += nonnegative(spec.starting_deadline_seconds, "spec.startingDeadlineSeconds")
+        yield required("spec.schedule")
+    yield from nonnegative(spec.starting_deadline_seconds, "spec.startingDeadlineSeconds")
     if spec.time_zone is not None and (old is None or old.time_zone != spec.time_zone):
-        causes += _validate_time_zone(spec.time_zone)
-    allowed = (ALLOW, FORBID, REPLACE)
-    causes += one_of(spec.concurrency_policy, allowed, "spec.concurrencyPolicy")
-    causes += _validate_job_template(spec.job_template)
-    causes += nonnegative(spec.successful_jobs_history_limit, "spec.successfulJobsHistoryLimit")
-    return causes + nonnegative(spec.failed_jobs_history_limit, "spec.failedJobsHistoryLimit")
+        yield from validate_format(spec.time_zone, _is_time_zone, "spec.timeZone")
+    yield from one_of(spec.concurrency_policy, (ALLOW, FORBID, REPLACE), "spec.concurrencyPolicy")
+    path, job = "spec.jobTemplate", spec.job_template.spec
+    yield from (replace(c, field=f"{path}.{c.field}") for c in validate_job_spec(job))
+    if job.selector is not None:
+        yield invalid(f"{path}.spec.selector", job.selector, "`selector` will be auto-generated")
+    if job.manual_selector:
+        yield not_supported(f"{path}.spec.manualSelector", job.manual_selector, ("nil", "false"))
+    yield from nonnegative(spec.successful_jobs_history_limit, "spec.successfulJobsHistoryLimit")
+    yield from nonnegative(spec.failed_jobs_history_limit, "spec.failedJobsHistoryLimit")
 
 
-def _validate_schedule(spec: CronJobSpec, allow_zone: bool) -> Causes:
-    path, schedule, causes = "spec.schedule", spec.schedule, list[str]()
+def _validate_schedule(spec: CronJobSpec, allow_zone: bool) -> Errors:
+    error = partial(invalid, "spec.schedule", spec.schedule)
     try:
-        parse_schedule(schedule)
-    except ValueError as error:
-        causes.append(str(error))
-    if "TZ" in schedule and not allow_zone:
-        causes.append("cannot use TZ or CRON_TZ in schedule, use timeZone field instead")
-    elif "TZ" in schedule and spec.time_zone is not None:
-        causes.append("cannot use both timeZone field and TZ or CRON_TZ in schedule")
-    return [invalid(path, schedule, detail) for detail in causes]
+        parse_schedule(spec.schedule)
+    except ValueError as problem:
+        yield error(str(problem))
+    if "TZ" in spec.schedule and not allow_zone:
+        yield error("cannot use TZ or CRON_TZ in schedule, use timeZone field instead")
+    elif "TZ" in spec.schedule and spec.time_zone is not None:
+        yield error("cannot use both timeZone field and TZ or CRON_TZ in schedule")
 
 
-def _validate_time_zone(zone: str) -> Causes:
-    path = "spec.timeZone"
+def _is_time_zone(zone: str) -> list[str]:
     if not zone:
-        return [invalid(path, zone, "timeZone must be nil or non-empty string")]
-    parts = zone.split("/")
-    if any(p in (".", "..") or p[:1] == "-" or not _ZONE_PART.fullmatch(p) for p in parts):
-        return [invalid(path, zone, f"unknown time zone {zone}")]
-    causes: Causes = []
-    if zone.lower() == "local":
-        detail = (
-            "timeZone must be an explicit time zone as defined in https://www.iana.org/time-zones"
-        )
-        causes.append(invalid(path, zone, detail))
+        return ["timeZone must be nil or non-empty string"]
+    if any(
+        p in (".", "..") or p[:1] == "-" or not _ZONE_PART.fullmatch(p) for p in zone.split("/")
+    ):
+        return [f"unknown time zone {zone}"]
+    explicit = (
+        "timeZone must be an explicit time zone as defined in https://www.iana.org/time-zones"
+    )
+    errs = [explicit] if zone.lower() == "local" else []
     try:
         load_location(zone)
     except ValueError as error:
-        causes.append(invalid(path, zone, str(error)))
-    return causes
-
-
-def _validate_job_template(template: JobTemplateSpec) -> Causes:
-    path, spec = "spec.jobTemplate", template.spec
-    causes = [replace(c, field=f"{path}.{c.field}") for c in validate_job_spec(spec)]
-    if spec.selector is not None:
-        detail = "`selector` will be auto-generated"
-        causes.append(invalid(f"{path}.spec.selector", spec.selector, detail))
-    if spec.manual_selector:
-        where = f"{path}.spec.manualSelector"
-        causes.append(not_supported(where, spec.manual_selector, ("nil", "false")))
-    return causes
+        errs.append(str(error))
+    return errs
 
 
 CRON_JOB = Rules[CronJob](

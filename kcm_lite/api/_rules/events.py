@@ -6,10 +6,12 @@ See: kubernetes ``pkg/apis/core/validation/events.go``.
 from __future__ import annotations
 
 from kcm_lite.api._codec.serial import encode
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.formats import validate_format
+from kcm_lite.api._rules.notation import QUALIFIED, SUBDOMAIN, Errors, check, require
 from kcm_lite.api.core import Event
 from kcm_lite.api.scheme import Rules
-from kcm_lite.api.validation.content import is_dns1123_subdomain, is_qualified_name
+from kcm_lite.api.validation.content import is_dns1123_subdomain
 from kcm_lite.api.validation.field import Causes, invalid, required
 from kcm_lite.api.validation.meta import immutable, validate_generic_meta
 
@@ -34,24 +36,15 @@ def check_event(event: Event) -> Causes:
     return causes + validate_format(namespace, is_dns1123_subdomain, "namespace")
 
 
-def _validate_new_style(event: Event) -> Causes:
-    causes: Causes = []
-    component = event.reporting_component
-    if not component:
-        causes.append(required("reportingComponent"))
-    causes += validate_format(component, is_qualified_name, "reportingComponent")
-    for path, text in (
-        ("reportingInstance", event.reporting_instance),
-        ("action", event.action),
-        ("reason", event.reason),
-    ):
-        if not text:
-            causes.append(required(path))
+def _validate_new_style(event: Event) -> Errors:
+    yield from check({"reportingComponent": (require(""), QUALIFIED)}, event)
+    for field in ("reportingInstance", "action", "reason"):
+        if not (text := value_at(event, field)):
+            yield required(field)
         if len(text.encode()) > 128:
-            causes.append(invalid(path, "", "can have at most 128 characters"))
+            yield invalid(field, "", "can have at most 128 characters")
     if len(event.message.encode()) > 1024:
-        causes.append(invalid("message", "", "can have at most 1024 characters"))
-    return causes
+        yield invalid("message", "", "can have at most 1024 characters")
 
 
 def validate_strictly(event: Event, old: Event | None) -> Causes:
@@ -68,8 +61,7 @@ def validate_strictly(event: Event, old: Event | None) -> Causes:
         for field in sorted({*raw, *was} - {"metadata", "series"}):
             causes += immutable(raw.get(field) or None, was.get(field) or None, field)
         return causes
-    if name := event.metadata.name:
-        causes += validate_format(name, is_dns1123_subdomain, "metadata.name")
+    causes += SUBDOMAIN(event.metadata.name, "metadata.name")
     if event.event_time is None:
         causes.append(required("eventTime"))
     if event.type not in ("Normal", "Warning"):

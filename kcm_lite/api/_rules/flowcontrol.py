@@ -12,8 +12,8 @@ from kcm_lite.api._rules.notation import (
     between,
     enum,
     must,
-    needs,
     never,
+    require,
     text,
     when,
     wildcard_alone,
@@ -33,42 +33,29 @@ def _member(field: str, kind: str, rule: Rule = ANY, by: str = "kind") -> Check:
 
 _API_VERBS = ("create", "delete", "deletecollection", "get", "list", "patch", "proxy", "update")
 _VERBS: Rule = (wildcard_alone("verbs"), [enum("*", *_API_VERBS, "watch")])
+_SUBJECT: Rule = (
+    {"kind": enum("Group", "ServiceAccount", "User")},
+    _member("group", "Group"),
+    _member(
+        "serviceAccount",
+        "ServiceAccount",
+        {"namespace": LABEL, "name": when("*".__ne__, SUBDOMAIN)},
+    ),
+    _member("user", "User"),
+)
+_NAMESPACE = when("*".__ne__, text(is_dns1123_label, optional=False))
+_NAMESPACED = require(
+    "resource rules that are not cluster scoped must supply at least one namespace"
+)
+_RESOURCE_RULE: Rule = (
+    {"verbs": _VERBS, "namespaces": [_NAMESPACE]},
+    when(lambda rule: not rule.get("clusterScope"), {"namespaces": _NAMESPACED}),
+)
+_URL = must(lambda url: url == "*" or url[:1] == "/", "must start with slash")
 _FLOW_RULE: Rule = {
-    "subjects": [
-        (
-            {"kind": enum("Group", "ServiceAccount", "User")},
-            _member("group", "Group"),
-            _member(
-                "serviceAccount",
-                "ServiceAccount",
-                {"namespace": LABEL, "name": when("*".__ne__, SUBDOMAIN)},
-            ),
-            _member("user", "User"),
-        )
-    ],
-    "resourceRules": [
-        (
-            {
-                "verbs": _VERBS,
-                "namespaces": [when("*".__ne__, text(is_dns1123_label, optional=False))],
-            },
-            when(
-                lambda rule: not rule.get("clusterScope"),
-                needs(
-                    "namespaces",
-                    "resource rules that are not cluster scoped must supply at least one namespace",
-                ),
-            ),
-        )
-    ],
-    "nonResourceRules": [
-        {
-            "verbs": _VERBS,
-            "nonResourceURLs": [
-                must(lambda url: url == "*" or url[:1] == "/", "must start with slash")
-            ],
-        }
-    ],
+    "subjects": [_SUBJECT],
+    "resourceRules": [_RESOURCE_RULE],
+    "nonResourceRules": [{"verbs": _VERBS, "nonResourceURLs": [_URL]}],
 }
 _QUEUING: Rule = (
     dict.fromkeys(

@@ -6,8 +6,9 @@ See: k8s.io/apimachinery ``pkg/util/validation`` and kubernetes ``pkg/apis/core/
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable, Sized
 from functools import lru_cache
-from typing import Any
+from typing import Any, TypeVar
 
 from kcm_lite.api._codec.addresses import is_ipv4_mapped, parse_cidr, parse_ip
 from kcm_lite.api._kinds.gates import is_enabled
@@ -18,8 +19,17 @@ from kcm_lite.api.validation.content import (
     max_len_message,
     regex_message,
 )
-from kcm_lite.api.validation.field import Causes, duplicate, invalid, not_supported, required
+from kcm_lite.api.validation.field import (
+    Causes,
+    duplicate,
+    invalid,
+    not_supported,
+    required,
+    too_many,
+)
 from kcm_lite.api.validation.meta import NameRule, all_invalid
+
+T = TypeVar("T")
 
 _HTTP_PATH = r"[A-Za-z0-9/\-._~%!$&'()*+,;=:]+"
 _LABEL = "[a-z]([-a-z0-9]*[a-z0-9])?"
@@ -52,7 +62,7 @@ def validate_kind(kind: str, path: str) -> Causes:
 
 def validate_format(value: str, rule: NameRule, path: str) -> Causes:
     """Check a string with one of the functions in `kcm_lite.api.validation.content`."""
-    return all_invalid(path, value, rule(value))
+    return all_invalid(path, value, messages) if (messages := rule(value)) else []
 
 
 def validate_required(value: str, rule: NameRule, path: str, missing: str = "") -> Causes:
@@ -71,6 +81,16 @@ def validate_first_use(value: Any, used: set[Any], path: str) -> Causes:
         return [duplicate(path, value)]
     used.add(value)
     return []
+
+
+def validate_max_items(items: Sized, limit: int, path: str) -> Causes:
+    """Check the length of a list."""
+    return [too_many(path, len(items), limit)] if len(items) > limit else []
+
+
+def indexed(items: Iterable[T] | None, path: str) -> list[tuple[T, str]]:
+    """Return each item of an optional list with its path."""
+    return [(item, f"{path}[{i}]") for i, item in enumerate(items)] if items else []
 
 
 def validate_domain_prefixed_path(name: str, path: str) -> Causes:

@@ -10,20 +10,23 @@ from functools import partial
 from kcm_lite.api._codec.addresses import parse_cidr, parse_ip
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.formats import (
+    indexed,
     is_cidr,
     is_ip_address,
     validate_domain_prefixed_path,
-    validate_format,
     validate_network,
     validate_port,
 )
 from kcm_lite.api._rules.notation import (
+    ABSOLUTE_PATH,
     LABEL,
     SUBDOMAIN,
     Checks,
     Errors,
     Raw,
     Rule,
+    check,
+    default,
     enum,
     in_spec,
     must,
@@ -34,9 +37,9 @@ from kcm_lite.api._rules.notation import (
     when,
 )
 from kcm_lite.api.meta import OpenObject
-from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain, is_path_segment
-from kcm_lite.api.validation.field import Causes, each, forbidden, invalid, required
-from kcm_lite.api.validation.meta import all_invalid, immutable
+from kcm_lite.api.validation.content import is_dns1123_subdomain, is_path_segment
+from kcm_lite.api.validation.field import Causes, forbidden, invalid, required
+from kcm_lite.api.validation.meta import immutable
 
 # --- Ingresses -----------------------------------------------------------------------------------
 
@@ -44,58 +47,47 @@ from kcm_lite.api.validation.meta import all_invalid, immutable
 INGRESS_CLASS = "kubernetes.io/ingress.class"
 
 
-def _validate_ingress(spec: Raw, path: str) -> Causes:
-    causes: Causes = []
-    if not spec.get("rules") and spec.get("defaultBackend") is None:
-        detail = "either `defaultBackend` or `rules` must be specified"
-        causes.append(invalid(path, [], detail))
-    if (backend := spec.get("defaultBackend")) is not None:
-        causes += _validate_backend(backend, f"{path}.defaultBackend")
-    for i, rule in enumerate(spec.get("rules") or ()):
-        at, host = f"{path}.rules[{i}]", rule.get("host") or ""
-        if parse_ip(host, sloppy=True):
-            causes.append(invalid(f"{at}.host", host, "must be a DNS name, not an IP address"))
+def _validate_ingress(spec: Raw, path: str) -> Errors:
+    if "defaultBackend" in spec:
+        yield from _validate_backend(spec["defaultBackend"], f"{path}.defaultBackend")
+    elif not spec.get("rules"):
+        yield invalid(path, [], "either `defaultBackend` or `rules` must be specified")
+    for rule, at in indexed(spec.get("rules"), f"{path}.rules"):
+        if parse_ip(host := rule.get("host", ""), sloppy=True):
+            yield invalid(f"{at}.host", host, "must be a DNS name, not an IP address")
         elif host:
-            name = host.removeprefix("*.")
-            causes += all_invalid(f"{at}.host", host, is_dns1123_subdomain(name))
-        for j, entry in enumerate((rule.get("http") or {}).get("paths") or ()):
-            where, target = f"{at}.http.paths[{j}]", entry.get("path") or ""
-            loose = entry.get("pathType") == "ImplementationSpecific" and not target
-            if not target.startswith("/") and not loose:
-                causes.append(invalid(f"{where}.path", target, "must be an absolute path"))
-            causes += _validate_backend(entry.get("backend") or {}, f"{where}.backend")
-    return causes
+            yield from _HOST(host, f"{at}.host")
+        for entry, where in indexed(value_at(rule, "http.paths"), f"{at}.http.paths"):
+            if entry.get("path") or entry.get("pathType") != "ImplementationSpecific":
+                yield from ABSOLUTE_PATH(entry.get("path", ""), f"{where}.path")
+            yield from _validate_backend(entry.get("backend", {}), f"{where}.backend")
 
 
-def _validate_backend(backend: Raw, path: str) -> Causes:
-    service, resource = backend.get("service"), backend.get("resource")
-    if service is None:
-        if resource is not None:
-            return []
-        return [invalid(path, "", "resource or service backend is required")]
-    if resource is not None:
-        return [invalid(path, "", "cannot set both resource and service backends")]
-    name, port = service.get("name") or "", service.get("port") or {}
-    causes = validate_format(name, is_dns1123_label, f"{path}.service.name") if name else []
-    if port.get("name") and port.get("number"):
-        causes.append(invalid(path, "", "cannot set both port name & port number"))
-    elif port.get("name"):
-        causes += validate_port(port["name"], f"{path}.service.port.name")
-    elif port.get("number"):
-        causes += validate_port(port["number"], f"{path}.service.port.number")
-    else:
-        causes.append(required(path, "port name or number is required"))
-    return causes
+def _validate_backend(backend: Raw, path: str) -> Errors:
+    if "service" not in backend:
+        if "resource" not in backend:
+            yield invalid(path, "", "resource or service backend is required")
+        return
+    if "resource" in backend:
+        yield invalid(path, "", "cannot set both resource and service backends")
+        return
+    yield from check({"service": {"name": LABEL}}, backend, path)
+    port = backend["service"].get("port", {})
+    match [field for field in ("name", "number") if port.get(field)]:
+        case []:
+            yield required(path, "port name or number is required")
+        case [field]:
+            yield from validate_port(port[field], f"{path}.service.port.{field}")
+        case _:
+            yield invalid(path, "", "cannot set both port name & port number")
 
 
-def _validate_ingress_class(raw: Raw, path: str) -> Causes:
+def _validate_ingress_class(raw: Raw, path: str) -> Errors:
     """Check that the legacy class annotation matches ``ingressClassName``."""
     old = raw["metadata"].get("annotations", {}).get(INGRESS_CLASS)
-    new = raw.get("spec", {}).get("ingressClassName")
-    if old is None or new is None or old == new:
-        return []
-    detail = "must match `ingressClassName` when both are specified"
-    return [invalid(f"annotations.{INGRESS_CLASS}", old, detail)]
+    if old is not None and value_at(raw, "spec.ingressClassName") not in (None, old):
+        detail = "must match `ingressClassName` when both are specified"
+        yield invalid(f"annotations.{INGRESS_CLASS}", old, detail)
 
 
 def _ingress_path(entry: Raw, path: str) -> Errors:
@@ -110,30 +102,27 @@ def _ingress_path(entry: Raw, path: str) -> Errors:
 
 
 _BACKEND: Rule = {"resource": {"apiGroup": SUBDOMAIN}}
-_TLS_HOST = text(lambda host: is_dns1123_subdomain(host.removeprefix("*.")), optional=False)
-
-
-def _validate_controller(spec: Raw, path: str) -> Causes:
-    return validate_domain_prefixed_path(spec.get("controller", ""), f"{path}.controller")
+_HOST = text(lambda host: is_dns1123_subdomain(host.removeprefix("*.")), optional=False)
+_INGRESS: Rule = {
+    "defaultBackend": _BACKEND,
+    "ingressClassName": text(is_dns1123_subdomain, optional=False),
+    "rules": [{"http": {"paths": [(_ingress_path, {"backend": _BACKEND})]}}],
+    "tls": [{"hosts": [_HOST], "secretName": SUBDOMAIN}],
+}
+_INGRESS_CLASS: Rule = {
+    "controller!": validate_domain_prefixed_path,
+    "parameters": (
+        {"apiGroup": SUBDOMAIN, "scope": enum("Cluster", "Namespace")},
+        when(
+            lambda parameters: parameters.get("scope") == "Namespace",
+            {"namespace!": LABEL},
+            {"namespace": never("`parameters.scope` is set to 'Cluster'")},
+        ),
+    ),
+}
 
 
 # --- NetworkPolicies -----------------------------------------------------------------------------
-
-
-def _validate_network_policy(spec: Raw, path: str) -> Causes:
-    causes: Causes = []
-    for direction, side in (("ingress", "from"), ("egress", "to")):
-        for i, rule in enumerate(spec.get(direction) or ()):
-            ports = f"{path}.{direction}[{i}].ports"
-            causes += each(rule.get("ports") or (), _validate_policy_port, ports)
-            for j, peer in enumerate(rule.get(side) or ()):
-                at = f"{path}.{direction}[{i}].{side}[{j}].ipBlock"
-                if not peer:
-                    causes.append(required(at.removesuffix(".ipBlock"), "must specify a peer"))
-                if block := peer.get("ipBlock"):
-                    causes += validate_network(block.get("cidr") or "", f"{at}.cidr")
-                    causes += each(block.get("except") or (), validate_network, f"{at}.except")
-    return causes
 
 
 def _validate_policy_port(entry: Raw, path: str) -> Causes:
@@ -166,7 +155,26 @@ def _peer(peer: Raw, path: str) -> Errors:
                 yield invalid(f"{path}.ipBlock.except[{i}]", cidr, detail)
 
 
+_BLOCK = when(bool, {"cidr": default("", validate_network), "except": [validate_network]})
+_BLOCKS: Rule = [
+    when(bool, {"ipBlock": _BLOCK}, lambda _, at: [required(at, "must specify a peer")])
+]
 _PEERS: Rule = [({"namespaceSelector": selector, "podSelector": selector}, _peer)]
+_NETWORK_POLICY = in_spec(
+    {
+        "ingress": [{"ports": [_validate_policy_port], "from": _BLOCKS}],
+        "egress": [{"ports": [_validate_policy_port], "to": _BLOCKS}],
+    },
+    {
+        "egress": [{"to": _PEERS}],
+        "ingress": [{"from": _PEERS}],
+        "podSelector": selector,
+        "policyTypes": (
+            must(lambda types: len(types) <= 2, "may not specify more than two policyTypes"),
+            [enum("Ingress", "Egress")],
+        ),
+    },
+)
 
 
 # --- ServiceCIDRs --------------------------------------------------------------------------------
@@ -178,39 +186,17 @@ def _validate_service_cidr_update(new: OpenObject, old: OpenObject) -> Causes:
     return [] if now[: len(was)] == was else immutable(now, was, "spec.cidrs")
 
 
+_CIDRS: Rule = (
+    [text(partial(is_cidr, canonical=True), optional=False)],
+    must(
+        lambda cidrs: len(cidrs) == len({":" in cidr for cidr in cidrs}),
+        "may specify no more than one IP for each IP family, i.e 192.168.0.0/24 and 2001:db8::/64",
+    ),
+)
+
 KINDS = {
-    "Ingress": Checks(
-        (
-            in_spec(_validate_ingress),
-            _validate_ingress_class,
-            {
-                "spec": {
-                    "defaultBackend": _BACKEND,
-                    "ingressClassName": text(is_dns1123_subdomain, optional=False),
-                    "rules": [{"http": {"paths": [(_ingress_path, {"backend": _BACKEND})]}}],
-                    "tls": [{"hosts": [_TLS_HOST], "secretName": SUBDOMAIN}],
-                }
-            },
-        )
-    ),
-    "IngressClass": Checks(
-        (
-            in_spec(_validate_controller),
-            {
-                "spec": {
-                    "parameters": (
-                        {"apiGroup": SUBDOMAIN, "scope": enum("Cluster", "Namespace")},
-                        when(
-                            lambda parameters: parameters.get("scope") == "Namespace",
-                            {"namespace!": LABEL},
-                            {"namespace": never("`parameters.scope` is set to 'Cluster'")},
-                        ),
-                    )
-                }
-            },
-        ),
-        unchanged("spec.controller"),
-    ),
+    "Ingress": Checks((in_spec(_validate_ingress), _validate_ingress_class, in_spec(_INGRESS))),
+    "IngressClass": Checks(in_spec(_INGRESS_CLASS), unchanged("spec.controller")),
     "IPAddress": Checks(
         {
             "metadata": {"name": text(partial(is_ip_address, canonical=True))},
@@ -219,38 +205,6 @@ KINDS = {
         unchanged("spec.parentRef"),
         is_path_segment,
     ),
-    "NetworkPolicy": Checks(
-        (
-            in_spec(_validate_network_policy),
-            {
-                "spec": {
-                    "egress": [{"to": _PEERS}],
-                    "ingress": [{"from": _PEERS}],
-                    "podSelector": selector,
-                    "policyTypes": (
-                        must(
-                            lambda types: len(types) <= 2,
-                            "may not specify more than two policyTypes",
-                        ),
-                        [enum("Ingress", "Egress")],
-                    ),
-                }
-            },
-        )
-    ),
-    "ServiceCIDR": Checks(
-        {
-            "spec!": {
-                "cidrs!": (
-                    [text(partial(is_cidr, canonical=True), optional=False)],
-                    must(
-                        lambda cidrs: len(cidrs) == len({":" in cidr for cidr in cidrs}),
-                        "may specify no more than one IP for each IP family,"
-                        " i.e 192.168.0.0/24 and 2001:db8::/64",
-                    ),
-                )
-            }
-        },
-        _validate_service_cidr_update,
-    ),
+    "NetworkPolicy": Checks(_NETWORK_POLICY),
+    "ServiceCIDR": Checks({"spec!": {"cidrs!": _CIDRS}}, _validate_service_cidr_update),
 }

@@ -5,19 +5,13 @@ from __future__ import annotations
 from kcm_lite.api._codec.serial import convert
 from kcm_lite.api._rules.core.placement import validate_toleration
 from kcm_lite.api._rules.core.resources import overhead
-from kcm_lite.api._rules.formats import validate_format
-from kcm_lite.api._rules.notation import Checks, Raw, Rule, unchanged, unique
+from kcm_lite.api._rules.notation import Checks, Rule, default, text, unchanged, unique
 from kcm_lite.api.core import Toleration
 from kcm_lite.api.validation.content import is_dns1123_label
-from kcm_lite.api.validation.field import Causes
 from kcm_lite.api.validation.meta import validate_labels
 
-
-def _handler(raw: Raw, path: str) -> Causes:
-    return validate_format(raw.get("handler", ""), is_dns1123_label, "handler")
-
-
-_POD_DEFAULTS: Rule = {
+_RUNTIME_CLASS: Rule = {
+    "handler": default("", text(is_dns1123_label, optional=False)),
     "overhead": lambda value, path: overhead(value.get("podFixed", {}), path),
     "scheduling": {
         "nodeSelector": validate_labels,
@@ -28,4 +22,4 @@ _POD_DEFAULTS: Rule = {
     },
 }
 
-KINDS = {"RuntimeClass": Checks((_handler, _POD_DEFAULTS), unchanged("handler"))}
+KINDS = {"RuntimeClass": Checks(_RUNTIME_CLASS, unchanged("handler"))}

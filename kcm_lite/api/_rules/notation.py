@@ -3,37 +3,41 @@
 A rule is one of:
 
 - a function of a value and its path, which returns field errors;
-- a dictionary with a rule for each field. Unset fields are skipped, unless the name ends with ``!``
-  to make the field required;
+- a dictionary with a rule for each field, by its JSON name. A field that is None or absent is
+  skipped, unless it has a `default`, or its name ends with ``!`` to make it required;
 - a list with one rule, which applies to each item;
 - a tuple of rules, which all apply.
 
-Values are in wire format and have the right types. They need not have their defaults.
+Values are structs or in wire format, and have the right types. They need not have their defaults.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.formats import validate_enum, validate_format
+from kcm_lite.api._objects.paths import follow, value_at
+from kcm_lite.api._rules.formats import indexed, validate_enum, validate_format
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import LabelSelector, OpenObject
+from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.validation.content import (
     is_dns1123_label,
     is_dns1123_subdomain,
     is_qualified_name,
     range_message,
 )
-from kcm_lite.api.validation.field import Causes, duplicate, forbidden, invalid, required
-from kcm_lite.api.validation.meta import NameRule, immutable, validate_label_selector
+from kcm_lite.api.validation.field import Causes, duplicate, forbidden, invalid, one_of, required
+from kcm_lite.api.validation.meta import NEGATIVE, NameRule, immutable, validate_label_selector
 
 Raw = Mapping[str, Any]
 Errors = Iterator[Cause]
 Check = Callable[[Any, str], Iterable[Cause]]
 Rule = Check | Mapping[str, "Rule"] | Sequence["Rule"]
+
+_EMPTY: Sequence[object] = (None, "", [], ())
 
 
 class Checks(NamedTuple):
@@ -46,33 +50,59 @@ class Checks(NamedTuple):
     """
 
     rule: Rule = ()
-    update: Callable[[OpenObject, OpenObject], Causes] = lambda new, old: []
+    update: Callable[[OpenObject, OpenObject], Iterable[Cause]] = lambda new, old: ()
     name: NameRule = is_dns1123_subdomain
 
 
-def check(rule: Rule, value: Any, path: str = "") -> Errors:
+def check(rule: Rule, value: Any, path: str = "") -> Causes:
     """Apply a rule to a value."""
     if callable(rule):
-        yield from rule(value, path)
-    elif isinstance(rule, Mapping):
+        return list(rule(value, path))
+    causes: Causes = []
+    if isinstance(rule, dict):
         for key, inner in rule.items():
             name = key.removesuffix("!")
-            item, at = value.get(name), f"{path}.{name}" if path else name
-            if name != key and item in (None, "", []):
-                yield required(at)
-            elif item is not None:
-                yield from check(inner, item, at)
+            item = value.get(name) if isinstance(value, dict) else follow(value, (name,))
+            if item is not None or name != key or isinstance(inner, _Default):
+                at = f"{path}.{name}" if path else name
+                missing = name != key and item in _EMPTY
+                causes += [required(at)] if missing else check(inner, item, at)
     elif isinstance(rule, list):
-        for i, item in enumerate(value):
-            yield from check(rule[0], item, f"{path}[{i}]")
+        for item, at in indexed(value, path):
+            causes += check(rule[0], item, at)
     else:
         for inner in rule:
-            yield from check(inner, value, path)
+            causes += check(inner, value, path)
+    return causes
 
 
-def in_spec(rule: Check) -> Check:
-    """Apply a rule to an object's spec, even if the object has none."""
-    return lambda raw, path: rule(raw.get("spec", {}), "spec")
+@dataclass(frozen=True)
+class _Default:
+    value: object
+    rule: Rule
+
+    def __call__(self, value: Any, path: str) -> Causes:
+        return check(self.rule, self.value if value is None else value, path)
+
+
+def default(value: object, *rules: Rule) -> Check:
+    """Apply rules even to an unset field, as if it had this value."""
+    return _Default(value, rules)
+
+
+def require(detail: str, rule: Rule = ()) -> Check:
+    """Require a field, with an explanation, and apply a rule to it if it is set."""
+    return default(None, when(_EMPTY.__contains__, lambda _, path: [required(path, detail)], rule))
+
+
+def in_spec(*rules: Rule) -> Rule:
+    """Apply rules to an object's spec, even if the object has none."""
+    return {"spec": default({}, *rules)}
+
+
+def set_fields(value: object, fields: Iterable[str]) -> list[str]:
+    """Return those of a value's fields that are not None."""
+    return [field for field in fields if value_at(value, field) is not None]
 
 
 def unchanged(*paths: str) -> Callable[[OpenObject, OpenObject], Causes]:
@@ -96,6 +126,11 @@ def enum(*allowed: str) -> Check:
     return lambda value, path: validate_enum(value, allowed, path)
 
 
+def choice(*allowed: str) -> Check:
+    """Allow only these strings, and report an empty one as missing."""
+    return lambda value, path: one_of(value, allowed, path)
+
+
 def must(condition: Callable[[Any], object], detail: str) -> Check:
     """Reject a value that does not meet a condition."""
     return lambda value, path: () if condition(value) else [invalid(path, value, detail)]
@@ -106,23 +141,24 @@ def between(low: int, high: int, detail: str = "") -> Check:
     return must(lambda number: low <= number <= high, detail or range_message(low, high))
 
 
+def at_most(limit: int, condition: str = "") -> Check:
+    """Allow the numbers up to a limit. ``condition`` ends the message."""
+    return must(lambda number: number <= limit, f"must be less than or equal to {limit}{condition}")
+
+
 def never(detail: str) -> Check:
     """Reject any value."""
     return lambda value, path: [forbidden(path, detail)]
 
 
+def reject(detail: str) -> Check:
+    """Reject any value as invalid. Unlike `never`, this shows the value."""
+    return lambda value, path: [invalid(path, value, detail)]
+
+
 def when(condition: Callable[[Any], object], rule: Rule, otherwise: Rule = ()) -> Check:
     """Choose a rule by the value."""
     return lambda value, path: check(rule if condition(value) else otherwise, value, path)
-
-
-def needs(field: str, detail: str) -> Check:
-    """Require a field, with an explanation."""
-    return lambda value, path: (
-        [required(f"{path}.{field}".lstrip("."), detail)]
-        if value.get(field) in (None, "", [])
-        else ()
-    )
 
 
 def unique(key: str = "") -> Check:
@@ -165,6 +201,10 @@ ANY: Rule = ()
 LABEL, SUBDOMAIN = text(is_dns1123_label), text(is_dns1123_subdomain)
 QUALIFIED = text(is_qualified_name, optional=False)
 POSITIVE = must(lambda number: number > 0, "must be greater than zero")
+GREATER_THAN_0 = must(lambda number: number > 0, "must be greater than 0")
+NONNEGATIVE_AMOUNT = must(lambda amount: parse_quantity(amount).nanos >= 0, NEGATIVE)
+ABSOLUTE_PATH = must(lambda path: path.startswith("/"), "must be an absolute path")
+SERVICE_PORT = between(1, 65535, f"port is not valid: {range_message(1, 65535)}")
 DRIVER = text(lambda name: is_dns1123_subdomain(name.lower()))
 TOKEN_SECONDS = (
     must(lambda seconds: seconds >= 600, "may not specify a duration less than 10 minutes"),

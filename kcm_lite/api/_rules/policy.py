@@ -7,6 +7,7 @@ from kcm_lite.api._rules.apps import (
     validate_positive_int_or_percent,
 )
 from kcm_lite.api._rules.formats import validate_enum
+from kcm_lite.api._rules.notation import check
 from kcm_lite.api.policy import ALWAYS_ALLOW, IF_HEALTHY_BUDGET, PodDisruptionBudget
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.content import is_path_segment
@@ -17,29 +18,19 @@ from kcm_lite.api.validation.meta import new, nonnegative, updated, validate_lab
 def check_budget(pdb: PodDisruptionBudget) -> Causes:
     """Check a PDB's spec. ``minAvailable`` and ``maxUnavailable`` are mutually exclusive."""
     spec, causes = pdb.spec, Causes()
-    limits = {"minAvailable": spec.min_available, "maxUnavailable": spec.max_unavailable}
-    if None not in limits.values():
+    if spec.min_available is not None and spec.max_unavailable is not None:
         causes.append(invalid("spec", spec, "minAvailable and maxUnavailable cannot be both set"))
-    for name, value in limits.items():
-        if value is not None:
-            causes += validate_positive_int_or_percent(value, f"spec.{name}")
-            causes += validate_not_more_than_100_percent(value, f"spec.{name}")
-    if spec.selector is not None:
-        causes += validate_label_selector(spec.selector, "spec.selector")
+    limit = validate_positive_int_or_percent, validate_not_more_than_100_percent
+    causes += check({"minAvailable": limit, "maxUnavailable": limit}, spec, "spec")
+    causes += validate_label_selector(spec.selector, "spec.selector")
     policy, known = spec.unhealthy_pod_eviction_policy, (ALWAYS_ALLOW, IF_HEALTHY_BUDGET)
-    causes += validate_enum(policy, known, "spec.unhealthyPodEvictionPolicy")
-    return causes
+    return causes + validate_enum(policy, known, "spec.unhealthyPodEvictionPolicy")
 
 
 def check_budget_status(pdb: PodDisruptionBudget) -> Causes:
     """Check that the counts in a PDB's status are non-negative."""
-    status = pdb.status
-    return (
-        nonnegative(status.disruptions_allowed, "status.disruptionsAllowed")
-        + nonnegative(status.current_healthy, "status.currentHealthy")
-        + nonnegative(status.desired_healthy, "status.desiredHealthy")
-        + nonnegative(status.expected_pods, "status.expectedPods")
-    )
+    counts = ("disruptionsAllowed", "currentHealthy", "desiredHealthy", "expectedPods")
+    return check(dict.fromkeys(counts, nonnegative), pdb.status, "status")
 
 
 POD_DISRUPTION_BUDGET = Rules[PodDisruptionBudget](

@@ -9,7 +9,6 @@ from kcm_lite.api._rules.notation import (
     POSITIVE,
     SUBDOMAIN,
     Checks,
-    Errors,
     Raw,
     Rule,
     check,
@@ -19,17 +18,15 @@ from kcm_lite.api._rules.notation import (
     unchanged,
     unique,
 )
+from kcm_lite.api.validation.field import Causes
 from kcm_lite.api.validation.meta import nonnegative
 
 
-def _known_requests(devices: Raw, path: str) -> Errors:
+def _known_requests(devices: Raw, path: str) -> Causes:
     names = set()
     for request in devices.get("requests", ()):
-        name = request.get("name")
-        names |= {
-            name,
-            *(f"{name}/{part.get('name')}" for part in request.get("firstAvailable", ())),
-        }
+        names.add(name := request.get("name"))
+        names |= {f"{name}/{part.get('name')}" for part in request.get("firstAvailable", ())}
     detail = (
         "must be the name of a request in the claim"
         " or the name of a request and a subrequest separated by '/'"
@@ -40,61 +37,46 @@ def _known_requests(devices: Raw, path: str) -> Errors:
 
 _SELECTORS: Rule = [{"cel!": ANY}]
 _CONFIG: Rule = [{"opaque!": {"driver": DRIVER}}]
-_REQUEST: dict[str, Rule] = {
+_EXACT: dict[str, Rule] = {
     "allocationMode": enum("All", "ExactCount"),
     "count": nonnegative,
     "deviceClassName": SUBDOMAIN,
     "selectors": _SELECTORS,
 }
-_CLAIM: Rule = {
-    "devices": (
-        {
-            "config": _CONFIG,
-            "constraints": [
-                {"matchAttribute": must(lambda name: "/" in name, "must include a domain")}
-            ],
-            "requests": (
-                unique("name"),
-                [
-                    (
-                        one_field(
-                            "exactly",
-                            "firstAvailable",
-                            detail="exactly one of `exactly` or `firstAvailable` is required",
-                        ),
-                        {
-                            "name": LABEL,
-                            "exactly": _REQUEST,
-                            "firstAvailable": (unique("name"), [{"name": LABEL, **_REQUEST}]),
-                        },
-                    )
-                ],
-            ),
-        },
-        _known_requests,
-    )
+_REQUEST: Rule = (
+    one_field(
+        "exactly",
+        "firstAvailable",
+        detail="exactly one of `exactly` or `firstAvailable` is required",
+    ),
+    {
+        "name": LABEL,
+        "exactly": _EXACT,
+        "firstAvailable": (unique("name"), [{"name": LABEL, **_EXACT}]),
+    },
+)
+_DEVICES: Rule = {
+    "config": _CONFIG,
+    "constraints": [{"matchAttribute": must(lambda name: "/" in name, "must include a domain")}],
+    "requests": (unique("name"), [_REQUEST]),
 }
+_CLAIM: Rule = {"devices": (_DEVICES, _known_requests)}
 _NODE_FIELDS = ("nodeName", "nodeSelector", "allNodes", "perDeviceNodeSelection")
+_SLICE: Rule = (
+    one_field(*_NODE_FIELDS, detail=f"exactly one of `{'`, `'.join(_NODE_FIELDS)}` is required"),
+    {
+        "devices": (unique("name"), [{"name": LABEL}]),
+        "driver": DRIVER,
+        "nodeName": SUBDOMAIN,
+        "pool": {"generation": nonnegative, "resourceSliceCount": POSITIVE},
+    },
+)
 
 KINDS = {
     "DeviceClass": Checks({"spec": {"config": _CONFIG, "selectors": _SELECTORS}}),
     "ResourceClaim": Checks({"spec": _CLAIM}, unchanged("spec")),
     "ResourceClaimTemplate": Checks({"spec": {"spec": _CLAIM}}, unchanged("spec")),
     "ResourceSlice": Checks(
-        {
-            "spec": (
-                one_field(
-                    *_NODE_FIELDS,
-                    detail=f"exactly one of `{'`, `'.join(_NODE_FIELDS)}` is required",
-                ),
-                {
-                    "devices": (unique("name"), [{"name": LABEL}]),
-                    "driver": DRIVER,
-                    "nodeName": SUBDOMAIN,
-                    "pool": {"generation": nonnegative, "resourceSliceCount": POSITIVE},
-                },
-            )
-        },
-        unchanged("spec.pool.name", "spec.driver", "spec.nodeName"),
+        {"spec": _SLICE}, unchanged("spec.pool.name", "spec.driver", "spec.nodeName")
     ),
 }

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._rules.notation import Checks, Raw
+from kcm_lite.api._rules.notation import Checks, Errors, Raw, unchanged
 from kcm_lite.api._scheduling.priority import HIGHEST, SYSTEM_CLASSES
 from kcm_lite.api.meta import OpenObject
-from kcm_lite.api.validation.field import Causes, forbidden, invalid
-from kcm_lite.api.validation.meta import IMMUTABLE
+from kcm_lite.api.validation.field import Causes, forbidden
 
 
 def _validate_class(raw: Raw, path: str) -> Causes:
@@ -27,14 +26,11 @@ def _validate_class(raw: Raw, path: str) -> Causes:
     return [forbidden("metadata.name", f"{rule}. error: {wrong}")]
 
 
-def _validate_class_update(new: OpenObject, old: OpenObject) -> Causes:
+def _validate_class_update(new: OpenObject, old: OpenObject) -> Errors:
     """Reject a change to the fields that were copied into existing pods."""
-    causes = []
     if (new.extra.get("value") or 0) != (old.extra.get("value") or 0):
-        causes.append(forbidden("value", "may not be changed in an update."))
-    if (policy := new.extra.get("preemptionPolicy")) != old.extra.get("preemptionPolicy"):
-        causes.append(invalid("preemptionPolicy", policy, IMMUTABLE))
-    return causes
+        yield forbidden("value", "may not be changed in an update.")
+    yield from unchanged("preemptionPolicy")(new, old)
 
 
 KINDS = {"PriorityClass": Checks(_validate_class, _validate_class_update)}

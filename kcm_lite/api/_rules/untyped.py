@@ -119,4 +119,4 @@ def validate_values(raw: Raw) -> Causes:
     """Apply the rule for a built-in kind to an object whose fields have the right types."""
     kind = raw["apiVersion"], raw["kind"]
     rule = checks_for(*kind).rule
-    return list(check(rule, normalize(raw, type_of(*kind)))) if rule else []
+    return check(rule, normalize(raw, type_of(*kind))) if rule else []

@@ -71,7 +71,7 @@ def one_of(value: str, allowed: tuple[str, ...], path: str, missing: str = "") -
     return [] if value in allowed else [not_supported(path, value, allowed)]
 
 
-def each(items: Iterable[T], rule: Callable[[T, str], Causes], path: str) -> Causes:
+def each(items: Iterable[T], rule: Callable[[T, str], Iterable[Cause]], path: str) -> Causes:
     """Apply a validation rule to each list item and collect the errors."""
     return [cause for i, item in enumerate(items) for cause in rule(item, f"{path}[{i}]")]
 

@@ -5,11 +5,12 @@ See: k8s.io/apimachinery ``pkg/api/validation`` and ``apis/meta/v1/validation``.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
 from typing import Any, TypeVar
 
 from kcm_lite.api._objects.memo import CACHES, MOST_KNOWN
+from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import (
     LabelSelector,
@@ -201,7 +202,7 @@ def new(
 
 
 def updated(
-    check: Callable[[O], Causes], *rules: Callable[[O, O], Causes]
+    check: Callable[[O], Causes], *rules: Callable[[O, O], Iterable[Cause]]
 ) -> Callable[[O, O], Causes]:
     """Return an update validator that checks the metadata, then calls ``check`` and ``rules``."""
 

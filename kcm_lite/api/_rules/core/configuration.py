@@ -6,16 +6,16 @@ from base64 import b64decode
 from typing import Any
 
 from kcm_lite.api._codec.strictjson import loads
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.formats import validate_format
-from kcm_lite.api._rules.notation import Checks, Raw
+from kcm_lite.api._rules.notation import Checks, Errors, Raw
 from kcm_lite.api.core import ConfigMap
-from kcm_lite.api.errors import Cause
-from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.api.validation.content import is_config_map_key
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, required, too_long
-from kcm_lite.api.validation.meta import validate_meta, validate_meta_update
+from kcm_lite.api.validation.meta import immutable, validate_meta, validate_meta_update
 
 MAX_DATA = 1 << 20
 
@@ -39,15 +39,15 @@ def validate_config_map(config: ConfigMap) -> Causes:
 def validate_config_map_update(new: ConfigMap, old: ConfigMap) -> Causes:
     """Check a ConfigMap update. An immutable ConfigMap's data cannot change."""
     causes = validate_meta_update(new.metadata, old.metadata)
-    if old.immutable:
-        detail = "field is immutable when `immutable` is set"
-        if not new.immutable:
-            causes.append(forbidden("immutable", detail))
-        if new.data != old.data:
-            causes.append(forbidden("data", detail))
-        if new.binary_data != old.binary_data:
-            causes.append(forbidden("binaryData", detail))
+    causes += _validate_immutable(new, old, "data", "binaryData")
     return causes + validate_config_map(new)
+
+
+def _validate_immutable(new: Object, old: Object, *data_fields: str) -> Errors:
+    """Reject a change to the flag or the data of an immutable ConfigMap or Secret."""
+    for field in ("immutable", *data_fields):
+        if value_at(old, "immutable") and value_at(new, field) != value_at(old, field):
+            yield forbidden(field, "field is immutable when `immutable` is set")
 
 
 CONFIG_MAP = Rules[ConfigMap](
@@ -66,25 +66,23 @@ SECRET_KEYS: dict[str, tuple[str, ...]] = {
 _ACCOUNT_NAME = "kubernetes.io/service-account.name"
 
 
-def _validate_secret(raw: Raw, path: str) -> Causes:
-    data = {**(raw.get("data") or {}), **(raw.get("stringData") or {})}
-    causes = [c for key in data for c in validate_format(key, is_config_map_key, f"data[{key}]")]
+def _validate_secret(raw: Raw, path: str) -> Errors:
+    data, kind = {**raw.get("data", {}), **raw.get("stringData", {})}, raw.get("type", "")
+    for key in data:
+        yield from validate_format(key, is_config_map_key, f"data[{key}]")
     if sum(map(_decoded_size, data.values())) > MAX_DATA:
-        causes.append(too_long("data", MAX_DATA))
-    kind = raw.get("type") or ""
+        yield too_long("data", MAX_DATA)
     needed = SECRET_KEYS.get(kind, ())
     if kind == "kubernetes.io/basic-auth" and not data.keys() & {"username", "password"}:
         needed = ("username", "password")
     for key in needed:
         if key not in data or (key == "ssh-privatekey" and not data[key]):
-            causes.append(required(f"data[{key}]"))
+            yield required(f"data[{key}]")
         elif key.startswith(".docker") and not _is_json_object(raw, key):
-            detail = "must be a JSON object"
-            causes.append(invalid(f"data[{key}]", "<secret contents redacted>", detail))
+            yield invalid(f"data[{key}]", "<secret contents redacted>", "must be a JSON object")
     annotations = raw["metadata"].get("annotations", {})
     if kind == "kubernetes.io/service-account-token" and not annotations.get(_ACCOUNT_NAME):
-        causes.append(required(f"metadata.annotations[{_ACCOUNT_NAME}]"))
-    return causes
+        yield required(f"metadata.annotations[{_ACCOUNT_NAME}]")
 
 
 def _is_json_object(secret: Raw, key: str) -> bool:
@@ -101,16 +99,9 @@ def _decoded_size(text: Any) -> int:
     return len(str(text)) * 3 // 4 - str(text)[-2:].count("=")
 
 
-def _validate_secret_update(new: OpenObject, old: OpenObject) -> list[Cause]:
-    """Reject a change to a Secret's type, or to the data or flag of an immutable Secret."""
-    causes = []
-    if new.extra.get("type") != old.extra.get("type"):
-        causes.append(invalid("type", new.extra.get("type"), "field is immutable"))
-    if old.extra.get("immutable"):
-        for field in ("immutable", "data"):
-            if new.extra.get(field) != old.extra.get(field):
-                causes.append(forbidden(field, "field is immutable when `immutable` is set"))
-    return causes
+def _validate_secret_update(new: OpenObject, old: OpenObject) -> Errors:
+    yield from immutable(new.extra.get("type"), old.extra.get("type"), "type")
+    yield from _validate_immutable(new, old, "data")
 
 
 KINDS = {"Secret": Checks(_validate_secret, _validate_secret_update)}

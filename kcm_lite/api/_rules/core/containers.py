@@ -9,32 +9,36 @@ import re
 
 from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._codec.serial import convert
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.core.env import validate_divisor, validate_env, validate_env_from
 from kcm_lite.api._rules.core.resources import validate_requirements, whole_pages
-from kcm_lite.api._rules.core.security import (
-    WINDOWS_OPTIONS,
-    validate_container_security,
-    validate_ids,
-)
+from kcm_lite.api._rules.core.security import CONTAINER_SECURITY, WINDOWS_OPTIONS
 from kcm_lite.api._rules.core.volumes import NO_VOLUMES, Volumes, validate_mounts
 from kcm_lite.api._rules.formats import (
     PROTOCOLS,
+    indexed,
     validate_enum,
     validate_first_use,
     validate_port,
     validate_required,
 )
-from kcm_lite.api._rules.notation import LABEL, Rule, enum, needs, unique, when
-from kcm_lite.api.core import (
-    Container,
-    ContainerPort,
-    Handler,
-    HTTPGetAction,
-    Lifecycle,
-    Parts,
-    PodSpec,
-    Probe,
+from kcm_lite.api._rules.notation import (
+    ANY,
+    GREATER_THAN_0,
+    LABEL,
+    Errors,
+    Rule,
+    between,
+    check,
+    enum,
+    never,
+    reject,
+    require,
+    set_fields,
+    unique,
+    when,
 )
+from kcm_lite.api.core import Container, ContainerPort, Handler, Header, Parts, PodSpec
 from kcm_lite.api.validation.content import is_dns1123_label, is_valid_port_name, regex_message
 from kcm_lite.api.validation.field import (
     Causes,
@@ -56,18 +60,15 @@ def validate_ports(ports: tuple[ContainerPort, ...], path: str) -> Causes:
     """Check the ports of one container."""
     causes: Causes = []
     names: set[str] = set()
-    for i, port in enumerate(ports):
-        at = f"{path}[{i}]"
+    for port, at in indexed(ports, path):
         if port.name:
             messages = is_valid_port_name(port.name)
             causes += all_invalid(f"{at}.name", port.name, messages)
             if not messages and port.name in names:
                 causes.append(duplicate(f"{at}.name", port.name))
             names.add(port.name)
-        if port.container_port == 0:
-            causes.append(required(f"{at}.containerPort"))
-        else:
-            causes += validate_port(port.container_port, f"{at}.containerPort")
+        number, where = port.container_port, f"{at}.containerPort"
+        causes += validate_port(number, where) if number else [required(where)]
         if port.host_port != 0:
             causes += validate_port(port.host_port, f"{at}.hostPort")
         causes += one_of(port.protocol, PROTOCOLS, f"{at}.protocol")
@@ -82,27 +83,25 @@ def validate_container(container: Container, parts: Parts, volumes: Volumes, pat
     policy = container.termination_message_policy
     causes += one_of(policy, MESSAGE_POLICIES, f"{path}.terminationMessagePolicy")
     causes += validate_ports(container.ports, f"{path}.ports")
-    causes += each(parts.env, validate_env, f"{path}.env")
-    causes += validate_env_from(parts.env_from, f"{path}.envFrom")
     context = container.extra.get("securityContext") or {}
-    causes += validate_mounts(parts, volumes, context.get("privileged") is True, path)
+    if parts is not _NOTHING:
+        causes += each(parts.env, validate_env, f"{path}.env")
+        causes += validate_env_from(parts.env_from, f"{path}.envFrom")
+        causes += validate_mounts(parts, volumes, context.get("privileged") is True, path)
     causes += one_of(container.image_pull_policy, PULL_POLICIES, f"{path}.imagePullPolicy")
     causes += validate_requirements(container.resources, f"{path}.resources")
     if context:
-        causes += validate_ids(context, f"{path}.securityContext")
-        causes += validate_container_security(context, f"{path}.securityContext")
+        causes += check(CONTAINER_SECURITY, context, f"{path}.securityContext")
     return causes
 
 
-def _host_port_conflicts(containers: tuple[Container, ...], path: str) -> Causes:
-    causes: Causes = []
+def _host_port_conflicts(containers: tuple[Container, ...], path: str) -> Errors:
     taken: set[str] = set()
     for i, container in enumerate(containers):
         for j, port in enumerate(container.ports):
             if port.host_port != 0:
                 name = f"{port.protocol}/{port.host_ip}/{port.host_port}"
-                causes += validate_first_use(name, taken, f"{path}[{i}].ports[{j}].hostPort")
-    return causes
+                yield from validate_first_use(name, taken, f"{path}[{i}].ports[{j}].hostPort")
 
 
 def validate_containers(
@@ -123,22 +122,20 @@ def validate_containers(
         return [required(path)]
     causes: Causes = []
     names: set[str] = set()
-    for i, container in enumerate(containers):
-        at = f"{path}[{i}]"
+    for container, at in indexed(containers, path):
         parts = parts_of(container, at)
         causes += validate_container(container, parts, volumes, at)
         causes += validate_first_use(container.name, names, f"{at}.name")
         causes += validate_probes(parts, grace, at)
         causes += validate_enum(container.restart_policy, RESTART_POLICIES, f"{at}.restartPolicy")
-    return causes + _host_port_conflicts(containers, path)
+    return [*causes, *_host_port_conflicts(containers, path)]
 
 
 def validate_init_containers(spec: PodSpec, path: str, volumes: Volumes = NO_VOLUMES) -> Causes:
     """Check a pod's init containers."""
     causes: Causes = []
     names = {container.name for container in spec.containers}
-    for i, container in enumerate(spec.init_containers):
-        at = f"{path}[{i}]"
+    for container, at in indexed(spec.init_containers, path):
         parts = parts_of(container, at)
         causes += validate_container(container, parts, volumes, at)
         causes += validate_enum(container.restart_policy, RESTART_POLICIES, f"{at}.restartPolicy")
@@ -182,7 +179,7 @@ def parts_of(container: Container, path: str) -> Parts:
 CONTAINER: Rule = (
     when(
         lambda container: container.get("restartPolicyRules"),
-        needs("restartPolicy", "must specify restartPolicy when restart rules are used"),
+        {"restartPolicy": require("must specify restartPolicy when restart rules are used")},
     ),
     {
         "env": [{"valueFrom": {"resourceFieldRef": validate_divisor}}],
@@ -206,69 +203,53 @@ CONTAINER: Rule = (
 
 
 SCHEMES = ("HTTP", "HTTPS")
-_HEADER, _HEADER_MESSAGE = (
-    "[-A-Za-z0-9]+",
-    "a valid HTTP header must consist of alphanumeric characters or '-'",
-)
+_HEADER = "[-A-Za-z0-9]+"
+_HEADER_MESSAGE = "a valid HTTP header must consist of alphanumeric characters or '-'"
 
 
-def _validate_http(action: HTTPGetAction, path: str) -> Causes:
-    causes = validate_port(action.port, f"{path}.port")
-    scheme = action.scheme or "HTTP"
-    causes += validate_enum(scheme, SCHEMES, f"{path}.scheme")
-    for header in action.http_headers:
+def _validate_headers(headers: tuple[Header, ...], path: str) -> Errors:
+    for header in headers:
         if not re.fullmatch(_HEADER, header.name):
             detail = regex_message(_HEADER_MESSAGE, _HEADER, "X-Header-Name")
-            causes.append(invalid(f"{path}.httpHeaders", header.name, detail))
-    return causes
+            yield invalid(path, header.name, detail)
+
+
+_ACTIONS: dict[str, Rule] = {
+    "exec": {"command!": ANY},
+    "httpGet": {
+        "port": validate_port,
+        "scheme": when(bool, enum(*SCHEMES)),
+        "httpHeaders": _validate_headers,
+    },
+    "tcpSocket": {"port": validate_port},
+    "grpc": {"port": validate_port},
+}
+_TIMING = ("initialDelaySeconds", "timeoutSeconds", "periodSeconds")
+_PROBE: Rule = {
+    **dict.fromkeys((*_TIMING, "successThreshold", "failureThreshold"), nonnegative),
+    "terminationGracePeriodSeconds": GREATER_THAN_0,
+}
+_ONE_SUCCESS: Rule = {"successThreshold": between(0, 1, "must be 1")}  # 0 defaults to 1
+_NO_GRACE: Rule = {"terminationGracePeriodSeconds": reject("must not be set for readinessProbes")}
+_PROBES: dict[str, Rule] = {
+    "livenessProbe": (_PROBE, _ONE_SUCCESS),
+    "readinessProbe": (_PROBE, _NO_GRACE),
+    "startupProbe": (_PROBE, _ONE_SUCCESS),
+}
+_HANDLERS = {"lifecycle.postStart": ANY, "lifecycle.preStop": ANY, **_PROBES}
 
 
 def validate_handler(handler: Handler, grace: int | None, path: str) -> Causes:
     """Check a probe or hook handler, which must specify exactly one action."""
-    found: list[tuple[str, Causes]] = []
-    if handler.exec is not None:
-        command = [] if handler.exec.command else [required(f"{path}.exec.command")]
-        found.append(("exec", command))
-    if handler.http_get is not None:
-        found.append(("httpGet", _validate_http(handler.http_get, f"{path}.httpGet")))
-    for action, name in ((handler.tcp_socket, "tcpSocket"), (handler.grpc, "grpc")):
-        if action is not None:
-            found.append((name, validate_port(action.port, f"{path}.{name}.port")))
-    if handler.sleep is not None:
-        seconds, wrong = handler.sleep.seconds, Causes()
-        if grace is not None and not 0 <= seconds <= grace:
-            detail = f"must be non-negative and less than terminationGracePeriodSeconds ({grace})"
-            wrong.append(invalid(f"{path}.sleep", seconds, detail))
-        found.append(("sleep", wrong))
-    if not found:
+    if not (found := set_fields(handler, (*_ACTIONS, "sleep"))):
         return [required(path, "must specify a handler type")]
-    more = [
-        forbidden(f"{path}.{name}", "may not specify more than 1 handler type")
-        for name, _ in found[1:]
-    ]
-    return found[0][1] + more
-
-
-def _validate_probe(probe: Probe, grace: int | None, path: str) -> Causes:
-    causes = validate_handler(probe, grace, path)
-    causes += nonnegative(probe.initial_delay_seconds, f"{path}.initialDelaySeconds")
-    causes += nonnegative(probe.timeout_seconds, f"{path}.timeoutSeconds")
-    causes += nonnegative(probe.period_seconds, f"{path}.periodSeconds")
-    causes += nonnegative(probe.success_threshold, f"{path}.successThreshold")
-    causes += nonnegative(probe.failure_threshold, f"{path}.failureThreshold")
-    own = probe.termination_grace_period_seconds
-    if own is not None and own <= 0:
-        detail = "must be greater than 0"
-        causes.append(invalid(f"{path}.terminationGracePeriodSeconds", own, detail))
-    return causes
-
-
-def _validate_lifecycle(lifecycle: Lifecycle, grace: int | None, path: str) -> Causes:
-    causes: Causes = []
-    for hook, name in ((lifecycle.post_start, "postStart"), (lifecycle.pre_stop, "preStop")):
-        if hook is not None:
-            causes += validate_handler(hook, grace, f"{path}.{name}")
-    return causes
+    first, *others = found
+    causes = check(_ACTIONS.get(first, ANY), value_at(handler, first), f"{path}.{first}")
+    if handler.sleep and first == "sleep" and grace is not None:
+        detail = f"must be non-negative and less than terminationGracePeriodSeconds ({grace})"
+        causes += between(0, grace, detail)(handler.sleep.seconds, f"{path}.sleep")
+    detail = "may not specify more than 1 handler type"
+    return causes + [forbidden(f"{path}.{name}", detail) for name in others]
 
 
 def validate_probes(parts: Parts, grace: int | None, path: str) -> Causes:
@@ -277,34 +258,17 @@ def validate_probes(parts: Parts, grace: int | None, path: str) -> Causes:
     Args:
         grace: The pod's termination grace period in seconds.
     """
+    if parts is _NOTHING:
+        return []
     causes: Causes = []
-    if parts.lifecycle is not None:
-        causes += _validate_lifecycle(parts.lifecycle, grace, f"{path}.lifecycle")
-    for probe, name in _probes(parts):
-        if probe is None:
-            continue
-        causes += _validate_probe(probe, grace, f"{path}.{name}")
-        if name == "readinessProbe":
-            own = probe.termination_grace_period_seconds
-            if own is not None:
-                where = f"{path}.{name}.terminationGracePeriodSeconds"
-                causes.append(invalid(where, own, "must not be set for readinessProbes"))
-        elif probe.success_threshold not in (0, 1):  # 0 defaults to 1
-            where = f"{path}.{name}.successThreshold"
-            causes.append(invalid(where, probe.success_threshold, "must be 1"))
+    for field, rule in _HANDLERS.items():
+        if (handler := value_at(parts, field)) is not None:
+            causes += validate_handler(handler, grace, f"{path}.{field}")
+            causes += check(rule, handler, f"{path}.{field}")
     return causes
 
 
 def refuse_probes(parts: Parts, path: str) -> Causes:
     """Reject lifecycle hooks and probes on an init container that is not a sidecar."""
     detail = "may not be set for init containers without restartPolicy=Always"
-    found = ((parts.lifecycle, "lifecycle"), *_probes(parts))
-    return [forbidden(f"{path}.{name}", detail) for part, name in found if part is not None]
-
-
-def _probes(parts: Parts) -> tuple[tuple[Probe | None, str], ...]:
-    return (
-        (parts.liveness_probe, "livenessProbe"),
-        (parts.readiness_probe, "readinessProbe"),
-        (parts.startup_probe, "startupProbe"),
-    )
+    return check(dict.fromkeys(("lifecycle", *_PROBES), never(detail)), parts, path)

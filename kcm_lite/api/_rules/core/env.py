@@ -6,26 +6,40 @@ See: kubernetes ``pkg/apis/core/validation`` (``ValidateEnv``, ``ValidateEnvFrom
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
-from typing import Any
 
-from kcm_lite.api._rules.formats import no_steps_back, validate_format, validate_required
-from kcm_lite.api._rules.notation import Errors, Raw
-from kcm_lite.api.core import EnvFrom, EnvSource, EnvVar, FieldRef, FileRef, KeyRef, ResourceRef
+from kcm_lite.api._rules.formats import (
+    indexed,
+    no_steps_back,
+    validate_enum,
+    validate_format,
+    validate_required,
+)
+from kcm_lite.api._rules.notation import (
+    LABEL,
+    SUBDOMAIN,
+    Errors,
+    Raw,
+    Rule,
+    check,
+    set_fields,
+    text,
+)
+from kcm_lite.api.core import EnvFrom, EnvSource, EnvVar, FieldRef, ResourceRef
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.validation.content import (
     is_config_map_key,
-    is_dns1123_label,
     is_dns1123_subdomain,
     is_qualified_name,
 )
-from kcm_lite.api.validation.field import Causes, each, invalid, not_supported, required
+from kcm_lite.api.validation.field import Causes, invalid, not_supported, required
 
 _SUBSCRIPT = re.compile(r"(.+?)\['(.*)'\]", re.DOTALL)
 _NAME_MESSAGE = (
     "a valid environment variable name must consist only of printable ASCII characters other"
     " than '='"
 )
+
+_ONE_SOURCE = "may not have more than one field specified at a time"
 
 ENV_FIELDS = (
     "metadata.name",
@@ -68,27 +82,18 @@ def validate_env(variable: EnvVar, path: str) -> Causes:
     return causes
 
 
-def _validate_source(source: EnvSource, value: str, path: str) -> Causes:
-    refs: tuple[tuple[Any, Callable[[Any, str], Causes], str], ...] = (
-        (source.field_ref, validate_field_ref, "fieldRef"),
-        (source.resource_field_ref, validate_resource_ref, "resourceFieldRef"),
-        (source.config_map_key_ref, _validate_key, "configMapKeyRef"),
-        (source.secret_key_ref, _validate_key, "secretKeyRef"),
-        (source.file_key_ref, _validate_file, "fileKeyRef"),
-    )
-    found = [rule(ref, f"{path}.{field}") for ref, rule, field in refs if ref is not None]
-    causes = [cause for errors in found for cause in errors]
-    if not found:
+def _validate_source(source: EnvSource, value: str, path: str) -> Errors:
+    yield from check(_SOURCES, source, path)
+    if not (found := set_fields(source, _SOURCES)):
         detail = (
             "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`,"
             " `secretKeyRef` or `fileKeyRef`"
         )
-        causes.append(invalid(path, "", detail))
+        yield invalid(path, "", detail)
     elif value:
-        causes.append(invalid(path, "", "may not be specified when `value` is not empty"))
+        yield invalid(path, "", "may not be specified when `value` is not empty")
     elif len(found) > 1:
-        causes.append(invalid(path, "", "may not have more than one field specified at a time"))
-    return causes
+        yield invalid(path, "", _ONE_SOURCE)
 
 
 def validate_field_ref(ref: FieldRef, path: str, fields: tuple[str, ...] = ENV_FIELDS) -> Causes:
@@ -117,43 +122,32 @@ def validate_resource_ref(ref: ResourceRef, path: str) -> Causes:
     """Check a reference to one of a container's requests or limits."""
     if not ref.resource:
         return [required(f"{path}.resource")]
-    if ref.resource in _AMOUNTS or ref.resource.startswith(
-        ("limits.hugepages-", "requests.hugepages-")
-    ):
+    if ref.resource.startswith(("limits.hugepages-", "requests.hugepages-")):
         return []
-    return [not_supported(f"{path}.resource", ref.resource, _AMOUNTS)]
+    return validate_enum(ref.resource, _AMOUNTS, f"{path}.resource")
 
 
-def _validate_key(ref: KeyRef, path: str) -> Causes:
-    causes = validate_format(ref.name, is_dns1123_subdomain, f"{path}.name")
-    return causes + validate_required(ref.key, is_config_map_key, f"{path}.key")
-
-
-def _validate_file(ref: FileRef, path: str) -> Causes:
-    causes = validate_required(ref.key, is_env_name, f"{path}.key")
-    causes += validate_required(ref.volume_name, is_dns1123_label, f"{path}.volumeName")
-    if not ref.path:
-        return [*causes, required(f"{path}.path")]
-    return causes + no_steps_back(ref.path, f"{path}.path")
+_KEY: Rule = {"name": text(is_dns1123_subdomain, optional=False), "key!": text(is_config_map_key)}
+_SOURCES: dict[str, Rule] = {
+    "fieldRef": validate_field_ref,
+    "resourceFieldRef": validate_resource_ref,
+    "configMapKeyRef": _KEY,
+    "secretKeyRef": _KEY,
+    "fileKeyRef": {"key!": text(is_env_name), "volumeName!": LABEL, "path!": no_steps_back},
+}
+_REFS: dict[str, Rule] = {"configMapRef": {"name!": SUBDOMAIN}, "secretRef": {"name!": SUBDOMAIN}}
 
 
 def validate_env_from(sources: tuple[EnvFrom, ...], path: str) -> Causes:
     """Check a container's ``envFrom`` sources."""
-
-    def check(source: EnvFrom, at: str) -> Causes:
-        causes = validate_format(source.prefix, is_env_name, f"{at}.prefix")
-        refs = ((source.config_map_ref, "configMapRef"), (source.secret_ref, "secretRef"))
-        found = [(ref, field) for ref, field in refs if ref is not None]
-        for ref, field in found:
-            causes += validate_required(ref.name, is_dns1123_subdomain, f"{at}.{field}.name")
-        if not found:
+    causes: Causes = []
+    for source, at in indexed(sources, path):
+        causes += check({"prefix": text(is_env_name), **_REFS}, source, at)
+        if not (found := set_fields(source, _REFS)):
             causes.append(invalid(path, "", "must specify one of: `configMapRef` or `secretRef`"))
         elif len(found) > 1:
-            detail = "may not have more than one field specified at a time"
-            causes.append(invalid(path, "", detail))
-        return causes
-
-    return each(sources, check, path)
+            causes.append(invalid(path, "", _ONE_SOURCE))
+    return causes
 
 
 _BYTE_UNITS = ("1", *(f"1{unit}" for unit in "kMGTPE"), *(f"1{unit}i" for unit in "KMGTPE"))

@@ -5,10 +5,10 @@ See: kubernetes ``pkg/apis/core/validation``.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from functools import partial
 
 from kcm_lite.api._kinds import defaults, strategy
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.core.resources import (
     Amounts,
     is_standard_quota_resource,
@@ -16,7 +16,8 @@ from kcm_lite.api._rules.core.resources import (
     validate_quota_resource_name,
     validate_resource_name,
 )
-from kcm_lite.api._rules.formats import validate_first_use, validate_format
+from kcm_lite.api._rules.formats import indexed, validate_first_use, validate_format
+from kcm_lite.api._rules.notation import Errors, Raw
 from kcm_lite.api.core import LimitRange, LimitRangeItem, Namespace, ResourceQuota
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.scheme import Rules
@@ -76,10 +77,12 @@ SCOPES = (
     "CrossNamespacePodAffinity",
 )
 _CONFLICTING = ({"BestEffort", "NotBestEffort"}, {"Terminating", "NotTerminating"})
-_POD_COUNTS = frozenset({"pods"})
-_POD_COMPUTE = frozenset(
-    {"cpu", "memory", "limits.cpu", "limits.memory", "requests.cpu", "requests.memory"}
-)
+_POD_COMPUTE = ("cpu", "memory", "limits.cpu", "limits.memory", "requests.cpu", "requests.memory")
+_SCOPED_RESOURCES = {
+    **dict.fromkeys(SCOPES, ("pods", *_POD_COMPUTE)),
+    "BestEffort": ("pods",),
+    "VolumeAttributesClass": ("persistentvolumeclaims", "requests.storage"),
+}
 
 
 def check_resource_quota(quota: ResourceQuota) -> Causes:
@@ -112,51 +115,41 @@ def check_quota_spec(quota: ResourceQuota) -> Causes:
     """Check a quota's hard limits and scopes."""
     spec = quota.spec
     causes = _validate_amounts(spec.hard, "spec.hard")
+    error = partial(invalid, "spec.scopes", spec.scopes)
     for scope in spec.scopes:
         if scope not in SCOPES:
-            causes.append(invalid("spec.scopes", spec.scopes, "unsupported scope"))
-        for name in sorted(spec.hard):
-            if is_standard_quota_resource(name) and not _scope_fits(scope, name):
-                detail = "unsupported scope applied to resource"
-                causes.append(invalid("spec.scopes", spec.scopes, detail))
+            causes.append(error("unsupported scope"))
+        for _ in _out_of_scope(spec.hard, scope):
+            causes.append(error("unsupported scope applied to resource"))
     for expression in (spec.scope_selector or {}).get("matchExpressions") or ():
         causes += _validate_scope(expression, spec.hard)
-    for pair in _CONFLICTING:
-        if pair <= set(spec.scopes):
-            causes.append(invalid("spec.scopes", spec.scopes, "conflicting scopes"))
-    return causes
+    return causes + [error("conflicting scopes") for pair in _CONFLICTING if pair <= {*spec.scopes}]
 
 
-def _validate_scope(expression: Mapping[str, Any], hard: Amounts) -> Causes:
+def _validate_scope(expression: Raw, hard: Amounts) -> Errors:
     """Check one expression of a quota's scope selector."""
-    causes: Causes = []
     path, scope = "spec.scopeSelector.matchExpressions", expression.get("scopeName", "")
     operator, values = expression.get("operator", ""), expression.get("values")
     if scope not in SCOPES:
-        causes.append(invalid(f"{path}.scopeName", scope, "unsupported scope"))
+        yield invalid(f"{path}.scopeName", scope, "unsupported scope")
     elif not scope.endswith("Class") and operator != "Exists":
-        causes.append(
-            invalid(f"{path}.operator", operator, f"must be 'Exists' when scope is {scope}")
-        )
-    if any(is_standard_quota_resource(name) and not _scope_fits(scope, name) for name in hard):
-        causes.append(invalid(path, expression, "unsupported scope applied to resource"))
+        yield invalid(f"{path}.operator", operator, f"must be 'Exists' when scope is {scope}")
+    if _out_of_scope(hard, scope):
+        yield invalid(path, expression, "unsupported scope applied to resource")
     if operator not in ("In", "NotIn", "Exists", "DoesNotExist"):
-        causes.append(invalid(f"{path}.operator", operator, "not a valid selector operator"))
+        yield invalid(f"{path}.operator", operator, "not a valid selector operator")
     elif operator.endswith("In") and not values:
         detail = "must be at least one value when `operator` is 'In' or 'NotIn' for scope selector"
-        causes.append(required(f"{path}.values", detail))
+        yield required(f"{path}.values", detail)
     elif values and not operator.endswith("In"):
         detail = "must be no value when `operator` is 'Exist' or 'DoesNotExist' for scope selector"
-        causes.append(invalid(f"{path}.values", values, detail))
-    return causes
+        yield invalid(f"{path}.values", values, detail)
 
 
-def _scope_fits(scope: str, resource: str) -> bool:
-    if scope == "BestEffort":
-        return resource in _POD_COUNTS
-    if scope == "VolumeAttributesClass":
-        return resource in ("persistentvolumeclaims", "requests.storage")
-    return scope not in SCOPES or resource in _POD_COUNTS | _POD_COMPUTE
+def _out_of_scope(hard: Amounts, scope: str) -> list[str]:
+    """Return the standard resources that a scope cannot limit, or none for an unknown scope."""
+    allowed = _SCOPED_RESOURCES.get(scope, hard)
+    return [name for name in hard if is_standard_quota_resource(name) and name not in allowed]
 
 
 RESOURCE_QUOTA = Rules[ResourceQuota](
@@ -170,39 +163,23 @@ RESOURCE_QUOTA = Rules[ResourceQuota](
 
 
 TYPES = ("Pod", "Container", "PersistentVolumeClaim")
-_FIELDS = ("max", "min", "default", "default_request", "max_limit_request_ratio")
+_FIELDS = ("max", "min", "default", "defaultRequest", "maxLimitRequestRatio")
 _ORDER = (
-    ("min", "min", "max", "min value {} is greater than max value {}"),
-    (
-        "defaultRequest",
-        "min",
-        "default_request",
-        "min value {} is greater than default request value {}",
-    ),
-    (
-        "defaultRequest",
-        "default_request",
-        "max",
-        "default request value {} is greater than max value {}",
-    ),
-    (
-        "defaultRequest",
-        "default_request",
-        "default",
-        "default request value {} is greater than default limit value {}",
-    ),
-    ("default", "min", "default", "min value {} is greater than default value {}"),
-    ("default", "default", "max", "default value {} is greater than max value {}"),
-)  # (field to report, lower value, upper value, message)
-_WIRE = {"default_request": "defaultRequest", "max_limit_request_ratio": "maxLimitRequestRatio"}
+    ("min", "min", "max", "min", "max"),
+    ("defaultRequest", "min", "defaultRequest", "min", "default request"),
+    ("defaultRequest", "defaultRequest", "max", "default request", "max"),
+    ("defaultRequest", "defaultRequest", "default", "default request", "default limit"),
+    ("default", "min", "default", "min", "default"),
+    ("default", "default", "max", "default", "max"),
+)
+"""The field to report, the lower and the upper field, and their names in the message."""
 
 
 def check_limit_range(found: LimitRange) -> Causes:
     """Check the bounds of a LimitRange."""
     causes: Causes = []
     types: set[str] = set()
-    for i, item in enumerate(found.spec.limits):
-        path = f"spec.limits[{i}]"
+    for item, path in indexed(found.spec.limits, "spec.limits"):
         errors = validate_format(item.type, is_qualified_name, f"{path}.type")
         if not errors and "/" not in item.type and item.type not in TYPES:
             detail = "must be a standard limit type or fully qualified"
@@ -213,43 +190,38 @@ def check_limit_range(found: LimitRange) -> Causes:
     return causes
 
 
-def _check_item(item: LimitRangeItem, path: str) -> Causes:
-    causes: Causes = []
-    amounts: dict[str, dict[str, Quantity]] = {}
+def _check_item(item: LimitRangeItem, path: str) -> Errors:
+    resources: dict[str, dict[str, Quantity]] = {}
     for field in _FIELDS:
-        wire, given = _WIRE.get(field, field), getattr(item, field)
-        if item.type == "Pod" and field.startswith("default") and given:
-            detail = "may not be specified when `type` is 'Pod'"
-            causes.append(forbidden(f"{path}.{wire}", detail))
-            given = {}
-        for name in sorted(given):
-            causes += validate_resource_name(name, f"{path}.{wire}[{name}]")
-        amounts[field] = {name: parse_quantity(amount) for name, amount in given.items()}
-    if item.type == "PersistentVolumeClaim" and not {"storage"} & {*item.min, *item.max}:
+        amounts = value_at(item, field)
+        if item.type == "Pod" and field.startswith("default") and amounts:
+            yield forbidden(f"{path}.{field}", "may not be specified when `type` is 'Pod'")
+            continue
+        for name, amount in sorted(amounts.items()):
+            yield from validate_resource_name(name, f"{path}.{field}[{name}]")
+            resources.setdefault(name, {})[field] = parse_quantity(amount)
+    if item.type == "PersistentVolumeClaim" and "storage" not in (*item.min, *item.max):
         detail = "either minimum or maximum storage value is required, but neither was provided"
-        causes.append(required(f"{path}.limits", detail))
-    for name in sorted({name for given in amounts.values() for name in given}):
-        for field, lower, upper, text in _ORDER:
-            minimum, maximum = amounts[lower].get(name), amounts[upper].get(name)
-            if minimum is not None and maximum is not None and minimum > maximum:
-                shown = str(amounts[{"defaultRequest": "default_request"}.get(field, field)][name])
-                detail = text.format(minimum, maximum)
-                causes.append(invalid(f"{path}.{field}[{name}]", shown, detail))
-        ratio = amounts["max_limit_request_ratio"].get(name)
-        if ratio is not None and ratio < parse_quantity(1):
-            detail = f"ratio {ratio} is less than 1"
-            causes.append(invalid(f"{path}.maxLimitRequestRatio[{name}]", str(ratio), detail))
-        minimum, maximum = amounts["min"].get(name), amounts["max"].get(name)
+        yield required(f"{path}.limits", detail)
+    for name, bounds in sorted(resources.items()):
+        for field, lower, upper, lower_name, upper_name in _ORDER:
+            low, high = bounds.get(lower), bounds.get(upper)
+            if low is not None and high is not None and low > high:
+                detail = f"{lower_name} value {low} is greater than {upper_name} value {high}"
+                yield invalid(f"{path}.{field}[{name}]", str(bounds[field]), detail)
+        if (ratio := bounds.get("maxLimitRequestRatio")) is None:
+            continue
+        at, low, high = f"{path}.maxLimitRequestRatio[{name}]", bounds.get("min"), bounds.get("max")
+        if ratio < parse_quantity(1):
+            yield invalid(at, str(ratio), f"ratio {ratio} is less than 1")
         if (
             ratio
-            and maximum
-            and minimum
-            and minimum.nanos
-            and ratio.nanos / 1e9 > (bound := maximum.nanos / minimum.nanos)
+            and high
+            and low
+            and low.nanos
+            and ratio.nanos / 1e9 > (most := high.nanos / low.nanos)
         ):
-            detail = f"ratio {ratio} is greater than max/min = {bound:f}"
-            causes.append(invalid(f"{path}.maxLimitRequestRatio[{name}]", str(ratio), detail))
-    return causes
+            yield invalid(at, str(ratio), f"ratio {ratio} is greater than max/min = {most:f}")
 
 
 LIMIT_RANGE = Rules[LimitRange](

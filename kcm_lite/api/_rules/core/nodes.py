@@ -7,19 +7,20 @@ from collections.abc import Sequence
 from kcm_lite.api._kinds import defaults
 from kcm_lite.api._rules.core.placement import TAINT_EFFECTS
 from kcm_lite.api._rules.core.podspecdiff import show_internal
-from kcm_lite.api._rules.core.resources import Amounts, validate_amount
-from kcm_lite.api._rules.formats import validate_format, validate_network
+from kcm_lite.api._rules.core.resources import validate_amount
+from kcm_lite.api._rules.formats import indexed, validate_network
+from kcm_lite.api._rules.notation import QUALIFIED, Errors
 from kcm_lite.api.core import Node, Taint
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import Rules
-from kcm_lite.api.validation.content import is_label_value, is_qualified_name
+from kcm_lite.api.validation.content import is_label_value
 from kcm_lite.api.validation.field import Causes, duplicate, each, forbidden, invalid, one_of
 from kcm_lite.api.validation.meta import validate_meta_update
 
 
 def check_node(node: Node) -> Causes:
     """Check the spec and the status of a new node."""
-    causes = _validate_taints(node.spec.taints) + _validate_node_resources(node)
+    causes = [*_validate_taints(node.spec.taints), *_validate_node_resources(node)]
     return causes + _validate_pod_cidrs(pod_cidrs(node))
 
 
@@ -50,33 +51,26 @@ def validate_node_update(new: Node, old: Node) -> Causes:
     if provider and new.spec.extra.get("providerID") != provider:
         detail = 'node updates may not change providerID except from "" to valid'
         causes.append(forbidden("spec.providerID", detail))
-    return causes + _validate_taints(new.spec.taints)
+    return [*causes, *_validate_taints(new.spec.taints)]
 
 
-def _validate_node_resources(node: Node) -> Causes:
-    causes: Causes = []
+def _validate_node_resources(node: Node) -> Errors:
     for field in ("capacity", "allocatable"):
-        amounts: Amounts = getattr(node.status, field)
-        for name, amount in sorted(amounts.items()):
-            path = f"status.{field}.{name}"
-            causes += validate_amount(name, parse_quantity(amount), path)
-    return causes
+        for name, amount in sorted(getattr(node.status, field).items()):
+            yield from validate_amount(name, parse_quantity(amount), f"status.{field}.{name}")
 
 
-def _validate_taints(taints: tuple[Taint, ...]) -> Causes:
-    causes: Causes = []
+def _validate_taints(taints: tuple[Taint, ...]) -> Errors:
     pairs: set[tuple[str, str]] = set()
-    for i, taint in enumerate(taints):
-        path = f"metadata.taints[{i}]"  # upstream reports this path, not spec.taints
-        causes += validate_format(taint.key, is_qualified_name, f"{path}.key")
+    for taint, path in indexed(taints, "metadata.taints"):  # upstream's path, not spec.taints
+        yield from QUALIFIED(taint.key, f"{path}.key")
         if messages := is_label_value(taint.value):
-            causes.append(invalid(f"{path}.value", taint.value, ";".join(messages)))
-        causes += one_of(taint.effect, TAINT_EFFECTS, f"{path}.effect")
+            yield invalid(f"{path}.value", taint.value, ";".join(messages))
+        yield from one_of(taint.effect, TAINT_EFFECTS, f"{path}.effect")
         if (taint.key, taint.effect) in pairs:
             detail = "taints must be unique by key and effect pair"
-            causes.append(duplicate(path, show_internal(taint, "Taint"), detail))
+            yield duplicate(path, show_internal(taint, "Taint"), detail)
         pairs.add((taint.key, taint.effect))
-    return causes
 
 
 NODE = Rules[Node](

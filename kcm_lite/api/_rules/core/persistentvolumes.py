@@ -7,12 +7,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.api._codec.serial import convert, to_wire
+from kcm_lite.api._codec.serial import convert
 from kcm_lite.api._kinds import defaults
 from kcm_lite.api._kinds.strategy import prepare_claim_for_create
-from kcm_lite.api._rules.core.placement import validate_node_selector
-from kcm_lite.api._rules.formats import no_steps_back, validate_enum, validate_format
+from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api._rules.core.placement import NODE_SELECTOR
+from kcm_lite.api._rules.formats import no_steps_back, validate_enum
 from kcm_lite.api._rules.notation import (
+    ABSOLUTE_PATH,
     ANY,
     DRIVER,
     LABEL,
@@ -23,19 +25,19 @@ from kcm_lite.api._rules.notation import (
     Rule,
     between,
     check,
+    default,
     enum,
     in_spec,
     must,
-    needs,
     never,
     one_field,
+    require,
     when,
 )
 from kcm_lite.api.core import PersistentVolumeClaim, PersistentVolumeClaimSpec
 from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import Rules
-from kcm_lite.api.validation.content import is_dns1123_subdomain
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
 from kcm_lite.api.validation.meta import (
     immutable,
@@ -60,6 +62,7 @@ HOST_PATH_TYPES = (
     "Socket",
 )
 
+HOST_PATH: Rule = {"path": no_steps_back, "type": enum(*HOST_PATH_TYPES)}
 _PARTITION: Rule = {"partition": between(0, 255, "must be between 1 and 255, inclusive")}
 _ISCSI_NAME = must(
     lambda name: not name or name.startswith(("iqn", "eui", "naa")),
@@ -115,49 +118,40 @@ def _sources(spec: Raw) -> dict[str, Any]:
     return {k: value for k, value in spec.items() if value is not None and k not in NO_SOURCE}
 
 
-def _validate_volume_spec(spec: Raw, path: str) -> Causes:
+def _validate_volume_spec(spec: Raw, path: str) -> Errors:
     """Check the spec of a PersistentVolume."""
-    causes: Causes = []
-    modes, capacity = set(spec.get("accessModes") or ()), spec.get("capacity") or {}
-    if not modes:
-        causes.append(required(f"{path}.accessModes"))
-    causes += _validate_exclusive_mode(modes, path)
-    if not capacity:
-        causes.append(required(f"{path}.capacity"))
+    if not (modes := set(spec.get("accessModes", ()))):
+        yield required(f"{path}.accessModes")
+    yield from _validate_exclusive_mode(modes, path)
+    if not (capacity := spec.get("capacity")):
+        yield required(f"{path}.capacity")
     elif [*capacity] != ["storage"]:
-        causes.append(not_supported(f"{path}.capacity", dict(capacity), ("storage",)))
+        yield not_supported(f"{path}.capacity", capacity, ("storage",))
     elif (size := parse_quantity(capacity["storage"] or 0)).nanos <= 0:
-        causes.append(invalid(f"{path}.capacity[storage]", str(size), "must be greater than zero"))
-    if (affinity := spec.get("nodeAffinity")) is not None:
-        causes += _validate_affinity(affinity.get("required"), f"{path}.nodeAffinity.required")
-    elif spec.get("local") is not None:
-        causes.append(required(f"{path}.nodeAffinity", "Local volume requires node affinity"))
+        yield invalid(f"{path}.capacity[storage]", str(size), "must be greater than zero")
+    if "nodeAffinity" in spec:
+        rule = {"required": require("must specify required node constraints", NODE_SELECTOR)}
+        yield from check(rule, spec["nodeAffinity"], f"{path}.nodeAffinity")
+    elif "local" in spec:
+        yield required(f"{path}.nodeAffinity", "Local volume requires node affinity")
     if not (sources := [*_sources(spec)]):
-        causes.append(required(path, "must specify a volume type"))
-    detail = "may not specify more than 1 volume type"
-    return causes + [forbidden(f"{path}.{source}", detail) for source in sources[1:]]
+        yield required(path, "must specify a volume type")
+    for source in sources[1:]:
+        yield forbidden(f"{path}.{source}", "may not specify more than 1 volume type")
 
 
-def _validate_affinity(selector: Raw | None, path: str) -> Causes:
-    if selector is None:
-        return [required(path, "must specify required node constraints")]
-    return validate_node_selector(selector, path)
-
-
-def _validate_volume_update(new: OpenObject, old: OpenObject) -> Causes:
+def _validate_volume_update(new: OpenObject, old: OpenObject) -> Errors:
     """Reject a change to a PersistentVolume's source, volume mode or node affinity."""
     now, was = (volume.extra.get("spec") or {} for volume in (new, old))
-    causes: Causes = []
     sources, secret = _sources(now), "controllerExpandSecretRef"
-    if sources.get("csi") and not (was.get("csi") or {}).get(secret):  # it can be added later
+    if sources.get("csi") and not value_at(was, f"csi.{secret}"):  # it can be added later
         sources["csi"] = {key: value for key, value in sources["csi"].items() if key != secret}
     if sources != _sources(was):
-        detail = "spec.persistentvolumesource is immutable after creation"
-        causes.append(forbidden("spec.persistentvolumesource", detail))
-    causes += immutable(now.get("volumeMode"), was.get("volumeMode"), "volumeMode")
+        path = "spec.persistentvolumesource"
+        yield forbidden(path, f"{path} is immutable after creation")
+    yield from immutable(now.get("volumeMode"), was.get("volumeMode"), "volumeMode")
     if was.get("nodeAffinity") is not None:
-        causes += immutable(now.get("nodeAffinity"), was["nodeAffinity"], "nodeAffinity")
-    return causes
+        yield from immutable(now.get("nodeAffinity"), was["nodeAffinity"], "nodeAffinity")
 
 
 _SECRETS = ("controllerExpand", "controllerPublish", "nodeExpand", "nodePublish")
@@ -166,21 +160,24 @@ _VOLUME_SPEC: Rule = (
     {
         **DISKS,
         "csi": {"driver": DRIVER, **{f"{use}SecretRef": _SECRET for use in _SECRETS}},
-        "hostPath": {"path": no_steps_back, "type": enum(*HOST_PATH_TYPES)},
+        "hostPath": HOST_PATH,
         "local": {"path": no_steps_back},
-        "nfs": {"path": must(lambda path: path.startswith("/"), "must be an absolute path")},
+        "nfs": {"path": ABSOLUTE_PATH},
         "storageClassName": SUBDOMAIN,
         "volumeAttributesClassName": SUBDOMAIN,
     },
     when(
         lambda spec: "volumeAttributesClassName" in spec,
-        needs("csi", "has to be specified when using volumeAttributesClassName"),
+        {"csi": require("has to be specified when using volumeAttributesClassName")},
     ),
 )
 
 
-_PERSISTENT_VOLUME: Rule = (in_spec(_validate_volume_spec), {"spec": _VOLUME_SPEC})
-KINDS = {"PersistentVolume": Checks(_PERSISTENT_VOLUME, _validate_volume_update)}
+KINDS = {
+    "PersistentVolume": Checks(
+        in_spec(_validate_volume_spec, _VOLUME_SPEC), _validate_volume_update
+    )
+}
 
 
 # --- PersistentVolumeClaims ----------------------------------------------------------------------
@@ -188,23 +185,25 @@ KINDS = {"PersistentVolume": Checks(_PERSISTENT_VOLUME, _validate_volume_update)
 
 def _core_source(source: Raw, path: str) -> Errors:
     if not source.get("apiGroup") and (kind := source.get("kind", "")) != "PersistentVolumeClaim":
-        yield invalid(
-            path, kind, "must be 'PersistentVolumeClaim' when referencing the default apiGroup"
-        )
+        detail = "must be 'PersistentVolumeClaim' when referencing the default apiGroup"
+        yield invalid(path, kind, detail)
 
 
-def _same_source(spec: Raw, path: str) -> Errors:
-    old, new = spec.get("dataSource"), spec.get("dataSourceRef")
-    if (
-        old is not None
-        and new is not None
-        and any((old.get(f) or "") != (new.get(f) or "") for f in ("apiGroup", "kind", "name"))
-    ):
+def _same_source(spec: PersistentVolumeClaimSpec, path: str) -> Errors:
+    if (old := spec.data_source) is None or (new := spec.data_source_ref) is None:
+        return
+    if any((old.get(f) or "") != (new.get(f) or "") for f in ("apiGroup", "kind", "name")):
         yield invalid(path, {}, "must match dataSourceRef")
 
 
 _DATA_SOURCE: Rule = ({"name!": ANY, "kind!": ANY, "apiGroup": SUBDOMAIN}, _core_source)
-_DATA_SOURCES: Rule = ({"dataSource": _DATA_SOURCE, "dataSourceRef": _DATA_SOURCE}, _same_source)
+_CLAIM_SPEC: Rule = {
+    "storageClassName": SUBDOMAIN,
+    "volumeAttributesClassName": SUBDOMAIN,
+    "volumeMode": enum(*VOLUME_MODES),
+    "dataSource": _DATA_SOURCE,
+    "dataSourceRef": _DATA_SOURCE,
+}
 
 
 def check_claim_spec(spec: PersistentVolumeClaimSpec, path: str) -> Causes:
@@ -221,37 +220,22 @@ def check_claim_spec(spec: PersistentVolumeClaimSpec, path: str) -> Causes:
         causes.append(required(f"{path}.resources[storage]"))
     elif parse_quantity(requested).nanos <= 0:
         causes.append(invalid(f"{path}.resources[storage]", requested, "must be greater than zero"))
-    for name, field in (
-        (spec.storage_class_name, "storageClassName"),
-        (spec.volume_attributes_class_name, "volumeAttributesClassName"),
-    ):
-        if name:
-            causes += validate_format(name, is_dns1123_subdomain, f"{path}.{field}")
-    causes += validate_enum(spec.volume_mode, VOLUME_MODES, f"{path}.volumeMode")
-    if spec.data_source is not None or spec.data_source_ref is not None:
-        causes += check(_DATA_SOURCES, to_wire(spec), path)
-    return causes
-
-
-def _claim_spec(template: Raw, path: str) -> Causes:
-    return check_claim_spec(
-        convert(template.get("spec"), PersistentVolumeClaimSpec), f"{path}.spec"
-    )
+    return causes + check((_CLAIM_SPEC, _same_source), spec, path)
 
 
 _NOT_IN_TEMPLATE = dict.fromkeys(
     ("name", "generateName", "namespace", "finalizers"), when(bool, never("cannot be set"))
 )
-CLAIM_TEMPLATE: Rule = (
-    {
-        "metadata": {
-            "labels": validate_labels,
-            "annotations": validate_annotations,
-            **_NOT_IN_TEMPLATE,
-        }
+CLAIM_TEMPLATE: Rule = {
+    "metadata": {
+        "labels": validate_labels,
+        "annotations": validate_annotations,
+        **_NOT_IN_TEMPLATE,
     },
-    _claim_spec,
-)
+    "spec": default(
+        {}, lambda raw, path: check_claim_spec(convert(raw, PersistentVolumeClaimSpec), path)
+    ),
+}
 
 
 BOUND = "Bound"
@@ -277,11 +261,8 @@ def validate_claim_update(new: PersistentVolumeClaim, old: PersistentVolumeClaim
             " volumeAttributesClassName for bound claims"
         )
         causes.append(forbidden("spec", detail))
-    requested, before = (s.resources.requests.get("storage", 0) for s in (now, was))
-    size = parse_quantity(requested)
-    if size < parse_quantity(before) and not (
-        parse_quantity(old.status.capacity.get("storage", 0)) < size
-    ):
+    size, before = (parse_quantity(s.resources.requests.get("storage", 0)) for s in (now, was))
+    if size < before and size <= parse_quantity(old.status.capacity.get("storage", 0)):
         detail = "field can not be less than status.capacity"
         causes.append(forbidden("spec.resources.requests.storage", detail))
     return causes + immutable(now.volume_mode, was.volume_mode, "volumeMode")

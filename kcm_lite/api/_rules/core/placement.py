@@ -8,21 +8,29 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._rules.formats import validate_enum, validate_format
-from kcm_lite.api._rules.notation import QUALIFIED, Raw, Rule, never, when
-from kcm_lite.api.core import Toleration
-from kcm_lite.api.meta import LabelSelector, LabelSelectorRequirement
-from kcm_lite.api.validation.content import is_dns1123_label, is_label_value, is_qualified_name
-from kcm_lite.api.validation.field import (
-    Causes,
-    duplicate,
-    each,
-    invalid,
-    not_supported,
-    one_of,
-    required,
+from kcm_lite.api._rules.formats import indexed, validate_enum, validate_format
+from kcm_lite.api._rules.notation import (
+    ANY,
+    POSITIVE,
+    QUALIFIED,
+    Errors,
+    Raw,
+    Rule,
+    between,
+    check,
+    default,
+    enum,
+    never,
+    reject,
+    require,
+    selector,
+    when,
 )
-from kcm_lite.api.validation.meta import validate_label_selector, validate_requirement
+from kcm_lite.api.core import Toleration
+from kcm_lite.api.meta import LabelSelectorRequirement
+from kcm_lite.api.validation.content import is_dns1123_label, is_label_value
+from kcm_lite.api.validation.field import Causes, duplicate, each, invalid, not_supported, required
+from kcm_lite.api.validation.meta import validate_requirement
 
 TAINT_EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 
@@ -34,87 +42,60 @@ INCLUSION = ("Honor", "Ignore")
 
 def validate_affinity(affinity: Raw, path: str) -> Causes:
     """Check a pod's node affinity, pod affinity and pod anti-affinity."""
-    causes = _validate_node_affinity(affinity.get("nodeAffinity") or {}, f"{path}.nodeAffinity")
-    for kind in ("podAffinity", "podAntiAffinity"):
-        terms = affinity.get(kind) or {}
-        causes += each(terms.get(REQUIRED) or (), _validate_pod_term, f"{path}.{kind}.{REQUIRED}")
-        for i, weighted in enumerate(terms.get(PREFERRED) or ()):
-            at = f"{path}.{kind}.{PREFERRED}[{i}]"
-            causes += _validate_weight(weighted, at)
-            causes += _validate_pod_term(
-                weighted.get("podAffinityTerm") or {}, at + ".podAffinityTerm"
-            )
-    return causes
+    return check(_AFFINITY, affinity, path)
 
 
-def _validate_weight(weighted: Raw, path: str) -> Causes:
-    weight = weighted.get("weight") or 0
-    if 1 <= weight <= 100:
-        return []
-    return [invalid(f"{path}.weight", weight, "must be in the range 1-100")]
-
-
-def _validate_node_affinity(affinity: Raw, path: str) -> Causes:
-    causes: Causes = []
-    if (selector := affinity.get(REQUIRED)) is not None:
-        causes += validate_node_selector(selector, f"{path}.{REQUIRED}")
-    for i, preferred in enumerate(affinity.get(PREFERRED) or ()):
-        at = f"{path}.{PREFERRED}[{i}]"
-        causes += _validate_weight(preferred, at)
-        found = _validate_node_term(preferred.get("preference") or {}, f"{at}.preference")
-        causes += [cause for cause in found if ".values[" not in cause.field]  # may be any string
-    return causes
-
-
-def validate_node_selector(selector: Raw, path: str) -> Causes:
-    """Check the required node affinity of a pod or a PersistentVolume."""
-    if not (terms := selector.get("nodeSelectorTerms")):
-        return [required(f"{path}.nodeSelectorTerms", "must have at least one node selector term")]
-    return each(terms, _validate_node_term, f"{path}.nodeSelectorTerms")
-
-
-def _validate_node_term(term: Raw, path: str) -> Causes:
-    """Check a node selector term."""
-    expressions = term.get("matchExpressions") or ()
-    causes = each(expressions, _validate_expression, f"{path}.matchExpressions")
-    for i, field in enumerate(term.get("matchFields") or ()):
-        if field.get("key") != "metadata.name":
-            where, key = f"{path}.matchFields[{i}].key", field.get("key") or ""
-            causes.append(invalid(where, key, "not a valid field selector key"))
-        if (operator := field.get("operator") or "") not in ("In", "NotIn"):
-            where = f"{path}.matchFields[{i}].operator"
-            causes.append(invalid(where, operator, "not a valid selector operator"))
-        elif len(field.get("values") or ()) != 1:
-            detail = (
-                "must be only one value when `operator` is 'In' or 'NotIn' for node field selector"
-            )
-            causes.append(required(f"{path}.matchFields[{i}].values", detail))
-    return causes
-
-
-def _validate_expression(raw: Raw, path: str) -> Causes:
+def _validate_expression(raw: Raw, path: str) -> Errors:
     """Check a node selector requirement, which also allows the numeric operators Gt and Lt."""
     if raw.get("operator") not in ("Gt", "Lt"):
-        return validate_requirement(convert(raw, LabelSelectorRequirement), path)
-    key, causes = raw.get("key") or "", Causes()
+        yield from validate_requirement(convert(raw, LabelSelectorRequirement), path)
+        return
     if len(raw.get("values") or ()) != 1:
         detail = "must be specified single value when `operator` is 'Lt' or 'Gt'"
-        causes.append(required(f"{path}.values", detail))
-    return causes + validate_format(key, is_qualified_name, f"{path}.key")
+        yield required(f"{path}.values", detail)
+    yield from QUALIFIED(raw.get("key") or "", f"{path}.key")
 
 
-def _validate_pod_term(term: Raw, path: str) -> Causes:
-    causes: Causes = []
-    for field in ("labelSelector", "namespaceSelector"):
-        if term.get(field) is not None:
-            selector = convert(term[field], LabelSelector)
-            causes += validate_label_selector(selector, f"{path}.{field}")
+def _validate_field(raw: Raw, path: str) -> Errors:
+    if (key := raw.get("key") or "") != "metadata.name":
+        yield invalid(f"{path}.key", key, "not a valid field selector key")
+    if (operator := raw.get("operator") or "") not in ("In", "NotIn"):
+        yield invalid(f"{path}.operator", operator, "not a valid selector operator")
+    elif len(raw.get("values") or ()) != 1:
+        detail = "must be only one value when `operator` is 'In' or 'NotIn' for node field selector"
+        yield required(f"{path}.values", detail)
+
+
+def _validate_preference(term: Raw, path: str) -> Causes:
+    """Check a preferred node selector term, whose values can be any strings."""
+    return [cause for cause in check(_NODE_TERM, term, path) if ".values[" not in cause.field]
+
+
+def _validate_pod_term(term: Raw, path: str) -> Errors:
+    yield from check({"labelSelector": selector, "namespaceSelector": selector}, term, path)
     for name in term.get("namespaces") or ():
-        causes += validate_format(name, is_dns1123_label, f"{path}.namespace")
-    key = term.get("topologyKey") or ""
-    if not key:
-        causes.append(required(f"{path}.topologyKey", "can not be empty"))
-    return causes + validate_format(key, is_qualified_name, f"{path}.topologyKey")
+        yield from validate_format(name, is_dns1123_label, f"{path}.namespace")
+    yield from check({"topologyKey": default("", _HAS_KEY, QUALIFIED)}, term, path)
+
+
+_HAS_KEY = require("can not be empty")
+_WEIGHT = default(0, between(1, 100, "must be in the range 1-100"))
+_NODE_TERM: Rule = {"matchExpressions": [_validate_expression], "matchFields": [_validate_field]}
+NODE_SELECTOR: Rule = {
+    "nodeSelectorTerms": require("must have at least one node selector term", [_NODE_TERM])
+}
+_POD_TERMS: Rule = {
+    REQUIRED: [_validate_pod_term],
+    PREFERRED: [{"weight": _WEIGHT, "podAffinityTerm": default({}, _validate_pod_term)}],
+}
+_AFFINITY: Rule = {
+    "nodeAffinity": {
+        REQUIRED: NODE_SELECTOR,
+        PREFERRED: [{"weight": _WEIGHT, "preference": _validate_preference}],
+    },
+    "podAffinity": _POD_TERMS,
+    "podAntiAffinity": _POD_TERMS,
+}
 
 
 def validate_spread(constraints: Sequence[Raw], path: str) -> Causes:
@@ -124,36 +105,23 @@ def validate_spread(constraints: Sequence[Raw], path: str) -> Causes:
     """
     causes: Causes = []
     kinds = [(c.get("topologyKey") or "", c.get("whenUnsatisfiable") or "") for c in constraints]
-    for i, (constraint, (key, action)) in enumerate(zip(constraints, kinds, strict=True)):
-        at, skew = f"{path}[{i}]", constraint.get("maxSkew") or 0
-        if skew <= 0:
-            causes.append(invalid(f"{at}.maxSkew", skew, "must be greater than zero"))
-        if not key:
-            causes.append(required(f"{at}.topologyKey", "can not be empty"))
-        causes += validate_enum(action, UNSATISFIABLE, f"{at}.whenUnsatisfiable")
-        causes += _validate_spread_options(constraint, at, action)
-        for j, label in enumerate(constraint.get("matchLabelKeys") or ()):
-            causes += validate_format(label, is_qualified_name, f"{at}.matchLabelKeys[{j}]")
+    for i, (constraint, at) in enumerate(indexed(constraints, path)):
+        key, action = kinds[i]
+        detail = f"can only use minDomains if whenUnsatisfiable=DoNotSchedule, not {action}"
+        rule: Rule = {
+            "maxSkew": default(0, POSITIVE),
+            "topologyKey": _HAS_KEY,
+            "whenUnsatisfiable": default("", enum(*UNSATISFIABLE)),
+            "minDomains": (POSITIVE, ANY if action == "DoNotSchedule" else reject(detail)),
+            "nodeAffinityPolicy": enum(*INCLUSION),
+            "nodeTaintsPolicy": enum(*INCLUSION),
+            "matchLabelKeys": [QUALIFIED],
+        }
+        causes += check(rule, constraint, at)
         if (key, action) in kinds[i + 1 :]:
             where = f"{at}.{{topologyKey, whenUnsatisfiable}}"
             causes.append(duplicate(where, f"{{{key}, {action}}}"))
-        if constraint.get("labelSelector") is not None:
-            selector = convert(constraint["labelSelector"], LabelSelector)
-            causes += validate_label_selector(selector, f"{at}.labelSelector")
-    return causes
-
-
-def _validate_spread_options(constraint: Raw, path: str, action: str) -> Causes:
-    """Check ``minDomains`` and the node inclusion policies."""
-    causes: Causes = []
-    if (minimum := constraint.get("minDomains")) is not None:
-        if minimum <= 0:
-            causes.append(invalid(f"{path}.minDomains", minimum, "must be greater than zero"))
-        if action != "DoNotSchedule":
-            detail = f"can only use minDomains if whenUnsatisfiable=DoNotSchedule, not {action}"
-            causes.append(invalid(f"{path}.minDomains", minimum, detail))
-    for field in ("nodeAffinityPolicy", "nodeTaintsPolicy"):
-        causes += validate_enum(constraint.get(field), INCLUSION, f"{path}.{field}")
+        causes += check({"labelSelector": selector}, constraint, at)
     return causes
 
 
@@ -171,33 +139,23 @@ def validate_tolerations(tolerations: tuple[Toleration, ...], path: str) -> Caus
     return each(tolerations, validate_toleration, path)
 
 
-def validate_toleration(toleration: Toleration, path: str) -> Causes:
+def validate_toleration(toleration: Toleration, path: str) -> Errors:
     """Check a toleration of a pod or a RuntimeClass."""
-    causes: Causes = []
-    key, operator, value = toleration.key, toleration.operator, toleration.value
-    if key:
-        causes += validate_format(key, is_qualified_name, f"{path}.key")
+    operator, value, at = toleration.operator, toleration.value, f"{path}.operator"
+    if toleration.key:
+        yield from QUALIFIED(toleration.key, f"{path}.key")
     elif operator != "Exists":
-        detail = (
-            "operator must be Exists when `key` is empty,"
-            ' which means "match all values and all keys"'
-        )
-        causes.append(invalid(f"{path}.operator", operator, detail))
+        meaning = 'which means "match all values and all keys"'
+        yield invalid(at, operator, f"operator must be Exists when `key` is empty, {meaning}")
     if toleration.toleration_seconds is not None and toleration.effect != "NoExecute":
         detail = "effect must be 'NoExecute' when `tolerationSeconds` is set"
-        causes.append(invalid(f"{path}.effect", toleration.effect, detail))
+        yield invalid(f"{path}.effect", toleration.effect, detail)
     if operator in ("Equal", ""):
         if messages := is_label_value(value):
-            causes.append(invalid(f"{path}.operator", value, ";".join(messages)))
-    elif operator == "Exists":
-        if value:
-            detail = "value must be empty when `operator` is 'Exists'"
-            causes.append(invalid(f"{path}.operator", value, detail))
-    else:
-        allowed = (
-            ("Equal", "Exists", "Lt", "Gt") if operator in ("Lt", "Gt") else ("Equal", "Exists")
-        )
-        causes.append(not_supported(f"{path}.operator", operator, allowed))
-    if toleration.effect:
-        causes += one_of(toleration.effect, TAINT_EFFECTS, f"{path}.effect")
-    return causes
+            yield invalid(at, value, ";".join(messages))
+    elif operator != "Exists":
+        numeric = ("Lt", "Gt") if operator in ("Lt", "Gt") else ()
+        yield not_supported(at, operator, ("Equal", "Exists", *numeric))
+    elif value:
+        yield invalid(at, value, "value must be empty when `operator` is 'Exists'")
+    yield from validate_enum(toleration.effect or None, TAINT_EFFECTS, f"{path}.effect")

@@ -35,23 +35,33 @@ from kcm_lite.api._rules.core.placement import (
 from kcm_lite.api._rules.core.podspecdiff import diff_pod_specs
 from kcm_lite.api._rules.core.resources import overhead, pod_resources
 from kcm_lite.api._rules.core.security import (
+    POD_SECURITY,
     WINDOWS_OPTIONS,
-    validate_ids,
-    validate_pod_security,
     validate_profile_annotations,
 )
 from kcm_lite.api._rules.core.volumes import VOLUME, validate_volumes
-from kcm_lite.api._rules.formats import validate_address, validate_first_use, validate_format
+from kcm_lite.api._rules.formats import (
+    indexed,
+    validate_address,
+    validate_first_use,
+    validate_format,
+)
 from kcm_lite.api._rules.notation import (
+    ANY,
     LABEL,
+    QUALIFIED,
     SUBDOMAIN,
     Check,
     Errors,
     Raw,
     Rule,
+    between,
     check,
+    default,
     must,
     never,
+    set_fields,
+    text,
     unique,
     when,
 )
@@ -61,12 +71,7 @@ from kcm_lite.api.golang import parse_int
 from kcm_lite.api.meta import Condition, OpenObject, replace
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.selectors import Selector
-from kcm_lite.api.validation.content import (
-    is_dns1123_label,
-    is_dns1123_subdomain,
-    is_qualified_name,
-    range_message,
-)
+from kcm_lite.api.validation.content import is_dns1123_subdomain, is_qualified_name, range_message
 from kcm_lite.api.validation.field import (
     Causes,
     each,
@@ -97,12 +102,10 @@ MAX_INT32 = 2**31 - 1
 @by_identity
 def validate_pod_spec(spec: PodSpec, path: str, of_pod: bool) -> tuple[Cause, ...]:
     """Check the spec of a pod, or of a template when ``of_pod`` is false."""
-    causes: Causes = []
-    if spec.termination_grace_period_seconds is None:
-        causes.append(required(f"{path}.terminationGracePeriodSeconds"))
-    volumes, wrong = validate_volumes(spec.volumes, f"{path}.volumes")
-    causes += wrong
     grace = spec.termination_grace_period_seconds
+    causes = [required(f"{path}.terminationGracePeriodSeconds")] if grace is None else []
+    volumes, errors = validate_volumes(spec.volumes, f"{path}.volumes")
+    causes += errors
     causes += validate_containers(spec.containers, f"{path}.containers", volumes, grace)
     causes += validate_init_containers(spec, f"{path}.initContainers", volumes)
     if spec.host_network:
@@ -111,57 +114,46 @@ def validate_pod_spec(spec: PodSpec, path: str, of_pod: bool) -> tuple[Cause, ..
     causes += one_of(spec.dns_policy, DNS_POLICIES, f"{path}.dnsPolicy")
     causes += validate_labels(spec.node_selector, f"{path}.nodeSelector")
     if context := spec.security_context:
-        causes += validate_ids(context, f"{path}.securityContext")
-        causes += validate_pod_security(context, f"{path}.securityContext")
+        causes += check(POD_SECURITY, context, f"{path}.securityContext")
     if spec.extra or spec.dns_policy == "None":
         causes += _validate_rare_fields(spec, path)
-    causes += validate_affinity(spec.affinity or {}, f"{path}.affinity")
-    for i, gate in enumerate(spec.readiness_gates):
-        name = _text(gate, "conditionType")
-        where = f"{path}.readinessGates[{i}].conditionType"
-        causes += validate_format(name, is_qualified_name, where)
-    causes += _validate_scheduling_gates(spec, f"{path}.schedulingGates")
-    spread = spec.extra.get("topologySpreadConstraints") or ()
-    causes += validate_spread(spread, f"{path}.topologySpreadConstraints")
-    for value, field, rule in (
-        (spec.service_account_name, "serviceAccountName", is_dns1123_subdomain),
-        (spec.node_name, "nodeName", is_dns1123_subdomain),
-    ):
-        if value:
-            causes += validate_format(value, rule, f"{path}.{field}")
-    deadline = spec.active_deadline_seconds
-    if deadline is not None and not 1 <= deadline <= MAX_INT32:
-        detail = range_message(1, MAX_INT32)
-        causes.append(invalid(f"{path}.activeDeadlineSeconds", deadline, detail))
-    for value, field in ((spec.hostname, "hostname"), (spec.subdomain, "subdomain")):
-        if value:
-            causes += validate_format(value, is_dns1123_label, f"{path}.{field}")
+    if spec.affinity:
+        causes += validate_affinity(spec.affinity, f"{path}.affinity")
+    for gate, at in indexed(spec.readiness_gates, f"{path}.readinessGates"):
+        causes += QUALIFIED(_text(gate, "conditionType"), f"{at}.conditionType")
+    gates: set[str] = set()
+    for gate, at in indexed(spec.scheduling_gates, f"{path}.schedulingGates"):
+        causes += QUALIFIED(name := _text(gate, "name"), at)
+        causes += validate_first_use(name, gates, at)
+    if spread := spec.extra.get("topologySpreadConstraints"):
+        causes += validate_spread(spread, f"{path}.topologySpreadConstraints")
+    causes += SUBDOMAIN(spec.service_account_name, f"{path}.serviceAccountName")
+    causes += SUBDOMAIN(spec.node_name, f"{path}.nodeName")
+    if (deadline := spec.active_deadline_seconds) is not None:
+        causes += between(1, MAX_INT32)(deadline, f"{path}.activeDeadlineSeconds")
+    causes += LABEL(spec.hostname, f"{path}.hostname")
+    causes += LABEL(spec.subdomain, f"{path}.subdomain")
     causes += validate_tolerations(spec.tolerations, f"{path}.tolerations")
     if spec.preemption_policy is not None:
-        where = f"{path}.preemptionPolicy"
-        causes += one_of(spec.preemption_policy, PREEMPTION_POLICIES, where)
+        causes += one_of(spec.preemption_policy, PREEMPTION_POLICIES, f"{path}.preemptionPolicy")
     if of_pod:
         causes += each(spec.containers, validate_image_of_pod, f"{path}.containers")
         causes += each(spec.init_containers, validate_image_of_pod, f"{path}.initContainers")
     return tuple(causes)
 
 
-def _validate_rare_fields(spec: PodSpec, path: str) -> Causes:
+def _validate_rare_fields(spec: PodSpec, path: str) -> Errors:
     """Check the fields that `PodSpec` keeps as raw data, and that most pods omit."""
     raw = spec.extra
-    causes = validate_dns_config(raw.get("dnsConfig"), spec.dns_policy, f"{path}.dnsConfig")
-    causes += each(raw.get("hostAliases") or (), validate_host_alias, f"{path}.hostAliases")
+    yield from _validate_dns_config(raw.get("dnsConfig"), spec.dns_policy, f"{path}.dnsConfig")
+    yield from check({"hostAliases": [_HOST_ALIAS]}, raw, path)
     if raw.get("shareProcessNamespace") and raw.get("hostPID"):
         detail = "ShareProcessNamespace and HostPID cannot both be enabled"
-        causes.append(invalid(f"{path}.securityContext.shareProcessNamespace", True, detail))
-    for field in ("priorityClassName", "runtimeClassName"):
-        if name := raw.get(field):
-            causes += validate_format(name, is_dns1123_subdomain, f"{path}.{field}")
+        yield invalid(f"{path}.securityContext.shareProcessNamespace", True, detail)
+    yield from check({"priorityClassName": SUBDOMAIN, "runtimeClassName": SUBDOMAIN}, raw, path)
     if (system := raw.get("os")) is not None:
         name = _text(system, "name")
-        at = f"{path}.os" if name else f"{path}.os.name"
-        causes += one_of(name, ("linux", "windows"), at)
-    return causes
+        yield from one_of(name, ("linux", "windows"), f"{path}.os" if name else f"{path}.os.name")
 
 
 def _text(raw: Mapping[str, Any], key: str) -> str:
@@ -169,26 +161,12 @@ def _text(raw: Mapping[str, Any], key: str) -> str:
     return value if isinstance(value, str) else ""
 
 
-def _validate_host_network(spec: PodSpec, path: str, of_pod: bool) -> Causes:
-    causes: Causes = []
-    for i, container in enumerate(spec.containers):
-        for j, port in enumerate(container.ports):
-            host = port.host_port
-            if (of_pod or host != 0) and host != port.container_port:
+def _validate_host_network(spec: PodSpec, path: str, of_pod: bool) -> Errors:
+    for container, where in indexed(spec.containers, f"{path}.containers"):
+        for port, at in indexed(container.ports, f"{where}.ports"):
+            if (of_pod or port.host_port != 0) and port.host_port != port.container_port:
                 detail = "must match `containerPort` when `hostNetwork` is true"
-                where = f"{path}.containers[{i}].ports[{j}].hostPort"
-                causes.append(invalid(where, host, detail))
-    return causes
-
-
-def _validate_scheduling_gates(spec: PodSpec, path: str) -> Causes:
-    causes: Causes = []
-    names: set[str] = set()
-    for i, gate in enumerate(spec.scheduling_gates):
-        name = _text(gate, "name")
-        causes += validate_format(name, is_qualified_name, f"{path}[{i}]")
-        causes += validate_first_use(name, names, f"{path}[{i}]")
-    return causes
+                yield invalid(f"{at}.hostPort", port.host_port, detail)
 
 
 def validate_pod_annotations(annotations: Mapping[str, str], spec: PodSpec, path: str) -> Causes:
@@ -214,12 +192,17 @@ def is_deletion_cost(text: str) -> bool:
     return True
 
 
+def validate_template_meta(template: PodTemplateSpec, path: str) -> Causes:
+    """Check a template's labels and annotations."""
+    annotations, at = template.metadata.annotations, f"{path}.annotations"
+    causes = validate_labels(template.metadata.labels, f"{path}.labels")
+    causes += validate_annotations(annotations, at)
+    return causes + validate_pod_annotations(annotations, template.spec, at)
+
+
 def validate_pod_template(template: PodTemplateSpec, path: str) -> Causes:
     """Check a template: labels, annotations and spec."""
-    causes = validate_labels(template.metadata.labels, f"{path}.labels")
-    annotations = template.metadata.annotations
-    causes += validate_annotations(annotations, f"{path}.annotations")
-    causes += validate_pod_annotations(annotations, template.spec, f"{path}.annotations")
+    causes, annotations = validate_template_meta(template, path), template.metadata.annotations
     causes += validate_profile_annotations(annotations, template.spec, f"{path}.annotations")
     causes += validate_pod_spec(template.spec, f"{path}.spec", False)
     causes += validate_pod_values(template.spec, f"{path}.spec")
@@ -266,31 +249,15 @@ def validate_pod(pod: Pod) -> Causes:
 
 # --- DNS -----------------------------------------------------------------------------------------
 
-_MAX_NAMESERVERS, _MAX_SEARCHES = 3, 32
 
-
-def validate_dns_config(config: Raw | None, policy: str, path: str) -> Causes:
+def _validate_dns_config(config: Raw | None, policy: str, path: str) -> Causes:
     """Check a pod's ``dnsConfig``, which the DNS policy None makes mandatory."""
     when = "when `dnsPolicy` is None"
-    if config is None:
-        return [required(path, f"must provide `dnsConfig` {when}")] if policy == "None" else []
-    servers, searches = config.get("nameservers") or (), config.get("searches") or ()
-    at = f"{path}.nameservers"
-    if policy == "None" and not servers:
-        return [required(at, f"must provide at least one DNS nameserver {when}")]
-    causes: Causes = []
-    if len(servers) > _MAX_NAMESERVERS:
-        detail = f"must not have more than {_MAX_NAMESERVERS} nameservers"
-        causes.append(invalid(at, servers, detail))
-    causes += each(servers, validate_address, at)
-    if len(searches) > _MAX_SEARCHES:
-        detail = f"must not have more than {_MAX_SEARCHES} search paths"
-        causes.append(invalid(f"{path}.searches", searches, detail))
-    causes += each(searches, _validate_search, f"{path}.searches")
-    for i, option in enumerate(config.get("options") or ()):
-        if not (option or {}).get("name"):
-            causes.append(required(f"{path}.options[{i}]", "must not be empty"))
-    return causes
+    if policy == "None" and config is None:
+        return [required(path, f"must provide `dnsConfig` {when}")]
+    if policy == "None" and not value_at(config, "nameservers"):
+        return [required(f"{path}.nameservers", f"must provide at least one DNS nameserver {when}")]
+    return check(_DNS_CONFIG, config, path)
 
 
 def _validate_search(domain: str | None, path: str) -> Causes:
@@ -302,13 +269,22 @@ def _validate_search(domain: str | None, path: str) -> Causes:
     return all_invalid(path, name, is_dns1123_subdomain(plain))
 
 
-def validate_host_alias(alias: Raw | None, path: str) -> Causes:
-    """Check an entry for a pod's hosts file."""
-    alias = alias or {}
-    causes = validate_address(alias.get("ip"), f"{path}.ip")
-    for i, name in enumerate(alias.get("hostnames") or ()):
-        causes += all_invalid(f"{path}.hostnames[{i}]", name, is_dns1123_subdomain(name or ""))
-    return causes
+def _validate_option(option: Raw | None, path: str) -> Errors:
+    if not value_at(option, "name"):
+        yield required(path, "must not be empty")
+
+
+def _at_most(limit: int, what: str) -> Check:
+    return must(lambda items: len(items) <= limit, f"must not have more than {limit} {what}")
+
+
+_DNS_CONFIG: Rule = {
+    "nameservers": (_at_most(3, "nameservers"), [validate_address]),
+    "searches": (_at_most(32, "search paths"), [_validate_search]),
+    "options": [_validate_option],
+}
+_HOSTNAME = text(lambda name: is_dns1123_subdomain(name or ""), optional=False)
+_HOST_ALIAS: Rule = {"ip": default("", validate_address), "hostnames": [_HOSTNAME]}
 
 
 # --- less common fields --------------------------------------------------------------------------
@@ -318,7 +294,7 @@ def validate_host_alias(alias: Raw | None, path: str) -> Causes:
 def validate_pod_values(spec: PodSpec, path: str) -> tuple[Cause, ...]:
     """Check the parts of a pod spec that `validate_pod_spec` leaves out."""
     raw = normalize(to_wire(spec), "core.v1.PodSpec")
-    causes = list(check(_POD_VALUES, raw, path))
+    causes = check(_POD_VALUES, raw, path)
     if raw.get("resources") is not None:
         causes += pod_resources(spec, raw["resources"], f"{path}.resources")
     return tuple(causes)
@@ -326,8 +302,7 @@ def validate_pod_values(spec: PodSpec, path: str) -> tuple[Cause, ...]:
 
 def _containers(spec: Raw, path: str) -> Iterator[tuple[Raw, str]]:
     for field in ("containers", "initContainers"):
-        for i, container in enumerate(spec.get(field, ())):
-            yield container, f"{path}.{field}[{i}]"
+        yield from indexed(spec.get(field), f"{path}.{field}")
 
 
 def _resize_policies(spec: Raw, path: str) -> Errors:
@@ -339,9 +314,8 @@ def _resize_policies(spec: Raw, path: str) -> Errors:
             yield from one_of(policy.get("resourceName", ""), ("cpu", "memory"), at)
             yield from one_of(restart, ("NotRequired", "RestartContainer"), at)
             if spec.get("restartPolicy") == "Never" and restart != "NotRequired":
-                yield invalid(
-                    at, restart, "must be 'NotRequired' when pod `restartPolicy` is 'Never'"
-                )
+                detail = "must be 'NotRequired' when pod `restartPolicy` is 'Never'"
+                yield invalid(at, restart, detail)
 
 
 def _references(spec: Raw, path: str) -> Errors:
@@ -349,9 +323,9 @@ def _references(spec: Raw, path: str) -> Errors:
     claims = {claim.get("name") for claim in spec.get("resourceClaims", ())}
     volumes = {volume.get("name"): volume for volume in spec.get("volumes", ())}
     for container, at in _containers(spec, path):
-        for i, claim in enumerate(value_at(container, "resources.claims") or ()):
+        used = value_at(container, "resources.claims")
+        for claim, where in indexed(used, f"{at}.resources.claims"):
             if not (name := claim.get("name")) or name not in claims:
-                where = f"{at}.resources.claims[{i}]"
                 yield not_found(where, name) if name else required(where)
         for i, variable in enumerate(container.get("env", ())):
             if name := value_at(variable, "valueFrom.fileKeyRef.volumeName"):
@@ -378,27 +352,19 @@ def _host_namespaces(spec: Raw, path: str) -> Errors:
                 yield invalid(f"{path}.securityContext.sysctls[{i}].name", name, detail)
     for field in ("hostNetwork", "setHostnameAsFQDN"):
         if spec.get(field) and "hostnameOverride" in spec:
-            yield forbidden(
-                f"{path}.hostnameOverride", f"may not be specified when {field} is true"
-            )
+            detail = f"may not be specified when {field} is true"
+            yield forbidden(f"{path}.hostnameOverride", detail)
     isolated, why = spec.get("hostUsers") is False, "when `hostUsers` is false"
-    for field, shown in (
-        ("hostNetwork", "hostNetwork"),
-        ("hostPID", "HostPID"),
-        ("hostIPC", "HostIPC"),
-    ):
-        if isolated and spec.get(field):
+    for shown in ("hostNetwork", "HostPID", "HostIPC"):  # capitalized as in upstream's messages
+        if isolated and spec.get(shown.replace("Host", "host")):
             yield forbidden(f"{path}.{shown}", why)
     host_process = "securityContext.windowsOptions.hostProcess"
     for container, at in _containers(spec, path):
         if isolated and container.get("volumeDevices"):
             yield forbidden(f"{at}.volumeDevices", why)
         if not isolated and value_at(container, "securityContext.procMount") == "Unmasked":
-            yield invalid(
-                f"{at}.securityContext.procMount",
-                "Unmasked",
-                "`hostUsers` must be false to use `Unmasked`",
-            )
+            detail = "`hostUsers` must be false to use `Unmasked`"
+            yield invalid(f"{at}.securityContext.procMount", "Unmasked", detail)
         if not spec.get("hostNetwork") and (
             value_at(container, host_process) or value_at(spec, host_process)
         ):
@@ -417,6 +383,14 @@ def _for_system(name: str, fields: str, context: str, detail: str) -> Check:
     return when(lambda spec: value_at(spec, "os.name") == name, rule)
 
 
+_CLAIM_SOURCES = {"resourceClaimName": SUBDOMAIN, "resourceClaimTemplateName": SUBDOMAIN}
+_RESOURCE_CLAIM: Rule = (
+    {"name!": LABEL, **_CLAIM_SOURCES},
+    must(
+        lambda claim: len(set_fields(claim, _CLAIM_SOURCES)) == 1,
+        "must specify one of: `resourceClaimName`, `resourceClaimTemplateName`",
+    ),
+)
 _POD_VALUES: Rule = (
     {
         "affinity": {"podAffinity": POD_AFFINITY, "podAntiAffinity": POD_AFFINITY},
@@ -424,24 +398,7 @@ _POD_VALUES: Rule = (
         "hostnameOverride": SUBDOMAIN,
         "initContainers": [CONTAINER],
         "overhead": overhead,
-        "resourceClaims": (
-            unique("name"),
-            [
-                (
-                    {
-                        "name!": LABEL,
-                        "resourceClaimName": SUBDOMAIN,
-                        "resourceClaimTemplateName": SUBDOMAIN,
-                    },
-                    must(
-                        lambda claim: (
-                            len({"resourceClaimName", "resourceClaimTemplateName"} & {*claim}) == 1
-                        ),
-                        "must specify one of: `resourceClaimName`, `resourceClaimTemplateName`",
-                    ),
-                )
-            ],
-        ),
+        "resourceClaims": (unique("name"), [_RESOURCE_CLAIM]),
         "securityContext": WINDOWS_OPTIONS,
         "topologySpreadConstraints": [LABEL_KEYS],
         "volumes": [VOLUME],
@@ -480,70 +437,43 @@ def validate_pod_update(new: Pod, old: Pod) -> Causes:
     causes += _validate_annotation_updates(new, old)
     if new.spec == old.spec:
         return causes
-    for field in ("containers", "init_containers"):
-        path = "spec.containers" if field == "containers" else "spec.initContainers"
-        now, was = getattr(new.spec, field), getattr(old.spec, field)
-        if len(now) != len(was):
-            causes.append(forbidden(path, "pod updates may not add or remove containers"))
-            return causes
-        causes += each(now, _validate_image, path)
-    found, stop = _validate_deadline(new.spec, old.spec)
-    causes += found
-    if stop:
-        return causes
-    causes += _validate_added_tolerations(new.spec, old.spec)
-    causes += _validate_deleted_gates(new.spec, old.spec)
-    munged = _munge(new.spec, old.spec)
-    if munged != old.spec and as_decoded(munged) != as_decoded(old.spec):
-        diff = diff_pod_specs(old.spec, munged)
-        detail = f"pod updates may not change fields other than {_UPDATABLE}\n{diff}"
-        causes.append(forbidden("spec", detail))
-    return causes
+    return [*causes, *_validate_spec_update(new.spec, old.spec)]
 
 
-def _validate_image(container: Container, path: str) -> Causes:
-    missing = [] if container.image else [required(f"{path}.image")]
-    return missing + validate_image_of_pod(container, path)
-
-
-def _validate_deadline(new: PodSpec, old: PodSpec) -> tuple[Causes, bool]:
-    """Check that ``activeDeadlineSeconds`` is only added or reduced.
-
-    Return the errors and whether to stop validating.
-    """
+def _validate_spec_update(new: PodSpec, old: PodSpec) -> Errors:
+    for field in ("containers", "initContainers"):
+        if len(containers := value_at(new, field)) != len(value_at(old, field)):
+            yield forbidden(f"spec.{field}", "pod updates may not add or remove containers")
+            return
+        yield from check([({"image!": ANY}, validate_image_of_pod)], containers, f"spec.{field}")
     path = "spec.activeDeadlineSeconds"
     now, was = new.active_deadline_seconds, old.active_deadline_seconds
     if now is None:
-        if was is None:
-            return [], False
-        detail = "must not update from a positive integer to nil value"
-        return [invalid(path, None, detail)], False
-    if not 0 <= now <= MAX_INT32:
-        return [invalid(path, now, range_message(0, MAX_INT32))], True
-    if was is not None and was < now:
-        return [invalid(path, now, "must be less than or equal to previous value")], True
-    return [], False
-
-
-def _validate_added_tolerations(new: PodSpec, old: PodSpec) -> Causes:
-    kept = {repr(replace(t, toleration_seconds=None)) for t in new.tolerations}
-    for toleration in old.tolerations:
-        if repr(replace(toleration, toleration_seconds=None)) not in kept:
-            detail = "existing toleration can not be modified except its tolerationSeconds"
-            return [forbidden("spec.tolerations", detail)]
-    return validate_tolerations(new.tolerations, "spec.tolerations")
-
-
-def _validate_deleted_gates(new: PodSpec, old: PodSpec) -> Causes:
-    before = {gate.get("name") for gate in old.scheduling_gates}
-    return [
-        forbidden(
-            f"spec.schedulingGates[{i}].name",
-            f"only deletion is allowed, but found new scheduling gate '{gate.get('name')}'",
+        if was is not None:
+            yield invalid(path, None, "must not update from a positive integer to nil value")
+    elif not 0 <= now <= MAX_INT32:
+        yield invalid(path, now, range_message(0, MAX_INT32))
+        return
+    elif was is not None and was < now:
+        yield invalid(path, now, "must be less than or equal to previous value")
+        return
+    kept = {replace(one, toleration_seconds=None) for one in new.tolerations}
+    if all(replace(one, toleration_seconds=None) in kept for one in old.tolerations):
+        yield from validate_tolerations(new.tolerations, "spec.tolerations")
+    else:
+        detail = "existing toleration can not be modified except its tolerationSeconds"
+        yield forbidden("spec.tolerations", detail)
+    gates = {gate.get("name") for gate in old.scheduling_gates}
+    for gate, at in indexed(new.scheduling_gates, "spec.schedulingGates"):
+        if (name := gate.get("name")) not in gates:
+            detail = f"only deletion is allowed, but found new scheduling gate '{name}'"
+            yield forbidden(f"{at}.name", detail)
+    munged = _munge(new, old)
+    if munged != old and as_decoded(munged) != as_decoded(old):
+        diff = diff_pod_specs(old, munged)
+        yield forbidden(
+            "spec", f"pod updates may not change fields other than {_UPDATABLE}\n{diff}"
         )
-        for i, gate in enumerate(new.scheduling_gates)
-        if gate.get("name") not in before
-    ]
 
 
 def _munge(new: PodSpec, old: PodSpec) -> PodSpec:

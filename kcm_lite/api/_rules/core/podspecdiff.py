@@ -72,30 +72,26 @@ _FIELD = re.compile(r"(\w+)(?:=(\S+)|([:!])(\w+))?")
 
 def diff_pod_specs(old: PodSpec, new: PodSpec) -> str:
     """Return a unified diff of the two specs, without file names."""
-    before, after = (to_json(_internal(spec), indent=1).splitlines() for spec in (old, new))
+    before, after = (to_json(_internal(s, "PodSpec"), indent=1).splitlines() for s in (old, new))
     lines = list(difflib.unified_diff(before, after, lineterm=""))[2:]
     return "".join(f"{line}\n" for line in lines)
 
 
-def _internal(spec: PodSpec) -> Any:
-    return _with_go_names(to_wire(spec), "PodSpec")
-
-
 def show_template(template: PodTemplateSpec) -> Shown:
     """Format a template for an error message: metadata with JSON field names, then the spec."""
-    return Shown(to_json(to_wire(template.metadata) | {"Spec": _internal(template.spec)}))
+    spec = _internal(template.spec, "PodSpec")
+    return Shown(to_json(to_wire(template.metadata) | {"Spec": spec}))
 
 
 def show_internal(value: msgspec.Struct, kind: str) -> Shown:
     """Format a struct for an error message, as upstream's internal type ``kind``."""
-    return Shown(to_json(_with_go_names(to_wire(value), kind)))
+    return Shown(to_json(_internal(value, kind)))
 
 
-def _with_go_names(raw: Any, kind: str) -> Any:
-    if kind == "PodSpec":
-        host = {name: raw[name] for name in _IN_SECURITY_CONTEXT if name in raw}
-        if host or "securityContext" in raw:
-            raw = {**raw, "securityContext": {**raw.get("securityContext", {}), **host}}
+def _internal(value: msgspec.Struct, kind: str) -> Any:
+    raw = to_wire(value)
+    if kind == "PodSpec" and (host := {k: raw[k] for k in _IN_SECURITY_CONTEXT if k in raw}):
+        raw = {**raw, "securityContext": {**raw.get("securityContext", {}), **host}}
     return _rename(raw, kind)
 
 

@@ -5,15 +5,14 @@ See: kubernetes ``pkg/apis/core/helper`` and ``pkg/apis/core/validation``.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from contextlib import suppress
 
 from kcm_lite.api._codec.serial import convert
 from kcm_lite.api._rules.formats import validate_format
-from kcm_lite.api._rules.notation import Errors, Raw, check, never
+from kcm_lite.api._rules.notation import Errors, Raw
 from kcm_lite.api._scheduling.resources import aggregate
 from kcm_lite.api.core import PodSpec, ResourceRequirements
-from kcm_lite.api.errors import Cause
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.validation.content import is_qualified_name
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
@@ -145,32 +144,25 @@ def validate_requirements(resources: ResourceRequirements, path: str) -> Causes:
 
 def whole_pages(amounts: Raw, path: str) -> Errors:
     """Check that each amount of huge pages is a multiple of the page size."""
-    for name, amount in amounts.items():
+    for name in filter(is_huge_page, amounts):
         with suppress(ValueError):  # the name does not end with a page size
-            size = (
-                parse_quantity(name.removeprefix("hugepages-")).nanos if is_huge_page(name) else 0
-            )
+            size, amount = parse_quantity(name.removeprefix("hugepages-")).nanos, amounts[name]
             if size and parse_quantity(amount).nanos % size:
-                yield invalid(
-                    f"{path}[{name}]",
-                    amount,
-                    f"{amount} is not positive integer multiple of {name}",
-                )
+                detail = f"{amount} is not positive integer multiple of {name}"
+                yield invalid(f"{path}[{name}]", amount, detail)
 
 
 def pod_resources(spec: PodSpec, raw: Raw, path: str) -> Errors:
     """Check the requests and limits of a whole pod, which must cover those of its containers."""
     own = convert(raw, ResourceRequirements)
-    yield from check(
-        {"claims": never("claims may not be set for Resources at pod-level")}, raw, path
-    )
+    if "claims" in raw:
+        yield forbidden(f"{path}.claims", "claims may not be set for Resources at pod-level")
     yield from validate_requirements(own, path)
     for field in ("limits", "requests"):
         for name in raw.get(field, ()):
             if name not in ("cpu", "memory") and not is_huge_page(name):
-                yield not_supported(
-                    f"{path}.{field}[{name}]", name, ("cpu", "hugepages-", "memory")
-                )
+                supported = ("cpu", "hugepages-", "memory")
+                yield not_supported(f"{path}.{field}[{name}]", name, supported)
     for name, total in aggregate(spec, "requests").items():
         if (amount := own.requests.get(name)) and total > parse_quantity(amount):
             detail = f"must be greater than or equal to aggregate container requests of {total}"
@@ -182,6 +174,6 @@ def pod_resources(spec: PodSpec, raw: Raw, path: str) -> Errors:
                 yield invalid(f"{path}.containers[{i}][{name}].limits", limit, detail)
 
 
-def overhead(amounts: Raw, path: str) -> Sequence[Cause]:
+def overhead(amounts: Raw, path: str) -> Causes:
     """Check the overhead of a pod or a RuntimeClass."""
     return validate_requirements(ResourceRequirements(limits=amounts), path)

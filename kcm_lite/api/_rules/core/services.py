@@ -18,10 +18,12 @@ from kcm_lite.api._kinds.strategy import (
 )
 from kcm_lite.api._rules.formats import (
     PROTOCOLS,
+    indexed,
     is_endpoint_address,
     validate_address,
     validate_first_use,
     validate_format,
+    validate_max_items,
     validate_network,
     validate_port,
     validate_required,
@@ -38,8 +40,8 @@ from kcm_lite.api._rules.notation import (
     check,
     enum,
     in_spec,
-    must,
     never,
+    reject,
     text,
     unique,
     when,
@@ -62,7 +64,6 @@ from kcm_lite.api.validation.field import (
     invalid,
     one_of,
     required,
-    too_many,
 )
 from kcm_lite.api.validation.meta import (
     IMMUTABLE,
@@ -82,6 +83,7 @@ DISTRIBUTIONS = ("PreferClose", "PreferSameZone", "PreferSameNode")
 POLICIES = ("Cluster", "Local")
 SERVICE_TYPES = ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")
 _ONLY_LOAD_BALANCER = "may only be used when `type` is 'LoadBalancer'"
+_ONLY_LOCAL = "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'"
 _SOURCE_RANGES = "service.beta.kubernetes.io/load-balancer-source-ranges"
 TOPOLOGY_MODE = "service.kubernetes.io/topology-mode"
 TOPOLOGY_HINTS = "service.kubernetes.io/topology-aware-hints"
@@ -128,34 +130,35 @@ def validate_service_spec(spec: Mapping[str, Any], path: str) -> Causes:
         causes.append(forbidden(f"{path}.loadBalancerClass", _ONLY_LOAD_BALANCER))
     causes += one_of(kind, SERVICE_TYPES, f"{path}.type")
     causes += check(SERVICE_SPEC, spec, path)
-    return causes + _validate_traffic(spec, path, kind)
+    return [*causes, *_validate_traffic(spec, path, kind)]
 
 
-def _validate_ports(ports: Sequence[Mapping[str, Any]], path: str, kind: str) -> Causes:
+def _validate_ports(ports: Sequence[Raw], path: str, kind: str) -> Errors:
     """Check each Service port, and reject duplicates."""
-    causes: Causes = []
     names: set[str] = set()
     taken: set[tuple[str, int]] = set()
     node_ports: set[tuple[str, int]] = set()
-    for i, port in enumerate(ports):
-        at, name = f"{path}[{i}]", port.get("name") or ""
+    for port, at in indexed(ports, path):
         number, protocol = port.get("port") or 0, port.get("protocol") or "TCP"
-        causes += _validate_port_name(name, ports, f"{at}.name")
+        yield from _validate_port_name(name := port.get("name") or "", ports, f"{at}.name")
         if name:
-            causes += validate_first_use(name, names, f"{at}.name")
-        causes += validate_port(number, f"{at}.port")
-        causes += one_of(protocol, PROTOCOLS, f"{at}.protocol")
-        if port.get("targetPort") is not None:
-            causes += validate_port(port["targetPort"], f"{at}.targetPort")
+            yield from validate_first_use(name, names, f"{at}.name")
+        yield from validate_port(number, f"{at}.port")
+        yield from one_of(protocol, PROTOCOLS, f"{at}.protocol")
+        yield from check({"targetPort": validate_port}, port, at)
         if node_port := port.get("nodePort"):
-            causes += _validate_node_port(node_port, f"{at}.nodePort", kind)
+            if kind == "ClusterIP":
+                yield forbidden(f"{at}.nodePort", "may not be used when `type` is 'ClusterIP'")
+            elif node_port not in NODE_PORTS:
+                valid = f"The range of valid ports is {NODE_PORTS.start}-{NODE_PORTS.stop - 1}"
+                detail = f"provided port is not in the valid range. {valid}"
+                yield invalid(f"{at}.nodePort", node_port, detail)
             if (protocol, node_port) in node_ports:
-                causes.append(duplicate(f"{at}.nodePort", node_port))
+                yield duplicate(f"{at}.nodePort", node_port)
             node_ports.add((protocol, node_port))
         if (protocol, number) in taken:
-            causes.append(duplicate(at, {"port": number, "protocol": protocol}))
+            yield duplicate(at, {"port": number, "protocol": protocol})
         taken.add((protocol, number))
-    return causes
 
 
 def _validate_port_name(name: str, ports: Sequence[object], path: str) -> Causes:
@@ -163,36 +166,21 @@ def _validate_port_name(name: str, ports: Sequence[object], path: str) -> Causes
     return validate_required(name, is_dns1123_label, path) if name or len(ports) > 1 else []
 
 
-def _validate_node_port(port: int, path: str, kind: str) -> Causes:
-    if kind == "ClusterIP":
-        return [forbidden(path, "may not be used when `type` is 'ClusterIP'")]
-    if port in NODE_PORTS:
-        return []
-    valid = f"{NODE_PORTS.start}-{NODE_PORTS.stop - 1}"
-    detail = f"provided port is not in the valid range. The range of valid ports is {valid}"
-    return [invalid(path, port, detail)]
-
-
-def _validate_traffic(spec: Mapping[str, Any], path: str, kind: str) -> Causes:
+def _validate_traffic(spec: Raw, path: str, kind: str) -> Errors:
     """Check the load balancer source ranges, traffic policies and traffic distribution."""
-    causes: Causes = []
     if ranges := spec.get("loadBalancerSourceRanges"):
         at = f"{path}.LoadBalancerSourceRanges"  # capitalized as in upstream's message
         if kind != "LoadBalancer":
-            causes.append(forbidden(at, _ONLY_LOAD_BALANCER))
-        causes += each(map(str.strip, ranges), validate_network, at)
-    if external := spec.get("externalTrafficPolicy"):
-        at = f"{path}.externalTrafficPolicy"
-        if kind in OUTSIDE or spec.get("externalIPs"):
-            causes += one_of(external, POLICIES, at)
-        else:
-            detail = "may only be set for externally-accessible services"
-            causes.append(invalid(at, external, detail))
-    if internal := spec.get("internalTrafficPolicy"):
-        causes += one_of(internal, POLICIES, f"{path}.internalTrafficPolicy")
-    if distribution := spec.get("trafficDistribution"):
-        causes += one_of(distribution, DISTRIBUTIONS, f"{path}.trafficDistribution")
-    return causes
+            yield forbidden(at, _ONLY_LOAD_BALANCER)
+        yield from each(map(str.strip, ranges), validate_network, at)
+    internal = reject("may only be set for externally-accessible services")
+    is_external = kind in OUTSIDE or spec.get("externalIPs")
+    rule = {
+        "externalTrafficPolicy": when(bool, enum(*POLICIES) if is_external else internal),
+        "internalTrafficPolicy": when(bool, enum(*POLICIES)),
+        "trafficDistribution": when(bool, enum(*DISTRIBUTIONS)),
+    }
+    yield from check(rule, spec, path)
 
 
 def _cluster_ips(spec: Raw, path: str) -> Errors:
@@ -236,39 +224,29 @@ SERVICE_SPEC: Rule = (
     ),
     when(
         lambda spec: (
-            (spec.get("type"), spec.get("externalTrafficPolicy")) != ("LoadBalancer", "Local")
+            spec.get("type") == "LoadBalancer" and spec.get("externalTrafficPolicy") == "Local"
         ),
-        {
-            "healthCheckNodePort": must(
-                lambda port: not port,
-                "may only be set when `type` is 'LoadBalancer'"
-                " and `externalTrafficPolicy` is 'Local'",
-            )
-        },
-        {"healthCheckNodePort": between(0, 65535, "must be between 1 and 65535, inclusive")},
+        {"healthCheckNodePort": when(bool, validate_port)},
+        {"healthCheckNodePort": when(bool, reject(_ONLY_LOCAL))},
     ),
 )
 
 
-def _same_balancer_class(new: Service, old: Service) -> Causes:
-    """Check that a Service that remains a LoadBalancer keeps its ``loadBalancerClass``."""
+def _validate_balancer_update(new: Service, old: Service) -> Errors:
+    """Check that a Service keeps its class and health check port for as long as it needs them."""
     now, was = (service.spec.extra.get("loadBalancerClass") for service in (new, old))
-    if now == was or not new.spec.type == old.spec.type == "LoadBalancer":
-        return []
-    return [invalid("spec.loadBalancerClass", now, "may not change once set")]
-
-
-def _same_health_check(new: Service, old: Service) -> Causes:
-    """Check that a Service keeps its ``healthCheckNodePort`` for as long as it needs one."""
+    if now != was and new.spec.type == old.spec.type == "LoadBalancer":
+        yield invalid("spec.loadBalancerClass", now, "may not change once set")
     now, was = (service.spec.extra.get("healthCheckNodePort") for service in (new, old))
-    return [forbidden("spec.healthCheckNodePort", IMMUTABLE)] if now and was and now != was else []
+    if now and was and now != was:
+        yield forbidden("spec.healthCheckNodePort", IMMUTABLE)
 
 
 SERVICE = Rules[Service](
     default=defaults.default_service,
     prepare_for_update=prepare_service_for_update,
     validate=new(check_service, rule=is_dns1123_label),
-    validate_update=updated(check_service, _same_balancer_class, _same_health_check),
+    validate_update=updated(check_service, _validate_balancer_update),
     create_on_update=True,
 )
 
@@ -293,26 +271,23 @@ def validate_endpoints_update(new: Endpoints, old: Endpoints) -> Causes:
     return causes if is_managed(new, old) else causes + check_endpoints(new)
 
 
-def _validate_subset(subset: EndpointSubset, path: str) -> Causes:
-    causes: Causes = []
+def _validate_subset(subset: EndpointSubset, path: str) -> Errors:
     groups = {"addresses": subset.addresses, "notReadyAddresses": subset.not_ready_addresses}
     if not any(groups.values()):
-        causes.append(required(path, "must specify `addresses` or `notReadyAddresses`"))
+        yield required(path, "must specify `addresses` or `notReadyAddresses`")
     for field, addresses in groups.items():
         if any(map(is_endpoint_address, map(_IP, addresses))):
-            for i, ip in enumerate(map(_IP, addresses)):
-                causes += all_invalid(f"{path}.{field}[{i}].ip", ip, is_endpoint_address(ip))
-    for i, port in enumerate(subset.ports):
-        at = f"{path}.ports[{i}]"
-        causes += _validate_port_name(port.name, subset.ports, f"{at}.name")
-        causes += validate_port(port.port, f"{at}.port")
-        causes += one_of(port.protocol or "TCP", PROTOCOLS, f"{at}.protocol")
-    return causes
+            for address, at in indexed(addresses, f"{path}.{field}"):
+                yield from validate_format(address.ip, is_endpoint_address, f"{at}.ip")
+    for port, at in indexed(subset.ports, f"{path}.ports"):
+        yield from _validate_port_name(port.name, subset.ports, f"{at}.name")
+        yield from validate_port(port.port, f"{at}.port")
+        yield from one_of(port.protocol or "TCP", PROTOCOLS, f"{at}.protocol")
 
 
 def check_slice(found: EndpointSlice) -> Causes:
     """Check an EndpointSlice."""
-    return _check_slice_size(found) or validate_slice_addresses(found) + validate_slice_ports(found)
+    return _check_slice_size(found) or list(_validate_slice_contents(found))
 
 
 def _validate_slice_update(new: EndpointSlice, old: EndpointSlice) -> Causes:
@@ -323,14 +298,11 @@ def _validate_slice_update(new: EndpointSlice, old: EndpointSlice) -> Causes:
 
 def _check_slice_size(found: EndpointSlice) -> Causes:
     causes = one_of(found.address_type, ("FQDN", "IPv4", "IPv6"), "addressType")
-    if len(found.endpoints) > MAX_ENDPOINTS:
-        causes.append(too_many("endpoints", len(found.endpoints), MAX_ENDPOINTS))
+    causes += validate_max_items(found.endpoints, MAX_ENDPOINTS, "endpoints")
     for i, endpoint in enumerate(found.endpoints):
         if not endpoint.addresses:
             causes.append(required(f"endpoints[{i}].addresses", "must contain at least 1 address"))
-    if len(found.ports) > MAX_PORTS:
-        causes.append(too_many("ports", len(found.ports), MAX_PORTS))
-    return causes
+    return causes + validate_max_items(found.ports, MAX_PORTS, "ports")
 
 
 def same_type(new: EndpointSlice, old: EndpointSlice) -> Causes:
@@ -338,36 +310,25 @@ def same_type(new: EndpointSlice, old: EndpointSlice) -> Causes:
     return immutable(new.address_type, old.address_type, "addressType")
 
 
-def validate_slice_addresses(found: EndpointSlice) -> Causes:
-    """Check that an EndpointSlice's addresses are valid and match its ``addressType``."""
-    causes: Causes = []
+def _validate_slice_contents(found: EndpointSlice) -> Errors:
+    """Check that addresses are valid for the ``addressType``, and check the ports."""
     kind = found.address_type
     for i, endpoint in enumerate(found.endpoints):
         for address in endpoint.addresses:
             if kind == "FQDN":
                 messages = is_dns1123_subdomain(address.removesuffix("."))
-            elif not (messages := is_endpoint_address(address)) and (":" in address) != (
-                kind == "IPv6"
-            ):
-                detail = f"must be an {kind} address"
-                causes.append(invalid(f"endpoints[{i}].addresses", address, detail))
+            else:
+                messages = is_endpoint_address(address)
             if messages:
                 at = f"endpoints[{i}].addresses[{endpoint.addresses.index(address)}]"
-                causes += all_invalid(at, address, messages)
-    return causes
-
-
-def validate_slice_ports(found: EndpointSlice) -> Causes:
-    """Check the names and protocols of an EndpointSlice's ports."""
-    causes: Causes = []
+                yield from all_invalid(at, address, messages)
+            elif (":" in address) != (kind == "IPv6"):
+                yield invalid(f"endpoints[{i}].addresses", address, f"must be an {kind} address")
     names: set[str] = set()
-    for i, port in enumerate(found.ports):
-        at, name = f"ports[{i}]", port.name or ""
-        if name:
-            causes += validate_format(name, is_dns1123_label, f"{at}.name")
-        causes += validate_first_use(name, names, f"{at}.name")
-        causes += one_of(port.protocol or "TCP", PROTOCOLS, f"{at}.protocol")
-    return causes
+    for port, at in indexed(found.ports, "ports"):
+        yield from LABEL(port.name, f"{at}.name")
+        yield from validate_first_use(port.name or "", names, f"{at}.name")
+        yield from one_of(port.protocol or "TCP", PROTOCOLS, f"{at}.protocol")
 
 
 ENDPOINTS = Rules[Endpoints](
