@@ -265,12 +265,12 @@ def cores() -> int:
     return math.ceil(min([count, *(limit for limit in limits if limit > 0)]))
 
 
-def _run_in_process(fn: Callable[..., Any], point: Point) -> Any:
+def _run_in_process(fn: Callable[..., Any], point: Point) -> Mapping[str, Any]:
     try:
         value = fn(**point)
     except Exception as error:
         raise _failure(point, error) from error
-    return _checked(point, value)
+    return _columns(point, value)
 
 
 def _run_on_executor(
@@ -280,18 +280,18 @@ def _run_on_executor(
     futures: list[Future[Any]] = []
     try:
         futures += (executor.submit(partial(fn, **point)) for point in points)
-        numbers = {future: i for i, future in enumerate(futures)}
+        point_of, results = dict(zip(futures, points, strict=True)), {}
         for future in as_completed(futures):
             if future.exception() is not None:
                 break
-            _checked(points[numbers[future]], future.result())
+            results[future] = _columns(point_of[future], future.result())
             on_progress()
         else:
-            return [future.result() for future in futures]
+            return [results[future] for future in futures]
     finally:
         running = [future for future in futures if not future.cancel()]
     wait(running)
-    for point, future in zip(points, futures, strict=True):
+    for future, point in point_of.items():
         if not future.cancelled() and (error := future.exception()) is not None:
             raise _failure(point, error) from error
     raise AssertionError("a future failed without an exception")  # pragma: no cover
@@ -365,25 +365,21 @@ def _start_method(*, needs_main: bool) -> str:
 # ---- the result
 
 
-def _checked(point: Point, value: Any) -> Any:
-    """Return a result after checking that its columns do not clash with the parameters.
+def _columns(point: Point, value: Any) -> Mapping[str, Any]:
+    """Return the columns of a result, after checking that they do not clash with the parameters.
 
     Raises:
         BadInput: Two columns would have the same name.
     """
-    both = [name for name in point if name in _columns(value)]
-    if both:
-        text = f"the function returns a column {show(both[0])} that is also in the grid"
-        raise BadInput([Problem(f"grid.{both[0]}", text)])
-    return value
+    columns = value if isinstance(value, Mapping) else {"value": value}
+    for name in point:
+        if name in columns:
+            text = f"the function returns a column {show(name)} that is also in the grid"
+            raise BadInput([Problem(f"grid.{name}", text)])
+    return columns
 
 
-def _columns(value: Any) -> Mapping[str, Any]:
-    return value if isinstance(value, Mapping) else {"value": value}
-
-
-def _frame(points: list[Point], values: list[Any]) -> pd.DataFrame:
-    results = [_columns(value) for value in values]
+def _frame(points: list[Point], results: list[Mapping[str, Any]]) -> pd.DataFrame:
     columns = dict.fromkeys(name for part in (points, results) for row in part for name in row)
     rows = [{**point, **result} for point, result in zip(points, results, strict=True)]
     return pd.DataFrame(rows, columns=list(columns))

@@ -76,18 +76,12 @@ def _import_all(modules: dict[str, Module]) -> dict[str, Any]:
             statements = modules[name].all_imports + modules[name].body
             _check_names(name, modules, {n for s in statements for n in defined_names(s.node)})
             continue
-        names |= {key: namespace[key] for key in _own_names(namespace)}
+        for key, value in namespace.items():
+            # Python adds the submodules to the package, where one could hide a function.
+            is_submodule = isinstance(value, ModuleType) and value.__name__.startswith(f"{NAME}.")
+            if not key.startswith("__") and not is_submodule:
+                names[key] = value
     return names
-
-
-def _own_names(namespace: dict[str, Any]) -> list[str]:
-    """Leave out submodules, which Python adds to the package and which could hide a function."""
-    return [
-        name
-        for name, value in namespace.items()
-        if not name.startswith("__")
-        and not (isinstance(value, ModuleType) and value.__name__.startswith(f"{NAME}."))
-    ]
 
 
 def _import(name: str, modules: dict[str, Module]) -> ModuleType:

@@ -168,12 +168,15 @@ def check_load_options(load: Answer) -> Feedback:
             raise Mistake(f"your options ask for {count!r} workers. {case.hint}")
         expected = parse_options(case.equivalent.split())
         workers, points = _run_replica_sets(options)
-        if difference := _first_difference(options, expected):
-            raise Mistake(
-                f"with the file {case.file} and {case.args or 'no flags'}, {difference}. "
-                f"The ReplicaSet controller ran {workers} workers. {case.hint}",
-                _plot({"expected": _run_replica_sets(expected)[1], "your options": points}),
-            )
+        actual = flags_of(options)
+        for name, flag in flags_of(expected).items():
+            if actual[name].value != flag.value:
+                raise Mistake(
+                    f"with the file {case.file} and {case.args or 'no flags'}, --{name} is "
+                    f"{actual[name].value!r} but should be {flag.value!r}. "
+                    f"The ReplicaSet controller ran {workers} workers. {case.hint}",
+                    _plot({"expected": _run_replica_sets(expected)[1], "your options": points}),
+                )
         series[f"{case.label}: {workers} workers"] = points
     return Feedback(
         True, "flags override the file, and the file overrides the defaults.", _plot(series)
@@ -204,16 +207,6 @@ def check_load_strictly(load: Answer) -> Feedback:
             feedback.plot,
         )
     return Feedback(True, f"{feedback.message} Misspelled fields are rejected.", feedback.plot)
-
-
-def _first_difference(
-    options: KubeControllerManagerOptions, expected: KubeControllerManagerOptions
-) -> str:
-    actual = flags_of(options)
-    for name, flag in flags_of(expected).items():
-        if actual[name].value != flag.value:
-            return f"--{name} is {actual[name].value!r} but should be {flag.value!r}"
-    return ""
 
 
 def _run_replica_sets(options: KubeControllerManagerOptions) -> tuple[int, list[tuple[float, int]]]:
