@@ -23,6 +23,7 @@ from kcm_lite.notebook._chapters.workloads import workload
 from kcm_lite.notebook._live import modules as _modules
 from kcm_lite.notebook._live.kernel import enable_live_cells
 from kcm_lite.notebook._plots import Plot, plot_steps
+from kcm_lite.viz.explorer import Control  # noqa: F401 (the chapters import it from here)
 
 __all__ = [
     "Plot",

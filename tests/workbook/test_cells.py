@@ -1,6 +1,7 @@
 """Reading cells, assembling them into modules, and applying a reader's edits."""
 
 import ast
+import re
 
 import pytest
 
@@ -85,3 +86,15 @@ def test_a_broken_example_blocks_only_the_examples_that_need_it():
     assert len(prerequisites(EXAMPLES, with_drafts(EXAMPLES, {"exercise": "def ("}), 4)) == 3
     with pytest.raises(SyntaxError, match="cell size"):
         prerequisites(EXAMPLES, with_drafts(EXAMPLES, {"size": "SIZE = ("}), 4)
+
+
+def test_the_notebook_package_has_every_name_that_the_chapters_import():
+    imports = [
+        statement
+        for cell in read_cells()
+        for statement in re.findall(
+            r"^from kcm_lite\.notebook import (?:\([^)]*\)|.*)", cell.source, re.MULTILINE
+        )
+    ]
+    assert imports
+    exec("\n".join(imports), {})
