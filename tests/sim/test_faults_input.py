@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.faults._runtime.plans import entry_of, read_plan
 from kcm_lite.sim.faults.types import (
     KINDS,
     CallError,
@@ -183,3 +184,9 @@ def test_what_would_be_over_already_cannot_be_injected() -> None:
 def test_the_error_for_a_missing_key_names_the_accepted_values():
     with pytest.raises(BadInput, match='"node" is missing; set it to a node name or a node number'):
         read_fault({"fault": "nodeDeath"})
+
+
+@pytest.mark.parametrize("seconds", [2, [1, 2], {"mean": 1}, {"median": 1, "p99": 2}])
+def test_a_fault_is_written_back_as_it_was_read(seconds):
+    entry = {"fault": "watchLag", "seconds": seconds}
+    assert [entry_of(fault) for fault in read_plan(entry)] == [entry]

@@ -8,8 +8,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields
 from typing import Any
 
-from msgspec.structs import asdict
-
 from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.sim._manifests.kinds import CustomKind, Unknown, resource_named
 from kcm_lite.sim.faults._runtime.injection import Injection
@@ -67,8 +65,10 @@ def entry_of(fault: Fault) -> dict[str, Any]:
         if (value := getattr(fault, field.name)) != field.default:
             if isinstance(value, Range):
                 value = [value.low, value.high]
-            elif isinstance(value, Exponential | LogNormal):
-                value = asdict(value)
+            elif isinstance(value, Exponential):
+                value = {"mean": value.mean}
+            elif isinstance(value, LogNormal):
+                value = {"median": value.median, "p99": value.p99}
             entry[camel(field.name)] = value
     return entry
 
