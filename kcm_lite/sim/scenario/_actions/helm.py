@@ -12,8 +12,7 @@ from dataclasses import dataclass, field, replace
 from weakref import WeakSet
 
 from kcm_lite.api._codec.yaml import Document
-from kcm_lite.api._objects.conditions import has_condition
-from kcm_lite.api.batch import Job, is_job_finished
+from kcm_lite.api.batch import Job, is_condition_true, is_job_finished
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import DeleteOptions, Object
@@ -398,7 +397,7 @@ class _Helm:
             uid = created.metadata.uid
             obj = [o for _, o in accepted_writes(self.cluster.trace) if o.metadata.uid == uid][-1]
         if isinstance(obj, Job) and is_job_finished(obj):
-            return "succeeded" if has_condition(obj, "Complete") else "failed"
+            return "succeeded" if is_condition_true(obj, "Complete") else "failed"
         if isinstance(obj, Pod) and is_pod_terminal(obj):
             return obj.status.phase.lower()
         return "running" if live else "failed"
