@@ -43,7 +43,7 @@ def is_ready(obj: _HasConditions) -> bool:
 
 
 def set_conditions(
-    conditions: Sequence[Condition], new: Condition, now: datetime
+    conditions: Sequence[Condition], new: Condition, now: datetime | None
 ) -> tuple[Condition, ...]:
     """Replace or append a condition. Its transition time is ``now`` if its status changes."""
     old = find_condition(conditions, new.type)
