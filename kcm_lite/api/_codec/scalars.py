@@ -79,13 +79,12 @@ def scalar_decoder(options: tuple[type, ...]) -> Decoder:
     """Return a decoder that accepts any of the given scalar types."""
     expected = " or ".join(option.__name__ for option in options)
     go_type = {"str": "string"}.get(expected, expected)
-    only = options[0] if len(options) == 1 else None
     int_or_string, decode_int32 = {*options} == {int, str}, int_decoder(32)
 
     def decode_scalar(raw: Any) -> Any:
         if int_or_string and type(raw) is int:
             return decode_int32(raw)
-        if type(raw) is only or type(raw) in options:
+        if type(raw) in options:
             return raw
         raise mismatch(expected, raw, go_type)
 

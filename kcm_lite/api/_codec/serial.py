@@ -146,9 +146,8 @@ def struct_decoder(cls: type[msgspec.Struct], unknown: Unknown) -> Decoder:
             if "Any" in repr(field.type) and field.encode_name in carried:
                 read = _checked(carried[field.encode_name], known_types[field.encode_name], read)
             plan[field.encode_name] = (field.name, read)
-    if issubclass(cls, Object):
-        plan |= {"apiVersion": ("", str), "kind": ("", str)}
     elsewhere = ("apiVersion", "kind") if issubclass(cls, Object) else ()  # class attributes
+    plan |= dict.fromkeys(elsewhere, ("", str))
     empty = frozen(cls())  # shared by all objects that omit this struct
 
     def decode_struct(raw: Any) -> Any:
@@ -210,10 +209,9 @@ def _checked(check: Check, type_name: str, read: Decoder = lambda raw: raw) -> D
 
 def _decoder(annotation: Any, unknown: Unknown) -> Decoder:
     """Return the decoder for a type annotation."""
-    marks: tuple[Any, ...] = ()
+    marks: list[Any] = []
     if typing.get_origin(annotation) is typing.Annotated:
-        annotation, *rest = typing.get_args(annotation)
-        marks = tuple(rest)
+        annotation, *marks = typing.get_args(annotation)
     if QUANTITY in marks:
         return decode_quantity
     origin, args = typing.get_origin(annotation), typing.get_args(annotation)

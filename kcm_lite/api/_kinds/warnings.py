@@ -100,9 +100,7 @@ def _about_finalizers(obj: Object, old: Object | None) -> Iterator[str]:
 
 def _about_name(obj: Object) -> Iterator[str]:
     where = "Pod names and hostnames" if obj.KIND in NAMES_PODS else "the Pod's hostname"
-    if (obj.KIND in NAMES_PODS or obj.KIND == "Pod") and (
-        detail := is_dns1123_label(obj.metadata.name)
-    ):
+    if obj.KIND in (*NAMES_PODS, "Pod") and (detail := is_dns1123_label(obj.metadata.name)):
         yield (
             f"metadata.name: this is used in {where}, which can result in surprising behavior;"
             f" a DNS label is recommended: [{' '.join(detail)}]"
