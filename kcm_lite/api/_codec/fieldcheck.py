@@ -217,15 +217,18 @@ def _schema_union(kind: str, reading: Reading) -> Check:
 def _each(kind: str, reading: Reading) -> Check:
     """Return the check for a list or a map."""
     item, is_list = _check_of(kind[2:], reading), kind[:2] == "[]"
-    accepted: tuple[type, ...] = (list, tuple) if is_list else (dict, Mapping)  # dict is faster
     # A null item of a list is an empty struct, which may lack required fields.
     empty: Any = {} if is_list and is_struct(kind[2:]) else None
 
     def check(raw: Any) -> Sequence[DecodeError]:
-        if not isinstance(raw, accepted):
+        if is_list and isinstance(raw, list | tuple):
+            items: Iterable[tuple[object, object]] = enumerate(raw)
+        elif not is_list and (type(raw) is dict or isinstance(raw, Mapping)):  # fast path for dict
+            items = raw.items()
+        else:
             return (mismatch("list", raw, kind) if is_list else mismatch("map", raw),)
         found: list[DecodeError] = []
-        for key, value in enumerate(raw) if is_list else raw.items():
+        for key, value in items:
             value = empty if value is None else value
             if value is not None and (errors := item(value)):
                 found += [error.inside(f"[{key}]") for error in errors]
