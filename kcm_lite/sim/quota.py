@@ -42,8 +42,6 @@ class QuotaLoop:
     """Watches quotas and the objects that they track.
 
     Args:
-        server: The API server.
-        clock: The clock used to schedule updates.
         delay: Seconds between a change and the resulting status update.
     """
 

@@ -253,9 +253,9 @@ class Occupancy:
 
     def _unindex(self, info: PodInfo, pod: Pod) -> None:
         for label in pod.metadata.labels.items():
-            if label[0] in self._indexed_keys:
-                del self._pods_by_label[label][info]
-                if not self._pods_by_label[label]:
+            if pods := self._pods_by_label.get(label):
+                del pods[info]
+                if not pods:
                     del self._pods_by_label[label]
 
     def _bound(self) -> Iterator[PodInfo]:
