@@ -82,16 +82,15 @@ def _on_node(adc: AttachDetach, old: Node | None, new: Node) -> None:
             _on_pod(adc, None, pod)
     if old is None or _inputs(old) != _inputs(new):
         _enqueue(adc, *storage.volumes_attached(new))
-        _enqueue(adc, *(volume for volume, nodes in adc.progress.items() if name in nodes))
+        _enqueue(adc, *(volume for volume, nodes in adc.placements.items() if name in nodes))
 
 
 def _on_node_deleted(adc: AttachDetach, deleted: Node | Tombstone[Node]) -> None:
     """Remember what a deleted node had mounted, because the machine may still be running."""
     node = last_state(deleted)
-    name = node.metadata.name
     for volume in storage.volumes_in_use(node):
-        if name in adc.progress.get(volume, ()):
-            adc.abandoned.add((volume, name))
+        if placement := adc.placements.get(volume, {}).get(node.metadata.name):
+            placement.abandoned = True
     _on_node(adc, None, node)
 
 
@@ -134,7 +133,7 @@ def build(context: ControllerContext) -> Run:
         adc.deleted.discard(attachment.metadata.uid)
         if volumes.indexer.get(source_of(attachment)) is None:
             node = storage.spec_of(attachment).get("nodeName")
-            _enqueue(adc, *(volume for volume, nodes in adc.progress.items() if node in nodes))
+            _enqueue(adc, *(volume for volume, nodes in adc.placements.items() if node in nodes))
 
     def watch_pods_and_nodes() -> None:
         """Subscribe once the caches have synced, because these handlers read them."""

@@ -15,18 +15,29 @@ from kcm_lite.reconcile.loop import ControlLoop
 
 
 @dataclass(slots=True)
-class Progress:
-    """What the controller remembers about a volume on a node, until the goal changes.
+class Placement:
+    """A volume on one node: the pods that need it there, and its VolumeAttachment, if any.
+
+    The goal is to attach the volume if there are such pods, and otherwise to detach it.
 
     Attributes:
-        desired: Whether the goal is to attach the volume, or to detach it.
-        since: When the controller started to wait for that goal.
+        name: The volume's unique name.
+        since: When the controller started to wait for the current goal.
+        volume_name: The PersistentVolume through which the pods use the volume.
+        multi_attach: Whether that PersistentVolume can be attached to several nodes.
+        abandoned: Whether the volume was in use when the node was deleted.
         reported: The UID of a pod and the subject of each event that it has been sent.
         timer: Requeues the volume when the wait times out.
     """
 
-    desired: bool
+    name: str
+    node: str
+    attachment: OpenObject | None
     since: float
+    pods: list[Pod] = field(default_factory=list)
+    volume_name: str = ""
+    multi_attach: bool = False
+    abandoned: bool = False
     reported: set[tuple[str, str]] = field(default_factory=set)
     timer: TimerHandle | None = None
 
@@ -38,9 +49,8 @@ class AttachDetach:
     Attributes:
         force_detach: Whether to detach a mounted volume from an unhealthy node after a timeout.
         verify: Whether to attach a volume again if its VolumeAttachment disappears.
-        progress: The progress of each volume, by unique name and then by node.
+        placements: The result of each volume's last sync, by unique name and then by node.
         deleted: The UIDs of the deleted VolumeAttachments that may still be in the cache.
-        abandoned: The unique name and node of each volume that was in use on a deleted node.
     """
 
     loop: ControlLoop
@@ -52,9 +62,8 @@ class AttachDetach:
     attachments: MutationCache[OpenObject]
     force_detach: bool
     verify: bool
-    progress: dict[str, dict[str, Progress]] = field(default_factory=dict)
+    placements: dict[str, dict[str, Placement]] = field(default_factory=dict)
     deleted: set[str] = field(default_factory=set)
-    abandoned: set[tuple[str, str]] = field(default_factory=set)
 
 
 def by_unique_name(volume: OpenObject) -> tuple[str, ...]:

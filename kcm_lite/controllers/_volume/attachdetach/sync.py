@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import dataclass, field
 
 from kcm_lite.api._objects import storage
 from kcm_lite.api._objects.conditions import is_ready
@@ -13,7 +12,7 @@ from kcm_lite.api.errors import AlreadyExists, NotFound, StatusError
 from kcm_lite.api.meta import ObjectMeta, OpenObject
 from kcm_lite.controllers._volume.attachdetach.state import (
     AttachDetach,
-    Progress,
+    Placement,
     attachment_name,
     by_source,
     by_unique_name,
@@ -27,49 +26,34 @@ _MAX_WAIT_FOR_UNMOUNT = 6 * 60.0
 _ATTACH_TIMEOUT = 2 * 60.0
 
 
-@dataclass(slots=True)
-class _Placement:
-    """A volume on one node: the pods that need it there, and its VolumeAttachment, if any.
-
-    Attributes:
-        name: The volume's unique name.
-        volume: The PersistentVolume through which the pods use it, or None if no pod does.
-    """
-
-    name: str
-    node: str
-    attachment: OpenObject | None
-    volume: OpenObject | None = None
-    pods: list[Pod] = field(default_factory=list)
-
-
 async def sync_volume(adc: AttachDetach, name: str) -> None:
     """Detach the volume with this unique name where no pod needs it, and attach it elsewhere."""
     placements = _placements(adc, name)
-    _update_progress(adc, name, placements)
+    _replace_placements(adc, name, placements)
     errors = []
     for placement in sorted(placements, key=lambda placement: bool(placement.pods)):
         try:
-            if placement.volume is None:
-                await _detach(adc, placement)
+            if placement.pods:
+                await _attach(adc, placement, placements)
             else:
-                await _attach(adc, placement, placement.volume, placements)
+                await _detach(adc, placement)
         except (StatusError, OSError) as error:  # one node must not hold up the others
             errors.append(error)
     if errors:
         raise errors[0]
 
 
-def _placements(adc: AttachDetach, name: str) -> list[_Placement]:
+def _placements(adc: AttachDetach, name: str) -> list[Placement]:
     """Return every node on which a volume is attached, being attached, or needed."""
-    found: dict[str, _Placement] = {}
+    found: dict[str, Placement] = {}
 
-    def on(node: str) -> _Placement:
+    def on(node: str) -> Placement:
         if node not in found:
-            found[node] = _Placement(name, node, adc.attachments.get(attachment_name(name, node)))
+            attachment = adc.attachments.get(attachment_name(name, node))
+            found[node] = Placement(name, node, attachment, adc.loop.clock.time())
         return found[node]
 
-    for node_name in adc.progress.get(name, ()):  # in case the PersistentVolume is gone
+    for node_name in adc.placements.get(name, ()):  # in case the PersistentVolume is gone
         on(node_name)
     for attached_to in adc.nodes.select(storage.volumes_attached, name):
         on(attached_to.metadata.name)
@@ -79,57 +63,56 @@ def _placements(adc: AttachDetach, name: str) -> list[_Placement]:
         for pod in consumers(adc, volume):
             placement, node = on(pod.spec.node_name), adc.nodes.get(pod.spec.node_name)
             if placement.attachment is not None or (node is not None and is_managed(node)):
-                placement.volume = volume
+                placement.volume_name = volume.metadata.name
+                placement.multi_attach = storage.allows_multi_attach(volume)
                 placement.pods.append(pod)
     return [p for p in found.values() if p.pods or p.attachment or _is_listed(adc, p)]
 
 
-def _update_progress(adc: AttachDetach, name: str, placements: list[_Placement]) -> None:
-    """Cancel a volume's timers, and start over on each node where the goal has changed."""
-    earlier = adc.progress.pop(name, {})
-    for progress in earlier.values():
-        if progress.timer is not None:
-            progress.timer.cancel()
-    for placement in placements:
-        kept, desired = earlier.pop(placement.node, None), bool(placement.pods)
-        if kept is None or kept.desired != desired:
-            kept = Progress(desired, adc.loop.clock.time())
-        adc.progress.setdefault(name, {})[placement.node] = kept
-    adc.abandoned.difference_update((name, node) for node in earlier)
+def _replace_placements(adc: AttachDetach, name: str, placements: list[Placement]) -> None:
+    """Cancel a volume's timers, and continue to wait on each node where the goal is the same."""
+    earlier = adc.placements.pop(name, {})
+    for old in earlier.values():
+        if old.timer is not None:
+            old.timer.cancel()
+    for new in placements:
+        adc.placements.setdefault(name, {})[new.node] = new
+        if new.node in earlier:
+            old = earlier[new.node]
+            new.abandoned = old.abandoned
+            if bool(old.pods) == bool(new.pods):
+                new.since, new.reported = old.since, old.reported
 
 
-def _timed_out(adc: AttachDetach, placement: _Placement, seconds: float) -> bool:
+def _timed_out(adc: AttachDetach, placement: Placement, seconds: float) -> bool:
     """Return whether the wait has lasted this long. If not, requeue the volume for that time."""
-    progress, clock = adc.progress[placement.name][placement.node], adc.loop.clock
-    left = round(progress.since + seconds - clock.time(), 6)
+    left = round(placement.since + seconds - adc.loop.clock.time(), 6)
     if left > 0:
-        progress.timer = clock.call_later(left, adc.loop.queue.add, placement.name)
+        placement.timer = adc.loop.clock.call_later(left, adc.loop.queue.add, placement.name)
     return left <= 0
 
 
 # --- attaching ------------------------------------------------------------------------------------
 
 
-async def _attach(
-    adc: AttachDetach, placement: _Placement, volume: OpenObject, placements: list[_Placement]
-) -> None:
+async def _attach(adc: AttachDetach, placement: Placement, placements: list[Placement]) -> None:
     """Take the next step towards a volume that is attached and listed in the node's status."""
     attachment = placement.attachment
     if not adc.verify and _is_listed(adc, placement):
         return
     if attachment is not None and _is_attached(adc, attachment):
         if not _is_listed(adc, placement) and await _set_listed(adc, placement, True):
-            message = f'AttachVolume.Attach succeeded for volume "{volume.metadata.name}" '
+            message = f'AttachVolume.Attach succeeded for volume "{placement.volume_name}" '
             for pod in placement.pods:
                 adc.loop.recorder.event(pod, "Normal", "SuccessfulAttachVolume", message)
         return
     others = [other for other in placements if other is not placement and _holds_volume(other)]
     if attachment is not None:
-        _report_attacher(adc, placement, volume, attachment)
-    elif others and not storage.allows_multi_attach(volume):
-        _report_multi_attach(adc, placement, volume, others)
+        _report_attacher(adc, placement, attachment)
+    elif others and not placement.multi_attach:
+        _report_multi_attach(adc, placement, others)
     else:
-        await _create_attachment(adc, placement, volume)
+        await _create_attachment(adc, placement)
     if _is_listed(adc, placement):  # the attachment was deleted, or the attacher lost the volume
         await _set_listed(adc, placement, False)
 
@@ -143,7 +126,7 @@ def _is_attached(adc: AttachDetach, attachment: OpenObject) -> bool:
     return bool((attachment.status or {}).get("attached")) and not _is_deleted(adc, attachment)
 
 
-def _holds_volume(placement: _Placement) -> bool:
+def _holds_volume(placement: Placement) -> bool:
     """Whether a volume is on a node, or may be, because the attacher has not reported a failure."""
     if placement.attachment is None:
         return False
@@ -151,11 +134,11 @@ def _holds_volume(placement: _Placement) -> bool:
     return bool(status.get("attached")) or not status.get("attachError")
 
 
-async def _create_attachment(adc: AttachDetach, placement: _Placement, volume: OpenObject) -> None:
+async def _create_attachment(adc: AttachDetach, placement: Placement) -> None:
     spec = {
         "attacher": driver_and_handle(placement.name)[0],
         "nodeName": placement.node,
-        "source": {"persistentVolumeName": volume.metadata.name},
+        "source": {"persistentVolumeName": placement.volume_name},
     }
     name, client = attachment_name(placement.name, placement.node), adc.loop.client
     attachment = storage.VOLUME_ATTACHMENT(metadata=ObjectMeta(name=name), extra={"spec": spec})
@@ -165,12 +148,10 @@ async def _create_attachment(adc: AttachDetach, placement: _Placement, volume: O
     except AlreadyExists:
         attachment = await client.get(storage.VOLUME_ATTACHMENT, "", name)
     placement.attachment = adc.attachments.record(attachment)
-    adc.progress[placement.name][placement.node].since = adc.loop.clock.time()
+    placement.since = adc.loop.clock.time()
 
 
-def _report_attacher(
-    adc: AttachDetach, placement: _Placement, volume: OpenObject, attachment: OpenObject
-) -> None:
+def _report_attacher(adc: AttachDetach, placement: Placement, attachment: OpenObject) -> None:
     """Tell the pods if the external attacher has failed or does not respond."""
     if _is_deleted(adc, attachment):
         return
@@ -182,14 +163,12 @@ def _report_attacher(
             f"to attach volume {handle}"
         )
     if problem:
-        message = f'AttachVolume.Attach failed for volume "{volume.metadata.name}" : {problem}'
+        message = f'AttachVolume.Attach failed for volume "{placement.volume_name}" : {problem}'
         for pod in placement.pods:
             _warn_once(adc, placement, pod, problem, message)
 
 
-def _report_multi_attach(
-    adc: AttachDetach, placement: _Placement, volume: OpenObject, others: list[_Placement]
-) -> None:
+def _report_multi_attach(adc: AttachDetach, placement: Placement, others: list[Placement]) -> None:
     """Tell the pods that another node has the volume, unless it is being attached or detached."""
     adc.loop.decide(placement.name, "wait", f"the volume is attached to {others[0].node}")
     if not any(other.attachment and _is_attached(adc, other.attachment) for other in others):
@@ -203,23 +182,22 @@ def _report_multi_attach(
         problem = "exclusively attached to one node and can't be attached to another"
         if users:
             problem = f"used by {' and '.join(parts)}"
-        subject = f'Multi-Attach error for volume "{volume.metadata.name}"'
+        subject = f'Multi-Attach error for volume "{placement.volume_name}"'
         _warn_once(adc, placement, pod, subject, f"{subject} Volume is already {problem}")
 
 
 def _warn_once(
-    adc: AttachDetach, placement: _Placement, pod: Pod, subject: str, message: str
+    adc: AttachDetach, placement: Placement, pod: Pod, subject: str, message: str
 ) -> None:
-    reported = adc.progress[placement.name][placement.node].reported
-    if (pod.metadata.uid, subject) not in reported:
-        reported.add((pod.metadata.uid, subject))
+    if (pod.metadata.uid, subject) not in placement.reported:
+        placement.reported.add((pod.metadata.uid, subject))
         adc.loop.recorder.event(pod, "Warning", "FailedAttachVolume", message)
 
 
 # --- detaching ------------------------------------------------------------------------------------
 
 
-async def _detach(adc: AttachDetach, placement: _Placement) -> None:
+async def _detach(adc: AttachDetach, placement: Placement) -> None:
     """Delete a volume's VolumeAttachment, once the node has unmounted it or is given up on."""
     name, attachment = placement.name, placement.attachment
     if attachment is None or _is_deleted(adc, attachment):
@@ -229,9 +207,7 @@ async def _detach(adc: AttachDetach, placement: _Placement) -> None:
     if _is_in_tree(adc, attachment):
         return
     node = adc.nodes.get(placement.node)
-    mounted = (
-        name in storage.volumes_in_use(node) if node else (name, placement.node) in adc.abandoned
-    )
+    mounted = name in storage.volumes_in_use(node) if node else placement.abandoned
     reason = _reason_to_force(adc, placement, node) if mounted else ""
     if mounted and not reason:
         adc.loop.decide(name, "wait", f"{placement.node} has not unmounted the volume")
@@ -255,7 +231,7 @@ def _is_in_tree(adc: AttachDetach, attachment: OpenObject) -> bool:
     return not source_of(attachment) or (volume is not None and not storage.unique_name(volume))
 
 
-def _reason_to_force(adc: AttachDetach, placement: _Placement, node: Node | None) -> str:
+def _reason_to_force(adc: AttachDetach, placement: Placement, node: Node | None) -> str:
     """Return why a volume that may still be mounted is detached anyway, or an empty string."""
     if node is not None and any(taint.key == OUT_OF_SERVICE_TAINT for taint in node.spec.taints):
         return f"{placement.node} is out of service"
@@ -268,12 +244,12 @@ def _reason_to_force(adc: AttachDetach, placement: _Placement, node: Node | None
 # --- the node's status ----------------------------------------------------------------------------
 
 
-def _is_listed(adc: AttachDetach, placement: _Placement) -> bool:
+def _is_listed(adc: AttachDetach, placement: Placement) -> bool:
     node = adc.nodes.get(placement.node)
     return node is not None and placement.name in storage.volumes_attached(node)
 
 
-async def _set_listed(adc: AttachDetach, placement: _Placement, listed: bool) -> Node | None:
+async def _set_listed(adc: AttachDetach, placement: Placement, listed: bool) -> Node | None:
     """Add a volume to a node's ``volumesAttached`` or remove it, and return the live node."""
     if (node := adc.nodes.get(placement.node)) is None:
         return None
