@@ -5,7 +5,8 @@ See: chapter *Autoscaling*; upstream ``computeReplicasForMetric`` and what it ca
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from contextlib import contextmanager
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -82,6 +83,15 @@ def failure_text(metric: MetricSpec, failure: MetricFailure) -> str:
     return "".join(f"failed to get {part}: " for part in what) + str(failure)
 
 
+@contextmanager
+def _error_prefix(prefix: str) -> Iterator[None]:
+    """Put ``prefix`` in front of the message of a ``ValueError``."""
+    try:
+        yield
+    except ValueError as error:
+        raise ValueError(f"{prefix}{error}") from error
+
+
 def milli(amount: str | int | float | None) -> int:
     """Convert a quantity to milli-units."""
     return parse_quantity(amount or 0).milli_value()
@@ -101,11 +111,11 @@ async def _resource(hc: HorizontalController, state: SyncState, metric: MetricSp
     assert source is not None
     name, target, container = source.name, source.target, getattr(source, "container", "")
     what = "utilization" if target.average_value is None else "usage"
-    try:
-        found = await _pod_metrics(hc, state, name, container)
+    with _error_prefix(f"failed to get {name} {what}: "):
+        with _error_prefix(f"unable to get metrics for resource {name}: "):
+            namespace = state.hpa.metadata.namespace
+            found = await hc.metrics.resource(name, namespace, state.selector, container)
         replicas, usage = _of_pods(hc, state, found, target, name, container)
-    except ValueError as error:
-        raise ValueError(f"failed to get {name} {what}: {error}") from error
     current = MetricValueStatus(
         average_value=quantity(usage.average, "binary" if name == "memory" else "decimal"),
         average_utilization=usage.utilization if what == "utilization" else None,
@@ -119,17 +129,6 @@ async def _resource(hc: HorizontalController, state: SyncState, metric: MetricSp
     if what == "usage":
         return Proposal(replicas, f"{name} resource", metric_status)
     return Proposal(replicas, f"{kind} utilization (percentage of request)", metric_status)
-
-
-async def _pod_metrics(
-    hc: HorizontalController, state: SyncState, name: str, container: str
-) -> Mapping[str, PodMetric]:
-    try:
-        return await hc.metrics.resource(
-            name, state.hpa.metadata.namespace, state.selector, container
-        )
-    except ValueError as error:
-        raise ValueError(f"unable to get metrics for resource {name}: {error}") from error
 
 
 def _of_pods(
@@ -163,15 +162,12 @@ async def _pods(hc: HorizontalController, state: SyncState, metric: MetricSpec) 
     source = metric.pods
     assert source is not None
     name, labels = source.metric.name, label_selector_as_selector(source.metric.selector)
-    try:
+    with _error_prefix(f"unable to get metric {name}: "):
         found = await hc.metrics.pods(name, state.hpa.metadata.namespace, state.selector, labels)
-    except ValueError as error:
-        raise ValueError(f"unable to get metric {name}: {error}") from error
     replicas, usage = _of_pods(hc, state, found, source.target)
     current = MetricValueStatus(average_value=quantity(usage.average))
     status = NamedMetricStatus(metric=source.metric, current=current)
-    metric_status = MetricStatus(type=metric.type, pods=status)
-    return Proposal(replicas, f"pods metric {name}", metric_status)
+    return Proposal(replicas, f"pods metric {name}", MetricStatus(type=metric.type, pods=status))
 
 
 # ---- object and external metrics
@@ -183,28 +179,21 @@ async def _object(hc: HorizontalController, state: SyncState, metric: MetricSpec
     assert source is not None
     name, ref, where = source.metric.name, source.described_object, state.hpa.metadata.namespace
     labels = label_selector_as_selector(source.metric.selector)
-    shared = source.target.type == "AverageValue"
-    if _object_target(source.target) is None:
+    target, shared = source.target, source.target.type == "AverageValue"
+    # Validation does not ensure that the value for the target's type is set.
+    if {"Value": target.value, "AverageValue": target.average_value}.get(target.type) is None:
         lack = "neither a value target nor an average value target was set"
         raise ValueError(f"invalid object metric source: {lack}")
-    try:
+    prefix = f"unable to get metric {name}: {ref.kind} on {where} {ref.name}/"
+    if hc.gates.fixed_object_error:
+        prefix = f"unable to get metric {name} on {ref.kind} {where}/{ref.name}: "
+    with _error_prefix(prefix):
         total = await hc.metrics.object(name, where, ref, labels)
-    except ValueError as error:
-        text = f"unable to get metric {name}: {ref.kind} on {where} {ref.name}/{error}"
-        if hc.gates.fixed_object_error:
-            text = f"unable to get metric {name} on {ref.kind} {where}/{ref.name}: {error}"
-        raise ValueError(text) from error
-    replicas, current = _of_total(state, total, source.target, shared=shared)
+    replicas, current = _of_total(state, total, target, shared=shared)
     status = ObjectMetricStatus(metric=source.metric, current=current, described_object=ref)
     kind = "external" if shared else ref.kind  # matches upstream's wording
     title = f"{name}({selector_text(source.metric.selector)})" if shared else name
-    metric_status = MetricStatus(type=metric.type, object=status)
-    return Proposal(replicas, f"{kind} metric {title}", metric_status)
-
-
-def _object_target(target: MetricTarget) -> str | int | float | None:
-    """Return the value for a target's type. Validation does not ensure that it is set."""
-    return {"Value": target.value, "AverageValue": target.average_value}.get(target.type)
+    return Proposal(replicas, f"{kind} metric {title}", MetricStatus(type="Object", object=status))
 
 
 async def _external(hc: HorizontalController, state: SyncState, metric: MetricSpec) -> Proposal:
@@ -213,13 +202,9 @@ async def _external(hc: HorizontalController, state: SyncState, metric: MetricSp
     assert source is not None
     name, where = source.metric.name, state.hpa.metadata.namespace
     selector = selector_text(source.metric.selector)
-    try:
-        values = await hc.metrics.external(
-            name, where, label_selector_as_selector(source.metric.selector)
-        )
-    except ValueError as error:
-        text = f"unable to get external metric {where}/{name}/{selector}: {error}"
-        raise ValueError(text) from error
+    with _error_prefix(f"unable to get external metric {where}/{name}/{selector}: "):
+        labels = label_selector_as_selector(source.metric.selector)
+        values = await hc.metrics.external(name, where, labels)
     shared = source.target.average_value is not None
     replicas, current = _of_total(state, min(sum(values), MAX_INT64), source.target, shared=shared)
     status = NamedMetricStatus(metric=source.metric, current=current)

@@ -76,16 +76,11 @@ async def reconcile_autoscaler(hc: HorizontalController, hpa: HorizontalPodAutos
         await report_failure(hc, hpa, state.hpa)
         hc.recorder.event(state.hpa, "Warning", "FailedComputeMetricsReplicas", str(error))
         raise
-    if recommended.replicas != current:
+    rescaled = recommended.replicas != current
+    if rescaled:
         await rescale(hc, hpa, state, recommended)
         note_scaling(memory, hpa.spec.behavior, current, recommended.replicas, hc.clock.time())
-    set_replicas(
-        hc,
-        state,
-        recommended.replicas,
-        recommended.metrics,
-        rescaled=recommended.replicas != current,
-    )
+    set_replicas(hc, state, recommended.replicas, recommended.metrics, rescaled=rescaled)
     await update_status(hc, hpa, state.hpa)
 
 

@@ -82,7 +82,10 @@ def find_pods(hc: HorizontalController, view: SyncState) -> None:
         message = "couldn't convert selector into a corresponding internal selector object"
         raise _unusable(hc, view, "InvalidSelector", f"{message}: {error}") from error
     if not text:
-        raise _unusable(hc, view, "SelectorRequired", "selector is required")
+        hc.recorder.event(view.hpa, "Warning", "SelectorRequired", "selector is required")
+        message = "the HPA target's scale is missing a selector"
+        set_condition(hc, view, SCALING_ACTIVE, False, "InvalidSelector", message)
+        raise ValueError("selector is required")
     key = object_key(view.hpa)
     hc.memory.setdefault(key, Memory()).selector = selector
     pods = select(hc.pods.indexer, meta.namespace, selector)
@@ -102,13 +105,7 @@ def find_pods(hc: HorizontalController, view: SyncState) -> None:
 
 def _unusable(hc: HorizontalController, state: SyncState, reason: str, message: str) -> ValueError:
     hc.recorder.event(state.hpa, "Warning", reason, message)
-    condition_message = message
-    if reason == "SelectorRequired":
-        reason, condition_message = (
-            "InvalidSelector",
-            "the HPA target's scale is missing a selector",
-        )
-    set_condition(hc, state, SCALING_ACTIVE, False, reason, condition_message)
+    set_condition(hc, state, SCALING_ACTIVE, False, reason, message)
     return ValueError(message)
 
 

@@ -81,9 +81,6 @@ class HorizontalController:
 
     Attributes:
         client: The API client for scale subresources and status updates.
-        metrics: The metrics client.
-        autoscalers: The HPA cache.
-        pods: The pod cache.
         queue: The keys of HPAs. Each key is requeued after the sync period.
         memory: The history of each HPA, by key.
         kinds: The possible target kinds, including custom resources.
