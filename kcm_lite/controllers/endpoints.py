@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from hashlib import md5
@@ -35,7 +36,7 @@ from kcm_lite.clock import Clock
 from kcm_lite.controllers._setup.gates import ENDPOINTS, EndpointsGates
 from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_selector
 from kcm_lite.reconcile._sync.decisions import record_decision
-from kcm_lite.reconcile._sync.endpoints import per_template, stamped
+from kcm_lite.reconcile._sync.endpoints import stamped
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.podutil import is_pod_ready
@@ -89,7 +90,11 @@ def _listing(service: Service, pod: Pod) -> tuple[EndpointAddress, bool] | None:
     ips = addresses_of(pod, (service.spec.ip_families or ("IPv4",))[0])
     if not (can_be_reached(pod, terminating=publish_not_ready) and ips):
         return None
-    return _address(service, pod, ips[0]), publish_not_ready or is_pod_ready(pod)
+    meta, node = pod.metadata, pod.spec.node_name
+    ref = ObjectReference(kind="Pod", namespace=meta.namespace, name=meta.name, uid=meta.uid)
+    hostname = pod.spec.hostname if has_hostname(pod, service) else ""
+    address = EndpointAddress(ip=ips[0], hostname=hostname, node_name=node, target_ref=ref)
+    return address, publish_not_ready or is_pod_ready(pod)
 
 
 def repacked(subsets: Subsets) -> Subsets:
@@ -117,8 +122,8 @@ def _group_ports(behind: _AddressesByPort) -> Subsets:
         groups.setdefault(key, (addresses, []))[1].extend([port] if port else [])
     subsets = [
         EndpointSubset(
-            addresses=_sorted(addresses.items(), ready=True),
-            not_ready_addresses=_sorted(addresses.items(), ready=False),
+            addresses=_sorted(addresses, ready=True),
+            not_ready_addresses=_sorted(addresses, ready=False),
             ports=tuple(ports),
         )
         for addresses, ports in groups.values()
@@ -138,17 +143,8 @@ def _ports(service: Service, pod: Pod) -> list[SubsetPort | None]:
     ]
 
 
-def _address(service: Service, pod: Pod, ip: str) -> EndpointAddress:
-    meta = pod.metadata
-    ref = ObjectReference(kind="Pod", namespace=meta.namespace, name=meta.name, uid=meta.uid)
-    name = pod.spec.hostname if has_hostname(pod, service) else ""
-    return EndpointAddress(ip=ip, hostname=name, node_name=pod.spec.node_name, target_ref=ref)
-
-
-def _sorted(
-    found: Iterable[tuple[EndpointAddress, bool]], *, ready: bool
-) -> tuple[EndpointAddress, ...]:
-    return tuple(sorted([a for a, is_ready in found if is_ready == ready], key=_order))
+def _sorted(addresses: dict[EndpointAddress, bool], *, ready: bool) -> tuple[EndpointAddress, ...]:
+    return tuple(sorted([a for a, is_ready in addresses.items() if is_ready == ready], key=_order))
 
 
 def _order(address: EndpointAddress) -> tuple[str, str]:
@@ -184,12 +180,11 @@ class _AddressTracker:
         feed = CandidateFeed(pods, service.metadata.namespace, service.spec.selector)
         self._pods = Projection(feed, self._row)
         self._groups = SortedGroups[EndpointAddress]()
-        self._ports = per_template(lambda pod: tuple(_ports(service, pod)))
 
     def _row(self, pod: Pod, rank: int) -> tuple[object, object, EndpointAddress] | None:
         """Return the group, the sort key and the address of a pod that has an address."""
         found = _listing(self.service, pod) if selects(self.service, pod) else None
-        if found is None or not (ports := self._ports(pod)):
+        if found is None or not (ports := tuple(_ports(self.service, pod))):
             return None
         address, ready = found
         return (ports, ready), (*_order(address), rank), address
@@ -277,7 +272,8 @@ async def sync_service(ec: EndpointsController, key: str) -> None:
         desired = tuple(replace(s, ports=tuple(sorted(s.ports, key=_port_hash))) for s in desired)
     if old is not None and is_up_to_date(old, service, desired):
         return
-    meta = old.metadata if old is not None else _meta(service)
+    namespace, name = split_key(key)
+    meta = ObjectMeta(name=name, namespace=namespace) if old is None else old.metadata
     annotations = annotated(dict(meta.annotations), changed)
     annotations.pop(OVER_CAPACITY, None)
     subsets = truncated(desired)
@@ -296,10 +292,6 @@ def _desired_subsets(ec: EndpointsController, service: Service) -> Subsets:
         if (subsets := ec._trackers[key].subsets()) is not None:
             return subsets
     return subsets_of(service, pods_of(service, pods), ec.entries)
-
-
-def _meta(service: Service) -> ObjectMeta:
-    return ObjectMeta(name=service.metadata.name, namespace=service.metadata.namespace)
 
 
 def is_up_to_date(old: Endpoints, service: Service, whole: Subsets) -> bool:
@@ -352,8 +344,7 @@ async def write(
         ec.recorder.event(new, "Warning", reason, f"Failed to {verb} {what} {key}: {error}")
         raise
     ready, waiting = _counts(new.subsets)
-    text = f"{ready} ready, {waiting} not ready"
-    record_decision(ec, AGENT, key, "addresses", text)
+    record_decision(ec, AGENT, key, "addresses", f"{ready} ready, {waiting} not ready")
 
 
 async def _delete_endpoints(ec: EndpointsController, key: str) -> None:
@@ -362,10 +353,8 @@ async def _delete_endpoints(ec: EndpointsController, key: str) -> None:
     ec.entries.forget(key)
     ec._trackers.pop(key, None)
     ec.stale.pop(key, None)
-    try:
+    with suppress(NotFound):
         await ec.client.delete(Endpoints, *split_key(key))
-    except NotFound:
-        return
 
 
 def _check_leftover_endpoints(ec: EndpointsController) -> None:

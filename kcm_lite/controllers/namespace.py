@@ -167,8 +167,8 @@ async def delete_all_of(
         reason += f", with finalizers {', '.join(finalizers)}"
     record_decision(nc, AGENT, name, "wait", reason)
     if not (seconds or finalizers):
-        group, _, version = f"/{kind.api_version}".rpartition("/")
-        gvr = f"{group.removeprefix('/')}/{version}, Resource={kind.plural}"
+        group, _, version = kind.api_version.rpartition("/")
+        gvr = f"{group}/{version}, Resource={kind.plural}"
         left.errors.append(f"unexpected items still remain in namespace: {name} for gvr: {gvr}")
 
 

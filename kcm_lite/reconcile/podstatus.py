@@ -6,7 +6,6 @@ See: upstream ``pkg/api/v1/pod`` (UpdatePodCondition) and ``pkg/util/pod`` (Patc
 from __future__ import annotations
 
 from datetime import datetime
-from functools import cache
 from typing import Any
 
 from kcm_lite.api._codec.serial import to_wire
@@ -21,14 +20,9 @@ NODE_NAME_INDEX = "spec.nodeName"
 """The name of the index of pods by node."""
 
 
-@cache
-def _under(node: str) -> tuple[str, ...]:
-    return (node,) if node else ()  # cached, so all pods on a node share one tuple
-
-
 def index_by_node_name(pod: Pod) -> tuple[str, ...]:
     """Return a pod's `NODE_NAME_INDEX` keys: its node name, if it has been scheduled."""
-    return _under(pod.spec.node_name)
+    return (pod.spec.node_name,) if pod.spec.node_name else ()
 
 
 def update_pod_condition(status: PodStatus, condition: Condition, now: datetime) -> PodStatus:

@@ -11,7 +11,7 @@ from functools import lru_cache
 from ipaddress import ip_address
 from typing import Generic, TypeVar
 
-from kcm_lite.api._objects.memo import MOST_KNOWN, by_identity
+from kcm_lite.api._objects.memo import MOST_KNOWN
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.services import Service, ServicePort
@@ -141,7 +141,7 @@ def services_to_update(
         pod = new if new is not None else old
         return () if pod is None else services_of(pod, services)
     changed = _reachability_changed(old, new)
-    same_host = old.spec is new.spec or _host(old) == _host(new)
+    same_host = old.spec.hostname == new.spec.hostname and old.spec.subdomain == new.spec.subdomain
     if same_host and old.metadata.labels == new.metadata.labels:
         return services_of(new, services) if changed else ()
     before, now = services_of(old, services), services_of(new, services)
@@ -158,10 +158,6 @@ def _reachability_changed(old: Pod, new: Pod) -> bool:
         or old.status.pod_ips != new.status.pod_ips
         or is_pod_ready(old) != is_pod_ready(new)
     )
-
-
-def _host(pod: Pod) -> tuple[str, str]:
-    return pod.spec.hostname, pod.spec.subdomain
 
 
 # ---- trigger times
@@ -232,13 +228,8 @@ def annotated(annotations: dict[str, str], changed: datetime | None) -> dict[str
     """Return the annotations with the trigger time set, or removed if it is unknown."""
     out = {k: v for k, v in annotations.items() if k != TRIGGER_TIME}
     if changed is not None:
-        out[TRIGGER_TIME] = _format_time(changed)
+        out[TRIGGER_TIME] = changed.isoformat().replace("+00:00", "Z")
     return out
-
-
-@by_identity  # many pods change within the same second
-def _format_time(when: datetime) -> str:
-    return when.isoformat().replace("+00:00", "Z")
 
 
 # ---- retries

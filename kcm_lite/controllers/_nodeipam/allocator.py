@@ -115,7 +115,8 @@ def build(context: ControllerContext) -> Run:
         InvalidFlag: The ranges or mask sizes are invalid.
     """
     clusters, services = parse_ranges(context.settings)
-    sets = [CIDRSet(network, mask, context.metrics or Registry()) for network, mask in clusters]
+    metrics = context.metrics or Registry()
+    sets = [CIDRSet(network, mask, metrics) for network, mask in clusters.items()]
     for cidrs in sets:
         for network in services:
             cidrs.occupy(network)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Mapping
-from typing import Any, NamedTuple
+from typing import Any
 
 from kcm_lite.controllers._nodeipam.cidrset import Network, parse_network
 from kcm_lite.reconcile._startup.flags import InvalidFlag
@@ -17,20 +17,11 @@ MAX_IPV6_BITS = 16
 _log = logging.getLogger(__name__)
 
 
-class Ranges(NamedTuple):
-    """The allocator's configuration.
-
-    Attributes:
-        clusters: Each cluster CIDR, with the prefix length of a node's share of it.
-        services: The ranges that no node may get.
-    """
-
-    clusters: list[tuple[Network, int]]
-    services: list[Network]
-
-
-def parse_ranges(settings: Mapping[str, Any]) -> Ranges:
+def parse_ranges(settings: Mapping[str, Any]) -> tuple[dict[Network, int], list[Network]]:
     """Validate the flags in upstream's order.
+
+    Returns:
+        The prefix length of a node's share of each cluster CIDR, and the ranges for Services.
 
     Raises:
         InvalidFlag: A range or a mask size is invalid, or they do not fit together.
@@ -40,8 +31,8 @@ def parse_ranges(settings: Mapping[str, Any]) -> Ranges:
         raise InvalidFlag(f"invalid CIDR allocator type: {allocator}", "cidr-allocator-type")
     networks = _cluster_cidrs(settings.get(CLUSTER, ""))
     services = _service_cidrs(settings.get(SERVICES, ""))
-    clusters = list(zip(networks, _mask_sizes(settings, networks), strict=True))
-    for network, mask in clusters:
+    clusters = dict(zip(networks, _mask_sizes(settings, networks), strict=True))
+    for network, mask in clusters.items():
         if network.prefixlen > mask:
             text = "Controller: Invalid --cluster-cidr, mask size of cluster CIDR must be less than"
             raise InvalidFlag(f"{text} or equal to --{MASK} configured for CIDR family", CLUSTER)
@@ -51,7 +42,7 @@ def parse_ranges(settings: Mapping[str, Any]) -> Ranges:
             raise InvalidFlag(f"the mask size for {network} must be at most {most}", flag)
         if network.version == 6 and mask - network.prefixlen > MAX_IPV6_BITS:
             raise InvalidFlag("New CIDR set failed; the node CIDR size is too big", CLUSTER)
-    return Ranges(clusters, services)
+    return clusters, services
 
 
 def _cluster_cidrs(text: str) -> list[Network]:

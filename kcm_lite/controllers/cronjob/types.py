@@ -29,9 +29,6 @@ class CronJobController:
 
     Attributes:
         client: The API client for uncached reads and all writes.
-        recorder: The event recorder.
-        cron_jobs: The CronJob cache.
-        jobs: The Job cache.
         queue: The keys of CronJobs that need a sync, now or when their next run is due.
         skew: A histogram of the seconds between a scheduled time and the creation of its Job.
     """

@@ -7,7 +7,6 @@ run none and has none. It stays settled until it or one of its pods changes.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import datetime
 
 from kcm_lite.api.apps import DaemonSet
 from kcm_lite.api.core import Node, Pod
@@ -103,7 +102,7 @@ class NodeTracker:
         if self._now < before:  # the clock was set back, so pods may be unavailable again
             for name in [*self._settled]:
                 self._unsettle(name)
-        self._unsettled = {name for name in self._unsettled if not self._settle(name, self._now)}
+        self._unsettled = {name for name in self._unsettled if not self._settle(name)}
 
     def _unsettle(self, name: str) -> None:
         self._unsettled.add(name)
@@ -111,7 +110,7 @@ class NodeTracker:
             names, rank = self._settled.pop(name)
             names.remove(rank)
 
-    def _settle(self, name: str, now: datetime) -> bool:
+    def _settle(self, name: str) -> bool:
         """Record a node as settled if it is, and return whether syncs can skip it."""
         node_pods = self._by_node.get(name)
         if name not in self._nodes.values:
@@ -120,12 +119,9 @@ class NodeTracker:
         if node_pods is None and not run:
             names = self.excluded
         elif node_pods is not None and run and len(node_pods) == 1:
-            rank, pod, wait = (
-                node_pods.keys[0],
-                node_pods.values[0],
-                self._ds.spec.min_ready_seconds,
-            )
-            if not (is_pod_active(pod) and is_pod_available(pod, wait, now)):
+            rank, pod = node_pods.keys[0], node_pods.values[0]
+            wait = self._ds.spec.min_ready_seconds
+            if not (is_pod_active(pod) and is_pod_available(pod, wait, self._now)):
                 return False
             names = self.updated if is_updated(pod, self._ds, self._digest) else self.outdated
         else:

@@ -12,7 +12,7 @@ from typing import Any
 from kcm_lite.api.apps import ControllerRevision, DaemonSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import AlreadyExists
-from kcm_lite.api.meta import controller_of, replace
+from kcm_lite.api.meta import controller_of, object_key, replace
 from kcm_lite.api.selectors import Selector
 from kcm_lite.controllers.daemonset.types import DaemonSetController, decide
 from kcm_lite.reconcile.refmanager import (
@@ -41,16 +41,12 @@ async def claim_revisions(
     async def patch(revision: ControllerRevision, body: dict[str, Any]) -> None:
         meta, kind = revision.metadata, ControllerRevision
         what = "adopt" if controller_of(revision) is None else "release"
-        subject = f"{kind.KIND}/{meta.namespace}/{meta.name}"
-        decide(dsc, ds, what, subject, f"by the selector {selector}")
+        decide(dsc, ds, what, f"{kind.KIND}/{object_key(revision)}", f"by the selector {selector}")
         await dsc.client.patch(kind, meta.namespace, meta.name, body, patch_type="strategic")
 
     can_adopt = partial(recheck_deletion_timestamp, dsc.client, ds)
     manager = ControllerRefManager(ds, selector, can_adopt, patch)
-    claimed: list[ControllerRevision] = await claim_objects(
-        manager, of_owner(dsc.revisions.indexer, ds)
-    )
-    return in_order(claimed)
+    return in_order(await claim_objects(manager, of_owner(dsc.revisions.indexer, ds)))
 
 
 async def construct_history(
@@ -66,10 +62,8 @@ async def construct_history(
         return await snapshot(dsc, ds, number), old
     kept = current[-1]
     if kept.revision < number:
-        meta = kept.metadata
-        subject = f"{ControllerRevision.KIND}/{meta.namespace}/{meta.name}"
         text = f"was revision {kept.revision}, now {number}: its template is in use again"
-        decide(dsc, ds, "rollback", subject, text)
+        decide(dsc, ds, "rollback", f"{kept.KIND}/{object_key(kept)}", text)
         kept = await renumber(dsc.client, kept, number)
     return kept, old
 
@@ -107,15 +101,11 @@ async def cleanup_history(
 ) -> None:
     """Delete the oldest unused revisions until ``revisionHistoryLimit`` is met."""
     limit = 10 if ds.spec.revision_history_limit is None else ds.spec.revision_history_limit
-    surplus = len(old) - limit
-    live = {pod.metadata.labels.get(REVISION_LABEL) for pod in pods} if surplus > 0 else ()
-    for revision in old:
-        if surplus <= 0:
-            return
-        meta = revision.metadata
-        if meta.labels.get(REVISION_LABEL) in live:
-            continue
-        subject = f"{ControllerRevision.KIND}/{meta.namespace}/{meta.name}"
+    if len(old) <= limit:
+        return
+    live = {pod.metadata.labels.get(REVISION_LABEL) for pod in pods}
+    unused = [r for r in old if r.metadata.labels.get(REVISION_LABEL) not in live]
+    for revision in unused[: len(old) - limit]:
+        meta, subject = revision.metadata, f"{revision.KIND}/{object_key(revision)}"
         decide(dsc, ds, "clean up", subject, f"{len(old)} old revisions, limit {limit}")
         await dsc.client.delete(ControllerRevision, meta.namespace, meta.name)
-        surplus -= 1

@@ -142,12 +142,10 @@ def _surplus(ds: DaemonSet, active: Sequence[Pod], digest: str, now: datetime) -
     """
     new = [pod for pod in active if pod.metadata.labels.get(REVISION_LABEL) == digest]
     old = [pod for pod in active if pod not in new]
-    oldest = (new[:1], old[:1])
-    to_delete = [p.metadata.name for p in active if p not in oldest[0] and p not in oldest[1]]
-    if new and old:
-        wait = ds.spec.min_ready_seconds
-        if not is_pod_ready(old[0]) or is_pod_available(new[0], wait, now):
-            to_delete.append(old[0].metadata.name)
+    to_delete = [pod.metadata.name for pod in active if pod not in new[:1] + old[:1]]
+    wait = ds.spec.min_ready_seconds
+    if new and old and (not is_pod_ready(old[0]) or is_pod_available(new[0], wait, now)):
+        to_delete.append(old[0].metadata.name)
     return to_delete
 
 
@@ -172,11 +170,8 @@ async def sync_nodes(
     needing, leaving = needing[:BURST_REPLICAS], leaving[:BURST_REPLICAS]
     dsc.expectations.set_expectations(key, len(needing), len(leaving))
     template, ref, rest = pod_template(ds, view.digest), new_controller_ref(ds), iter(needing)
-    tried = 0
 
     async def create() -> None:
-        nonlocal tried
-        tried += 1
         target = for_node(template, next(rest))
         try:
             await dsc.pod_control.create_pods(ds.metadata.namespace, target, ds, ref)
@@ -187,7 +182,7 @@ async def sync_nodes(
             raise
 
     _, error = await slow_start_batch(len(needing), SLOW_START_INITIAL_BATCH_SIZE, create)
-    if skipped := len(needing) - tried:
+    if skipped := len([*rest]):
         dsc.expectations.lower_expectations(key, skipped, 0)
     failures = await delete_pods(dsc, ds, leaving)
     if error is not None or failures:

@@ -76,9 +76,7 @@ class DaemonSetController:
 
     Attributes:
         client: The API client for uncached reads and all writes.
-        recorder: The event recorder.
         pod_control: Creates and deletes pods.
-        sets, pods, nodes, revisions: The informer caches.
         queue: The keys of DaemonSets that need a sync.
         node_queue: The names of nodes that have changed.
         expectations: Pod creations and deletions that have not been observed yet.

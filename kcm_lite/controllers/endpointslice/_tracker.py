@@ -23,7 +23,6 @@ from kcm_lite.controllers.endpointslice.content import (
 )
 from kcm_lite.controllers.endpointslice.packing import Identity, Plan, Wanted, identity, reuse
 from kcm_lite.reconcile._incremental import Projection
-from kcm_lite.reconcile._sync.endpoints import per_template
 from kcm_lite.reconcile.servicepods import can_be_reached, selects
 
 
@@ -55,7 +54,6 @@ class SliceTracker:
         self._backends = Projection(feed, self._backend)
         self._node_feed = Feed(nodes, NAMESPACE_INDEX, "")
         self._node_labels: dict[str, object] = {}  # of the nodes that endpoints were built from
-        self._ports_of = per_template(partial(ports_of, service))
         self._blank = cache(partial(new_slice, service, family=family))
         self._ports = Counter[Ports | None]()
         self._desired: dict[Identity, _Backend] = {}
@@ -115,7 +113,7 @@ class SliceTracker:
         node = self._nodes.get(node_name)
         self._node_labels[node_name] = node and node.metadata.labels
         endpoint = frozen(endpoint_of(pod, node, service, self._family))
-        ports = None if node is None else self._ports_of(pod)
+        ports = None if node is None else ports_of(service, pod)
         return _Backend(rank, ports, identity(endpoint), endpoint)
 
     def _relabeled(self, names: Iterable[str] | None) -> bool:

@@ -11,6 +11,7 @@ from functools import partial
 from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
+from kcm_lite.api.golang import aggregate
 from kcm_lite.api.meta import object_key, replace, split_key
 from kcm_lite.api.services import EndpointSlice, Service
 from kcm_lite.client._labels import candidates
@@ -55,7 +56,7 @@ async def sync_service(ec: EndpointSliceController, key: str) -> None:
     if ec.written.is_behind(key, slices):
         raise RuntimeError("EndpointSlice informer cache is out of date")
     if errors := await reconcile(ec, service, slices):
-        why = errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]"
+        why = aggregate(errors)
         text = f"Error updating Endpoint Slices for Service {key}: {why}"
         ec.recorder.event(service, "Warning", "FailedToUpdateEndpointSlices", text)
         raise RuntimeError(why)
@@ -176,12 +177,9 @@ async def write(
 
 
 async def execute_plan(client: Client, written: Written, plan: Plan, *, create: bool) -> None:
-    """Perform the writes in a plan.
+    """Perform the writes in a plan, and record them in ``written``.
 
     Args:
-        client: The API client.
-        written: The tracker that records the writes.
-        plan: The writes to perform.
         create: Whether to create new slices. Pass False if the owner is being deleted.
 
     Raises:

@@ -7,7 +7,7 @@ until it or one of its PVCs changes. With the Parallel policy, the same holds fo
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from datetime import datetime
 from itertools import filterfalse, islice
 
@@ -207,12 +207,15 @@ async def manage_tracked_replicas(
     status = tracker.status(state)
     if stop or sts.spec.update_strategy.type == "OnDelete":
         return status, error
-    pods_by_ordinal = {**tracker.unsettled, **new, **dict(_next_outdated(state, tracker))}
+    pods_by_ordinal = tracker.unsettled | new
+    for revision, settled in tracker.settled.items():
+        if revision != state.update.metadata.name:  # the update could delete these in this sync
+            pods_by_ordinal.update(settled.last(max_unavailable(sts)))
     for revision, waiting in tracker.waiting.items():
         # This many unavailable pods already block an update, but all may be counted or replaced.
         replaced = ssc.gates.unavailable_first and revision != state.update.metadata.name
         limit = len(waiting) if replaced or ssc.metrics is not None else max_unavailable(sts)
-        pods_by_ordinal.update(zip(waiting.keys[-limit:], waiting.values[-limit:], strict=True))
+        pods_by_ordinal.update(waiting.last(limit))
     replicas = [pods_by_ordinal[number] for number in sorted(pods_by_ordinal)]
     return await update_replicas(ssc, _repartitioned(state, pods_by_ordinal), replicas, status)
 
@@ -230,14 +233,6 @@ async def _process_batch(
     # A batch of two or more yields to the event loop, which affects the order of writes.
     calls = max(len(pods), min(size, 2))
     return (await slow_start_batch(calls, calls, step))[1]
-
-
-def _next_outdated(state: SyncState, tracker: ReplicaTracker) -> Iterator[tuple[int, Pod]]:
-    """Yield the settled replicas that a rolling update could delete in this sync."""
-    limit = max_unavailable(state.sts)
-    for revision, pods in tracker.settled.items():
-        if revision != state.update.metadata.name:
-            yield from zip(pods.keys[-limit:], pods.values[-limit:], strict=True)
 
 
 def _repartitioned(state: SyncState, numbers: Iterable[int]) -> SyncState:

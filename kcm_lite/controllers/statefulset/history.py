@@ -98,14 +98,9 @@ async def create_revision(
         new = new_revision(sts, number, revision_hash(data, collisions), HASH_LABEL)
         if (found := await create_or_find(ssc.client, new)) is not None:
             return found, collisions
-        decide(
-            ssc,
-            sts,
-            "collision",
-            new,
-            f"the name is taken; retrying with collisionCount {collisions + 1}",
-        )
         collisions += 1
+        reason = f"the name is taken; retrying with collisionCount {collisions}"
+        decide(ssc, sts, "collision", new, reason)
 
 
 async def truncate_history(

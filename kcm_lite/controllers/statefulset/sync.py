@@ -126,21 +126,16 @@ async def claim_pods(ssc: StatefulSetController, sts: StatefulSet, selector: Sel
 
     async def patch(pod: Pod, body: dict[str, Any]) -> None:
         what = "adopt" if controller_of(pod) is None else "release"
-        why = "matches" if what == "adopt" else "no longer matches"
+        why = f"{'matches' if what == 'adopt' else 'no longer matches'} the selector {selector}"
+        if pod in others:
+            why = "its name does not match the StatefulSet"
         await ssc.pod_control.patch_pod(pod.metadata.namespace, pod.metadata.name, body)
-        why = (
-            "its name does not match the StatefulSet"
-            if pod in others
-            else f"{why} the selector {selector}"
-        )
         decide(ssc, sts, what, pod, why)
 
     can_adopt = partial(recheck_deletion_timestamp, ssc.client, sts)
     nothing = label_selector_as_selector(None)  # labels cannot make up for a wrong name
     await claim_objects(ControllerRefManager(sts, nothing, can_adopt, patch), others)
-    manager = ControllerRefManager(sts, selector, can_adopt, patch)
-    claimed: list[Pod] = await claim_objects(manager, named)
-    return claimed
+    return await claim_objects(ControllerRefManager(sts, selector, can_adopt, patch), named)
 
 
 # ---- event handlers and startup

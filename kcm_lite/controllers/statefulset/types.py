@@ -52,9 +52,7 @@ class StatefulSetController:
 
     Attributes:
         client: The API client for uncached reads and all writes.
-        recorder: The event recorder.
         pod_control: Adopts and releases pods.
-        sets, pods, claims, revisions: The informer caches.
         queue: The keys of StatefulSets that need a sync.
         consistency: Tracks recent writes to detect stale caches.
     """

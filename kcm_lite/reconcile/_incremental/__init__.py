@@ -111,6 +111,10 @@ class SortedValues(Generic[V]):
         del self.keys[at], self.values[at]
         self._snapshot = None
 
+    def last(self, count: int) -> Iterable[tuple[Any, V]]:
+        """Return the ``count`` highest keys with their values."""
+        return zip(self.keys[-count:], self.values[-count:], strict=True)
+
     def snapshot(self) -> tuple[V, ...]:
         """Return the values, as the same tuple until they change, so that objects can share it."""
         if self._snapshot is None:

@@ -2,33 +2,13 @@
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from functools import lru_cache
-from typing import TypeVar
 
 from kcm_lite.api._objects.frozen import frozen
-from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.services import EndpointSlice
 from kcm_lite.reconcile._sync.decisions import Traced, record_decision
-
-V = TypeVar("V")
-
-
-def per_template(resolve: Callable[[Pod], V]) -> Callable[[Pod], V]:
-    """Cache a function of a pod's containers, which the pods of one template have in common."""
-    recent: deque[tuple[object, V]] = deque(maxlen=2)  # a rollout alternates between two templates
-
-    def cached(pod: Pod) -> V:
-        containers = pod.spec.containers, pod.spec.init_containers
-        for known, result in recent:
-            if known == containers:
-                return result
-        recent.appendleft((containers, resolve(pod)))
-        return recent[0][1]
-
-    return cached
 
 
 def stamped(meta: ObjectMeta, labels: Mapping[str, str], annotations: dict[str, str]) -> ObjectMeta:
