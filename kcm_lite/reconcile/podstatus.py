@@ -9,6 +9,7 @@ from datetime import datetime
 from typing import Any
 
 from kcm_lite.api._codec.serial import to_wire
+from kcm_lite.api._objects.conditions import set_conditions
 from kcm_lite.api.core import Pod, PodStatus
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.client.clientset import Client
@@ -30,17 +31,8 @@ def update_pod_condition(status: PodStatus, condition: Condition, now: datetime)
 
     ``lastTransitionTime`` is set to ``now`` only if the condition is new or its status changes.
     """
-    condition = replace(condition, last_transition_time=now)
-    for i, before in enumerate(status.conditions):
-        if before.type == condition.type:
-            if before.status == condition.status:
-                since = before.last_transition_time
-                condition = replace(condition, last_transition_time=since)
-            if condition == before:
-                return status
-            conditions = (*status.conditions[:i], condition, *status.conditions[i + 1 :])
-            return replace(status, conditions=conditions)
-    return replace(status, conditions=(*status.conditions, condition))
+    conditions = set_conditions(status.conditions, condition, now)
+    return status if conditions == status.conditions else replace(status, conditions=conditions)
 
 
 async def patch_pod_status(client: Client, pod: Pod, status: PodStatus) -> Pod:

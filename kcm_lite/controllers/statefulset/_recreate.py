@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kcm_lite.api._objects.conditions import find_condition
-from kcm_lite.api.apps import StatefulSet, StatefulSetStatus
+from kcm_lite.api._objects.conditions import find_condition, set_conditions
+from kcm_lite.api.apps import StatefulSetStatus
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Condition, object_key, replace
 from kcm_lite.controllers.statefulset.identity import ordinal, revision_of
@@ -29,7 +29,7 @@ async def recreate_replicas(
     Raises:
         ValueError: The strategy's feature gate is disabled.
     """
-    sts, update = view.sts, view.update.metadata.name
+    sts, update, stored = view.sts, view.update.metadata.name, view.sts.status.conditions
     if not ssc.gates.recreate:
         message = (
             f"statefulset {object_key(sts)} uses Recreate strategy but feature gate "
@@ -47,14 +47,13 @@ async def recreate_replicas(
         status, error = await manage_replicas(ssc, view, pods)
         updating = view.current.metadata.name != update
         message = "Waiting for new-revision pods to be created" if updating else ""
-    if message:
-        status = _with_progress(ssc, sts, status, "True", IN_PROGRESS, message)
+    new = Condition(type=PROGRESSING, status="True", reason=IN_PROGRESS, message=message)
     counts = {status.updated_replicas, status.ready_replicas, status.replicas}
-    if counts == {sts.spec.replicas} and (
-        message or find_condition(sts.status.conditions, PROGRESSING)
-    ):
+    if counts == {sts.spec.replicas} and (message or find_condition(stored, PROGRESSING)):
         message = "All pods recreated successfully"
-        status = _with_progress(ssc, sts, status, "False", "RecreateCompleted", message)
+        new = replace(new, status="False", reason="RecreateCompleted", message=message)
+    if message:
+        status = replace(status, conditions=set_conditions(stored, new, ssc.clock.timestamp()))
     return status, error
 
 
@@ -74,22 +73,3 @@ async def _delete_all(
         await delete_pod(ssc, view.sts, pod)
 
     return (await slow_start_batch(len(running), SLOW_START_INITIAL_BATCH_SIZE, delete))[1]
-
-
-def _with_progress(
-    ssc: StatefulSetController,
-    sts: StatefulSet,
-    status: StatefulSetStatus,
-    value: str,
-    reason: str,
-    message: str,
-) -> StatefulSetStatus:
-    """Return the status with the stored conditions, and with this Progressing condition."""
-    stored = sts.status.conditions
-    old = find_condition(stored, PROGRESSING)
-    since = old.last_transition_time if old and old.status == value else ssc.clock.timestamp()
-    new = Condition(
-        type=PROGRESSING, status=value, reason=reason, message=message, last_transition_time=since
-    )
-    conditions = tuple(new if c is old else c for c in stored) if old else (*stored, new)
-    return replace(status, conditions=conditions)
