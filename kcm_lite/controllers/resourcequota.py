@@ -124,19 +124,17 @@ def _watch(qc: QuotaController, kind: type[Object]) -> None:
     if kind in qc.watched:
         return
     qc.watched.add(kind)
-    informer = qc.informers.informer(kind)
+    informer, on_delete = qc.informers.informer(kind), partial(_on_delete, qc)
     _track_changes(qc, kind)
     if kind is Pod:
         quotas = qc.informers.informer(ResourceQuota).indexer
-        informer.add_event_handler(None, partial(on_pod, qc), partial(_on_delete, qc), needs=quotas)
+        informer.add_event_handler(None, partial(on_pod, qc), on_delete, needs=quotas)
     elif kind is ResourceQuota:
-        informer.add_event_handler(
-            partial(on_quota, qc, None), partial(on_quota, qc), partial(_on_delete, qc)
-        )
+        informer.add_event_handler(partial(on_quota, qc, None), partial(on_quota, qc), on_delete)
     elif kind in (Service, PersistentVolumeClaim):
-        informer.add_event_handler(None, partial(on_change, qc), partial(_on_delete, qc))
+        informer.add_event_handler(None, partial(on_change, qc), on_delete)
     else:
-        informer.add_event_handler(on_delete=partial(_on_delete, qc))
+        informer.add_event_handler(on_delete=on_delete)
 
 
 def _track_changes(qc: QuotaController, kind: type[Object]) -> None:
