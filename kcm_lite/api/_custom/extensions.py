@@ -12,15 +12,7 @@ from typing import Any
 
 from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._custom.tree import (
-    EMBEDDED,
-    LIST_TYPE,
-    Schema,
-    children,
-    identity,
-    item_key,
-    join,
-)
+from kcm_lite.api._custom.tree import EMBEDDED, LIST_TYPE, Schema, children, item_key, join
 from kcm_lite.api._custom.values import validate_value
 from kcm_lite.api._rules.formats import validate_kind
 from kcm_lite.api.errors import Cause
@@ -31,21 +23,21 @@ from kcm_lite.api.validation.meta import validate_generic_meta
 
 def validate_lists(value: Any, schema: Schema, at: str = "") -> Iterator[Cause]:
     """Yield an error for each repeated item in a list of type ``set`` or ``map``."""
-    if isinstance(value, list | tuple) and (kind := schema.get(LIST_TYPE)) in ("set", "map"):
-        yield from _validate_unique(value, schema, at, keyed=kind == "map")
+    if isinstance(value, list | tuple) and schema.get(LIST_TYPE) in ("set", "map"):
+        yield from _validate_unique(value, schema, at)
     for _, child, inner, path in children(value, schema, at):
         if isinstance(child, Mapping | list | tuple):
             yield from validate_lists(child, inner, path)
 
 
-def _validate_unique(items: Any, schema: Schema, at: str, *, keyed: bool) -> Iterator[Cause]:
-    for i, item in enumerate(items if keyed else ()):
+def _validate_unique(items: Any, schema: Schema, at: str) -> Iterator[Cause]:
+    for i, item in enumerate(items if schema[LIST_TYPE] == "map" else ()):
         if not isinstance(item, Mapping | None):
             yield invalid(f"{at}[{i}]", item, "must be an object for an array of list-type map")
             return
     counts = Counter[str]()
     for i, item in enumerate(items):
-        key = identity(item_key(item, schema) if keyed else item)
+        key = item_key(item, schema)
         counts[key] += 1
         if counts[key] == 2:
             yield duplicate(f"{at}[{i}]", json.loads(key))

@@ -16,6 +16,7 @@ from kcm_lite.api._custom.schemas import defaulted, pruned
 from kcm_lite.api._custom.tree import EMBEDDED, NO_PATH, Previous, Schema, has_rules, properties
 from kcm_lite.api._custom.values import validate_value
 from kcm_lite.api._custom.versions import content, with_content
+from kcm_lite.api._objects.paths import follow
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.scheme import Rules, Scaling
@@ -114,10 +115,7 @@ class VersionRules:
 
     def _validate_replicas(self, wire: Mapping[str, Any]) -> Iterator[Cause]:
         for path in (self.scaling.wanted, self.scaling.actual) if self.scaling else ():
-            value: Any = wire
-            for step in path.split("."):
-                value = value.get(step) if isinstance(value, Mapping) else None
-            if value is None:
+            if (value := follow(wire, path.split("."))) is None:
                 continue
             if type(value) not in (int, float) or value % 1 or value < 0:
                 yield invalid(f".{path}", value, "should be a non-negative integer")

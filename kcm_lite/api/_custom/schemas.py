@@ -11,13 +11,16 @@ from typing import Any
 from kcm_lite.api._codec.fieldcheck import Reading, type_checker
 from kcm_lite.api._codec.fieldtable import canonical
 from kcm_lite.api._codec.scalars import UNKNOWN_FIELD
-from kcm_lite.api._custom import tree
-from kcm_lite.api._custom.tree import EMBEDDED, PRESERVE, field_schema, inner_schema, join
-
-Schema = Mapping[str, Any]
-
-HEAD = tree.HEAD
-"""The fields that the API server handles itself for every object."""
+from kcm_lite.api._custom.tree import (
+    EMBEDDED,
+    HEAD,
+    PRESERVE,
+    Schema,
+    field_schema,
+    inner_schema,
+    join,
+    properties,
+)
 
 TYPES: Mapping[str, tuple[type, ...]] = {
     "object": (Mapping,),
@@ -91,7 +94,7 @@ def defaulted(value: Any, schema: Schema) -> Any:
         value = schema.get("default")
     if isinstance(value, Mapping):
         out = dict(value)
-        for key, inner in tree.properties(schema).items():
+        for key, inner in properties(schema).items():
             if key not in out and inner.get("default") is not None:
                 out[key] = inner["default"]
         for key, child in list(out.items()):

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from kcm_lite.api._custom.extensions import validate_embedded
 from kcm_lite.api._custom.schemas import TYPES, unknown
-from kcm_lite.api._custom.structural import validate_structural
+from kcm_lite.api._custom.structural import must_be, validate_structural
 from kcm_lite.api._custom.tree import (
     EMBEDDED,
     HEAD,
@@ -19,6 +19,7 @@ from kcm_lite.api._custom.tree import (
     PRESERVE,
     VALIDATIONS,
     Schema,
+    has_rules,
     inner_schema,
     properties,
     subschemas,
@@ -49,10 +50,8 @@ def validate_schema(root: Schema, path: str, *, has_status: bool) -> Causes:
         causes += _validate_keywords(schema, where)
     if not causes and any(schema.get("$schema") for schema, _ in everything):
         causes.append(invalid(path, "", "OpenAPIV3Schema 'schema' is not supported"))
-    if not causes and any(schema.get(VALIDATIONS) for schema, _ in everything):
-        from kcm_lite.api._custom.cel.definition import (
-            validate_rules,  # few clusters need these modules
-        )
+    if not causes and has_rules(root):
+        from kcm_lite.api._custom.cel.definition import validate_rules  # few clusters need it
 
         causes += validate_rules(root, path)
     return causes
@@ -107,20 +106,16 @@ def _validate_keywords(schema: Schema, path: str) -> Iterator[Cause]:
         (LIST_TYPE, "array", ("atomic", "set", "map")),
     ):
         if keyword in schema and kind != expected:
-            yield _must_be(f"{path}.type", kind, f"must be {expected} if {keyword} is specified")
+            yield must_be(f"{path}.type", kind, f"must be {expected} if {keyword} is specified")
         if schema.get(keyword, values[0]) not in values:
             yield not_supported(f"{path}.{keyword}", schema[keyword], values)
     yield from _validate_list(schema, path)
 
 
-def _must_be(path: str, found: str | None, detail: str) -> Cause:
-    return invalid(path, found, detail) if found else required(path, detail)
-
-
 def _validate_list(schema: Schema, path: str) -> Iterator[Cause]:
     list_type, items = schema.get(LIST_TYPE), inner_schema(schema, "items")
     if schema.get(LIST_KEYS) and list_type != "map":
-        yield _must_be(f"{path}.{LIST_TYPE}", list_type, f"must be map if {LIST_KEYS} is non-empty")
+        yield must_be(f"{path}.{LIST_TYPE}", list_type, f"must be map if {LIST_KEYS} is non-empty")
     if list_type == "map":
         yield from _validate_map_list(schema, path)
     if list_type not in ("set", "map") or items is None:

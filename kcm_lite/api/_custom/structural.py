@@ -44,6 +44,11 @@ def validate_structural(schema: Schema, path: str) -> Causes:
     return sorted(causes, key=text_of)
 
 
+def must_be(path: str, found: str | None, detail: str) -> Cause:
+    """Return the error for a keyword that is missing or has the wrong value."""
+    return invalid(path, found, detail) if found else required(path, detail)
+
+
 def _validate_root(schema: Schema, path: str) -> Iterator[Cause]:
     if "additionalProperties" in schema:
         yield forbidden(f"{path}.additionalProperties", "must not be used at the root")
@@ -88,8 +93,7 @@ def _validate_field(schema: Schema, path: str, context: str) -> Iterator[Cause]:
 
 def _validate_embedded(schema: Schema, path: str) -> Iterator[Cause]:
     if (kind := schema.get("type")) != "object":
-        detail = f"must be object if {EMBEDDED} is true"
-        yield invalid(f"{path}.type", kind, detail) if kind else required(f"{path}.type", detail)
+        yield must_be(f"{path}.type", kind, f"must be object if {EMBEDDED} is true")
     if "additionalProperties" in schema:
         yield forbidden(f"{path}.additionalProperties", f"must not be used if {EMBEDDED} is set")
     if not schema.get(PRESERVE) and not properties(schema):

@@ -14,6 +14,7 @@ from typing import Any
 Schema = Mapping[str, Any]
 
 HEAD = ("apiVersion", "kind", "metadata")
+"""The fields that the API server handles itself for every object."""
 
 EMBEDDED = "x-kubernetes-embedded-resource"
 INT_OR_STRING = "x-kubernetes-int-or-string"
@@ -135,10 +136,12 @@ def identity(value: Any) -> str:
     return json.dumps(value, sort_keys=True, default=dict)
 
 
-def item_key(item: Any, schema: Schema) -> dict[str, Any]:
-    """Return the fields that identify an item in a list of type ``map``."""
+def item_key(item: Any, schema: Schema) -> str:
+    """Return the `identity` of a list's item. In a list of type ``map``, only its keys count."""
+    if schema.get(LIST_TYPE) != "map":
+        return identity(item)
     names = (schema.get(LIST_KEYS) or ()) if isinstance(item, Mapping) else ()
-    return {name: item[name] for name in names if name in item}
+    return identity({name: item[name] for name in names if name in item})
 
 
 class Previous:
@@ -152,7 +155,7 @@ class Previous:
         if isinstance(key, int):
             if self.schema.get(LIST_TYPE) != "map":
                 return None
-            item = self._items.get(identity(item_key(new, self.schema)))
+            item = self._items.get(item_key(new, self.schema))
             return None if item is None else Previous(item, self.schema["items"])
         inner = field_schema(self.schema, key)
         if inner is None or not isinstance(self.value, Mapping) or key not in self.value:
@@ -162,7 +165,7 @@ class Previous:
     @cached_property
     def _items(self) -> dict[str, Any]:
         items = self.value if isinstance(self.value, list | tuple) else ()
-        return {identity(item_key(item, self.schema)): item for item in reversed(items)}
+        return {item_key(item, self.schema): item for item in reversed(items)}
 
     def equals(self, new: Any) -> bool:
         """Whether a value is unchanged. Fields without a schema always count as changed."""

@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Mapping
+from functools import partial
 from itertools import pairwise
 from typing import Any
 from urllib.parse import SplitResult, parse_qs, urlsplit
@@ -49,27 +50,26 @@ _VERSION = (
 )
 
 
-def _accepts(parse: Callable[..., object]) -> Callable[..., bool]:
-    def accepts(*arguments: Any) -> bool:
+def accepts(parse: Callable[..., object]) -> Callable[..., bool]:
+    """Turn a parser that raises `ValueError` into a predicate."""
+
+    def predicate(*arguments: Any) -> bool:
         try:
             parse(*arguments)
         except ValueError:
             return False
         return True
 
-    return accepts
+    return predicate
 
 
 # ---- lists and strings
 
 
-def _extreme(choose: Callable[[list[Any]], Any]) -> Callable[[list[Any]], Any]:
-    def extreme(items: list[Any]) -> Any:
-        if not items:
-            raise ValueError(f"{choose.__name__} called on empty list")
-        return choose(items)
-
-    return extreme
+def _extreme(choose: Callable[[list[Any]], Any], items: list[Any]) -> Any:
+    if not items:
+        raise ValueError(f"{choose.__name__} called on empty list")
+    return choose(items)
 
 
 def _index(items: list[Any], value: Any) -> int:
@@ -240,15 +240,11 @@ def _format(name: str) -> Value:
     return {"format": name} if name in _FORMATS else {}
 
 
-def _named_format(name: str) -> Callable[[], Value]:
-    return lambda: _format(name)
-
-
 FUNCTIONS: Mapping[str, Callable[..., Any]] = {
     "list.isSorted() bool": lambda items: all(a <= b for a, b in pairwise(items)),
     "list.sum() dyn": lambda items: sum(items[1:], items[0]) if items else 0,
-    "list.min() dyn": _extreme(min),
-    "list.max() dyn": _extreme(max),
+    "list.min() dyn": partial(_extreme, min),
+    "list.max() dyn": partial(_extreme, max),
     **{f"list._indexOf({name}) int": _index for name in _ITEM_TYPES},
     **{f"list._lastIndexOf({name}) int": _last_index for name in _ITEM_TYPES},
     "_sameItems(list,list) bool": _same_items,
@@ -263,7 +259,7 @@ FUNCTIONS: Mapping[str, Callable[..., Any]] = {
         lambda text, pattern, limit: find_all(pattern, text)[: limit if limit >= 0 else None]
     ),
     "url(string) map": _url,
-    "isURL(string) bool": _accepts(_url),
+    "isURL(string) bool": accepts(_url),
     "map.getScheme() string": lambda url: _parts(url).scheme,
     "map.getHost() string": _host,
     "map.getHostname() string": lambda url: _hostname_and_port(url)[0],
@@ -271,7 +267,7 @@ FUNCTIONS: Mapping[str, Callable[..., Any]] = {
     "map.getEscapedPath() string": lambda url: percent_encode(_parts(url).path, "/%$&+,:;=@"),
     "map.getQuery() map": lambda url: parse_qs(_parts(url).query, keep_blank_values=True),
     "ip(string) map": lambda text: {"ip": str(_address(text))},
-    "isIP(string) bool": _accepts(_address),
+    "isIP(string) bool": accepts(_address),
     "ip.isCanonical(string) bool": lambda text: str(_address(text)) == text,
     "map.family() int": lambda ip: _address(ip).version,
     "map.isUnspecified() bool": lambda ip: _address(ip).is_unspecified,
@@ -280,7 +276,7 @@ FUNCTIONS: Mapping[str, Callable[..., Any]] = {
     "map.isLinkLocalMulticast() bool": _is_link_local_multicast,
     "map.isGlobalUnicast() bool": _is_global_unicast,
     "cidr(string) map": lambda text: {"cidr": str(_network(text))},
-    "isCIDR(string) bool": _accepts(_network),
+    "isCIDR(string) bool": accepts(_network),
     "map.containsIP(map) bool": _contains_ip,
     "map.containsIP(string) bool": _contains_ip,
     "map.containsCIDR(map) bool": _contains_cidr,
@@ -290,26 +286,26 @@ FUNCTIONS: Mapping[str, Callable[..., Any]] = {
     "map.prefixLength() int": lambda cidr: _network(cidr).network.prefixlen,
     "_string(map) string": lambda value: value.get("ip") or value["cidr"],
     "quantity(string) map": lambda text: _quantity(parse_quantity(text).nanos),
-    "isQuantity(string) bool": _accepts(parse_quantity),
+    "isQuantity(string) bool": accepts(parse_quantity),
     "sign(map) int": lambda quantity: _compare(quantity, _quantity(0)),
     "map.add(map) map": _add,
     "map.add(int) map": _add,
     "map.sub(map) map": _subtract,
     "map.sub(int) map": _subtract,
     "map.asInteger() int": _as_integer,
-    "map.isInteger() bool": _accepts(_as_integer),
+    "map.isInteger() bool": accepts(_as_integer),
     "map.asApproximateFloat() double": lambda quantity: _nanos(quantity) / _NANO,
     "map.compareTo(map) int": _compare,
     "map.isLessThan(map) bool": lambda a, b: _compare(a, b) < 0,
     "map.isGreaterThan(map) bool": lambda a, b: _compare(a, b) > 0,
     "semver(string) map": _semver,
     "semver(string,bool) map": _semver,
-    "isSemver(string) bool": _accepts(_semver),
-    "isSemver(string,bool) bool": _accepts(_semver),
+    "isSemver(string) bool": accepts(_semver),
+    "isSemver(string,bool) bool": accepts(_semver),
     "map.major() int": lambda version: version["semver"][0],
     "map.minor() int": lambda version: version["semver"][1],
     "map.patch() int": lambda version: version["semver"][2],
-    **{f"format.{name}() map": _named_format(name) for name in _FORMATS},
+    **{f"format.{name}() map": partial(_format, name) for name in _FORMATS},
     "format.named(string) dyn": _format,
     "map.validate(string) dyn": lambda form, text: list(_FORMATS[form["format"]](text)),
 }

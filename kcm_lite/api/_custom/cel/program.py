@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property
 from typing import Any
 
 from kcm_lite.api._custom.cel import syntax
 from kcm_lite.api._custom.cel.compiler import CompileError, environment, message_of, parse
 from kcm_lite.api._custom.cel.cost import cost, fitted, work
-from kcm_lite.api._custom.cel.functions import RETURN_OPTIONAL
+from kcm_lite.api._custom.cel.functions import RETURN_OPTIONAL, accepts
 from kcm_lite.api._custom.cel.schemas import Mistake, annotate
 from kcm_lite.api._custom.cel.syntax import Node, call
 from kcm_lite.api._custom.cel.values import Unsupported, type_name
@@ -23,6 +23,13 @@ MAX_CALL_COST = 1_000_000
 
 _VARIABLES = ("self", "oldSelf")
 _PARSERS = {"bytes": "base64.decode", "duration": "duration", "timestamp": "timestamp"}
+
+_VALID_CONSTANTS: Mapping[str, Callable[[str], bool]] = {
+    **dict.fromkeys(("matches", "find", "findAll"), lambda text: not syntax_error(text)),
+    "duration": accepts(parse_duration),
+    "timestamp": lambda text: has_format(text, "date-time"),
+}
+"""The functions whose last argument is checked at compile time, if it is a constant."""
 
 _GO_ERRORS = (
     (r'Key not found in map : "?(.*?)"?', r"no such key: \1"),
@@ -61,11 +68,9 @@ class Program:
         self._variables = variables
         self._schema, self._optional_old_self = schema, optional_old_self
         self._root, offsets = syntax.decode(self._parsed)
-        for node, problem in self._annotate(self._root, schema):
+        for node, problem in self._annotate(self._root, schema) or _invalid_literals(self._root):
             raise CompileError(_at(source, offsets.get(node.id, 0), problem))
         nodes = list(self._root.walk())
-        for node, problem in _invalid_literals(self._root):
-            raise CompileError(_at(source, offsets.get(node.id, 0), problem))
         self.result_type = type_name(self._root.schema) if checked_type == "dyn" else checked_type
         self.uses_old_self = any(map(_is_old_self, nodes))
         self.cost = cost(self._root)
@@ -127,10 +132,8 @@ def _invalid_literals(node: Node, *, mixed: bool = False) -> Iterator[Mistake]:
     """Yield the constants that do not parse, and the list and map literals that mix types."""
     function, operands = node.function, node.children
     if operands and operands[-1].kind == syntax.CONSTANT and operands[-1].schema.get("enum"):
-        text = operands[-1].text(syntax.STRING)
-        if function in ("matches", "find", "findAll") and syntax_error(text):
-            yield operands[-1], f"invalid {function} argument"
-        if function in ("duration", "timestamp") and not _parses(function, text):
+        is_valid = _VALID_CONSTANTS.get(function)
+        if is_valid and not is_valid(operands[-1].text(syntax.STRING)):
             yield operands[-1], f"invalid {function} argument"
     groups = [operands] if node.kind == syntax.LIST else []
     if node.kind == syntax.MAP:  # the keys, and the values
@@ -145,16 +148,6 @@ def _invalid_literals(node: Node, *, mixed: bool = False) -> Iterator[Mistake]:
         yield operands[0], "undeclared reference to 'base64' (in container '')"
     for child in operands:
         yield from _invalid_literals(child, mixed=mixed or function == "format")
-
-
-def _parses(function: str, text: str) -> bool:
-    if function == "timestamp":
-        return has_format(text, "date-time")
-    try:
-        parse_duration(text)
-    except ValueError:
-        return False
-    return True
 
 
 def _is_old_self(node: Node) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 from kcm_lite.api._custom.formats import duration_seconds, has_format
@@ -13,7 +14,6 @@ from kcm_lite.api._custom.tree import (
     LIST_TYPE,
     Schema,
     field_schema,
-    identity,
     inner_schema,
     item_key,
     properties,
@@ -113,17 +113,13 @@ def in_order_of(new: Any, old: Any, schema: Schema) -> Any:
         return {
             k: in_order_of(new.get(k), v, field_schema(schema, k) or {}) for k, v in old.items()
         }
-    if not (isinstance(new, list | tuple) and isinstance(old, list | tuple)) or len(new) != len(
-        old
+    if not (
+        isinstance(new, list | tuple) and isinstance(old, list | tuple) and len(new) == len(old)
     ):
         return old
-    if (kind := schema.get(LIST_TYPE)) in ("set", "map"):
-
-        def key(item: Any) -> str:
-            return identity(item_key(item, schema) if kind == "map" else item)
-
-        if sorted(map(key, new)) == sorted(map(key, old)):
-            positions = {key(item): i for i, item in enumerate(new)}
-            old = sorted(old, key=lambda item: positions[key(item)])
+    key = partial(item_key, schema=schema)
+    if schema.get(LIST_TYPE) in ("set", "map") and sorted(map(key, new)) == sorted(map(key, old)):
+        positions = {key(item): i for i, item in enumerate(new)}
+        old = sorted(old, key=lambda item: positions[key(item)])
     items = inner_schema(schema, "items") or {}
     return [in_order_of(a, b, items) for a, b in zip(new, old, strict=True)]
