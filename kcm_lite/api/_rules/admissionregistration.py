@@ -6,7 +6,7 @@ See: kubernetes ``pkg/apis/admissionregistration/validation`` and k8s.io/apiserv
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any
 from urllib.parse import urlsplit
@@ -17,11 +17,11 @@ from kcm_lite.api._rules.formats import (
     validate_first_use,
     validate_kind,
     validate_max_items,
+    validate_service_port,
 )
 from kcm_lite.api._rules.notation import (
     ANY,
     QUALIFIED,
-    SERVICE_PORT,
     SUBDOMAIN,
     Checks,
     Errors,
@@ -41,7 +41,6 @@ from kcm_lite.api._rules.notation import (
     when,
     wildcard_alone,
 )
-from kcm_lite.api.errors import Cause
 from kcm_lite.api.validation.content import is_dns1123_subdomain
 from kcm_lite.api.validation.field import Causes, invalid, required
 from kcm_lite.api.validation.meta import all_invalid
@@ -130,7 +129,7 @@ def _validate_webhooks(webhooks: Sequence[Raw], path: str) -> Errors:
 _FORM = "desired format: https://host[/path]"
 
 
-def validate_client_config(config: Mapping[str, Any], path: str) -> Iterator[Cause]:
+def validate_client_config(config: Mapping[str, Any], path: str) -> Errors:
     """Check a ``clientConfig``."""
     url, service = config.get("url"), config.get("service")
     if (url is None) == (service is None):
@@ -141,7 +140,7 @@ def validate_client_config(config: Mapping[str, Any], path: str) -> Iterator[Cau
         yield from check(_SERVICE, service, f"{path}.service")
 
 
-def _validate_url(text: str, path: str) -> Iterator[Cause]:
+def _validate_url(text: str, path: str) -> Errors:
     try:
         url = urlsplit(text)
     except ValueError as error:
@@ -161,7 +160,7 @@ def _validate_url(text: str, path: str) -> Iterator[Cause]:
             yield invalid(path, part, f"{subject} not permitted in the URL")
 
 
-def _validate_url_path(target: str, path: str) -> Errors:
+def _url_path(target: str, path: str) -> Errors:
     if target in ("", "/"):
         return
     if not target.startswith("/"):
@@ -173,7 +172,7 @@ def _validate_url_path(target: str, path: str) -> Errors:
             yield invalid(path, target, f"segment[{i}]: {message}")
 
 
-_SERVICE: Rule = {"name!": ANY, "namespace!": ANY, "port": SERVICE_PORT, "path": _validate_url_path}
+_SERVICE: Rule = {"name!": ANY, "namespace!": ANY, "port": validate_service_port, "path": _url_path}
 _CALL: Rule = {
     "sideEffects!": enum("None", "NoneOnDryRun"),
     "timeoutSeconds": between(1, 30, "the timeout value must be between 1 and 30 seconds"),

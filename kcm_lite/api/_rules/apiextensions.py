@@ -5,7 +5,7 @@ See: k8s.io/apiextensions-apiserver ``pkg/apis/apiextensions/validation``.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from kcm_lite.api._custom.definition import (
     APPROVAL,
@@ -25,7 +25,6 @@ from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.admissionregistration import validate_client_config
 from kcm_lite.api._rules.formats import indexed, validate_kind, validate_label, validate_max_items
 from kcm_lite.api._rules.notation import Checks, Errors, Raw, Rule, check, in_spec, when
-from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.scheme import Rules
@@ -83,7 +82,7 @@ def _differs(versions: Sequence[Raw], part: str) -> bool:
     return any(version.get(part) != versions[0].get(part) for version in versions)
 
 
-def _validate_group(group: str, path: str) -> Iterator[Cause]:
+def _validate_group(group: str, path: str) -> Errors:
     if not group:
         yield required(path)
     elif errs := is_dns1123_subdomain(group):
@@ -106,7 +105,7 @@ _NAMES: Rule = (
 )
 
 
-def _validate_versions(versions: Sequence[Raw], path: str) -> Iterator[Cause]:
+def _validate_versions(versions: Sequence[Raw], path: str) -> Errors:
     names = [version.get("name", "") for version in versions]
     if len(set(names)) < len(names):
         yield invalid(path, names, "must contain unique version names")
@@ -120,7 +119,7 @@ def _validate_versions(versions: Sequence[Raw], path: str) -> Iterator[Cause]:
             yield invalid(f"{path}[{i}].selectableFields", "", detail)
 
 
-def _validate_deprecation(version: Raw, path: str) -> Iterator[Cause]:
+def _validate_deprecation(version: Raw, path: str) -> Errors:
     if (text := version.get("deprecationWarning")) is None:
         return
     if not version.get("deprecated"):
@@ -135,13 +134,13 @@ def _validate_deprecation(version: Raw, path: str) -> Iterator[Cause]:
         yield invalid(path, text, f"must only contain printable UTF-8 characters; {found}")
 
 
-def _validate_schema(version: Raw, path: str) -> Iterator[Cause]:
+def _validate_schema(version: Raw, path: str) -> Errors:
     if (schema := value_at(version, "schema.openAPIV3Schema")) is not None:
         has_status = "status" in (version.get("subresources") or {})
         yield from validate_schema(schema, f"{path}.openAPIV3Schema", has_status=has_status)
 
 
-def _validate_subresources(version: Raw, path: str) -> Iterator[Cause]:
+def _validate_subresources(version: Raw, path: str) -> Errors:
     if (scale := (version.get("subresources") or {}).get("scale")) is None:
         return
     for name, roots in SCALE_PATHS.items():
@@ -155,7 +154,7 @@ def _validate_subresources(version: Raw, path: str) -> Iterator[Cause]:
             yield invalid(where, value, f"should be a json path under {under}")
 
 
-def _validate_columns(version: Raw, path: str) -> Iterator[Cause]:
+def _validate_columns(version: Raw, path: str) -> Errors:
     for i, column in enumerate(version.get("additionalPrinterColumns") or ()):
         if not column.get("name"):
             yield required(f"{path}[{i}].name")
@@ -175,7 +174,7 @@ def _validate_path(value: str | None, path: str) -> Causes:
     return [] if value.startswith(".") else [invalid(path, value, detail)]
 
 
-def _validate_selectable_fields(version: Raw, path: str) -> Iterator[Cause]:
+def _validate_selectable_fields(version: Raw, path: str) -> Errors:
     names = set()
     for field, at in indexed(version.get("selectableFields"), path):
         value, where = field.get("jsonPath"), f"{at}.jsonPath"
@@ -211,7 +210,7 @@ _PARTS = {
 }
 
 
-def _validate_conversion(conversion: Raw, spec_path: str) -> Iterator[Cause]:
+def _validate_conversion(conversion: Raw, spec_path: str) -> Errors:
     path, strategy = f"{spec_path}.conversion", conversion.get("strategy") or ""
     webhook = conversion.get("webhook") or {}
     config, versions = webhook.get("clientConfig"), webhook.get("conversionReviewVersions")

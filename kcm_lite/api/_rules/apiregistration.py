@@ -2,17 +2,8 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._rules.formats import is_dns1035_label, validate_format
-from kcm_lite.api._rules.notation import (
-    ANY,
-    SERVICE_PORT,
-    SUBDOMAIN,
-    Checks,
-    Errors,
-    Raw,
-    Rule,
-    between,
-)
+from kcm_lite.api._rules.formats import is_dns1035_label, validate_format, validate_service_port
+from kcm_lite.api._rules.notation import ANY, SUBDOMAIN, Checks, Errors, Raw, Rule, between
 from kcm_lite.api.validation.field import invalid, required
 
 
@@ -35,7 +26,7 @@ def _api_service(raw: Raw, path: str) -> Errors:
 _SPEC: Rule = {
     "group": SUBDOMAIN,
     "groupPriorityMinimum": between(1, 20_000, "must be positive and less than 20000"),
-    "service": {"namespace!": ANY, "name!": ANY, "port": SERVICE_PORT},
+    "service": {"namespace!": ANY, "name!": ANY, "port": validate_service_port},
     "versionPriority": between(1, 1000, "must be positive and less than 1000"),
 }
 

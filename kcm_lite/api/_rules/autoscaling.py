@@ -138,14 +138,14 @@ def _wire(kind: str) -> str:
     return kind[0].lower() + kind[1:]
 
 
-def _target(first: str, second: str, what: str) -> Rule:
-    """Return the rule for a target that must set exactly one of two fields."""
+def _target(first: str, second: str, one: str, other: str) -> Rule:
+    """Require exactly one of two target fields, which messages call ``one`` and ``other``."""
 
     def rule(target: MetricTarget, path: str) -> Errors:
         if not (found := set_fields(target, (first, second))):
-            yield required(f"{path}.{first}", f"must set either {what.format('or')}")
+            yield required(f"{path}.{first}", f"must set either {one} or {other}")
         elif len(found) == 2:
-            yield forbidden(f"{path}.{second}", f"may not set both {what.format('and')}")
+            yield forbidden(f"{path}.{second}", f"may not set both {one} and {other}")
 
     return _TARGET, rule
 
@@ -169,8 +169,10 @@ _ANY_VALUE = when(
     lambda target: target.value is None,
     {"averageValue": require("must set either a target value or averageValue")},
 )
+_AVERAGE: Rule = {"averageValue": require("must specify a positive target averageValue")}
+_EXTERNAL_TARGET = _target("averageValue", "value", "a target value for metric", "a per-pod target")
 _RESOURCE_TARGET = _target(
-    "averageUtilization", "averageValue", "a target raw value {} a target utilization"
+    "averageUtilization", "averageValue", "a target raw value", "a target utilization"
 )
 _SOURCE_RULES: dict[str, Rule] = {
     "Object": {
@@ -178,17 +180,8 @@ _SOURCE_RULES: dict[str, Rule] = {
         "metric": _METRIC,
         "target": (_TARGET, _ANY_VALUE),
     },
-    "External": {
-        "metric": _METRIC,
-        "target": _target("averageValue", "value", "a target value for metric {} a per-pod target"),
-    },
-    "Pods": {
-        "metric": _METRIC,
-        "target": (
-            _TARGET,
-            {"averageValue": require("must specify a positive target averageValue")},
-        ),
-    },
+    "External": {"metric": _METRIC, "target": _EXTERNAL_TARGET},
+    "Pods": {"metric": _METRIC, "target": (_TARGET, _AVERAGE)},
     "Resource": {"name": require("must specify a resource name"), "target": _RESOURCE_TARGET},
     "ContainerResource": {
         "name": require("must specify a resource name", validate_container_resource_name),

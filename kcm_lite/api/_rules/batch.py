@@ -6,7 +6,6 @@ See: kubernetes ``pkg/apis/batch/validation`` and ``pkg/registry/batch/job``.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
 
@@ -20,7 +19,6 @@ from kcm_lite.api._rules.formats import (
     validate_domain_prefixed_path,
     validate_enum,
     validate_first_use,
-    validate_format,
     validate_max_items,
 )
 from kcm_lite.api._rules.notation import QUALIFIED, Errors, Rule, at_most, check, reject, require
@@ -51,7 +49,6 @@ from kcm_lite.api.batch import (
 )
 from kcm_lite.api.core import PodSpec
 from kcm_lite.api.cron import load_location, parse_schedule
-from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import parse_int, quote
 from kcm_lite.api.meta import replace
 from kcm_lite.api.scheme import Rules
@@ -196,9 +193,8 @@ def _validate_indexed(spec: JobSpec) -> Errors:
     if (completions or 0) > COMPLETIONS_SOFT_LIMIT and spec.backoff_limit_per_index is not None:
         above = f"above {COMPLETIONS_SOFT_LIMIT}"
         if failed is None:
-            yield required(
-                "spec.maxFailedIndexes", f"must be specified when completions is {above}"
-            )
+            detail = f"must be specified when completions is {above}"
+            yield required("spec.maxFailedIndexes", detail)
         when = f" when completions are {above} and used with backoff limit per index"
         limit = at_most(LIMIT_FOR_HIGH_COMPLETIONS, when)
         yield from check({"parallelism": limit, "maxFailedIndexes": limit}, spec, "spec")
@@ -473,7 +469,7 @@ def _validate_counts(status: JobStatus) -> Errors:
             uids.add(uid)
 
 
-def _of_end(new: Job, old: Job) -> Iterator[Cause]:
+def _of_end(new: Job, old: Job) -> Errors:
     """Check Complete and Failed: mutual exclusion, interim conditions and ``completionTime``."""
     status, complete, failed = new.status, _holds(new, COMPLETE), _holds(new, FAILED)
     end = status.completion_time
@@ -498,7 +494,7 @@ def _of_end(new: Job, old: Job) -> Iterator[Cause]:
         yield omitted(_CONDITIONS, detail)
 
 
-def _of_finished(new: Job, old: Job) -> Iterator[Cause]:
+def _of_finished(new: Job, old: Job) -> Errors:
     """Check that a finished Job has a start time and no active or uncounted pods."""
     status = new.status
     if not is_job_finished(new):
@@ -515,7 +511,7 @@ def _of_finished(new: Job, old: Job) -> Iterator[Cause]:
         yield invalid(path, uncounted, "must be empty for finished job")
 
 
-def _of_indexes(new: Job, old: Job) -> Iterator[Cause]:
+def _of_indexes(new: Job, old: Job) -> Errors:
     """Check that index lists are well-formed, disjoint and used only by Indexed Jobs."""
     status, spec = new.status, new.spec
     done, failed, completions = status.completed_indexes, status.failed_indexes, spec.completions
@@ -541,14 +537,14 @@ def _of_indexes(new: Job, old: Job) -> Iterator[Cause]:
             yield invalid("status.failedIndexes", failed, detail)
 
 
-def _unreadable(text: str, completions: int, name: str) -> Iterator[Cause]:
+def _unreadable(text: str, completions: int, name: str) -> Errors:
     try:
         check_indexes(text, completions)
     except ValueError as error:
         yield invalid(f"status.{name}", text, f"error parsing {name}: {error}")
 
 
-def _of_totals(new: Job, old: Job) -> Iterator[Cause]:
+def _of_totals(new: Job, old: Job) -> Errors:
     """Check that a finished Job has no terminating pods, and that ``ready <= active``."""
     if not is_enabled("JobManagedBy"):
         return
@@ -561,7 +557,7 @@ def _of_totals(new: Job, old: Job) -> Iterator[Cause]:
         yield invalid("status.ready", ready, "cannot set more ready pods than active")
 
 
-def _of_criteria(new: Job, old: Job) -> Iterator[Cause]:
+def _of_criteria(new: Job, old: Job) -> Errors:
     """Check that SuccessCriteriaMet is consistent with the other conditions."""
     met = _holds(new, MET)
     if met and _holds(new, FAILED):
@@ -576,7 +572,7 @@ def _of_criteria(new: Job, old: Job) -> Iterator[Cause]:
         yield omitted(_CONDITIONS, detail)
 
 
-def _of_change(new: Job, old: Job) -> Iterator[Cause]:
+def _of_change(new: Job, old: Job) -> Errors:
     """Check that terminal conditions and timestamps are kept, and counters do not decrease."""
     now, was = new.status, old.status
     for name in (FAILED, COMPLETE, TARGET):
@@ -643,7 +639,7 @@ def _validate_cron_job_spec(spec: CronJobSpec, old: CronJobSpec | None) -> Error
         yield required("spec.schedule")
     yield from nonnegative(spec.starting_deadline_seconds, "spec.startingDeadlineSeconds")
     if spec.time_zone is not None and (old is None or old.time_zone != spec.time_zone):
-        yield from validate_format(spec.time_zone, _is_time_zone, "spec.timeZone")
+        yield from _validate_time_zone(spec.time_zone, "spec.timeZone")
     yield from one_of(spec.concurrency_policy, (ALLOW, FORBID, REPLACE), "spec.concurrencyPolicy")
     path, job = "spec.jobTemplate", spec.job_template.spec
     yield from (replace(c, field=f"{path}.{c.field}") for c in validate_job_spec(job))
@@ -667,22 +663,20 @@ def _validate_schedule(spec: CronJobSpec, allow_zone: bool) -> Errors:
         yield error("cannot use both timeZone field and TZ or CRON_TZ in schedule")
 
 
-def _is_time_zone(zone: str) -> list[str]:
+def _validate_time_zone(zone: str, path: str) -> Errors:
+    parts = zone.split("/")
     if not zone:
-        return ["timeZone must be nil or non-empty string"]
-    if any(
-        p in (".", "..") or p[:1] == "-" or not _ZONE_PART.fullmatch(p) for p in zone.split("/")
-    ):
-        return [f"unknown time zone {zone}"]
-    explicit = (
-        "timeZone must be an explicit time zone as defined in https://www.iana.org/time-zones"
-    )
-    errs = [explicit] if zone.lower() == "local" else []
-    try:
-        load_location(zone)
-    except ValueError as error:
-        errs.append(str(error))
-    return errs
+        yield invalid(path, zone, "timeZone must be nil or non-empty string")
+    elif any(p in (".", "..") or p[:1] == "-" or not _ZONE_PART.fullmatch(p) for p in parts):
+        yield invalid(path, zone, f"unknown time zone {zone}")
+    else:
+        if zone.lower() == "local":
+            url = "https://www.iana.org/time-zones"
+            yield invalid(path, zone, f"timeZone must be an explicit time zone as defined in {url}")
+        try:
+            load_location(zone)
+        except ValueError as error:
+            yield invalid(path, zone, str(error))
 
 
 CRON_JOB = Rules[CronJob](

@@ -183,6 +183,11 @@ def validate_port(port: int | str, path: str) -> Causes:
     return all_invalid(path, port, rule)
 
 
+def validate_service_port(port: int, path: str) -> Causes:
+    """Check the port of a Service that the API server calls."""
+    return [invalid(path, port, f"port is not valid: {text}") for text in is_valid_port_num(port)]
+
+
 # --- paths within volumes ------------------------------------------------------------------------
 
 

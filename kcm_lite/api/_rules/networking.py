@@ -26,7 +26,6 @@ from kcm_lite.api._rules.notation import (
     Raw,
     Rule,
     check,
-    default,
     enum,
     in_spec,
     must,
@@ -38,7 +37,7 @@ from kcm_lite.api._rules.notation import (
 )
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.validation.content import is_dns1123_subdomain, is_path_segment
-from kcm_lite.api.validation.field import Causes, forbidden, invalid, required
+from kcm_lite.api.validation.field import Causes, each, forbidden, invalid, required
 from kcm_lite.api.validation.meta import immutable
 
 # --- Ingresses -----------------------------------------------------------------------------------
@@ -155,15 +154,19 @@ def _peer(peer: Raw, path: str) -> Errors:
                 yield invalid(f"{path}.ipBlock.except[{i}]", cidr, detail)
 
 
-_BLOCK = when(bool, {"cidr": default("", validate_network), "except": [validate_network]})
-_BLOCKS: Rule = [
-    when(bool, {"ipBlock": _BLOCK}, lambda _, at: [required(at, "must specify a peer")])
-]
+def _validate_block(peer: Raw, path: str) -> Errors:
+    if not peer:
+        yield required(path, "must specify a peer")
+    elif block := peer.get("ipBlock"):
+        yield from validate_network(block.get("cidr", ""), f"{path}.ipBlock.cidr")
+        yield from each(block.get("except", ()), validate_network, f"{path}.ipBlock.except")
+
+
 _PEERS: Rule = [({"namespaceSelector": selector, "podSelector": selector}, _peer)]
 _NETWORK_POLICY = in_spec(
     {
-        "ingress": [{"ports": [_validate_policy_port], "from": _BLOCKS}],
-        "egress": [{"ports": [_validate_policy_port], "to": _BLOCKS}],
+        "ingress": [{"ports": [_validate_policy_port], "from": [_validate_block]}],
+        "egress": [{"ports": [_validate_policy_port], "to": [_validate_block]}],
     },
     {
         "egress": [{"to": _PEERS}],

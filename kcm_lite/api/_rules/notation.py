@@ -204,7 +204,6 @@ POSITIVE = must(lambda number: number > 0, "must be greater than zero")
 GREATER_THAN_0 = must(lambda number: number > 0, "must be greater than 0")
 NONNEGATIVE_AMOUNT = must(lambda amount: parse_quantity(amount).nanos >= 0, NEGATIVE)
 ABSOLUTE_PATH = must(lambda path: path.startswith("/"), "must be an absolute path")
-SERVICE_PORT = between(1, 65535, f"port is not valid: {range_message(1, 65535)}")
 DRIVER = text(lambda name: is_dns1123_subdomain(name.lower()))
 TOKEN_SECONDS = (
     must(lambda seconds: seconds >= 600, "may not specify a duration less than 10 minutes"),

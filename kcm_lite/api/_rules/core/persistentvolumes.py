@@ -173,11 +173,8 @@ _VOLUME_SPEC: Rule = (
 )
 
 
-KINDS = {
-    "PersistentVolume": Checks(
-        in_spec(_validate_volume_spec, _VOLUME_SPEC), _validate_volume_update
-    )
-}
+_PERSISTENT_VOLUME = in_spec(_validate_volume_spec, _VOLUME_SPEC)
+KINDS = {"PersistentVolume": Checks(_PERSISTENT_VOLUME, _validate_volume_update)}
 
 
 # --- PersistentVolumeClaims ----------------------------------------------------------------------

@@ -8,9 +8,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._rules.formats import indexed, validate_enum, validate_format
+from kcm_lite.api._rules.formats import validate_enum, validate_format
 from kcm_lite.api._rules.notation import (
-    ANY,
     POSITIVE,
     QUALIFIED,
     Errors,
@@ -21,7 +20,6 @@ from kcm_lite.api._rules.notation import (
     default,
     enum,
     never,
-    reject,
     require,
     selector,
     when,
@@ -104,25 +102,32 @@ def validate_spread(constraints: Sequence[Raw], path: str) -> Causes:
     Each pair of ``topologyKey`` and ``whenUnsatisfiable`` must be unique.
     """
     causes: Causes = []
-    kinds = [(c.get("topologyKey") or "", c.get("whenUnsatisfiable") or "") for c in constraints]
-    for i, (constraint, at) in enumerate(indexed(constraints, path)):
-        key, action = kinds[i]
-        detail = f"can only use minDomains if whenUnsatisfiable=DoNotSchedule, not {action}"
-        rule: Rule = {
-            "maxSkew": default(0, POSITIVE),
-            "topologyKey": _HAS_KEY,
-            "whenUnsatisfiable": default("", enum(*UNSATISFIABLE)),
-            "minDomains": (POSITIVE, ANY if action == "DoNotSchedule" else reject(detail)),
-            "nodeAffinityPolicy": enum(*INCLUSION),
-            "nodeTaintsPolicy": enum(*INCLUSION),
-            "matchLabelKeys": [QUALIFIED],
-        }
-        causes += check(rule, constraint, at)
-        if (key, action) in kinds[i + 1 :]:
+    pairs = [(c.get("topologyKey") or "", c.get("whenUnsatisfiable") or "") for c in constraints]
+    for i, (key, action) in enumerate(pairs):
+        constraint, at = constraints[i], f"{path}[{i}]"
+        causes += check(_SPREAD, constraint, at)
+        if (minimum := constraint.get("minDomains")) is not None and action != "DoNotSchedule":
+            detail = f"can only use minDomains if whenUnsatisfiable=DoNotSchedule, not {action}"
+            causes.append(invalid(f"{at}.minDomains", minimum, detail))
+        causes += check(_SPREAD_OPTIONS, constraint, at)
+        if (key, action) in pairs[i + 1 :]:
             where = f"{at}.{{topologyKey, whenUnsatisfiable}}"
             causes.append(duplicate(where, f"{{{key}, {action}}}"))
         causes += check({"labelSelector": selector}, constraint, at)
     return causes
+
+
+_SPREAD: Rule = {
+    "maxSkew": default(0, POSITIVE),
+    "topologyKey": _HAS_KEY,
+    "whenUnsatisfiable": default("", enum(*UNSATISFIABLE)),
+    "minDomains": POSITIVE,
+}
+_SPREAD_OPTIONS: Rule = {
+    "nodeAffinityPolicy": enum(*INCLUSION),
+    "nodeTaintsPolicy": enum(*INCLUSION),
+    "matchLabelKeys": [QUALIFIED],
+}
 
 
 _NO_SELECTOR = never("must not be specified when labelSelector is not set")

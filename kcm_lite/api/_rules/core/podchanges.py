@@ -15,7 +15,7 @@ from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api._rules.core.containers import parts_of, validate_container
 from kcm_lite.api._rules.core.pods import MIRROR_POD, validate_pod_content, validate_pod_values
 from kcm_lite.api._rules.core.volumes import validate_volumes
-from kcm_lite.api._rules.formats import validate_first_use
+from kcm_lite.api._rules.formats import indexed, validate_first_use
 from kcm_lite.api.core import Container, Pod
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
@@ -117,8 +117,8 @@ def _validate_ephemeral(new: Pod, old: Pod) -> Iterator[Cause]:
     targets = {container.name for container in (*spec.containers, *spec.init_containers)}
     names, (volumes, _) = set(targets), validate_volumes(spec.volumes, "spec.volumes")
     containers = spec.extra.get(_EPHEMERAL) or ()
-    for i, raw in enumerate(containers):
-        path, container = f"spec.{_EPHEMERAL}[{i}]", convert(raw, Container)
+    for raw, path in indexed(containers, f"spec.{_EPHEMERAL}"):
+        container = convert(raw, Container)
         yield from validate_container(container, parts_of(container, path), volumes, path)
         yield from validate_first_use(container.name, names, f"{path}.name")
         if (target := raw.get("targetContainerName")) and target not in targets:

@@ -123,7 +123,8 @@ def validate_pod_spec(spec: PodSpec, path: str, of_pod: bool) -> tuple[Cause, ..
         causes += QUALIFIED(_text(gate, "conditionType"), f"{at}.conditionType")
     gates: set[str] = set()
     for gate, at in indexed(spec.scheduling_gates, f"{path}.schedulingGates"):
-        causes += QUALIFIED(name := _text(gate, "name"), at)
+        name = _text(gate, "name")
+        causes += QUALIFIED(name, at)
         causes += validate_first_use(name, gates, at)
     if spread := spec.extra.get("topologySpreadConstraints"):
         causes += validate_spread(spread, f"{path}.topologySpreadConstraints")
@@ -223,8 +224,7 @@ def validate_selected(template: PodTemplateSpec, selector: Selector, path: str) 
 def validate_pod_content(pod: Pod) -> Causes:
     """Run the pod checks that apply to both creates and updates."""
     causes = validate_meta(pod.metadata)
-    annotations = pod.metadata.annotations
-    if annotations:
+    if annotations := pod.metadata.annotations:
         causes += validate_pod_annotations(annotations, pod.spec, "metadata.annotations")
     causes += validate_pod_spec(pod.spec, "spec", True)
     return causes
@@ -470,10 +470,8 @@ def _validate_spec_update(new: PodSpec, old: PodSpec) -> Errors:
             yield forbidden(f"{at}.name", detail)
     munged = _munge(new, old)
     if munged != old and as_decoded(munged) != as_decoded(old):
-        diff = diff_pod_specs(old, munged)
-        yield forbidden(
-            "spec", f"pod updates may not change fields other than {_UPDATABLE}\n{diff}"
-        )
+        detail = f"pod updates may not change fields other than {_UPDATABLE}"
+        yield forbidden("spec", f"{detail}\n{diff_pod_specs(old, munged)}")
 
 
 def _munge(new: PodSpec, old: PodSpec) -> PodSpec:
@@ -523,15 +521,13 @@ def _with_images_of(
     return tuple(replace(a, image=b.image) for a, b in zip(new, old, strict=True))
 
 
-def _validate_annotation_updates(new: Pod, old: Pod) -> Causes:
-    causes: Causes = []
+def _validate_annotation_updates(new: Pod, old: Pod) -> Errors:
     now, was = new.metadata.annotations, old.metadata.annotations
-    path = f"metadata.annotations[{MIRROR_POD}]"
-    if MIRROR_POD in was and now.get(MIRROR_POD) != was[MIRROR_POD]:
-        causes.append(forbidden(path, "may not remove or update mirror pod annotation"))
-    elif MIRROR_POD in now and MIRROR_POD not in was:
-        causes.append(forbidden(path, "may not add mirror pod annotation"))
-    return causes + validate_pod_annotations(now, new.spec, "metadata.annotations")
+    if now.get(MIRROR_POD) != was.get(MIRROR_POD):
+        change = "remove or update" if MIRROR_POD in was else "add"
+        path = f"metadata.annotations[{MIRROR_POD}]"
+        yield forbidden(path, f"may not {change} mirror pod annotation")
+    yield from validate_pod_annotations(now, new.spec, "metadata.annotations")
 
 
 _SYSTEM_CONDITIONS = ("PodScheduled", "Ready", "Initialized")
@@ -590,12 +586,10 @@ def _validate_transition(
     containers: tuple[Container, ...],
     spec: PodSpec,
     path: str,
-) -> Causes:
+) -> Errors:
     """Check that a terminated container restarts only if its restart policy allows it."""
-    causes: Causes = []
     for i, before in enumerate(was):
-        ended = before.state.terminated
-        if ended is None:
+        if (ended := before.state.terminated) is None:
             continue
         after = next((s for s in now if s.name == before.name), None)
         if after is None or after.state.terminated is not None:
@@ -603,9 +597,7 @@ def _validate_transition(
         container = next((c for c in containers if c.name == before.name), None)
         policy = container and (container.restart_policy or spec.restart_policy)
         if not (policy == "Always" or (policy == "OnFailure" and ended.exit_code != 0)):
-            detail = "may not be transitioned to non-terminated state"
-            causes.append(forbidden(f"{path}[{i}].state", detail))
-    return causes
+            yield forbidden(f"{path}[{i}].state", "may not be transitioned to non-terminated state")
 
 
 POD = Rules[Pod](

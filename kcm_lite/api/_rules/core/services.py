@@ -124,8 +124,8 @@ def validate_service_spec(spec: Mapping[str, Any], path: str) -> Causes:
     address = spec.get("clusterIP")
     if address and address != "None" and kind != "ExternalName":
         causes += validate_address(address, f"{path}.clusterIPs[0]")
-    for i, ip in enumerate(spec.get("externalIPs") or ()):
-        causes += all_invalid(f"{path}.externalIPs[{i}]", ip, is_endpoint_address(ip or ""))
+    for ip, at in indexed(spec.get("externalIPs"), f"{path}.externalIPs"):
+        causes += all_invalid(at, ip, is_endpoint_address(ip or ""))
     if spec.get("loadBalancerClass") is not None and kind != "LoadBalancer":
         causes.append(forbidden(f"{path}.loadBalancerClass", _ONLY_LOAD_BALANCER))
     causes += one_of(kind, SERVICE_TYPES, f"{path}.type")
@@ -139,8 +139,9 @@ def _validate_ports(ports: Sequence[Raw], path: str, kind: str) -> Errors:
     taken: set[tuple[str, int]] = set()
     node_ports: set[tuple[str, int]] = set()
     for port, at in indexed(ports, path):
-        number, protocol = port.get("port") or 0, port.get("protocol") or "TCP"
-        yield from _validate_port_name(name := port.get("name") or "", ports, f"{at}.name")
+        name, number = port.get("name") or "", port.get("port") or 0
+        protocol = port.get("protocol") or "TCP"
+        yield from _validate_port_name(name, ports, f"{at}.name")
         if name:
             yield from validate_first_use(name, names, f"{at}.name")
         yield from validate_port(number, f"{at}.port")
@@ -173,10 +174,10 @@ def _validate_traffic(spec: Raw, path: str, kind: str) -> Errors:
         if kind != "LoadBalancer":
             yield forbidden(at, _ONLY_LOAD_BALANCER)
         yield from each(map(str.strip, ranges), validate_network, at)
-    internal = reject("may only be set for externally-accessible services")
+    not_exposed = reject("may only be set for externally-accessible services")
     is_external = kind in OUTSIDE or spec.get("externalIPs")
     rule = {
-        "externalTrafficPolicy": when(bool, enum(*POLICIES) if is_external else internal),
+        "externalTrafficPolicy": when(bool, enum(*POLICIES) if is_external else not_exposed),
         "internalTrafficPolicy": when(bool, enum(*POLICIES)),
         "trafficDistribution": when(bool, enum(*DISTRIBUTIONS)),
     }
@@ -346,8 +347,6 @@ ENDPOINT_SLICE = Rules[EndpointSlice](
 
 
 _HOSTS: Rule = [{"hostname": LABEL, "nodeName": SUBDOMAIN}]
-
-
 _HINTS: Rule = {
     "forNodes": (unique("name"), [{"name!": SUBDOMAIN}]),
     "forZones": (unique("name"), [{"name": text(is_label_value)}]),

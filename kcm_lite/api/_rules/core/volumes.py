@@ -150,9 +150,8 @@ def _projected(volume: Raw, path: str) -> Errors:
     for source, at in indexed(value_at(volume, "projected.sources"), f"{path}.sources"):
         yield from check({"downwardAPI": _downward_api}, source, at)
         if (token := source.get("serviceAccountToken")) is not None:
-            yield from check(
-                {"expirationSeconds": TOKEN_SECONDS}, token, f"{at}.serviceAccountToken"
-            )
+            where = f"{at}.serviceAccountToken"
+            yield from check({"expirationSeconds": TOKEN_SECONDS}, token, where)
             yield from check({"path!": not_reserved}, token, path)
         if len(source) > 1:
             yield forbidden(at, "may not specify more than 1 volume type per source")
