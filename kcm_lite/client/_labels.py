@@ -102,14 +102,21 @@ def candidates(indexer: Indexer[T], namespace: str, labels: Labels) -> list[T]:
 
 
 def select(indexer: Indexer[T], namespace: str, selector: Selector) -> list[T]:
-    """Return the objects in a namespace that match a selector."""
-    found, labels, matches = [], None, False
-    for obj in candidates(indexer, namespace, required_labels(selector)):
+    """Return the objects in a namespace that match a selector, in the order of the cache."""
+    found = matching(indexer, namespace, selector)
+    return [found[key] for key in _in_cache_order(indexer, namespace, found)]
+
+
+def matching(indexer: Indexer[T], namespace: str, selector: Selector) -> dict[str, T]:
+    """Like `select`, but by key and unsorted. Keeping the order costs time on every cache write."""
+    group = group_of(indexer, *_smallest_group(indexer, namespace, required_labels(selector)))
+    found, labels, matches = {}, None, False
+    for key, obj in group.items():
         if obj.metadata.labels is not labels:  # pods from one template share a label map
             labels = obj.metadata.labels
             matches = selector.matches(labels)
         if matches:
-            found.append(obj)
+            found[key] = obj
     return found
 
 

@@ -13,6 +13,7 @@ from kcm_lite.client._labels import (
     CandidateFeed,
     candidate_selectors,
     candidates,
+    matching,
     required_labels,
     select,
 )
@@ -86,6 +87,7 @@ def test_lookups_find_what_a_scan_finds(seed):
         selector = label_selector_as_selector(rng.choice([None, *[random_selector(rng)] * 9]))
         scanned = [p for p in in_namespace(pods, "a") if selector.matches(p.metadata.labels)]
         assert select(pods, "a", selector) == scanned
+        assert matching(pods, "a", selector) == {object_key(p): p for p in scanned}
 
         found = candidate_selectors(budgets, pod).values()
         scanned = in_namespace(budgets, pod.metadata.namespace)

@@ -15,7 +15,7 @@ from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import controller_of, object_key
 from kcm_lite.api.selectors import SelectorError
-from kcm_lite.client._labels import select
+from kcm_lite.client._labels import matching
 from kcm_lite.client.cache import CONTROLLER_UID_INDEX
 from kcm_lite.controllers.replicaset.types import Found, ReplicaSetController, W, decide
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating, new_controller_ref
@@ -116,12 +116,11 @@ def get_indirectly_related_pods(rsc: ReplicaSetController[W], rs: W) -> list[Pod
     ref = controller_of(rs)
     if ref is None:
         return []
-    related: dict[str, Pod] = {}  # by UID, because selectors can overlap
+    related: dict[str, Pod] = {}  # by key, because selectors can overlap
     for sibling in rsc.sets.indexer.by_index(CONTROLLER_UID_INDEX, ref.uid):
         with suppress(SelectorError):
             selector = rsc.kind.selector(sibling)
-            for pod in select(rsc.pods.indexer, sibling.metadata.namespace, selector):
-                related[pod.metadata.uid] = pod
+            related |= matching(rsc.pods.indexer, sibling.metadata.namespace, selector)
     return [*related.values()]
 
 
