@@ -26,13 +26,7 @@ from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.names import new_uid
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.api.validation.field import aggregate, invalid
-from kcm_lite.apiserver._auth.users import (
-    ADMINISTRATOR,
-    AUTHENTICATED,
-    User,
-    account_groups,
-    account_username,
-)
+from kcm_lite.apiserver._auth.users import ADMINISTRATOR, User, account_user, account_username
 from kcm_lite.apiserver.registry import Registry, conflict, find, key_of
 
 ISSUER = "https://kubernetes.default.svc.cluster.local"
@@ -189,8 +183,7 @@ def _bound_user(reg: Registry, claims: JSON) -> User:
     if claims["exp"] < cutoff:
         raise Unauthorized("service account token has expired")
     namespace, ref = private["namespace"], private["serviceaccount"]
-    account = _account(reg, namespace, ref["name"], ref["uid"])
-    if _deleted_before(account, cutoff):
+    if _deleted_before(_account(reg, namespace, ref["name"], ref["uid"]), cutoff):
         raise Unauthorized(f"service account {namespace}/{ref['name']} has been deleted")
     # A pod's token also names the node, but does not depend on it.
     if kind := next((kind for kind in _BINDABLE if kind in private), None):
@@ -205,7 +198,7 @@ def _bound_user(reg: Registry, claims: JSON) -> User:
     extra = {f"{_EXTRA}credential-id": [f"JTI={claims['jti']}"]}
     for kind in ("node", "pod"):
         extra |= {f"{_EXTRA}{kind}-{k}": [value] for k, value in private.get(kind, {}).items()}
-    return _user_of(account)._replace(extra=extra)
+    return account_user(namespace, ref["name"], ref["uid"])._replace(extra=extra)
 
 
 def _legacy_user(reg: Registry, claims: JSON, token: str) -> User:
@@ -217,10 +210,9 @@ def _legacy_user(reg: Registry, claims: JSON, token: str) -> User:
     if (secret.extra.get("data") or {}).get("token") != b64encode(token.encode()).decode():
         raise Unauthorized("Token does not match server's copy")
     name, uid = (claims[f"{_LEGACY}service-account.{field}"] for field in ("name", "uid"))
-    account = _account(reg, namespace, name, uid)
-    if account.metadata.deletion_timestamp:
+    if _account(reg, namespace, name, uid).metadata.deletion_timestamp:
         raise Unauthorized(f"ServiceAccount {namespace}/{name} has been deleted")
-    return _user_of(account)
+    return account_user(namespace, name, uid)
 
 
 def _account(reg: Registry, namespace: str, name: str, uid: str) -> Object:
@@ -233,9 +225,3 @@ def _account(reg: Registry, namespace: str, name: str, uid: str) -> Object:
 def _deleted_before(obj: Object, cutoff: float) -> bool:
     deleted = obj.metadata.deletion_timestamp
     return deleted is not None and deleted.timestamp() < cutoff
-
-
-def _user_of(account: Object) -> User:
-    meta = account.metadata
-    groups = (*account_groups(meta.namespace), AUTHENTICATED)
-    return User(account_username(meta.namespace, meta.name), groups, meta.uid)

@@ -48,6 +48,11 @@ def account_groups(namespace: str) -> tuple[str, ...]:
     return "system:serviceaccounts", f"system:serviceaccounts:{namespace}"
 
 
+def account_user(namespace: str, name: str, uid: str = "") -> User:
+    """Return the user that a ServiceAccount authenticates as."""
+    return User(account_username(namespace, name), (*account_groups(namespace), AUTHENTICATED), uid)
+
+
 def account_of(username: str) -> tuple[str, str] | None:
     """Return the namespace and name in a ServiceAccount's username, or None for other users."""
     namespace, _, name = username.removeprefix(_ACCOUNT_PREFIX).partition(":")

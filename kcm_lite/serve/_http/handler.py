@@ -6,7 +6,7 @@ import hashlib
 import json
 import logging
 import ssl
-from collections.abc import AsyncIterator, Awaitable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -22,6 +22,7 @@ from kcm_lite.api._codec.yaml import dump
 from kcm_lite.api._custom.versions import deprecation_warning
 from kcm_lite.api._kinds.catalog import DEPRECATED, LATEST
 from kcm_lite.api._kinds.conversion import from_storage_version
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.errors import InternalError, MethodNotSupported, NotFound, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, WatchEvent
@@ -207,18 +208,15 @@ class ApiHandler:
 
     def _openapi(self, path: str) -> web.Response:
         """Return an OpenAPI document, or the list of them."""
-        entries, schemas = self.kinds.entries(), dict[str, dict[str, Any]]()
-        for entry in entries:
-            if entry.crd_version is not None:
-                schema = (entry.crd_version.get("schema") or {}).get("openAPIV3Schema") or {}
-                schemas.setdefault(entry.api_version, {})[entry.kind] = schema
-        texts = {
-            version: openapi.text_of(
-                tuple(entry for entry in entries if entry.api_version == version),
-                schemas.get(version, {}),
-            )
-            for version in dict.fromkeys(entry.api_version for entry in entries)
-        }
+        entries, texts = self.kinds.entries(), {}
+        for version in dict.fromkeys(entry.api_version for entry in entries):
+            listed = tuple(entry for entry in entries if entry.api_version == version)
+            schemas = {
+                entry.kind: value_at(entry.crd_version, "schema.openAPIV3Schema") or {}
+                for entry in listed
+                if entry.crd_version is not None
+            }
+            texts[version] = openapi.text_of(listed, schemas)
         if path == "/openapi/v2":
             merged = openapi.version_two(texts.values())
             return web.Response(body=merged.encode(), content_type=JSON)
@@ -291,12 +289,10 @@ class ApiHandler:
             watch.stop()
             raise
 
-        def encode_event(event: WatchEvent) -> bytes | Awaitable[bytes]:
+        async def encode_event(event: WatchEvent) -> bytes:
             key = event.type, id(event.object), form.shape, call.place.api_version, include
-            known = self._lines.get(key)
-            return encode_new(key, event) if known is None else known[1]
-
-        async def encode_new(key: tuple[Any, ...], event: WatchEvent) -> bytes:
+            if (known := self._lines.get(key)) is not None:
+                return known[1]
             obj = event.object
             if event.type != "BOOKMARK":
                 (obj,) = await self._converted([obj], call)

@@ -24,13 +24,7 @@ from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import DeleteOptions
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver._auth.users import (
-    AUTHENTICATED,
-    User,
-    UserRequest,
-    account_groups,
-    account_username,
-)
+from kcm_lite.apiserver._auth.users import User, UserRequest, account_user
 from kcm_lite.apiserver._plugins.matching import Write
 from kcm_lite.serve._webhooks.client import CallError
 from kcm_lite.serve._webhooks.exchange import InvalidResponse, Response
@@ -129,8 +123,7 @@ def _user_of(request: Request) -> User:
     """Return the client, or the ServiceAccount that a built-in controller has upstream."""
     if isinstance(request, UserRequest):
         return request.user
-    groups = (*account_groups("kube-system"), AUTHENTICATED)
-    return User(account_username("kube-system", request.agent), groups)
+    return account_user("kube-system", request.agent)
 
 
 def _options(request: Request, operation: str) -> dict[str, Any]:

@@ -32,7 +32,9 @@ class IsolatedTest:
     def __init__(self, item: pytest.Item) -> None:
         self._item = item
         self._running = ExitStack()
-        self._bound_fixtures = ExitStack()
+        self._cleanup = ExitStack()  # runs in reverse order, so bound fixtures come first
+        self._cleanup.callback(self._show_denied_requests)
+        self._cleanup.callback(self._release)
         self._client_uses = 0
         self._handed_out = False
         self._denied: Sequence[str] = ()  # the requests that RBAC denied during the test
@@ -67,7 +69,7 @@ class IsolatedTest:
         changed = (uses, variables) != (self._client_uses, cluster_variables())
         if changed and fixture.scope != "function" and not self._outlives_test(fixture):
             # Its client or configuration is only valid in this test, so pytest must not cache it.
-            self._bound_fixtures.callback(fixture.finish, request)
+            self._cleanup.callback(fixture.finish, request)
         self._reset_environment()
 
     def torn_down(self, fixture: Any) -> None:
@@ -95,10 +97,7 @@ class IsolatedTest:
 
     def close(self) -> None:
         """Tear down the fixtures that are bound to the test, then release the cluster."""
-        with ExitStack() as steps:  # in reverse order
-            steps.callback(self._show_denied_requests)
-            steps.callback(self._release)
-            steps.callback(self._bound_fixtures.close)
+        self._cleanup.close()
 
     def _show_denied_requests(self) -> None:
         """Add them to a failed test's report: an operator often retries a 403 without failing."""
