@@ -187,9 +187,7 @@ class Extensions:
     def _clean_up(self, name: str) -> None:
         """Delete a terminating CRD's custom resources, and then remove its finalizer."""
         obj = self._definitions().get(name)
-        if obj is None or not obj.metadata.deletion_timestamp:
-            return
-        if FINALIZER not in obj.metadata.finalizers:
+        if not (obj and obj.metadata.deletion_timestamp and FINALIZER in obj.metadata.finalizers):
             return
         if name in self.by_name:
             kind = self.by_name[name][0].type
@@ -197,16 +195,14 @@ class Extensions:
                 self._delete_all(name, kind)
             if self.server.store.tables[kind].objects:
                 message = "CustomResource deletion is in progress"
-                self._set_status(
-                    obj, [("Terminating", True, "InstanceDeletionInProgress", message)]
-                )
+                in_progress = ("Terminating", True, "InstanceDeletionInProgress", message)
+                self._set_status(obj, [in_progress])
                 return
         done = ("Terminating", False, "InstanceDeletionCompleted", "removed all instances")
         obj = self._set_status(obj, [done])
         remaining = tuple(f for f in obj.metadata.finalizers if f != FINALIZER)
-        self.server.update(
-            replace(obj, metadata=replace(obj.metadata, finalizers=remaining)), agent=AGENT
-        )
+        metadata = replace(obj.metadata, finalizers=remaining)
+        self.server.update(replace(obj, metadata=metadata), agent=AGENT)
 
     def _delete_all(self, name: str, kind: type[Object]) -> None:
         """Delete the objects of a kind, reject new ones, and watch for the last one to go."""

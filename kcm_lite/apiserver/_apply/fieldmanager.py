@@ -453,9 +453,9 @@ def entries_of(owners: Owners, before: Iterable[JSON], now: str) -> tuple[JSON, 
                 "fieldsType": "FieldsV1",
                 "fieldsV1": to_fields(paths),
             }
-            out.append(
-                entry | ({"subresource": manager.subresource} if manager.subresource else {})
-            )
+            if manager.subresource:
+                entry["subresource"] = manager.subresource
+            out.append(entry)
     return tuple(sorted(out, key=lambda e: (e["operation"], e["time"], e["manager"])))
 
 

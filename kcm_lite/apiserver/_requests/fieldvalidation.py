@@ -95,9 +95,8 @@ def patch_error(old: Object, how: str, body: Any, refusal: Invalid) -> Invalid:
     try:
         decode(result, type(old))
     except DecodeError as error:
-        problem = (
-            conversion_error(error) if how == "strategic" else unmarshal_error(error, type(old))
-        )
+        strategic = how == "strategic"
+        problem = conversion_error(error) if strategic else unmarshal_error(error, type(old))
         return _invalid_patch(how, body, result, problem)
     return refusal
 

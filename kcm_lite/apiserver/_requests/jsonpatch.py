@@ -134,11 +134,8 @@ def edit_wire_form(old: Object, edit: Callable[[Any], Any]) -> Any:
     new = edit(document)
     if not isinstance(new, Mapping):
         return new
-    changed = {
-        key: value
-        for key, value in new.items()
-        if key not in document or not json_equal(value, document[key])
-    }
-    return {
-        key: value for key, value in stored.items() if key in new or key not in document
-    } | changed
+    result = {key: value for key, value in stored.items() if key in new or key not in document}
+    for key, value in new.items():
+        if key not in document or not json_equal(value, document[key]):
+            result[key] = value
+    return result

@@ -33,7 +33,7 @@ from kcm_lite.serve._cluster.notices import SkippedChecks
 from kcm_lite.serve._cluster.retention import Snapshots
 from kcm_lite.serve._webhooks.runner import Runner
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults.wire import FaultyWire
+from kcm_lite.sim.faults.wire import Answer, FaultyWire
 
 TICK = 0.02
 """Real seconds between updates of the simulated clock."""
@@ -49,8 +49,6 @@ MAX_PODS = 200_000
 
 RESTART_DELAY = 10.0
 """Simulated seconds from an unexpected exception to the restart of the controller manager."""
-
-Answer = Callable[[Request], Any]
 
 log = logging.getLogger("kcm_lite.serve")
 
@@ -73,8 +71,6 @@ class Live:
     """A cluster in real time.
 
     Args:
-        clock: The cluster's clock.
-        extensions: The cluster's custom resources.
         wire: The transport for client requests.
         speed: Simulated seconds per real second, or 0 to run as fast as clients can keep up.
 
