@@ -11,6 +11,7 @@ from datetime import datetime
 from typing import Any
 
 from kcm_lite.api._custom.versions import in_version
+from kcm_lite.api._objects.conditions import set_conditions
 from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.autoscaling import Scale, ScaleSpec, ScaleStatus
@@ -129,17 +130,8 @@ def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
 
 def with_condition(pod: Pod, condition: Condition) -> Pod:
     """Set a pod condition, keeping its ``lastTransitionTime`` if its status is unchanged."""
-    conditions = list(pod.status.conditions)
-    for i, before in enumerate(conditions):
-        if before.type == condition.type:
-            if before.status == condition.status:
-                since = before.last_transition_time
-                condition = replace(condition, last_transition_time=since)
-            conditions[i] = condition
-            break
-    else:
-        conditions.append(condition)
-    return replace(pod, status=replace(pod.status, conditions=tuple(conditions)))
+    conditions = set_conditions(pod.status.conditions, condition, condition.last_transition_time)
+    return replace(pod, status=replace(pod.status, conditions=conditions))
 
 
 def admitted(reg: Registry, request: Request, pod: Object) -> None:

@@ -59,6 +59,8 @@ class IsolatedTest:
 
     def teardown_of(self, fixture: Any) -> AbstractContextManager[None]:
         """Return the isolation for the teardown of a fixture that stays cached after this test."""
+        if isinstance(self._result, Served) and self._outlives_test(fixture):
+            return isolated_teardown(self._result.kubeconfig, self._ca_file)
         return isolated_teardown()
 
     @contextmanager
@@ -200,12 +202,6 @@ class SharedTest(IsolatedTest):
                 needed.add(name)
                 pending += [arg for each in definitions.get(name, ()) for arg in each.argnames]
         return "kcm_shared" in needed
-
-    def teardown_of(self, fixture: Any) -> AbstractContextManager[None]:
-        """Let the teardown of a fixture that depends on ``kcm_shared`` reach that cluster."""
-        if isinstance(self._result, Served) and self._outlives_test(fixture):
-            return isolated_teardown(self._result.kubeconfig, self._ca_file)
-        return isolated_teardown()
 
     def _release(self) -> None:
         super()._release()
