@@ -19,7 +19,7 @@ from kcm_lite.api._rules.notation import ANY, Errors, Raw, Rule, check, default,
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain
-from kcm_lite.api.validation.field import Causes, forbidden, invalid
+from kcm_lite.api.validation.field import forbidden, invalid
 
 if TYPE_CHECKING:
     from cryptography import x509
@@ -136,22 +136,21 @@ def validate_request_spec(spec: Raw, path: str) -> Errors:
     yield from check(rule, spec, path)
 
 
-def _validate_signer_name(name: str, path: str) -> Causes:
+def _validate_signer_name(name: str, path: str) -> Errors:
     if name == "kubernetes.io/legacy-unknown":
-        return [invalid(path, name, "the legacy signerName is not allowed via this API version")]
-    if name.count("/") != 1:
+        yield invalid(path, name, "the legacy signerName is not allowed via this API version")
+    elif name.count("/") != 1:
         detail = "must be a fully qualified domain and path of the form 'example.com/signer-name'"
-        return [invalid(path, name, detail)]
-    domain, rest = name.split("/")
-    causes: Causes = []
-    for part, rule in ((domain, is_dns1123_label), (rest, is_dns1123_subdomain)):
-        if (label := next(filter(rule, part.split(".")), None)) is not None:
-            details = (f"validating label {quote(label)}: {error}" for error in rule(label))
-            causes += [invalid(path, part, detail) for detail in details]
-    if "." not in domain:
-        detail = "should be a domain with at least two segments separated by dots"
-        causes.append(invalid(path, domain, detail))
-    return causes
+        yield invalid(path, name, detail)
+    else:
+        domain, rest = name.split("/")
+        for part, rule in ((domain, is_dns1123_label), (rest, is_dns1123_subdomain)):
+            if (label := next(filter(rule, part.split(".")), None)) is not None:
+                for error in rule(label):
+                    yield invalid(path, part, f"validating label {quote(label)}: {error}")
+        if "." not in domain:
+            detail = "should be a domain with at least two segments separated by dots"
+            yield invalid(path, domain, detail)
 
 
 # ---- the strategy
@@ -171,8 +170,6 @@ def strategy(
     only ``status`` can set its certificate.
 
     Args:
-        base: The strategy to extend.
-        subresource: The subresource that is written.
         requester: The client's UserInfo, or None for a caller in this process, which is trusted.
         now: The time of the write.
     """

@@ -47,8 +47,6 @@ def validate_value(
 
     Args:
         value: The value, which has been pruned and defaulted.
-        schema: Its schema.
-        at: Its path.
         old: The stored value, for an update.
         under: A prefix for the errors' fields that, as upstream, does not appear in their messages.
     """

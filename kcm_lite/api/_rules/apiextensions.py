@@ -41,8 +41,6 @@ def validate_crd_spec(spec: Raw, path: str, *, internal_paths: bool = False) -> 
     """Validate the spec of a CRD.
 
     Args:
-        spec: The spec.
-        path: Its path.
         internal_paths: Use the paths of the API server's internal type, not those of a manifest.
             It has defaults, and keeps what all versions share in fields such as
             ``spec.validation``.
@@ -155,16 +153,16 @@ def _validate_subresources(version: Raw, path: str) -> Errors:
 
 
 def _validate_columns(version: Raw, path: str) -> Errors:
-    for i, column in enumerate(version.get("additionalPrinterColumns") or ()):
+    for column, at in indexed(version.get("additionalPrinterColumns"), path):
         if not column.get("name"):
-            yield required(f"{path}[{i}].name")
+            yield required(f"{at}.name")
         for key, allowed in ("type", COLUMN_TYPES), ("format", COLUMN_FORMATS):
             detail = f"must be one of {','.join(allowed)}"
             if column.get(key) and column[key] not in allowed:
-                yield invalid(f"{path}[{i}].{key}", column[key], detail)
+                yield invalid(f"{at}.{key}", column[key], detail)
             elif key == "type" and not column.get(key):
-                yield required(f"{path}[{i}].type", detail)
-        yield from _validate_path(column.get("jsonPath"), f"{path}[{i}].JSONPath")
+                yield required(f"{at}.type", detail)
+        yield from _validate_path(column.get("jsonPath"), f"{at}.JSONPath")
 
 
 def _validate_path(value: str | None, path: str) -> Causes:

@@ -5,7 +5,7 @@ See: k8s.io/apimachinery ``pkg/api/validation`` and ``apis/meta/v1/validation``.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, TypeVar
 
@@ -83,32 +83,25 @@ def validate_owner_references(references: tuple[OwnerReference, ...], path: str)
     controller = ""
     for reference in references:
         causes += _validate_owner_reference(reference, path)
-        if reference.controller:
-            name = f"{reference.kind}/{reference.name}"
-            if controller:
-                detail = (
-                    "Only one reference can have Controller set to true."
-                    f' Found "true" in references for {controller} and {name}'
-                )
-                causes.append(invalid(path, references, detail))
-            else:
-                controller = name
+        name = f"{reference.kind}/{reference.name}"
+        if reference.controller and controller:
+            rule = "Only one reference can have Controller set to true."
+            found = f'Found "true" in references for {controller} and {name}'
+            causes.append(invalid(path, references, f"{rule} {found}"))
+        elif reference.controller:
+            controller = name
     return causes
 
 
-def _validate_owner_reference(reference: OwnerReference, path: str) -> Causes:
-    causes: Causes = []
+def _validate_owner_reference(reference: OwnerReference, path: str) -> Iterator[Cause]:
     group, _, version = reference.api_version.rpartition("/")
     if not version or "/" in group:
-        api_version = reference.api_version
-        causes.append(invalid(f"{path}.apiVersion", api_version, "version must not be empty"))
+        yield invalid(f"{path}.apiVersion", reference.api_version, "version must not be empty")
     for name in ("kind", "name", "uid"):
         if not getattr(reference, name):
-            causes.append(invalid(f"{path}.{name}", "", "must not be empty"))
+            yield invalid(f"{path}.{name}", "", "must not be empty")
     if (reference.api_version, reference.kind) == ("v1", "Event"):
-        detail = "/v1, Kind=Event is disallowed from being an owner"
-        causes.append(invalid(path, reference, detail))
-    return causes
+        yield invalid(path, reference, "/v1, Kind=Event is disallowed from being an owner")
 
 
 def validate_finalizers(finalizers: tuple[str, ...], path: str) -> Causes:
@@ -218,21 +211,14 @@ def updated(
 def validate_generic_meta_update(new: ObjectMeta, old: ObjectMeta) -> Causes:
     """Check the immutable metadata common to all kinds (``ValidateObjectMetaAccessorUpdate``)."""
     causes: Causes = []
-    if old.deletion_timestamp is not None:
-        extra = sorted(set(new.finalizers) - set(old.finalizers))
-        if extra:
-            shown = "[]string{" + ", ".join(map(quote, extra)) + "}"
-            detail = (
-                "no new finalizers can be added if the object is being deleted,"
-                f" found new finalizers {shown}"
-            )
-            causes.append(forbidden("metadata.finalizers", detail))
+    if old.deletion_timestamp is not None and (extra := {*new.finalizers} - {*old.finalizers}):
+        shown = "[]string{" + ", ".join(map(quote, sorted(extra))) + "}"
+        rule = "no new finalizers can be added if the object is being deleted"
+        causes.append(forbidden("metadata.finalizers", f"{rule}, found new finalizers {shown}"))
     if not new.resource_version:
-        detail = "must be specified for an update"
-        causes.append(invalid("metadata.resourceVersion", "", detail))
+        causes.append(invalid("metadata.resourceVersion", "", "must be specified for an update"))
     if new.generation < old.generation:
-        detail = "must not be decremented"
-        causes.append(invalid("metadata.generation", new.generation, detail))
+        causes.append(invalid("metadata.generation", new.generation, "must not be decremented"))
     for name, path in _IMMUTABLE:
         causes += immutable(getattr(new, name), getattr(old, name), path)
     if _validate_shared(new):  # usually cached, and includes these checks

@@ -38,8 +38,6 @@ def validate_expression(
     """Check an expression.
 
     Args:
-        source: The expression.
-        path: Its field.
         variables: The variables that it can use, besides those that describe the request.
         result: The type of its result, or an empty string for any type.
     """

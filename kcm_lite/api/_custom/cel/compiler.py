@@ -60,8 +60,6 @@ def parse(
     """Return the serialized expression, and the type of its result if that needs no schema.
 
     Args:
-        source: The expression.
-        variables: The names of the variables.
         undeclared: Names that Kubernetes declares here, but the environment does not.
 
     Raises:

@@ -90,8 +90,6 @@ def _compile_all(
     """Compile the rules at and below a schema.
 
     Args:
-        schema: The schema.
-        path: Its path.
         count: How many values of the schema an object can have, or None if that is unbounded.
         unkeyed: The path of the outermost enclosing list whose items have no keys.
         costs: Receives the cost of each expression, by path.

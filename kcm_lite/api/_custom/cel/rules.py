@@ -94,9 +94,7 @@ class Validator:
         """Yield an error for each rule that a value breaks.
 
         Args:
-            value: The value.
-            old: Its counterpart in the stored object, if it has one.
-            path: Its path.
+            old: The value's counterpart in the stored object, if it has one.
             unchanged: Whether it has no counterpart, but is part of a value that is unchanged.
         """
         if value is None:

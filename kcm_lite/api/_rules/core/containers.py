@@ -113,8 +113,6 @@ def validate_containers(
     """Check a pod's app containers.
 
     Args:
-        containers: The containers.
-        path: The field path to use in errors.
         volumes: The volumes that the containers can mount.
         grace: The pod's termination grace period in seconds.
     """
