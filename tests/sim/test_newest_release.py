@@ -23,7 +23,7 @@ from kcm_lite.manager.start import gates_for
 from kcm_lite.manager.validation import InvalidOptions
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
-from tests.support.manifests import autoscaler, manifest, pod_with, stateful_set
+from tests.support.manifests import autoscaler, daemon_set, manifest, pod_with, stateful_set
 from tests.support.serve import served
 
 RESPONDERS = pod_with(evictionResponders=[{"name": "example.org/a", "priority": 1}])
@@ -133,6 +133,13 @@ def test_a_newer_value_names_its_release():
     with pytest.raises(BadInput, match="Object or External metric") as caught:
         cluster("1.37").apply(autoscaler(minReplicas=0))
     assert "HPAScaleToZero" not in str(caught.value)
+
+
+def test_a_value_that_no_gate_allows_names_none():
+    for obj in (autoscaler(minReplicas=-1), daemon_set(updateStrategy={"type": "Recreate"})):
+        with pytest.raises(BadInput, match=r"minReplicas|updateStrategy") as caught:
+            cluster("1.36").apply(obj)
+        assert "feature gate" not in str(caught.value)
 
 
 def test_a_newer_kind_names_its_release():

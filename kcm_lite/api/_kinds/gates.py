@@ -10,6 +10,7 @@ from contextlib import AbstractContextManager
 from contextvars import ContextVar
 
 from kcm_lite.api._kinds.releases import using
+from kcm_lite.api.errors import Cause
 
 ENABLED_BY_DEFAULT = frozenset({"JobManagedBy", "RetryGenerateName", "StrictIPCIDRValidation"})
 """Of the gates that `is_enabled` is called with, those that the default release enables."""
@@ -20,6 +21,17 @@ _LOOKUP: ContextVar[Callable[[str], bool]] = ContextVar("feature gates")
 def is_enabled(gate: str) -> bool:
     """Whether the API server that handles the current request enables a feature gate."""
     return _LOOKUP.get(ENABLED_BY_DEFAULT.__contains__)(gate)
+
+
+class GatedCause(Cause, frozen=True, kw_only=True):
+    """A validation error about a value that a disabled feature gate would allow."""
+
+    gate: str
+
+
+def gated(cause: Cause, gate: str) -> Cause:
+    """Record in a validation error which feature gate would allow the value."""
+    return GatedCause(reason=cause.reason, message=cause.message, field=cause.field, gate=gate)
 
 
 def feature_gates(enabled: Callable[[str], bool]) -> AbstractContextManager[None]:

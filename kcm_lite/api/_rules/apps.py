@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any
 
 from kcm_lite.api._kinds import defaults, strategy
-from kcm_lite.api._kinds.gates import is_enabled
+from kcm_lite.api._kinds.gates import gated, is_enabled
 from kcm_lite.api._kinds.strategy import (
     prepare_daemon_set_for_create,
     prepare_daemon_set_for_update,
@@ -357,7 +357,8 @@ def _check_stateful_strategy(strategy: StatefulSetUpdateStrategy, path: str) -> 
         types.append(RECREATE)
         detail = f"must be '{ROLLING_UPDATE}', '{ON_DELETE}', or '{RECREATE}'"
     if strategy.type not in types:
-        yield invalid(path, show_internal(strategy, "StatefulSetUpdateStrategy"), detail)
+        cause = invalid(path, show_internal(strategy, "StatefulSetUpdateStrategy"), detail)
+        yield gated(cause, "StatefulSetRecreateStrategy") if strategy.type == RECREATE else cause
     elif (rolling := strategy.rolling_update) is not None and strategy.type != ROLLING_UPDATE:
         shown = show_internal(rolling, "RollingUpdateStatefulSetStrategy")
         detail = f"only allowed for updateStrategy '{ROLLING_UPDATE}'"

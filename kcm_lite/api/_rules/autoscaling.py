@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import partial
 
 from kcm_lite.api._kinds.defaults import default_autoscaler
-from kcm_lite.api._kinds.gates import is_enabled
+from kcm_lite.api._kinds.gates import gated, is_enabled
 from kcm_lite.api._kinds.strategy import raise_generation
 from kcm_lite.api._rules.core.resources import validate_container_resource_name
 from kcm_lite.api._rules.notation import (
@@ -80,7 +80,8 @@ def _validate_spec(hpa: HorizontalPodAutoscaler, old: HorizontalPodAutoscaler | 
     was_zero = old is not None and old.spec.min_replicas == 0
     lowest = 0 if was_zero or is_enabled("HPAScaleToZero") else 1
     if minimum is not None and minimum < lowest:
-        yield invalid("spec.minReplicas", minimum, f"must be greater than or equal to {lowest}")
+        cause = invalid("spec.minReplicas", minimum, f"must be greater than or equal to {lowest}")
+        yield gated(cause, "HPAScaleToZero") if minimum == 0 else cause
     if maximum == 0:
         yield required("spec.maxReplicas", "must be set and greater than 0")
     elif maximum < 0:

@@ -2,16 +2,10 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._kinds.gates import is_enabled
+from kcm_lite.api._kinds.gates import GatedCause
 from kcm_lite.api._kinds.releases import how_to_select
 from kcm_lite.api.errors import Cause
 from kcm_lite.manager.featuregates import FeatureGates, known_gates, parse_release, text_of
-
-GATED_VALUES = {
-    ("spec.minReplicas", "Invalid value: 0:"): "HPAScaleToZero",
-    ("spec.updateStrategy", "Recreate"): "StatefulSetRecreateStrategy",
-}
-"""The feature gate that allows a value, by the field and a part of the validation error."""
 
 
 def is_on(gates: FeatureGates, source: str) -> bool:
@@ -35,7 +29,4 @@ def why_disabled(gates: FeatureGates, source: str) -> str:
 
 def value_hint(gates: FeatureGates, cause: Cause) -> str:
     """Return a suffix for a validation error if a disabled feature gate would allow the value."""
-    for (field, part), gate in GATED_VALUES.items():
-        if cause.field.startswith(field) and part in cause.message and not is_enabled(gate):
-            return f" ({why_disabled(gates, gate)})"
-    return ""
+    return f" ({why_disabled(gates, cause.gate)})" if isinstance(cause, GatedCause) else ""

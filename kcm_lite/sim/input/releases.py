@@ -9,8 +9,7 @@ from typing import Any
 from kcm_lite.api._codec.fieldtable import OLDEST_RELEASE
 from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
 from kcm_lite.api._kinds.gates import feature_gates
-from kcm_lite.api.errors import Invalid
-from kcm_lite.api.meta import replace
+from kcm_lite.api.errors import Cause, Invalid
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._plugins.gated import disabled_fields
 from kcm_lite.apiserver.admission import ADMISSION
@@ -67,12 +66,11 @@ class _GatedServer(APIServer):
             with feature_gates(self._enabled):
                 return super().handle(request)
         except Invalid as error:
-            with feature_gates(self._gates.enabled):
-                hints = [value_hint(self._gates, cause) for cause in error.causes]
+            hints = [value_hint(self._gates, cause) for cause in error.causes]
             if not any(hints):
                 raise
             causes = tuple(  # kubectl prints the causes instead of the message
-                replace(cause, message=cause.message + hint)
+                Cause(reason=cause.reason, message=cause.message + hint, field=cause.field)
                 for cause, hint in zip(error.causes, hints, strict=True)
             )
             raise Invalid(error.message + "".join(hints), causes=causes) from None
