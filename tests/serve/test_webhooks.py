@@ -6,14 +6,16 @@ tests/parity has the rules that a real API server can confirm.
 import asyncio
 import json
 import threading
+from typing import ClassVar
 
 import pytest
 
 from kcm_lite.api._custom.cel import admission as cel
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import ServerTimeout
-from kcm_lite.api.meta import ObjectMeta
+from kcm_lite.api.meta import Object, ObjectMeta
 from kcm_lite.api.request import Request
+from kcm_lite.api.scheme import register, unregister
 from kcm_lite.cli._serve import webhook_services_of
 from kcm_lite.serve._cluster.live import GuardedLive
 from kcm_lite.serve._webhooks import client, exchange
@@ -22,8 +24,8 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.testing.served import served
 from tests.parity.client import Client
-from tests.support.manifests import config_map, manifest, secret
-from tests.support.serve import collection_of
+from tests.support.manifests import config_map, crd, manifest, secret
+from tests.support.serve import collection_of, served_cluster
 from tests.support.webhooks import (
     SKIPPED,
     Raw,
@@ -279,3 +281,32 @@ def test_a_request_makes_no_calls_after_its_deadline(hooks, monkeypatch):
             await live.call(request)
 
     assert (run_with_webhook(hooks, allow, time_out), hooks.calls) == ((), [])
+
+
+def test_a_patch_keeps_the_fields_that_only_the_crd_of_a_registered_class_declares(hooks):
+    class Widget(Object, frozen=True, kw_only=True):
+        API_VERSION: ClassVar[str] = "patched.example.com/v1"
+
+        size: int = 0
+
+    text = {"type": "string"}
+    fields = {"size": {"type": "integer"}, "color": text, "shape": text}
+    changes = patch(add("/size", 2), add("/shape", "round"), add("/undeclared", 1))
+    hook = hooks.hook("a", lambda _: changes, rule("widgets", group="patched.example.com"))
+    setup = crd("patched", {"properties": fields}), configuration("a", "Mutating", hook)
+    widget = manifest(Widget.API_VERSION, "Widget", color="red")
+
+    async def create():
+        async with served_cluster() as wire:
+            for obj in setup:
+                await wire.ask("POST", collection_of(obj), obj)
+            response = await wire.ask("POST", collection_of(widget), widget)
+            await wire.live.runner.close()
+            return await response.json()
+
+    register(Widget, "widgets")
+    try:
+        created = asyncio.run(create())
+    finally:
+        unregister(Widget)
+    assert [created.get(key) for key in (*fields, "undeclared")] == [2, "red", "round", None]

@@ -11,17 +11,19 @@ from typing import Any, NamedTuple
 
 from kcm_lite.api._codec.serial import decode
 from kcm_lite.api._codec.wire import read_object, wire_form
+from kcm_lite.api._custom.schemas import pruned
 from kcm_lite.api._custom.versions import marked
 from kcm_lite.api._kinds.conversion import from_storage_version, to_storage_version
 from kcm_lite.api._kinds.notices import skip, warn
 from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.errors import BadRequest, StatusError
 from kcm_lite.api.golang import aggregate, quote
-from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver._auth.users import UserRequest
 from kcm_lite.apiserver._plugins.chain import forbidden
+from kcm_lite.apiserver._plugins.crdschema import definition_of
 from kcm_lite.apiserver._plugins.matching import (
     JSON,
     Write,
@@ -223,6 +225,9 @@ class Admission:
             if not self.converter:  # an older version may lack some fields of an unchanged part
                 after = edit_wire_form(obj, lambda wire: _keep_unchanged(wire, before, after))
             new = read_object(after, type(obj), "Ignore", version)[0]
+            crd = definition_of(type(obj), self.server.kinds.own)
+            if crd and not isinstance(obj, OpenObject):  # a registered class may lack some fields
+                new = decode(pruned(after, crd.schema), type(obj), keep=True)
         except (JSONPatchError, BadRequest) as error:
             raise internal_error(str(error)) from None
         if self.converter and self.exchange:
