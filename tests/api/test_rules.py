@@ -1,13 +1,19 @@
 """The rules of each API group are found by one lookup, and imported only when they are used."""
 
+import ast
+import json
 import pkgutil
+import re
 import subprocess
 import sys
 from importlib import import_module
+from importlib.resources import files
+from pathlib import Path
 
 import pytest
 
 from kcm_lite.api import _rules
+from kcm_lite.api._codec.fieldtable import fields_of
 from kcm_lite.api._codec.serial import decode
 from kcm_lite.api._custom.cel.program import Program
 from kcm_lite.api._kinds.catalog import BUILT_IN
@@ -57,3 +63,25 @@ def test_cel_finds_no_boolean_in_place_of_a_number():
     rule = "[self.indexOf(1), self.lastIndexOf(1)]"
     program = Program(rule, {"type": "array", "maxItems": 3, "items": {}})
     assert program.evaluate({"self": [True, 1, True]}) == [1, 1]
+
+
+def unknown_fields_in_tables(source):
+    """Return the dictionary keys that look like field names, but that no type has."""
+    types = json.loads(files("kcm_lite.api._codec").joinpath("fields.json").read_bytes())["types"]
+    known = {name for kind in types for name in fields_of(kind)}
+    keys = [
+        key.value.removesuffix("!")
+        for node in ast.walk(ast.parse(source))
+        if isinstance(node, ast.Dict)
+        for key in node.keys
+        if isinstance(key, ast.Constant) and re.fullmatch(r"[a-z]\w*!?", str(key.value))
+    ]
+    return [key for key in keys if key not in known]
+
+
+def test_rules_name_only_fields_that_exist():
+    """The type checker cannot see these names, and a rule for a misspelled one never runs."""
+    paths = sorted(Path(_rules.__file__).parent.rglob("*.py"))
+    found = [key for path in paths for key in unknown_fields_in_tables(path.read_text("utf-8"))]
+    assert found == ["init_containers", "map"]  # an attribute and a list type, in other tables
+    assert unknown_fields_in_tables("{'runAsUser!': a, 'runAsUsr!': b}") == ["runAsUsr"]
