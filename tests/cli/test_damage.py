@@ -10,6 +10,7 @@ from tests.support.manifests import (
     config_map,
     cron_job,
     deployment,
+    helm_hook,
     job,
     manifest,
     secret,
@@ -123,6 +124,26 @@ def test_a_deleted_service_whose_pods_still_run():
     assert damage(old, renamed, *HELM).startswith("the upgrade deletes Service/web although its")
     assert damage(old, [deployment()], *HELM).endswith("keep it until they have moved")
     assert is_clean(old, renamed)  # kubectl deletes nothing
+
+
+def test_an_ingress_that_was_already_broken_does_not_hide_a_deleted_service():
+    others = [deployment(), ingress("web", 81)]
+    report = upgrade(
+        [*others, service()], [*others, service("a")], "--fail-on", "regression", *HELM
+    )
+    assert (report.code, "Service web, which does not exist" in report.err) == (1, True)
+
+
+def test_a_service_that_a_hook_creates_again_is_not_deleted():
+    hook = helm_hook(service(), "post-install,post-upgrade")
+    report = upgrade([deployment(), service()], [deployment(), hook], "--fail-on", "damage", *HELM)
+    assert (report.code, report.data["changes"][0]["warnings"]) == (0, [])
+
+
+def test_terminating_pods_do_not_make_a_deleted_service_damage():
+    slow = container(deployment(), lifecycle={"preStop": {"exec": {"command": ["sleep", "25"]}}})
+    others = [stateful_set(1)]
+    assert is_clean([*others, slow, service()], others, *HELM, "--at", "30", "--until", "40")
 
 
 @pytest.mark.parametrize(

@@ -159,6 +159,7 @@ def test_a_completed_job_of_the_old_template_does_not_hide_a_failing_cron_job():
     assert (report.code, report.verdict("CronJob/nightly")["complete"]) == (1, 1)
 
 
+REPLACED = CRON_JOBS["replace"]
 FAILING = container(scheduled(), command=["false"])
 SLOW = container(scheduled(schedule="@hourly"), command=["sleep", "600"])
 
@@ -173,11 +174,35 @@ SLOW = container(scheduled(schedule="@hourly"), command=["sleep", "600"])
         (FAILING, edited(FAILING, "spec", suspend=True), ()),
         (scheduled(), FAILING, ("--exit-code", "0")),
         (scheduled(), updated(scheduled()), ("--fail", "30%")),
+        (SLOW, SLOW, ("--at", "30", "--do", "removeNode, node: 1, at: 3610")),
+        (REPLACED, container(REPLACED, command=["false"]), ("--exit-code", "0", "--until", "65")),
     ],
-    ids=["new image", "slow", "evicted", "fixed", "suspended", "overridden", "flaky"],
+    ids=[
+        "new image",
+        "slow",
+        "evicted",
+        "fixed",
+        "suspended",
+        "overridden",
+        "flaky",
+        "lost",
+        "pending",
+    ],
 )
 def test_a_harmless_cron_job_passes(old, new, flags):
     assert upgrade([old], [new], *flags, "--fail-on", "any,regression").code == 0
+
+
+def test_a_cron_job_that_replaces_each_job_before_it_completes():
+    report = upgrade([REPLACED], [container(REPLACED, command=["sleep", "600"])], *REGRESSION)
+    assert (report.code, checks(report)) == (1, ["stuck"])
+    assert "failing: each Job is replaced before it completes" in report.out
+
+
+def test_arguments_without_a_command_do_not_fail_a_cron_job_that_never_ran():
+    old = CRON_JOBS["not due"]
+    new = container(old, args=["false"])
+    assert upgrade([deployment(1), old], [deployment(1), new], *REGRESSION).code == 0
 
 
 def test_a_drain_that_the_old_version_blocks_too_passes():

@@ -14,6 +14,7 @@ from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import TEMPLATE_GENERATION, DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.api.services import Service
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim._kubelet.config import references
 from kcm_lite.sim._manifests.files import HELM_HOOK
@@ -132,7 +133,9 @@ def _change(cluster: Cluster, applied: AppliedRelease, every_line: bool) -> Chan
         more = []
         if error := abridged(install.error):
             more.append(f"the old manifests were installed although their {error}")
-        if services := [name for name in groups["deleted"] if name.startswith("Service/")]:
+        remaining = {key_of(service) for service in cluster.objects(Service, namespace="")}
+        gone = (key[1:] for key in upgrade.deleted if key not in remaining)
+        if services := [label(ref) for ref in gone if ref[0] == Service.KIND]:
             more.append(f"the clients of deleted Services are not checked: {listed(services)}")
         warnings += more
         facts += [f"warning: {text}" for text in more]

@@ -5,11 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
-from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api._objects.conditions import has_condition
+from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.cron import parse_schedule
 from kcm_lite.controllers.cronjob.schedule import format_schedule
 from kcm_lite.controllers.cronjob.types import AGENT
+from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET
 from kcm_lite.sim._analysis.containers import statuses_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
@@ -35,7 +37,8 @@ class CronRuns:
         reasons: Why runs were skipped.
         never_started: The number of pods that were deleted while Pending, or are long overdue.
         overdue: The UIDs of the Jobs that are old enough to have running pods.
-        retried: The UIDs of the Jobs with a pod that failed or restarted without being deleted.
+        retried: The UIDs of the Jobs with a pod that failed or restarted without a disruption.
+        replaced: The UIDs of the Jobs that were replaced before they finished.
         jobs: The last state of each of its Jobs, by UID.
     """
 
@@ -45,6 +48,7 @@ class CronRuns:
     never_started: int = 0
     overdue: set[str] = field(default_factory=set)
     retried: set[str] = field(default_factory=set)
+    replaced: set[str] = field(default_factory=set)
     jobs: dict[str, Job] = field(default_factory=dict)
 
     @property
@@ -70,6 +74,8 @@ def cron_runs(cluster: Cluster, start: datetime, end: float) -> dict[str, CronRu
                 schedules[uid] = text, w.t
         elif isinstance(obj, Job) and owner in out:
             out[owner].jobs[uid] = obj
+            if (w.verb, w.agent) == ("delete", AGENT) and not is_job_finished(obj):
+                out[owner].replaced.add(uid)
             if w.old is None:
                 of_job[uid] = out[owner]
                 out[owner].created += w.agent == AGENT
@@ -77,7 +83,8 @@ def cron_runs(cluster: Cluster, start: datetime, end: float) -> dict[str, CronRu
                     out[owner].overdue.add(uid)
         elif isinstance(obj, Pod) and owner in of_job:
             failed = obj.status.phase == "Failed" or any(s.restart_count for s in statuses_of(obj))
-            if failed and obj.metadata.deletion_timestamp is None:
+            disrupted = obj.metadata.deletion_timestamp or has_condition(obj, DISRUPTION_TARGET)
+            if failed and not disrupted:
                 of_job[owner].retried.add(owner)
             if w.old is None:
                 pending[uid] = of_job[owner], w.t

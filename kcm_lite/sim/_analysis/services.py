@@ -19,7 +19,7 @@ from kcm_lite.sim._analysis.changes import LONG_RUNNING, Ref
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
-from kcm_lite.sim.report._common.history import owner_uid
+from kcm_lite.sim.report._common.history import grouped, owner_uid
 from kcm_lite.sim.scenario._actions.newpods import pod_template
 
 Found = Iterator[tuple[tuple[object, ...], str]]
@@ -54,10 +54,12 @@ def service_warnings(cluster: Cluster) -> list[str]:
 
 def ingress_warnings(cluster: Cluster) -> Found:
     """Yield each Ingress backend with an unknown port, or a deleted or misspelled Service."""
+    services = grouped(cluster.objects(Service, namespace=""), lambda s: s.metadata.namespace)
+    by_namespace = {key: {s.metadata.name: s for s in group} for key, group in services.items()}
     for obj in cluster.objects(resource_named("ingresses.networking.k8s.io").type, namespace=""):
         ingress, namespace = f"Ingress/{obj.metadata.name}", obj.metadata.namespace
         spec = normalize(encode(obj).get("spec"), "networking.v1.IngressSpec")
-        by_name = {s.metadata.name: s for s in cluster.objects(Service, namespace=namespace)}
+        by_name = by_namespace.get(namespace, {})
         for name, port in dict.fromkeys(_backends(spec)):
             backend = namespace, name, port
             if name not in by_name:  # unless it is deleted or misspelled, it is in other manifests
@@ -70,18 +72,21 @@ def ingress_warnings(cluster: Cluster) -> Found:
                 ports = by_name[name].spec.ports
                 has = ", ".join(f"{p.port} ({p.name})" if p.name else str(p.port) for p in ports)
                 text = f"{ingress} routes to unknown port {port} of Service {name}"
-                yield backend, f"{text} (ports: {has or 'none'})"
+                yield (*backend, "port"), f"{text} (ports: {has or 'none'})"
 
 
 def abandoned_pods(cluster: Cluster, deleted: Iterable[object]) -> Found:
     """Yield each deleted Service whose pods are still ready, unless an Ingress shows its loss."""
-    pods = index_pods(filter(is_ready, cluster.objects(Pod, namespace="")))
-    reported = {backend[:2] for backend, _ in ingress_warnings(cluster)}
+    active = filter(is_pod_active, cluster.objects(Pod, namespace=""))
+    pods = index_pods(filter(is_ready, active))
+    skipped = {backend[:2] for backend, _ in ingress_warnings(cluster)}
+    for existing in cluster.objects(Service, namespace=""):  # a hook can create it again
+        skipped.add((existing.metadata.namespace, existing.metadata.name))
     for service in (obj for obj in deleted if isinstance(obj, Service)):
         key = service.metadata.namespace, service.metadata.name
-        if key not in reported and pods_of(service, pods):
-            text = f"the upgrade deletes Service/{key[1]} although its pods still run"
-            yield key, f"{text}, so clients of that name fail; keep it until they have moved"
+        if key not in skipped and pods_of(service, pods):
+            text = f"the upgrade deletes Service/{key[1]} although its pods still run, so any"
+            yield key, f"{text} clients of that name would fail; keep it until they have moved"
 
 
 def abandoned_ports(cluster: Cluster, before: Mapping[Ref, Object]) -> Found:

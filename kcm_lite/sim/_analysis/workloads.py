@@ -20,7 +20,7 @@ from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.cron import Every, parse_schedule
-from kcm_lite.api.meta import Condition, Object, replace
+from kcm_lite.api.meta import Condition, Object, OwnerReference, replace
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.controllers.cronjob.jobs import finished_condition
 from kcm_lite.controllers.cronjob.schedule import format_schedule
@@ -37,9 +37,12 @@ from kcm_lite.sim._analysis.blockers import (
 )
 from kcm_lite.sim._analysis.changes import Ref, upgrade_time
 from kcm_lite.sim._analysis.cronruns import CronRuns, cron_runs
-from kcm_lite.sim._kubelet.containers import command_result, is_sidecar
+from kcm_lite.sim._analysis.services import pod_from_template
+from kcm_lite.sim._kubelet.containers import command_result, is_scripted, is_sidecar
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.nodes.profile import Profile, behaviour_of
 from kcm_lite.sim.report._common.history import is_owned_by
 from kcm_lite.sim.report._common.wording import counted, first_names
 from kcm_lite.sim.report.deployments import Course, courses
@@ -157,6 +160,8 @@ class _Rollout:
     """The latest rollout of a Deployment, StatefulSet or DaemonSet.
 
     Attributes:
+        course: Its pod counts over time.
+        times: When it started and finished, as JSON-compatible data.
         is_old: Whether it started before ``--apply``.
         progress: How long it took, or has taken so far.
         facts: Describes the pod counts during and after the rollout.
@@ -259,8 +264,10 @@ def _replicated_outcome(
     if verdict == "complete" and isinstance(obj, StatefulSet | DaemonSet):
         facts += _outdated_pods(obj)
     if rollout is not None:
-        routine = stuck if rollout.course.finished is None else rollout.is_old
-        facts += rollout.facts if routine else [f"the rollout {rollout.progress}", *rollout.facts]
+        is_finished = rollout.course.finished is not None
+        if (is_finished and not rollout.is_old) or (not is_finished and not stuck):
+            facts.append(f"the rollout {rollout.progress}")
+        facts += rollout.facts
         data |= rollout.times | rollout.numbers
     reason, course = why[0] if why else "", rollout.course if rollout else None
     return WorkloadOutcome(name_of(obj), verdict, line, tuple(facts), data, reason, course)
@@ -423,20 +430,28 @@ def _missed_runs(
     return [*facts, *(f"held up by: {text}" for text in blockers)], blockers
 
 
-def _why_failing(cron_job: CronJob, runs: CronRuns) -> str:
+def _why_failing(cron_job: CronJob, runs: CronRuns, profile: Profile) -> str:
     """Return why the Jobs of a CronJob's current template do not succeed, if that is known.
 
     A run can end before such a Job is due or has used up its retries. With ``concurrencyPolicy:
     Replace``, the Job may never get that far.
     """
-    spec = cron_job.spec.job_template.spec.template.spec
-    jobs = {uid: job for uid, job in runs.jobs.items() if job.spec.template.spec == spec}
+    pod = pod_from_template(cron_job.spec.job_template.spec.template, cron_job.metadata.namespace)
+    jobs = {uid: job for uid, job in runs.jobs.items() if job.spec.template.spec == pod.spec}
     if "Complete" in map(finished_condition, jobs.values()):
         return ""
-    for container in (*spec.init_containers, *spec.containers):
-        if (result := command_result(container)) and result.code and not is_sidecar(container):
+    owner = OwnerReference(kind=Job.KIND, controller=True)
+    pod = replace(pod, metadata=replace(pod.metadata, owner_references=(owner,)))
+    behavior = behaviour_of(profile, pod, 1, Chance(""))
+    for container in (*pod.spec.init_containers, *pod.spec.containers):
+        if is_scripted(container, behavior) or is_sidecar(container):
+            continue
+        # Without a command, the image's entrypoint decides what the arguments mean.
+        if container.extra.get("command") and (result := command_result(container)) and result.code:
             return f"the command of container {container.name} exits with status {result.code}"
-    return "its pods have failed, and no Job has completed" if runs.retried & jobs.keys() else ""
+    if runs.retried & jobs.keys():
+        return "its pods have failed, and no Job has completed"
+    return "each Job is replaced before it completes" if runs.replaced & jobs.keys() else ""
 
 
 def _counted_from(cron_job: CronJob, now: datetime) -> datetime:
@@ -475,7 +490,8 @@ def _cron_job_outcome(
     data |= {"state": state, "jobs": len(results)} | {names[key]: counts[key] for key in names}
     data |= {"reason": reason, "skipped": runs.skipped, "neverStarted": runs.never_started}
     data["heldUpBy"] = blockers
-    if following and state == "scheduled" and (why := _why_failing(cron_job, runs)):
+    profile = final.cluster.kubelets.profile
+    if following and state == "scheduled" and (why := _why_failing(cron_job, runs, profile)):
         data["failing"] = reason = why
         facts.append(f"failing: {why}")
     return WorkloadOutcome(subject, state, line, tuple(facts), data, reason)
