@@ -45,6 +45,9 @@ def test_each_test_has_its_own_namespace_faults_and_reports(tmp_path):
         assert os.environ["KUBECONFIG"] == str(kcm_namespace.kubeconfig)
         api.create(pod(), kcm_namespace.namespace)
         api.create(secret(), kcm_namespace.namespace)
+        other = api.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "other"}})
+        api.create(secret(), "other")
+        api.request("DELETE", other)
         kcm_namespace.fail_pod("lone")
         assert api.request("GET", "/api/v1/configmaps").status == 500
         Client(kcm_namespace.kubeconfig_for("default")).request("GET", "/api/v1/nodes")

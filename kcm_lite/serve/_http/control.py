@@ -137,8 +137,10 @@ def _end_test(cluster: Cluster, namespace: Any, live: Live, denied: Notices) -> 
     report = unfired(cluster.faults)
     report |= {"denied": denied.take(), "skipped": live.skipped.log.take()}
     cluster.faults.clear()
+    existing = (obj.metadata for obj in cluster.server.list(Namespace).items)
+    finished = {meta.uid for meta in existing if meta.name == namespace or meta.deletion_timestamp}
+    live.skipped.webhooks.finished_namespaces = finished
     if namespace:
-        live.skipped.webhooks.finished_namespaces.add(str(namespace))
         with suppress(NotFound, Conflict):  # the test has deleted it
             cluster.server.delete(Namespace, "", str(namespace))
     return report

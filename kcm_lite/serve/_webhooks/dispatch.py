@@ -49,8 +49,9 @@ class Webhooks:
         log: Logs a failed call that the failure policy ignores.
 
     Attributes:
-        finished_namespaces: The namespaces of finished tests on a shared cluster. The webhooks that
-            their deletion skips are not logged, because the next test would be blamed for them.
+        finished_namespaces: The UIDs of the namespaces that finished tests have deleted. Their
+            skipped webhooks are not logged, because the next test would be blamed for them.
+        converter: Returns the conversion webhook of a kind, if it has one.
     """
 
     def __init__(
@@ -88,7 +89,7 @@ class Webhooks:
     def suspendable(self, handler: Answer, request: Request) -> Answer:
         """Wrap the handler that passes a new request to the server.
 
-        When the result raises `Suspended`, send the calls and run it again.
+        When the returned function raises `Suspended`, send the calls and run it again.
         """
         seed = self._server.registry.rng.getrandbits(64)
         progress = Progress(self.client, seed, dry_run=request.dry_run)
@@ -122,7 +123,8 @@ class Webhooks:
         reg, converter = self._server.registry, self.converter(request.type)
         if converter and not converter.endpoint:
             converter = None
-        is_cleanup = (request.namespace or request.name) in self.finished_namespaces
+        namespace = reg.store.tables[Namespace].objects.get(request.namespace or request.name)
+        is_cleanup = namespace and namespace.metadata.uid in self.finished_namespaces
         report = (lambda message: None) if is_cleanup else self._report
         admission = Admission(
             self._server, self._services, request, converter, progress, report, self._log
