@@ -92,7 +92,7 @@ def parse_quantity(value: str | int | float) -> Quantity:
     Raises:
         ValueError: The quantity is invalid. As upstream, the message does not include the value.
     """
-    text = value if isinstance(value, str) else repr(value)
+    text = value if isinstance(value, str) else format(value)
     match = _FORM.fullmatch(text)
     if match is None or not text:
         raise ValueError(_FORMAT_WRONG)

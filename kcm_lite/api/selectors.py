@@ -279,7 +279,7 @@ def _parse_values(tokens: deque[str]) -> set[str]:
     """Parse ``(a,b)``. An omitted value is the empty string."""
     if (token := tokens.popleft()) != "(":
         raise SelectorError(f"found '{token}' expected: '('")
-    if tokens[0] in _SYMBOLS - {",", ")"}:
+    if tokens[0] in _SYMBOLS - {",", ")"}:  # upstream has another message for the first value
         raise SelectorError(f"found '{tokens[0]}', expected: ',', ')' or identifier")
     values = set()
     while token != ")":

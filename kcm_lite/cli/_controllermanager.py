@@ -190,6 +190,7 @@ def command(
             with _logging(completed):
                 status = remote(completed, say=say, token=own.token, seconds=seconds)
             return _ended(*status), True
+        # Reject flags that would have no effect.
         if own.real_time and own.all:
             raise Refused("--all: no report is printed with --real-time; remove --all")
         if own.token and not own.real_time:

@@ -78,7 +78,7 @@ _PATHS = "FILE|DIR|-"
 
 
 class _Parser(argparse.ArgumentParser):
-    """An argument parser that escapes its errors, and shows them with the subcommand's usage."""
+    """An argument parser that escapes its errors, and explains what to pass as input."""
 
     def error(self, message: str) -> NoReturn:
         if message.endswith(f"required: {_PATHS}"):
@@ -88,8 +88,12 @@ class _Parser(argparse.ArgumentParser):
             )
         super().error(escape(message))
 
+
+class _CommandParser(_Parser):
+    """A subcommand's parser, which reports unknown arguments with its own usage."""
+
     def parse_known_args(self, args: Any = None, namespace: Any = None) -> tuple[Any, list[str]]:
-        # argparse leaves unknown ones to the top-level parser, whose usage lists only the commands.
+        # argparse would leave them to the top-level parser, whose usage lists only the commands.
         namespace, unknown = super().parse_known_args(args, namespace)
         if unknown:
             self.error(f"unrecognized arguments: {' '.join(unknown)}")
@@ -114,7 +118,9 @@ def parser() -> argparse.ArgumentParser:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     top.add_argument("--version", action="version", version=f"kcm-lite {__version__}")
-    commands = top.add_subparsers(title="commands", metavar="COMMAND", required=True)
+    commands = top.add_subparsers(
+        title="commands", metavar="COMMAND", required=True, parser_class=_CommandParser
+    )
     commands.add_parser(
         "controller-manager",
         help="run the controllers with kube-controller-manager's flags",
@@ -171,16 +177,39 @@ def _add(
 # ---- option values
 
 
-def _deferred(module: str, name: str) -> Callable[[str], Any]:
-    """Return a parser from a module of `kcm_lite.sim`, which is imported on the first call."""
-    return lambda text: getattr(import_module(f"kcm_lite.sim.{module}"), name)(text)
+def duration(text: str) -> float:
+    """Parse a duration such as ``90``, ``5m`` or ``1h30m`` into seconds."""
+    from kcm_lite.sim.input.durations import parse_duration
+
+    return parse_duration(text)
 
 
-duration = _deferred("input.durations", "parse_duration")  # 90, 5m or 1h30m, in seconds
-duration_or_range = _deferred("input.chance", "parse_span")  # also 5s..20s
-percentage = _deferred("input.chance", "parse_share")  # 20%, as a fraction
-quantity = _deferred("nodes.shape", "parse_amount")  # 8Gi, in canonical form
-label = _deferred("nodes.shape", "parse_label")  # KEY=VALUE[,VALUE...], as the key and the values
+def quantity(text: str) -> str:
+    """Return the canonical form of a resource quantity such as ``8Gi``."""
+    from kcm_lite.sim.nodes.shape import parse_amount
+
+    return parse_amount(text)
+
+
+def label(text: str) -> tuple[str, tuple[str, ...]]:
+    """Return the key and the values of ``KEY=VALUE[,VALUE...]``."""
+    from kcm_lite.sim.nodes.shape import parse_label
+
+    return parse_label(text)
+
+
+def duration_or_range(text: str) -> Any:
+    """Parse a duration, or a range of durations such as ``5s..20s``."""
+    from kcm_lite.sim.input.chance import parse_span
+
+    return parse_span(text)
+
+
+def percentage(text: str) -> Any:
+    """Parse a percentage such as ``20%`` into a fraction."""
+    from kcm_lite.sim.input.chance import parse_share
+
+    return parse_share(text)
 
 
 def object_reference(text: str) -> tuple[str, str]:

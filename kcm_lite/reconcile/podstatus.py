@@ -32,7 +32,8 @@ def update_pod_condition(status: PodStatus, condition: Condition, now: datetime)
     ``lastTransitionTime`` is set to ``now`` only if the condition is new or its status changes.
     """
     conditions = set_conditions(status.conditions, condition, now)
-    return status if conditions == status.conditions else replace(status, conditions=conditions)
+    is_unchanged = conditions == tuple(status.conditions)
+    return status if is_unchanged else replace(status, conditions=conditions)
 
 
 async def patch_pod_status(client: Client, pod: Pod, status: PodStatus) -> Pod:

@@ -45,8 +45,11 @@ def of_owner(
     """Return the revisions that an owner controls, plus the orphans in its namespace."""
     meta = owner.metadata
     mine = OwnerReference(kind=owner.KIND, name=meta.name, uid=meta.uid)
-    owned = indexer.by_index(REVISION_OWNER_INDEX, pod_controller_index_key(meta.namespace, mine))
-    return owned + indexer.by_index(REVISION_OWNER_INDEX, meta.namespace)
+    found: list[ControllerRevision] = []
+    for ref in (mine, None):
+        key = pod_controller_index_key(meta.namespace, ref)
+        found += indexer.by_index(REVISION_OWNER_INDEX, key)
+    return found
 
 
 def in_order(revisions: Iterable[ControllerRevision]) -> list[ControllerRevision]:

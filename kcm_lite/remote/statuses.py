@@ -5,8 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api import errors
-from kcm_lite.api.errors import AlreadyExists, BadRequest, Cause, InternalError, StatusError
+from kcm_lite.api.errors import (
+    BadRequest,
+    Cause,
+    Conflict,
+    Expired,
+    Forbidden,
+    InternalError,
+    Invalid,
+    MethodNotSupported,
+    NotFound,
+    ServerTimeout,
+    StatusError,
+    TooManyRequests,
+    Unauthorized,
+)
 
 
 class ServiceUnavailable(StatusError):
@@ -17,10 +30,21 @@ class ServiceUnavailable(StatusError):
 
 BY_CODE: Mapping[int, type[StatusError]] = {
     kind.code: kind
-    for kind in StatusError.__subclasses__()
-    if kind.__module__ in (errors.__name__, __name__) and kind is not AlreadyExists
+    for kind in (
+        BadRequest,
+        Unauthorized,
+        Forbidden,
+        NotFound,
+        MethodNotSupported,
+        Conflict,
+        Expired,
+        Invalid,
+        TooManyRequests,
+        InternalError,
+        ServiceUnavailable,
+        ServerTimeout,
+    )
 }
-"""The standard error for each status code. Unless its reason says otherwise, 409 is a conflict."""
 
 
 def _kinds(kind: type[StatusError] = StatusError) -> Iterator[type[StatusError]]:

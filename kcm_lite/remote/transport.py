@@ -319,7 +319,8 @@ class HttpTransport:
                     raise
                 items, token, size = [], "", 0
                 continue
-            if not isinstance(meta := raw.get("metadata"), dict):  # this is not an empty list
+            # Do not mistake another kind of response for an empty list.
+            if not isinstance(meta := raw.get("metadata"), dict):
                 raise unexpected_response(msgspec.json.encode(raw))
             items += [self._decode({**item, **head}, kind) for item in raw.get("items") or ()]
             token = meta.get("continue", "")

@@ -350,6 +350,13 @@ def test_pods_of_one_template_share_their_terms() -> None:
     assert pod_terms(pod({})).apart == ()
 
 
+def test_spread_constraints_ignore_mismatch_label_keys():
+    constraint = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "DoNotSchedule"}
+    constraint |= {"labelSelector": WEB, "mismatchLabelKeys": ["version"]}
+    incoming = pod({"app": "web", "version": "2"}, topologySpreadConstraints=[constraint])
+    assert spreads(incoming)[0].counts(incoming, "default")
+
+
 def test_only_hard_constraints_spread() -> None:
     constraint = {"maxSkew": 1, "topologyKey": "zone", "labelSelector": WEB}
     both = [

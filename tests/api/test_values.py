@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from fractions import Fraction
+from http import HTTPStatus
 
 import pytest
 from hypothesis import given
@@ -41,6 +42,7 @@ from kcm_lite.api.quantity import Quantity, parse_quantity
         ("Ki", "0"),
         (2, "2"),
         (0.25, "250m"),
+        (HTTPStatus.OK, "200"),  # a subclass of int with its own repr
     ],
 )
 def test_canonical_quantities(text: str | int | float, canonical: str) -> None:

@@ -1,4 +1,7 @@
-"""Look up and set the status conditions of any kind of object."""
+"""Look up and set the status conditions of any kind of object.
+
+Some controllers set conditions themselves, because their rules for timestamps differ.
+"""
 
 from __future__ import annotations
 

@@ -201,7 +201,7 @@ ANY: Rule = ()
 LABEL, SUBDOMAIN = text(is_dns1123_label), text(is_dns1123_subdomain)
 QUALIFIED = text(is_qualified_name, optional=False)
 POSITIVE = must(lambda number: number > 0, "must be greater than zero")
-GREATER_THAN_0 = must(lambda number: number > 0, "must be greater than 0")
+GREATER_THAN_0 = must(lambda number: number > 0, "must be greater than 0")  # upstream uses both
 NONNEGATIVE_AMOUNT = must(lambda amount: parse_quantity(amount).nanos >= 0, NEGATIVE)
 ABSOLUTE_PATH = must(lambda path: path.startswith("/"), "must be an absolute path")
 DRIVER = text(lambda name: is_dns1123_subdomain(name.lower()))

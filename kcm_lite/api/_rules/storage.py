@@ -42,6 +42,7 @@ _ONE_SOURCE = one_field(
     detail="must specify exactly one of inlineVolumeSpec and persistentVolumeName",
 )
 
+# A provisioner's name can have capital letters.
 _PROVISIONER = text(lambda name: is_qualified_name(name.lower()), optional=False)
 _TOPOLOGY_TERM: Rule = {
     "matchLabelExpressions": (unique("key"), [{"key": QUALIFIED, "values": unique()}])

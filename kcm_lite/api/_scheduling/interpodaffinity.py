@@ -66,14 +66,16 @@ def pod_terms(pod: Pod) -> PodTerms:
     """Return a pod's required affinity and anti-affinity terms."""
     if not pod.spec.affinity:
         return NO_TERMS
-    return _terms(pod.spec, pod.metadata.namespace, own_labels(pod))[0]
+    required, _ = _terms(pod.spec, pod.metadata.namespace, own_labels(pod))
+    return required
 
 
 def preferred_terms(pod: Pod) -> _WeightedTerms:
     """Return a pod's preferred affinity and anti-affinity terms."""
     if not pod.spec.affinity:
         return ()
-    return _terms(pod.spec, pod.metadata.namespace, own_labels(pod))[1]
+    _, preferred = _terms(pod.spec, pod.metadata.namespace, own_labels(pod))
+    return preferred
 
 
 def own_labels(pod: Pod) -> LabelPairs:
@@ -109,24 +111,22 @@ def raw_terms(spec: PodSpec) -> Iterator[tuple[Mapping[str, Any], bool, int | No
 
 @by_identity
 def _label_keys(spec: PodSpec) -> tuple[str, ...]:
-    rules = [raw for raw, _, _ in raw_terms(spec)]
-    rules += spec.extra.get("topologySpreadConstraints") or ()
-    fields = ("matchLabelKeys", "mismatchLabelKeys")
-    return tuple(key for raw in rules for field in fields for key in raw.get(field) or ())
+    keys: list[str] = []
+    for raw, _, _ in raw_terms(spec):
+        keys += [*(raw.get("matchLabelKeys") or ()), *(raw.get("mismatchLabelKeys") or ())]
+    for raw in spec.extra.get("topologySpreadConstraints") or ():
+        keys += raw.get("matchLabelKeys") or ()
+    return tuple(keys)
 
 
 def _term(raw: Mapping[str, Any], namespace: str, own: Labels) -> PodTerm:
     namespaces, selector = tuple(raw.get("namespaces") or ()), raw.get("namespaceSelector")
     if not namespaces and selector is None:
         namespaces = (namespace,)
-    key, pods = raw.get("topologyKey", ""), pod_selector(raw, own)
-    return PodTerm(key, pods, namespaces, selector_with_own_labels(selector, own))
-
-
-def pod_selector(raw: Mapping[str, Any], own: Labels) -> Selector:
-    """Compile the pod selector of an affinity term or a spread constraint."""
     same, other = raw.get("matchLabelKeys") or (), raw.get("mismatchLabelKeys") or ()
-    return selector_with_own_labels(raw.get("labelSelector"), own, same=same, other=other)
+    pods = selector_with_own_labels(raw.get("labelSelector"), own, same=same, other=other)
+    key = raw.get("topologyKey", "")
+    return PodTerm(key, pods, namespaces, selector_with_own_labels(selector, own))
 
 
 def selector_with_own_labels(

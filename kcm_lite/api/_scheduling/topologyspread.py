@@ -13,7 +13,11 @@ from collections.abc import Iterable
 import msgspec
 
 from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._scheduling.interpodaffinity import LabelPairs, own_labels, pod_selector
+from kcm_lite.api._scheduling.interpodaffinity import (
+    LabelPairs,
+    own_labels,
+    selector_with_own_labels,
+)
 from kcm_lite.api._scheduling.nodeaffinity import matches_node
 from kcm_lite.api._scheduling.taints import untolerated
 from kcm_lite.api.core import Pod, PodSpec, Taint
@@ -85,7 +89,9 @@ def _spreads(spec: PodSpec, labels: LabelPairs, when: str) -> tuple[Spread, ...]
     return tuple(
         Spread(
             raw.get("topologyKey", ""),
-            pod_selector(raw, dict(labels)),
+            selector_with_own_labels(
+                raw.get("labelSelector"), dict(labels), same=raw.get("matchLabelKeys") or ()
+            ),
             raw.get("maxSkew") or 1,
             raw.get("minDomains") or 1,
             raw.get("nodeAffinityPolicy", "Honor") != "Ignore",

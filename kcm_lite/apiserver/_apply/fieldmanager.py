@@ -465,7 +465,7 @@ def to_fields(paths: frozenset[Path]) -> dict[str, Any]:
     for path in sorted(paths):
         node = root
         for depth, step in enumerate(path):
-            if path[:depth] in paths:  # a leaf needs no marker
+            if path[:depth] in paths:  # "." marks an owned field that also has owned children
                 node["."] = {}
             node = node.setdefault(step, {})
     return root

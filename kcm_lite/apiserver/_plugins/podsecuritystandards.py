@@ -155,7 +155,10 @@ def _outside(settings: Mapping[str, Any], allowed: Collection[object]) -> dict[s
 def _only(
     reason: str, path: str, allowed: Collection[object], *, of_pod: bool = True
 ) -> Callable[[_Pod], Iterator[Violation]]:
-    """Return a check that a field of each securityContext is unset or has an allowed value."""
+    """Return a check that a field of each securityContext is unset or has an allowed value.
+
+    The message about a boolean field ends in ``=true``, and any other lists the forbidden values.
+    """
 
     def check(pod: _Pod) -> Iterator[Violation]:
         if bad := _outside(pod.settings(path, of_pod=of_pod), allowed):

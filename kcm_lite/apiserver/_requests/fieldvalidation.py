@@ -56,7 +56,8 @@ def unknown_fields_in_patch(
 ) -> list[str]:
     """Return a warning for each unknown field that a patch of the type ``how`` adds.
 
-    The schema of ``api_version`` declares the fields of a custom resource.
+    ``validation`` is ``Strict``, ``Warn`` or ``Ignore``. The schema of ``api_version`` declares the
+    fields of a custom resource.
 
     Raises:
         Invalid: The patch adds unknown fields and validation is ``Strict``.

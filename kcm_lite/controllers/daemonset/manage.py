@@ -182,7 +182,7 @@ async def sync_nodes(
             raise
 
     _, error = await slow_start_batch(len(needing), SLOW_START_INITIAL_BATCH_SIZE, create)
-    if skipped := len([*rest]):
+    if skipped := len([*rest]):  # the nodes that slow start never tried
         dsc.expectations.lower_expectations(key, skipped, 0)
     failures = await delete_pods(dsc, ds, leaving)
     if error is not None or failures:

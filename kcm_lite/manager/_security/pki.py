@@ -95,8 +95,6 @@ def self_signed(
     from cryptography.hazmat.primitives.asymmetric import ec, rsa
     from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-    from kcm_lite.api._certificates.csr import KEY_USAGES
-
     def common_name(text: str) -> x509.Name:
         stamp = f"{text}@{int(now.timestamp())}"
         return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, stamp)])
@@ -104,8 +102,17 @@ def self_signed(
     def builder(subject: str, key: Key, ca: bool) -> CertificateBuilder:
         start = now - timedelta(hours=1)
         # Strict verification, the default since Python 3.13, requires key usage and identifiers.
-        usages = {"digital_signature": True, "key_encipherment": not elliptic, "key_cert_sign": ca}
-        key_usage = x509.KeyUsage(**dict.fromkeys(KEY_USAGES.values(), False) | usages)
+        key_usage = x509.KeyUsage(
+            digital_signature=True,
+            content_commitment=False,
+            key_encipherment=not elliptic,
+            data_encipherment=False,
+            key_agreement=False,
+            key_cert_sign=ca,
+            crl_sign=False,
+            encipher_only=False,
+            decipher_only=False,
+        )
         key_id = x509.SubjectKeyIdentifier.from_public_key(key.public_key())
         issuer_id = x509.AuthorityKeyIdentifier.from_issuer_public_key(authority.public_key())
         return (

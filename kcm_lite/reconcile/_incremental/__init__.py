@@ -112,7 +112,7 @@ class SortedValues(Generic[V]):
         self._snapshot = None
 
     def last(self, count: int) -> Iterable[tuple[Any, V]]:
-        """Return the ``count`` highest keys with their values."""
+        """Return the ``count`` highest keys with their values. ``count`` must be positive."""
         return zip(self.keys[-count:], self.values[-count:], strict=True)
 
     def snapshot(self) -> tuple[V, ...]:

@@ -20,7 +20,7 @@ REPORT_SECONDS = 1.0
 
 
 class ManagerTransport(HttpTransport):
-    """Logs requests, including failed ones that a controller ignores or retries internally."""
+    """Drops ``managedFields``, and logs requests, even failed ones that a controller ignores."""
 
     async def ask(self, call: Call, agent: str = "") -> Any:
         """Send a request and log its outcome."""

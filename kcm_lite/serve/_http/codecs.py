@@ -292,7 +292,9 @@ def table_of(
         columns = BUILT_IN["Scale"]
     for obj in objects:
         row, full = Row(obj, now), wire_form(obj)
-        included = {"None": None, "Object": full}.get(include, partial_metadata(full))
+        included = None
+        if include != "None":
+            included = full if include == "Object" else partial_metadata(full)
         rows.append({"cells": [column.cell(row) for column in columns], "object": included})
     return {
         "kind": "Table",

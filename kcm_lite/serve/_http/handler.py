@@ -76,7 +76,11 @@ log = logging.getLogger("kcm_lite.serve")
 
 
 class ApiHandler:
-    """The HTTP API of a simulated cluster, at a host and port. ``token`` is the administrator's."""
+    """The HTTP API of a simulated cluster, whose administrator has the bearer token ``token``.
+
+    Attributes:
+        address: The server's host and port.
+    """
 
     def __init__(
         self, live: Live, token: str, address: str = "", *, cluster: Cluster | None = None

@@ -317,9 +317,11 @@ class Kubelets:
         meta = state.pod.metadata
         if (plan.needs_admission or OS_LABEL in meta.labels) and not self._admit(state):
             return
-        lacks_config = plan.references and self.config.problem(meta.namespace, plan.references)
-        lacks_volumes = state.demands.claims and not self._can_mount(state.pod)
-        if plan.needs_runtime or lacks_config or lacks_volumes:
+        if (
+            plan.needs_runtime
+            or (plan.references and self.config.problem(meta.namespace, plan.references))
+            or (state.demands.claims and not self._can_mount(state.pod))
+        ):
             state.runtime = PodRuntime(state.pod, behaviour, self._environment)
             self._sync(state, due)
             return
@@ -423,7 +425,9 @@ class Kubelets:
         if state.runtime is None:
             assert state.started is not None
             state.runtime = PodRuntime(pod, state.behaviour, self._environment)
-            state.runtime.resume(state.since, state.started, state.ready, state.restarts)
+            state.runtime.resume(
+                state.since, state.started, ready=state.ready, restarts=state.restarts
+            )
         return state.runtime
 
     def _forget_runtime(self, state: PodState) -> None:

@@ -291,7 +291,7 @@ class PodRuntime:
             if run.state.running and PodRuntime._exit_killed not in run.pending:
                 self._plan_outages(run)
 
-    def resume(self, since: float, stamp: datetime, ready: bool, restarts: int) -> None:
+    def resume(self, since: float, stamp: datetime, *, ready: bool, restarts: int) -> None:
         """Take over a pod that has run as a whole, and whose containers started at ``since``."""
         now, self._now = self._now, since
         self.mounted = True

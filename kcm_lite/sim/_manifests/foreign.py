@@ -37,7 +37,11 @@ def folder_to_render(folder: Path) -> str:
 
 
 def foreign(raw: Mapping[str, Any], source: str) -> str:
-    """Identify a document of the file ``source`` that is no API object, and suggest how to use it.
+    """Identify a document that is not a Kubernetes object, and suggest how to use it.
+
+    Args:
+        raw: The document.
+        source: The file's name.
 
     Returns:
         The message, or an empty string if the document could be an object, even an invalid one.

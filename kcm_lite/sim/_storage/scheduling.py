@@ -71,7 +71,7 @@ class VolumeDemands(NamedTuple):
         exclusive: The keys of the PVCs that no other pod may be using.
         affinity: The nodes that satisfy the node affinity of the bound volumes.
         bindable: The nodes on which the unbound PVCs can get volumes.
-        nodes: The nodes that are in both sets, and match the zone labels of the bound volumes.
+        nodes: The nodes in ``affinity`` and ``bindable`` that match the bound volumes' zone labels.
     """
 
     problem: str

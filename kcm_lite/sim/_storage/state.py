@@ -46,7 +46,7 @@ BOUND = "volume claims are bound"
 """The assumption about a PVC that no controller is there to create or bind."""
 
 VOLUMES, CLASSES = "volumes", "classes"
-"""Stand for a change to a volume that is or was unclaimed, and for one to a StorageClass."""
+"""Listeners get these instead of a PVC's key when an unclaimed volume or a StorageClass changes."""
 
 _MATCHED = ("capacity", "accessModes", "volumeMode", "nodeAffinity", "volumeAttributesClassName")
 

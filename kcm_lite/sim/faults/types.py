@@ -296,10 +296,22 @@ class PodChaos(Window):
 
 KINDS: Mapping[str, type[Fault]] = {
     kind.fault: kind
-    for kind in [*globals().values()]
-    if isinstance(kind, type) and issubclass(kind, Fault) and kind.fault
+    for kind in (
+        CallError,
+        Latency,
+        WatchLag,
+        StallWatch,
+        DropWatch,
+        DuplicateEvents,
+        StaleCache,
+        CrashManager,
+        LoseLease,
+        NodeDeath,
+        ClockSkew,
+        PodChaos,
+    )
 }
-"""The fault classes of this module, by their names in scenario files."""
+"""The fault classes, by their names in scenario files."""
 
 
 def keys_of(kind: type[Fault]) -> tuple[str, ...]:

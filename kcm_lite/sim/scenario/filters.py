@@ -134,8 +134,8 @@ def filter_of(
         expected.setdefault("resource", ("", "*"))
     if "object" in raw:
         expected["object"] = object_key(raw["object"], f"{path}.object", problems, namespace)
-    if "agent" in raw:
-        expected["agent"] = agents()[raw["agent"]]
+    if user_agent := agents().get(expected.pop("agent", "")):
+        expected["agent"] = user_agent
     if "controller" in raw:
         expected["controller"] = agent_of(raw["controller"])
     tests = [(_TESTS.get((subject, key)) or _has(key), value) for key, value in expected.items()]

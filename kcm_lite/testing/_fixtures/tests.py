@@ -176,7 +176,8 @@ class SharedTest(IsolatedTest):
 
     def in_namespace(self, faults: Sequence[Fault]) -> Served:
         """Create the test's namespace, and return the value of the ``kcm_namespace`` fixture."""
-        self._handed_out, shared = True, self.result()
+        self._handed_out = True
+        shared = self.result()
         self._namespace = shared._admin.request("POST", "/kcm-lite/namespaces")
         path = shared.kubeconfig.with_name(self._namespace)
         write_private(path, shared._admin.kubeconfig_in(self._namespace))

@@ -95,7 +95,7 @@ class Validator:
 
         Args:
             old: The value's counterpart in the stored object, if it has one.
-            unchanged: Whether it has no counterpart, but is part of a value that is unchanged.
+            unchanged: Whether the value has no counterpart, but is part of one that is unchanged.
         """
         if value is None:
             return

@@ -148,7 +148,8 @@ def _validate_scope(expression: Raw, hard: Amounts) -> Errors:
 
 def _out_of_scope(hard: Amounts, scope: str) -> list[str]:
     """Return the standard resources that a scope cannot limit, or none for an unknown scope."""
-    allowed = _SCOPED_RESOURCES.get(scope, hard)
+    if (allowed := _SCOPED_RESOURCES.get(scope)) is None:
+        return []
     return [name for name in hard if is_standard_quota_resource(name) and name not in allowed]
 
 

@@ -355,8 +355,9 @@ def _host_namespaces(spec: Raw, path: str) -> Errors:
             detail = f"may not be specified when {field} is true"
             yield forbidden(f"{path}.hostnameOverride", detail)
     isolated, why = spec.get("hostUsers") is False, "when `hostUsers` is false"
-    for shown in ("hostNetwork", "HostPID", "HostIPC"):  # capitalized as in upstream's messages
-        if isolated and spec.get(shown.replace("Host", "host")):
+    upstream_names = {"hostNetwork": "hostNetwork", "hostPID": "HostPID", "hostIPC": "HostIPC"}
+    for field, shown in upstream_names.items():
+        if isolated and spec.get(field):
             yield forbidden(f"{path}.{shown}", why)
     host_process = "securityContext.windowsOptions.hostProcess"
     for container, at in _containers(spec, path):
@@ -441,6 +442,10 @@ def validate_pod_update(new: Pod, old: Pod) -> Causes:
 
 
 def _validate_spec_update(new: PodSpec, old: PodSpec) -> Errors:
+    """Allow only new images, a shorter deadline, more tolerations and fewer scheduling gates.
+
+    As upstream does, stop at a changed number of containers or an unacceptable new deadline.
+    """
     for field in ("containers", "initContainers"):
         if len(containers := value_at(new, field)) != len(value_at(old, field)):
             yield forbidden(f"spec.{field}", "pod updates may not add or remove containers")

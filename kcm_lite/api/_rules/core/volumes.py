@@ -113,7 +113,8 @@ def validate_volumes(volumes: Iterable[Mapping[str, Any]], path: str) -> tuple[V
 def _validate_source(volume: Raw, path: str) -> Errors:
     """Check a volume's source. One without a source defaults to ``emptyDir``."""
     found = [name for name in SOURCES if volume.get(name) is not None]
-    for name in found[:1]:
+    if found:
+        name = found[0]
         source, at = volume[name], f"{path}.{name}"
         yield from (required(f"{at}.{key}") for key in SOURCES[name].split() if not source.get(key))
         yield from check(({"defaultMode": _MODE}, _SOURCE_RULES.get(name, ANY)), source, at)
