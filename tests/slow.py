@@ -6,6 +6,7 @@ Every test that uses the ``control_plane`` fixture is slow too.
 SLOW = (
     # Real control planes, and other programs
     "differential/",
+    "node/",
     "parity/",
     "book/test_first_part.py::test_the_kubectl_session",
     "book/test_guides.py::test_a_guide_works_with_a_served_cluster",

@@ -1,4 +1,4 @@
-"""A real etcd and kube-apiserver on 127.0.0.1, with RBAC and without controllers or nodes."""
+"""A real etcd and kube-apiserver, with RBAC and without controllers or nodes."""
 
 import secrets
 import socket
@@ -16,18 +16,21 @@ STARTUP_TIMEOUT = 180
 
 
 @contextmanager
-def control_plane(folder, *apiserver_flags):
-    """Run a control plane that keeps its data and logs in a folder; yield an admin `Client`."""
+def control_plane(folder, *apiserver_flags, address="127.0.0.1", port=0):
+    """Run a control plane that keeps its data and logs in a folder; yield an admin `Client`.
+
+    The API server listens on ``address`` and ``port``. By default, the system chooses a free port.
+    """
     etcd, apiserver = require("etcd"), require("kube-apiserver")
     token = secrets.token_hex()
-    chain, key = self_signed("localhost", ["127.0.0.1"], datetime.now(UTC), elliptic=True)
+    chain, key = self_signed("localhost", [address], datetime.now(UTC), elliptic=True)
     (folder / "server.crt").write_bytes(chain)
     (folder / "server.key").write_bytes(key)
     (folder / "tokens.csv").write_text(f"{token},admin,1,system:masters\n")
     with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
+        probe.bind((address, port))
         port = probe.getsockname()[1]
-    (folder / "kubeconfig").write_text(kubeconfig(f"https://127.0.0.1:{port}", chain, token))
+    (folder / "kubeconfig").write_text(kubeconfig(f"https://{address}:{port}", chain, token))
     # etcd has no authentication, so it listens on Unix sockets in the test's private folder.
     clients, peers = "unix://clients:0", "unix://peers:0"
     etcd_flags = [
@@ -41,8 +44,8 @@ def control_plane(folder, *apiserver_flags):
     ]
     flags = [
         f"--etcd-servers={clients}",
-        "--bind-address=127.0.0.1",
-        "--advertise-address=127.0.0.1",
+        f"--bind-address={address}",
+        f"--advertise-address={address}",
         f"--secure-port={port}",
         "--endpoint-reconciler-type=none",
         "--tls-cert-file=server.crt",

@@ -22,6 +22,7 @@ CONDA_PACKAGES = {
     "kube-controller-manager": "kubernetes-server",
     "kube-scheduler": "kubernetes-server",
     "kubectl": "kubernetes-client",
+    "kubelet": "kubernetes-server",
 }
 
 CHROMIUM_NAMES = [
