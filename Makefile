@@ -62,7 +62,7 @@ lint: $(VENV)/dev-ready
 	$(BIN)/nbstripout --verify --keep-id --extra-keys metadata.language_info book/*.ipynb book/*/*.ipynb
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
-	$(BIN)/ruff format --check --isolated --line-length 88 book/[1-7]_*.ipynb kcm_lite/mini
+	$(BIN)/ruff format --check --isolated --line-length 88 book/[1-8]_*.ipynb kcm_lite/mini
 	$(BIN)/mypy
 	$(BIN)/lint-imports --no-logo
 

@@ -12,6 +12,7 @@ parts:
       - file: book/5_deployment
       - file: book/6_expectations
       - file: book/7_run_your_manager
+      - file: book/8_write_an_operator
   - caption: How Kubernetes does it
     chapters:
       - file: book/kubernetes/00_overview
@@ -64,6 +65,7 @@ parts:
         sections:
           - file: book/guides/paste_your_deployment
           - file: book/guides/edit_and_export_the_code
+          - file: book/guides/use_the_sandbox
           - file: book/guides/simulate_your_manifests
           - file: book/guides/write_a_scenario
           - file: book/guides/how_pods_behave

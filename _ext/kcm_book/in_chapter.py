@@ -13,7 +13,7 @@ from typing import Any
 
 from kcm_book import in_cell
 from kcm_lite._workbook.cells import Cell, CellError, read_cells
-from kcm_lite._workbook.edits import edited_cells, with_drafts
+from kcm_lite._workbook.edits import edited_cells, merged_drafts, with_drafts
 from kcm_lite._workbook.examples import prerequisites
 from kcm_lite.notebook._chapters import download, figures, package
 from kcm_lite.sim._sandbox import closing_sandboxes
@@ -26,12 +26,17 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
 
     Args:
         request: A JSON object. ``cells`` has the IDs of the cells to run, ``drafts`` has the text
-            of the edited cells by ID, and ``settings`` has a widget's choices by control label.
+            of the edited cells by ID, ``bases`` has the book's text from which each draft started,
+            and ``settings`` has a widget's choices by control label.
         send: Receives each item of output, as in `in_cell.run`. An item can also have ``file`` and
             ``content`` (in Base64), and a widget's figure comes with ``question`` and ``controls``.
+            An item with ``merged`` has drafts that now include the book's later changes.
     """
     asked, output = json.loads(request), in_cell.Output(send)
-    cells = with_drafts(book(), asked["drafts"])
+    if merged := merged_drafts(book(), asked["drafts"], asked.get("bases", {})):
+        output.emit(merged={cell_id: draft._asdict() for cell_id, draft in merged.items()})
+    drafts = asked["drafts"] | {cell_id: draft.code for cell_id, draft in merged.items()}
+    cells = with_drafts(book(), drafts)
     reached = 0
 
     async def work(namespace: dict[str, Any]) -> None:

@@ -31,6 +31,7 @@ import kcm_lite
 from kcm_book import npm, part_one
 from kcm_book.folding import EXPORT
 from kcm_book.progress import report
+from kcm_lite.notebook._chapters import library
 from kcm_lite.reconcile._incremental import mirrors
 from kcm_lite.sim._loader import examples
 
@@ -233,6 +234,7 @@ def prepare(app: Sphinx, env: BuildEnvironment) -> list[str]:
     site = Path(app.outdir)
     if pages and app.builder.format == "html" and collect(site.parent, site):
         part_one.pack(Path(app.srcdir), site / FOLDER / "chapters.zip")
+        (site / FOLDER / "library.whl").write_bytes(library.build())
     return pages
 
 

@@ -15,9 +15,10 @@ NOTEBOOKS = (
     "5_deployment",
     "6_expectations",
     "7_run_your_manager",
+    "8_write_an_operator",
 )
-SHIPPED_CHAPTERS = 6
-"""The last notebook is for the reader's own controller, which ``kcm_lite.mini`` does not have."""
+SHIPPED_CHAPTERS = 7
+"""The last notebook builds the reader's operator, which ``kcm_lite.mini`` does not have."""
 
 FOLDER = Path(__file__).parents[1] / "chapters"
 if not FOLDER.is_dir():  # in a checkout or an editable install, the book is next to the package

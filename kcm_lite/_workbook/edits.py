@@ -5,9 +5,18 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from kcm_lite._workbook.cells import Cell
+from kcm_lite._workbook.merge import merge
 from kcm_lite._workbook.modules import Statement, assemble, parse
+
+
+class Draft(NamedTuple):
+    """The text of an editor on the site, and the book's text from which it started."""
+
+    code: str
+    base: str
 
 
 def header(cell: Cell) -> str:
@@ -19,6 +28,22 @@ def header(cell: Cell) -> str:
 def with_drafts(cells: Iterable[Cell], drafts: Mapping[str, str]) -> list[Cell]:
     """Return the cells with the text of the site's editors, which is given by cell ID."""
     return [replace(c, source=header(c) + drafts[c.id]) if c.id in drafts else c for c in cells]
+
+
+def merged_drafts(
+    cells: Iterable[Cell], drafts: Mapping[str, str], bases: Mapping[str, str]
+) -> dict[str, Draft]:
+    """Return a new draft for each edited cell that the book has changed since, if both changes fit.
+
+    Other cells may depend on the book's change, so a draft cannot simply stay as it is.
+    """
+    merged = {}
+    for cell in cells:
+        current = cell.source[len(header(cell)) :]
+        base = bases.get(cell.id, current)
+        if base.rstrip() != current.rstrip() and (code := merge(base, drafts[cell.id], current)):
+            merged[cell.id] = Draft(code, current)
+    return merged
 
 
 def replacements(cells: Iterable[Cell]) -> list[tuple[Statement, Statement]]:

@@ -1,43 +1,68 @@
 # Generated from the book's first part by tools/tangle.py; edit it there.
-"""The command: run the manager against the API server in a kubeconfig file."""
+"""The command: run the manager against a real API server."""
 
 import asyncio
 import logging
+import signal
 import sys
-from contextlib import AsyncExitStack
+from collections.abc import Callable
+from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 
 from . import log
-from .client import APIError, Client
-from .connection import connect
+from .client import APIError, Client, UnknownKindError
+from .leaderelection import Elector, release_lease
 from .manager import run
 from .options import Config, ConfigError, new_config
 
 
 async def connect_and_run(config: Config) -> None:
     """Check that the API server accepts our credentials, and then run the manager."""
-    if not config.kubeconfig:
+    try:
+        from .connection import connect, pod_settings  # --help works without aiohttp
+    except ModuleNotFoundError as error:
+        remedy = "add kcm-lite's remote extra, or run: pip install aiohttp PyYAML"
+        raise ConfigError(f"{error.name} is not installed; {remedy}") from None
+    if not config.kubeconfig and not pod_settings():
         raise ConfigError("--kubeconfig is required; it selects the cluster to manage")
     async with AsyncExitStack() as cleanup:
         try:
-            connection = connect(Path(config.kubeconfig))
+            connection = connect(Path(config.kubeconfig) if config.kubeconfig else None)
             cleanup.push_async_callback(connection.session.close)
-            await Client(connection).send("GET", "/api/v1/pods?limit=1")
+            await Client(connection).send("GET", "/api")
         except (APIError, OSError, ValueError, TypeError) as error:
+            if not config.kubeconfig:
+                raise ConfigError(f"cannot use the ServiceAccount: {error}") from None
             hint = f"Check it with: kubectl --kubeconfig {config.kubeconfig} get pods"
             raise ConfigError(f"cannot use the kubeconfig: {error}\n{hint}") from None
-        log.info("Connected. Note that this manager has no garbage collector")
+        log.info("Connected. The cluster needs its own garbage collector")
+        if config.leader_elect:
+            elector = Elector(Client(connection), config.lease)
+            cleanup.push_async_callback(release_lease, elector)
         await run(connection, config)
 
 
-def main() -> int:
+async def run_until_terminated(config: Config) -> None:
+    """Run the manager, and cancel it on SIGTERM."""
+    manager = asyncio.create_task(connect_and_run(config))
+    with suppress(RuntimeError):  # there are no signals on Windows, or in a thread
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, manager.cancel)
+    try:
+        await manager
+    except ExceptionGroup as group:  # from the TaskGroup in `run`
+        raise group.exceptions[0] from None
+
+
+def main(configure: Callable[..., Config] = new_config) -> int:
     """Return the exit status: 2 for bad settings, or 1 after losing the Lease."""
     logging.basicConfig(level="INFO", format="%(asctime)s %(levelname)s %(message)s")
     try:
-        asyncio.run(connect_and_run(new_config(*sys.argv[1:])))
-    except ConfigError as error:
+        asyncio.run(run_until_terminated(configure(*sys.argv[1:])))
+    except (ConfigError, UnknownKindError) as error:
         sys.stderr.write(f"error: {error}\n")
         return 2
+    except asyncio.CancelledError:  # SIGTERM
+        return 0
     except KeyboardInterrupt:
         return 130
     return 1

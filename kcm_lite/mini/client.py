@@ -9,6 +9,29 @@ from typing import Protocol
 from . import log
 from .objects import Object, key_of
 
+PLURALS = {"Endpoints": "endpoints"}
+CLUSTER_SCOPED = {"Namespace", "Node", "PersistentVolume", "StorageClass"}
+
+
+def plural_of(kind: str) -> str:
+    """Return the name of a kind in paths, such as `pods` or `networkpolicies`."""
+    name = kind.lower()
+    if kind in PLURALS:
+        return PLURALS[kind]
+    if name.endswith(("s", "x", "z", "ch", "sh")):
+        return name + "es"
+    if name.endswith("y") and not name.endswith(("ay", "ey", "oy", "uy")):
+        return name[:-1] + "ies"
+    return name + "s"
+
+
+class UnknownKindError(KeyError):
+    """The client cannot build a path, because it does not know the kind's version."""
+
+    def __str__(self) -> str:
+        entry = f'API_VERSIONS["{self.args[0]}"] = "GROUP/VERSION"'
+        return f"the kind {self.args[0]} is unknown; add its apiVersion with {entry}"
+
 
 class Connection(Protocol):
     """Everything that the manager needs from the outside world."""
@@ -28,6 +51,11 @@ class Connection(Protocol):
 API_VERSIONS = {
     "Pod": "v1",
     "Event": "v1",
+    "ConfigMap": "v1",
+    "Secret": "v1",
+    "Service": "v1",
+    "Namespace": "v1",
+    "Node": "v1",
     "ReplicaSet": "apps/v1",
     "Deployment": "apps/v1",
     "Job": "batch/v1",
@@ -37,10 +65,15 @@ API_VERSIONS = {
 
 def path_of(kind: str, key: str = "") -> str:
     """Return the path of an object, of a namespace's objects, or of all objects."""
-    version, (namespace, _, name) = API_VERSIONS[kind], key.partition("/")
+    if kind not in API_VERSIONS:
+        raise UnknownKindError(kind)
+    version = API_VERSIONS[kind]
+    namespace, _, name = key.partition("/")
+    if kind in CLUSTER_SCOPED:
+        namespace, name = "", name or namespace
     root = "/api" if version == "v1" else "/apis"
     scope = f"/namespaces/{namespace}" if namespace else ""
-    return f"{root}/{version}{scope}/{kind.lower()}s/{name}".removesuffix("/")
+    return f"{root}/{version}{scope}/{plural_of(kind)}/{name}".removesuffix("/")
 
 
 class APIError(Exception):
@@ -55,7 +88,12 @@ class Client:
     """Reads and writes objects. Each method raises `APIError` if it is rejected."""
 
     def __init__(self, connection: Connection) -> None:
-        self.connection, self.now = connection, connection.now
+        self.connection = connection
+        self.now = connection.now
+
+    def path(self, kind: str, key: str) -> str:
+        """Return the path of one object. A key without a slash has no namespace."""
+        return path_of(kind, key if "/" in key else f"/{key}")
 
     async def send(self, method: str, path: str, body: Object | None = None) -> Object:
         """Send a request and return the response."""
@@ -66,23 +104,23 @@ class Client:
 
     async def get(self, kind: str, key: str) -> Object:
         """Read one object."""
-        return await self.send("GET", path_of(kind, key))
+        return await self.send("GET", self.path(kind, key))
 
     async def create(self, kind: str, obj: Object) -> Object:
         """Create an object, and return it as it was stored."""
+        path = path_of(kind, obj["metadata"].get("namespace", ""))
         body = {"apiVersion": API_VERSIONS[kind], "kind": kind} | obj
-        path = path_of(kind, obj["metadata"]["namespace"])
         return await self.send("POST", path, body)
 
     async def update(self, obj: Object, suffix: str = "") -> Object:
         """Replace an object, unless it has changed since it was read."""
-        return await self.send("PUT", path_of(obj["kind"], key_of(obj)) + suffix, obj)
+        return await self.send("PUT", self.path(obj["kind"], key_of(obj)) + suffix, obj)
 
     async def delete(self, obj: Object) -> None:
         """Delete an object and its dependents, but never a newer one with its name."""
         same_object = {"uid": obj["metadata"]["uid"]}
         options = {"preconditions": same_object, "propagationPolicy": "Background"}
-        await self.send("DELETE", path_of(obj["kind"], key_of(obj)), options)
+        await self.send("DELETE", self.path(obj["kind"], key_of(obj)), options)
 
 
 async def list_all(client: Client, kind: str) -> tuple[dict[str, Object], str]:
@@ -94,8 +132,8 @@ async def list_all(client: Client, kind: str) -> tuple[dict[str, Object], str]:
 
 
 async def watch(client: Client, kind: str, since: str) -> AsyncIterator[Object]:
-    """Yield an event for each change after a `resourceVersion`, for ten minutes."""
-    query = f"?watch=true&resourceVersion={since}&timeoutSeconds=600"
+    """Yield an event for each change after a `resourceVersion`, for two minutes."""
+    query = f"?watch=true&resourceVersion={since}&timeoutSeconds=120"
     async for event in client.connection.stream(path_of(kind) + query):
         if event.get("type", "ERROR") == "ERROR":
             raise APIError(event.get("object", event))
@@ -105,9 +143,10 @@ async def watch(client: Client, kind: str, since: str) -> AsyncIterator[Object]:
 def log_failure(action: str, error: Exception) -> None:
     """Log an error. Anything but a rejection or a network failure is a bug."""
     if isinstance(error, APIError) and error.reason == "Conflict":
-        return log.debug("%s failed: %s", action, error)  # a routine race
-    is_bug = not isinstance(error, APIError | OSError)
-    log.warning("%s failed: %s", action, error, exc_info=is_bug)
+        log.debug("%s failed: %s", action, error)  # a routine race
+    else:
+        is_bug = not isinstance(error, APIError | OSError)
+        log.warning("%s failed: %s", action, error, exc_info=is_bug)
 
 
 @contextmanager
@@ -125,14 +164,17 @@ class RateLimitedClient(Client):
 
     def __init__(self, connection: Connection, qps: float, burst: int) -> None:
         super().__init__(connection)
-        self.qps, self.burst, self.tokens = qps, burst, float(burst)
+        self.qps = qps
+        self.burst = burst
+        self.tokens = float(burst)
         self.refilled_at = asyncio.get_running_loop().time()
 
     async def send(self, method: str, path: str, body: Object | None = None) -> Object:
         """Wait for a token, and then send the request."""
         now = asyncio.get_running_loop().time()
         refill = (now - self.refilled_at) * self.qps
-        self.tokens, self.refilled_at = min(self.tokens + refill, self.burst) - 1, now
+        self.tokens = min(self.tokens + refill, self.burst) - 1
+        self.refilled_at = now
         if self.tokens < 0:  # a debt, so later requests wait even longer
             await asyncio.sleep(-self.tokens / self.qps)
         return await super().send(method, path, body)

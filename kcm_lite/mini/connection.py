@@ -1,47 +1,73 @@
 # Generated from the book's first part by tools/tangle.py; edit it there.
-"""The connection to a real API server, which a kubeconfig file describes."""
+"""The connection to a real API server, from a kubeconfig file or from a pod."""
 
 import base64
 import json
+import os
 import socket
 import ssl
 import tempfile
 import time
+import urllib.parse
+import urllib.request
 import uuid
 from collections.abc import AsyncIterator
+from contextlib import suppress
 from pathlib import Path
 
 import aiohttp
 import yaml
 
+from . import log
 from .objects import Object
+
+
+async def failure_in(response: aiohttp.ClientResponse) -> Object:
+    """Return an error response in the API server's format, even if a gateway sent it."""
+    text = await response.text(errors="replace")
+    with suppress(ValueError, TypeError, KeyError):
+        if json.loads(text)["status"] == "Failure":
+            return dict(json.loads(text))
+    message = f"HTTP {response.status} for {response.url.path}: {text.strip()[:200]}"
+    return {"status": "Failure", "message": message}
 
 
 class HTTPConnection:
     """A `Connection` that sends its requests through an aiohttp session."""
 
     def __init__(self, session: aiohttp.ClientSession, server: str) -> None:
-        self.session, self.server, self.now = session, server, time.time
+        self.session = session
+        self.server = server
+        self.now = time.time
         self.identity = f"{socket.gethostname()}_{uuid.uuid4()}"
 
     async def request(self, method: str, path: str, body: Object | None) -> Object:
         """Send a request and return the response, even if it reports an error."""
         url, limit = self.server + path, aiohttp.ClientTimeout(60)
+        text = json.dumps(body, ensure_ascii=False, separators=(",", ":"))
+        payload = aiohttp.StringPayload(text, content_type="application/json")
+        data = None if body is None else payload
         try:
-            response = await self.session.request(method, url, json=body, timeout=limit)
+            response = await self.session.request(method, url, data=data, timeout=limit)
+            if response.status >= 400:
+                return await failure_in(response)
             return dict(await response.json())
         except (aiohttp.ClientError, TimeoutError, json.JSONDecodeError) as error:
-            raise ConnectionError(f"no valid response for {path}: {error}") from error
+            reason = str(error) or "it timed out"
+            raise ConnectionError(f"no valid response for {path}: {reason}") from error
 
     async def stream(self, path: str) -> AsyncIterator[Object]:
         """Send a GET request and yield each line of the response as it arrives."""
         url, limit = self.server + path, aiohttp.ClientTimeout(660)
         try:
             async with self.session.get(url, timeout=limit) as response:
+                if response.status >= 400:
+                    yield await failure_in(response)
                 async for line in response.content:
                     yield json.loads(line)
-        except (aiohttp.ClientError, json.JSONDecodeError) as error:
-            raise ConnectionError(f"the watch broke: {error}") from error
+        except (aiohttp.ClientError, TimeoutError, json.JSONDecodeError) as error:
+            reason = str(error) or "it timed out"
+            raise ConnectionError(f"the watch broke: {reason}") from error
 
 
 def read_context(path: Path) -> Object:
@@ -58,10 +84,42 @@ def read_context(path: Path) -> Object:
         raise ValueError(f"{error} is missing; check the current context") from None
     except (yaml.YAMLError, TypeError, ValueError):  # the message could quote a token
         raise ValueError("it is invalid YAML or has the wrong structure") from None
-    for name in ("exec", "auth-provider", "tokenFile", "username", "as", "proxy-url"):
+    for name in ("exec", "auth-provider", "username", "as", "proxy-url"):
         if settings.get(name):
             raise ValueError(f"{name} is not supported; use a token or a certificate")
     return settings
+
+
+SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
+
+
+def pod_settings() -> Object:
+    """Return the settings for this pod's cluster, which are empty outside a pod."""
+    host = os.environ.get("KUBERNETES_SERVICE_HOST")
+    port = os.environ.get("KUBERNETES_SERVICE_PORT")
+    if not (host and port and (SERVICE_ACCOUNT / "token").exists()):
+        return {}
+    address = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"  # IPv6 or IPv4
+    files = {"certificate-authority": "ca.crt", "tokenFile": "token"}
+    return {"server": f"https://{address}"} | files
+
+
+def authenticator(settings: Object, folder: Path) -> aiohttp.ClientMiddlewareType:
+    """Return a middleware that adds the current token and the server's TLS name."""
+
+    async def authenticate(
+        request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
+    ) -> aiohttp.ClientResponse:
+        if request.url.scheme == "https":
+            request.server_hostname = settings.get("tls-server-name") or None
+            token = settings.get("token")
+            if settings.get("tokenFile"):
+                token = Path(folder, settings["tokenFile"]).read_text().strip()
+            if token:
+                request.headers["Authorization"] = f"Bearer {token}"
+        return await send(request)
+
+    return authenticate
 
 
 def new_tls_context(settings: Object, folder: Path) -> ssl.SSLContext:
@@ -84,20 +142,24 @@ def new_tls_context(settings: Object, folder: Path) -> ssl.SSLContext:
     return tls
 
 
-def connect(path: Path) -> HTTPConnection:
-    """Return a connection to the cluster in a kubeconfig file."""
-    settings = read_context(path)
+def connect(path: Path | None) -> HTTPConnection:
+    """Return a connection to the cluster in a kubeconfig file, or else to the pod's."""
+    settings = read_context(path) if path else pod_settings()
+    folder = path.absolute().parent if path else SERVICE_ACCOUNT
     server = str(settings.get("server"))
-    token = server.startswith("https://") and settings.get("token")  # only over TLS
     if not server.startswith(("https://", "http://")):
         raise ValueError(f"server is {server}; use a URL such as https://host:6443")
+    url = urllib.parse.urlsplit(server)
+    has_proxy = url.scheme in urllib.request.getproxies()
+    if has_proxy and not urllib.request.proxy_bypass(url.netloc):
+        log.warning("Ignoring %s_PROXY and connecting directly", url.scheme.upper())
     try:
-        tls = new_tls_context(settings, path.parent)
+        tls = new_tls_context(settings, folder)
     except (ssl.SSLError, ValueError, TypeError) as error:
         raise ValueError(f"invalid or encrypted certificate or key: {error}") from None
     session = aiohttp.ClientSession(
         connector=aiohttp.TCPConnector(ssl=tls),
-        headers={"Authorization": f"Bearer {token}"} if token else {},
+        middlewares=[authenticator(settings, folder)],
         read_bufsize=4 * 2**20,  # a watch event is one line, and objects can be large
     )
     return HTTPConnection(session, server.rstrip("/"))

@@ -18,9 +18,12 @@ class Controller:
     """Enqueues the key of every object of one kind that changes."""
 
     def __init__(self, client: Client, informers: Informers, kind: str, sync: Sync):
-        self.client, self.informers = client, informers
-        self.kind, self.sync = kind, sync
-        self.cache, self.queue = informers[kind].cache, RetryQueue()
+        self.client = client
+        self.informers = informers
+        self.kind = kind
+        self.sync = sync
+        self.cache = informers[kind].cache
+        self.queue = RetryQueue()
         self.expectations = Expectations(informers, self.queue)
         informers[kind].handlers.append(self.enqueue)
 
@@ -49,10 +52,17 @@ async def worker(controller: Controller) -> None:
         queue.done(key)
 
 
+def status_differs(obj: Object, fields: Object) -> bool:
+    """Return whether writing these fields would change the stored status."""
+    status = obj.get("status", {})
+    if "." in obj["apiVersion"]:
+        return any(status.get(name) != fields[name] for name in fields)
+    return any((status.get(name) or None) != (fields[name] or None) for name in fields)
+
+
 async def update_status(controller: Controller, obj: Object, **fields: Any) -> Object:
     """Write status fields if they have changed, and return the updated object."""
-    # The API server omits zeros and empty values.
-    if all((obj["status"].get(f) or None) == (fields[f] or None) for f in fields):
+    if not status_differs(obj, fields):
         return obj
     new = await controller.client.update(changed(obj, "status", **fields), "/status")
     if newer_than(obj)(new):  # the API server ignores a write that changes nothing
@@ -63,10 +73,11 @@ async def update_status(controller: Controller, obj: Object, **fields: Any) -> O
 async def report_unsupported(client: Client, obj: Object, message: str) -> None:
     """Log a warning, and record one Event for each version of the object's spec."""
     log.warning("%s %s: %s", obj["kind"], key_of(obj), message)
-    reference = {name: obj["metadata"][name] for name in ("namespace", "name", "uid")}
-    name = f"{reference['uid']}.{obj['metadata']['generation']}"
+    metadata = obj["metadata"]
+    reference = {f: metadata[f] for f in ("namespace", "name", "uid") if f in metadata}
+    name = f"{metadata['uid']}.{metadata.get('generation', 0)}"
     event = {
-        "metadata": {"namespace": reference["namespace"], "name": name},
+        "metadata": {"namespace": metadata.get("namespace", "default"), "name": name},
         "involvedObject": reference | {f: obj[f] for f in ("apiVersion", "kind")},
         "type": "Warning",
         "reason": "Unsupported",

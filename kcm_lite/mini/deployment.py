@@ -31,8 +31,12 @@ def new_replica_set(deployment: Object) -> Object:
     digest = hashlib.sha256(text.encode()).hexdigest()[:10]
     label = {HASH_LABEL: digest}
     labels = template["metadata"]["labels"] | label
-    metadata = {"namespace": owner["namespace"], "name": f"{owner['name']}-{digest}"}
-    metadata |= {"labels": labels, "ownerReferences": [owner_reference(deployment)]}
+    metadata = {
+        "namespace": owner["namespace"],
+        "name": f"{owner['name'][:242].rstrip('.')}-{digest}",  # at most 253 characters
+        "labels": labels,
+        "ownerReferences": [owner_reference(deployment)],
+    }
     selector = changed(deployment["spec"]["selector"], "matchLabels", **label)
     template = changed(template, "metadata", labels=labels)
     spec = {"replicas": 0, "selector": selector, "template": template}

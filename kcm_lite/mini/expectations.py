@@ -17,7 +17,8 @@ class Expectations:
     """The writes that each key's syncs have made, but the caches do not show yet."""
 
     def __init__(self, informers: Informers, queue: RetryQueue) -> None:
-        self.informers, self.queue = informers, queue
+        self.informers = informers
+        self.queue = queue
         self.creations: dict[str, int] = {}
         self.deadlines: dict[str, float] = {}
         self.changes: dict[str, list[tuple[Object, Test]]] = {}
@@ -53,6 +54,6 @@ class Expectations:
 
 
 def newer_than(obj: Object) -> Test:
-    """Return a test for later versions. Every write increases the `resourceVersion`."""
+    """Return a test for later versions. A change increases the `resourceVersion`."""
     version = int(obj["metadata"]["resourceVersion"])
     return lambda cached: int(cached["metadata"]["resourceVersion"]) > version

@@ -5,6 +5,7 @@ import asyncio
 from collections import defaultdict
 from collections.abc import Callable
 
+from . import log
 from .client import Client, list_all, log_failure, watch
 from .objects import Object, key_of, owner_key
 
@@ -31,20 +32,39 @@ class Informer:
             self.cache[key] = new
             self.by_owner.setdefault(owner_key(new), {})[key] = new
         for handler in self.handlers:
-            handler(old, new)
+            try:
+                handler(old, new)
+            except Exception:
+                log.exception("An event handler failed for %s", key)
+
+
+WATCH_TIMEOUT = 150  # seconds; well below EXPECTATIONS_TIMEOUT
+
+
+async def follow(client: Client, kind: str, informer: Informer, since: str) -> None:
+    """Apply the changes after a `resourceVersion` to the cache."""
+    while True:
+        try:
+            async with asyncio.timeout(WATCH_TIMEOUT):
+                async for event in watch(client, kind, since):
+                    obj = event["object"]
+                    deleted = event["type"] == "DELETED"
+                    informer.store(key_of(obj), None if deleted else obj)
+                    since = obj["metadata"]["resourceVersion"]
+        except TimeoutError:
+            raise TimeoutError(f"the watch timed out after {WATCH_TIMEOUT} s") from None
+        await asyncio.sleep(1)  # in case the server ends every watch immediately
 
 
 async def run_informer(client: Client, kind: str, informer: Informer) -> None:
-    """List and then watch. Start again whenever the watch ends."""
+    """List, and then follow the changes. Start again when that ends or fails."""
     while True:
         try:
             objects, since = await list_all(client, kind)
             for key in informer.cache | objects:
                 informer.store(key, objects.get(key))
             informer.synced.set()
-            async for event in watch(client, kind, since):
-                obj = event["object"]
-                informer.store(key_of(obj), None if event["type"] == "DELETED" else obj)
+            await follow(client, kind, informer, since)
         except Exception as error:
             log_failure(f"Watching {kind}s", error)
         await asyncio.sleep(1)

@@ -100,6 +100,7 @@ async def sync_job(controller: Controller, key: str) -> None:
 def new_job_controller(client: Client, informers: Informers) -> Controller:
     """Build the controller, and subscribe it to Jobs and pods."""
     controller = Controller(client, informers, "Job", sync_job)
+    controller.queue.max_delay = 60  # notice soon when a full quota has room again
     watch_children(controller, "Pod")
 
     def enqueue_tracked(old: Object | None, new: Object | None) -> None:
@@ -138,7 +139,8 @@ FINAL = {"FailureTarget": "Failed", "SuccessCriteriaMet": "Complete"}
 
 def exceeds_backoff_limit(job: Object, active: list[Object]) -> bool:
     """Return whether too many pods have failed, or containers have restarted."""
-    limit, restarts = job["spec"]["backoffLimit"], 0
+    limit = job["spec"]["backoffLimit"]
+    restarts = 0
     for pod in active:
         if pod["spec"]["restartPolicy"] == "OnFailure":
             for kind in ("initContainerStatuses", "containerStatuses"):
@@ -166,7 +168,8 @@ def verdict(controller: Controller, job: Object, active: list[Object]) -> Object
 
 async def report_job(controller: Controller, job: Object, pods: list[Object]) -> Object:
     """Write the status. The final condition waits until every pod is counted."""
-    now, active = timestamp(controller.client.now()), list(filter(is_active, pods))
+    now = timestamp(controller.client.now())
+    active = list(filter(is_active, pods))
     conditions = {each["type"]: each for each in job["status"].get("conditions", [])}
     status: Object = {"active": len(active), "ready": sum(map(is_ready, active))}
     if decided := verdict(controller, job, active):

@@ -16,14 +16,17 @@ RETRY_PERIOD = 2  # seconds between attempts
 class Elector:
     """One manager's part in the election."""
 
-    def __init__(self, client: Client) -> None:
-        self.client, self.identity = client, client.connection.identity
+    def __init__(self, client: Client, lease: Object = LEASE) -> None:
+        self.client = client
+        self.lease = lease  # its namespace and name
+        self.identity = client.connection.identity
         self.observed: Object = {}
         self.observed_at = 0.0
 
     def may_take(self, spec: Object) -> bool:
         """Return whether the Lease is free, ours, or expired by our own clock."""
-        now, holder = asyncio.get_running_loop().time(), spec.get("holderIdentity")
+        now = asyncio.get_running_loop().time()
+        holder = spec.get("holderIdentity")
         if not holder or holder == self.identity:
             return True
         if holder != self.observed.get("holderIdentity"):
@@ -37,12 +40,12 @@ class Elector:
         spec = {"holderIdentity": self.identity, "leaseDurationSeconds": LEASE_DURATION}
         spec["renewTime"] = timestamp(self.client.now(), "microseconds")
         with ignoring("NotFound"):
-            lease = await self.client.get("Lease", key_of({"metadata": LEASE}))
+            lease = await self.client.get("Lease", key_of({"metadata": self.lease}))
             if not self.may_take(lease["spec"]):
                 return False
             await self.client.update(changed(lease, "spec", **spec))
             return True
-        await self.client.create("Lease", {"metadata": LEASE, "spec": spec})
+        await self.client.create("Lease", {"metadata": self.lease, "spec": spec})
         return True
 
 
@@ -66,3 +69,18 @@ async def renew(elector: Elector) -> None:
             await asyncio.wait_for(acquire(elector), RENEW_DEADLINE)
     except TimeoutError:
         log.error("Lost the Lease")
+
+
+async def release_lease(elector: Elector) -> None:
+    """Free the Lease if this manager holds it. Its controllers must have stopped."""
+    try:
+        async with asyncio.timeout(5):
+            with ignoring("NotFound"):
+                key = key_of({"metadata": elector.lease})
+                lease = await elector.client.get("Lease", key)
+                if lease["spec"].get("holderIdentity") == elector.identity:
+                    free = changed(lease, "spec", holderIdentity="")
+                    await elector.client.update(free)
+                    log.info("Released the Lease")
+    except Exception as error:
+        log_failure("Releasing the Lease", error)  # it will expire instead

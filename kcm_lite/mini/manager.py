@@ -5,7 +5,7 @@ import asyncio
 from collections import defaultdict
 
 from . import log
-from .client import Client, Connection, RateLimitedClient
+from .client import Client, Connection, RateLimitedClient, path_of
 from .controller import Controller, worker
 from .informer import Informer, Informers, run_informer
 from .leaderelection import Elector, acquire, renew
@@ -20,6 +20,8 @@ async def run_controllers(connection: Connection, config: Config) -> None:
         client = RateLimitedClient(connection, config.qps, config.burst)
         workers += [build(client, informers)] * count
     informers.default_factory = None  # an informer that is added later would never run
+    for kind in informers:
+        path_of(kind)  # raises UnknownKindError
     async with asyncio.TaskGroup() as tasks:
         for kind, informer in informers.items():
             tasks.create_task(run_informer(Client(connection), kind, informer))
@@ -34,7 +36,7 @@ async def run(connection: Connection, config: Config) -> None:
     """Run the manager. It returns only if it loses the Lease."""
     if not config.leader_elect:
         return await run_controllers(connection, config)
-    elector = Elector(Client(connection))
+    elector = Elector(Client(connection), config.lease)
     await acquire(elector)
     async with asyncio.TaskGroup() as tasks:
         controllers = tasks.create_task(run_controllers(connection, config))

@@ -8,8 +8,9 @@ Object = dict[str, Any]
 
 
 def key_of(obj: Object) -> str:
-    """Return the object's key, such as `default/web`."""
-    return f"{obj['metadata']['namespace']}/{obj['metadata']['name']}"
+    """Return a key such as `default/web`, or `node-1` for a cluster-scoped object."""
+    namespace, name = obj["metadata"].get("namespace"), obj["metadata"]["name"]
+    return f"{namespace}/{name}" if namespace else str(name)
 
 
 def changed(obj: Object, section: str, **fields: Any) -> Object:
@@ -31,7 +32,9 @@ def controller_of(obj: Object) -> Object:
 
 def owner_key(obj: Object) -> str:
     """Return the key of the object's controller, or `namespace/` for an orphan."""
-    return f"{obj['metadata']['namespace']}/{controller_of(obj).get('name', '')}"
+    namespace = obj["metadata"].get("namespace")
+    name = controller_of(obj).get("name", "")
+    return f"{namespace}/{name}" if namespace else str(name)
 
 
 def is_terminating(obj: Object) -> bool:
@@ -41,7 +44,7 @@ def is_terminating(obj: Object) -> bool:
 
 def condition(obj: Object, name: str) -> Object:
     """Return the status condition of this type, which is empty if there is none."""
-    conditions = obj["status"].get("conditions", [])
+    conditions = obj.get("status", {}).get("conditions", [])
     return next((each for each in conditions if each["type"] == name), {})
 
 

@@ -2,13 +2,17 @@
 """Flags become options, which are validated and then frozen into a config."""
 
 import argparse
+import re
+import sys
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from .controller import Builder
 from .deployment import new_deployment_controller
 from .job import new_job_controller
+from .leaderelection import LEASE
+from .objects import Object
 from .replicaset import new_replica_set_controller
 
 CONTROLLERS: dict[str, Builder] = {
@@ -18,23 +22,38 @@ CONTROLLERS: dict[str, Builder] = {
 }
 
 
-def parse_flags(flags: Sequence[str], known: Mapping[str, Builder]) -> dict[str, Any]:
+def parse_flags(
+    flags: Sequence[str], known: Mapping[str, Builder], lease: Object = LEASE
+) -> dict[str, Any]:
     """Return the options: the value of every flag, or else its default."""
-    parser = argparse.ArgumentParser(f"python -m {__package__}", allow_abbrev=False)
-    parser.add_argument("--kubeconfig", metavar="FILE", help="the cluster (required)")
+    command = f"python -m {__package__}" if "__main__" in sys.argv[0] else None
+    parser = argparse.ArgumentParser(command, allow_abbrev=False)
+    meaning = "the cluster to manage (required outside a pod)"
+    parser.add_argument("--kubeconfig", metavar="FILE", help=meaning)
 
     def flag(name: str, default: Any, meaning: str, **more: Any) -> None:
-        more |= {"dest": name, "type": type(default), "default": default}
-        more |= {"metavar": "VALUE", "help": f"{meaning} (default: {default})"}
-        parser.add_argument(name, **more)
+        parser.add_argument(
+            name,
+            dest=name,
+            type=type(default),
+            default=default,
+            metavar="VALUE",
+            help=f"{meaning} (default: {default})",
+            **more,
+        )
 
     flag("--controllers", ",".join(known), "the controllers to run")
     flag("--leader-elect", "true", "wait for the Lease", nargs="?", const="true")
+    flag("--leader-elect-resource-name", lease["name"], "the name of the Lease")
+    flag("--leader-elect-resource-namespace", lease["namespace"], "its namespace")
     flag("--kube-api-qps", 20.0, "requests per second for each controller")
     flag("--kube-api-burst", 30, "requests that can be sent without a delay")
     for name in known:
         flag(f"--concurrent-{name}-syncs", 5, "the number of workers")
     return vars(parser.parse_args(flags))
+
+
+VALID_NAME = re.compile(r"[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?")
 
 
 def problems(options: dict[str, Any], known: Mapping[str, Builder]) -> Iterator[str]:
@@ -47,6 +66,8 @@ def problems(options: dict[str, Any], known: Mapping[str, Builder]) -> Iterator[
     for flag, value in options.items():
         if isinstance(value, int | float) and not 0 < value <= 10_000:
             yield f"{flag}: got {value}; use a number above 0 and at most 10000"
+        if flag.startswith("--leader-elect-") and not VALID_NAME.fullmatch(value):
+            yield f"{flag}: got {value!r}; use lower-case letters, digits and hyphens"
 
 
 @dataclass(frozen=True)
@@ -58,15 +79,18 @@ class Config:
     leader_elect: bool
     qps: float
     burst: int
+    lease: Object = field(default_factory=lambda: LEASE)
 
 
 class ConfigError(Exception):
     """The flags or the kubeconfig cannot be used. The message says what to change."""
 
 
-def new_config(*flags: str, known: Mapping[str, Builder] = CONTROLLERS) -> Config:
+def new_config(
+    *flags: str, known: Mapping[str, Builder] = CONTROLLERS, lease: Object = LEASE
+) -> Config:
     """Return the config for some flags. `ConfigError` lists all problems together."""
-    options = parse_flags(flags, known)
+    options = parse_flags(flags, known, lease)
     if found := list(problems(options, known)):
         raise ConfigError("\n".join(found))
     names = [name for name in known if name in options["--controllers"].split(",")]
@@ -77,4 +101,8 @@ def new_config(*flags: str, known: Mapping[str, Builder] = CONTROLLERS) -> Confi
         leader_elect=options["--leader-elect"] == "true",
         qps=options["--kube-api-qps"],
         burst=options["--kube-api-burst"],
+        lease={
+            "namespace": options["--leader-elect-resource-namespace"],
+            "name": options["--leader-elect-resource-name"],
+        },
     )

@@ -1,15 +1,26 @@
 # Generated from the book's first part by tools/tangle.py; edit it there.
-"""Which pods or ReplicaSets belong to an owner."""
+"""Which objects belong to an owner, such as the pods of a ReplicaSet."""
 
 from .controller import Controller
 from .objects import Object, changed, controller_of, is_terminating, key_of, owner_key
 
 
+def key_to_sync(controller: Controller, child: Object) -> str:
+    """Return the key of the child's owner, even if the owner is cluster-scoped."""
+    name = controller_of(child).get("name", "")
+    return name if name in controller.cache else owner_key(child)
+
+
 def owner_reference(owner: Object) -> Object:
     """Return the reference that makes `owner` the controller of another object."""
-    reference = {"apiVersion": owner["apiVersion"], "kind": owner["kind"]}
-    reference |= {"name": owner["metadata"]["name"], "uid": owner["metadata"]["uid"]}
-    return reference | {"controller": True, "blockOwnerDeletion": True}
+    return {
+        "apiVersion": owner["apiVersion"],
+        "kind": owner["kind"],
+        "name": owner["metadata"]["name"],
+        "uid": owner["metadata"]["uid"],
+        "controller": True,
+        "blockOwnerDeletion": True,
+    }
 
 
 def is_owned_by(child: Object, owner: Object) -> bool:
@@ -18,15 +29,24 @@ def is_owned_by(child: Object, owner: Object) -> bool:
 
 
 def children(controller: Controller, kind: str, key: str) -> list[Object]:
-    """Return the cached objects of a kind whose `owner_key` is `key`."""
-    return list(controller.informers[kind].by_owner.get(key, {}).values())
+    """Return the cached objects of a kind that name the owner with this key."""
+    index = controller.informers[kind].by_owner
+    if "/" in key:
+        return list(index.get(key, {}).values())
+    # The children of a cluster-scoped owner can be in any namespace.
+    groups = [index[each] for each in index if each.rpartition("/")[2] == key]
+    return [child for group in groups for child in group.values()]
 
 
 async def claim(controller: Controller, owner: Object, kind: str) -> list[Object]:
     """Return the owner's children, after adopting and releasing by its selector."""
-    client, uid, claimed = controller.client, owner["metadata"]["uid"], []
-    orphans = children(controller, kind, owner["metadata"]["namespace"] + "/")
-    for child in children(controller, kind, key_of(owner)) + orphans:
+    client, uid = controller.client, owner["metadata"]["uid"]
+    named = children(controller, kind, key_of(owner))
+    if not has_selector(owner):
+        return [child for child in named if is_owned_by(child, owner)]
+    orphan_key = key_of(changed(owner, "metadata", name=""))
+    claimed = []
+    for child in named + children(controller, kind, orphan_key):
         owned, selected = is_owned_by(child, owner), selects(owner, child)
         references = child["metadata"].get("ownerReferences", [])
         others = [reference for reference in references if reference["uid"] != uid]
@@ -49,20 +69,33 @@ def watch_children(controller: Controller, kind: str) -> None:
     def handle(old: Object | None, new: Object | None) -> None:
         for child in (old, new):
             if child and controller_of(child).get("kind") == controller.kind:
-                controller.queue.add(owner_key(child))
+                key = key_to_sync(controller, child)
+                controller.queue.add(key)
                 if old is None:
-                    controller.expectations.lower_creations(owner_key(child))
+                    controller.expectations.lower_creations(key)
         if (last := new or old) and not controller_of(last):
             for key, owner in controller.cache.items():
-                if key.startswith(owner_key(last)) and selects(owner, last):
+                may_own = key.startswith(owner_key(last)) or "/" not in key
+                if may_own and selects(owner, last):
                     controller.queue.add(key)
 
     controller.informers[kind].handlers.append(handle)
 
 
+def has_selector(owner: Object) -> bool:
+    """Return whether the owner has a label selector, as a ReplicaSet does."""
+    selector = owner.get("spec", {}).get("selector")
+    if not isinstance(selector, dict):
+        return False
+    return bool(selector.get("matchLabels") or selector.get("matchExpressions"))
+
+
 def selects(owner: Object, child: Object) -> bool:
     """Return whether the child's labels match the owner's selector."""
-    selector, labels = owner["spec"]["selector"], child["metadata"].get("labels", {})
+    if not has_selector(owner):
+        return False
+    selector = owner["spec"]["selector"]
+    labels = child["metadata"].get("labels", {})
     for rule in selector.get("matchExpressions", []):
         value, allowed = labels.get(rule["key"]), rule.get("values")
         found = value in allowed if allowed else value is not None

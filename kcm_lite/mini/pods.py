@@ -6,15 +6,8 @@ from collections.abc import Awaitable, Iterable
 
 from .client import ignoring
 from .controller import Controller
-from .objects import (
-    Object,
-    annotation,
-    condition,
-    is_terminating,
-    owner_key,
-    parse_time,
-)
-from .ownership import owner_reference
+from .objects import Object, annotation, condition, is_terminating, parse_time
+from .ownership import key_to_sync, owner_reference
 
 
 def has_finished(pod: Object) -> bool:
@@ -31,20 +24,21 @@ def new_pod(owner: Object) -> Object:
     """Return a pod that is built from the owner's template."""
     template = owner["spec"]["template"]
     copied = ("labels", "annotations", "finalizers")
-    metadata = {k: v for k, v in template["metadata"].items() if k in copied}
+    metadata = {k: v for k, v in template.get("metadata", {}).items() if k in copied}
     metadata["generateName"] = owner["metadata"]["name"] + "-"
-    metadata["namespace"] = owner["metadata"]["namespace"]
+    metadata["namespace"] = owner["metadata"].get("namespace", "")
     metadata["ownerReferences"] = [owner_reference(owner)]
     return {"metadata": metadata, "spec": template["spec"]}
 
 
 async def create_pod(controller: Controller, pod: Object) -> None:
     """Create one pod."""
-    controller.expectations.raise_creations(owner_key(pod))
+    key = key_to_sync(controller, pod)
+    controller.expectations.raise_creations(key)
     try:
         await controller.client.create("Pod", pod)
     except Exception:
-        controller.expectations.lower_creations(owner_key(pod))
+        controller.expectations.lower_creations(key)
         raise
 
 
@@ -52,7 +46,7 @@ async def delete_pod(controller: Controller, pod: Object) -> None:
     """Delete one pod."""
     with ignoring("NotFound"):
         await controller.client.delete(pod)
-    controller.expectations.expect(owner_key(pod), pod, is_terminating)
+    controller.expectations.expect(key_to_sync(controller, pod), pod, is_terminating)
 
 
 async def concurrently(requests: Iterable[Awaitable[object]]) -> None:
@@ -64,11 +58,13 @@ async def concurrently(requests: Iterable[Awaitable[object]]) -> None:
 
 async def create_pods(controller: Controller, pod: Object, count: int) -> None:
     """Create up to 500 copies of a pod in batches that double, until one fails."""
-    remaining, batch = min(count, 500), 1
+    remaining = min(count, 500)
+    batch = 1
     while remaining > 0:
         batch = min(batch, remaining)
         await concurrently(create_pod(controller, pod) for _ in range(batch))
-        remaining, batch = remaining - batch, 2 * batch
+        remaining -= batch
+        batch = 2 * batch
 
 
 def is_ready(pod: Object) -> bool:

@@ -47,7 +47,8 @@ def limits(deployment: Object) -> tuple[int, int]:
         value: int | str = strategy["rollingUpdate"][name]
         return desired * int(value[:-1]) / 100 if isinstance(value, str) else value
 
-    surge, unavailable = math.ceil(pods("maxSurge")), math.floor(pods("maxUnavailable"))
+    surge = math.ceil(pods("maxSurge"))
+    unavailable = math.floor(pods("maxUnavailable"))
     if surge == unavailable == 0:  # otherwise the rollout could never take a step
         unavailable = 1
     return max(desired - unavailable, 0), desired + surge
@@ -70,13 +71,15 @@ def rolling_update(deployment: Object, old: list[Object], new: Object) -> list[i
         for index, rs in enumerate(old):
             keep = available(rs) if unavailable_only else 0
             removed = min(spare, sizes[index] - keep)
-            sizes[index], spare = sizes[index] - removed, spare - removed
+            sizes[index] -= removed
+            spare -= removed
     return [*sizes, target]
 
 
 async def scale_only(client: Client, deployment: Object, sets: list[Object]) -> bool:
     """Follow a new replica count, and return whether the rollout must wait."""
-    paused, (minimum, maximum) = deployment["spec"].get("paused"), limits(deployment)
+    paused = deployment["spec"].get("paused")
+    minimum, maximum = limits(deployment)
     active = [rs for rs in sets if size(rs)] or (sets[-1:] if paused else [])
     total = sum(map(size, active))
     rescaled = not minimum <= total <= maximum

@@ -43,6 +43,7 @@ class RetryQueue(WorkQueue):
     def __init__(self) -> None:
         super().__init__()
         self.failures: dict[str, int] = {}
+        self.max_delay = 1000.0  # a controller can lower this
 
     def add_after(self, key: str, delay: float) -> None:
         """Ask for a sync after a delay in seconds."""
@@ -51,7 +52,7 @@ class RetryQueue(WorkQueue):
     def add_rate_limited(self, key: str) -> None:
         """Retry a failed sync with exponential backoff."""
         self.failures[key] = self.failures.get(key, 0) + 1
-        self.add_after(key, retry_delay(self.failures[key]))
+        self.add_after(key, min(retry_delay(self.failures[key]), self.max_delay))
 
     def forget(self, key: str) -> None:
         """Reset the backoff after a successful sync."""

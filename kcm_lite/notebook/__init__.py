@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 from kcm_lite import _edits
 from kcm_lite.notebook import _exercises, _export, _live
 from kcm_lite.notebook._chapters import download as _download
-from kcm_lite.notebook._chapters.download import download_manager
+from kcm_lite.notebook._chapters.download import download_manager, download_project
 from kcm_lite.notebook._chapters.figures import explore
 from kcm_lite.notebook._chapters.kernel import open_chapter
 from kcm_lite.notebook._chapters.stories import both_managers, compare_stories
@@ -32,6 +32,7 @@ __all__ = [
     "compare_edit",
     "compare_stories",
     "download_manager",
+    "download_project",
     "enable_live_cells",
     "explore",
     "export_package",

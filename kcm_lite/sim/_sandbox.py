@@ -8,14 +8,15 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, NamedTuple, Self
+from typing import Any, NamedTuple, Self, cast
 from urllib.parse import parse_qs
 
 from kcm_lite.api._codec.serial import convert, decode, encode
 from kcm_lite.api.errors import BadRequest, NotFound, StatusError
 from kcm_lite.api.meta import DeleteOptions, Object
 from kcm_lite.api.request import ObjectList, Request, WatchClosed
-from kcm_lite.apiserver.transport import Latency
+from kcm_lite.apiserver.store import new_bookmark
+from kcm_lite.apiserver.transport import Latency, send
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._runtime.plans import Plan
@@ -86,13 +87,17 @@ class Sandbox(Cluster):
         process = Process(self.clock, self.transport, "user")
         return self.clock.run(self._run(lambda c: function(c, *args), process, "user"))
 
-    def read(self, ref: str) -> Json:
+    def read(self, ref: str, *, namespace: str = "") -> Json:
         """Return the object ``kind/name`` as a dictionary."""
-        return encode(self.object(ref))
+        return encode(self.object(ref, namespace=namespace))
 
-    def read_all(self, kind: str) -> list[Json]:
-        """Return the objects of a kind, such as ``pods``, as dictionaries."""
-        return [encode(obj) for obj in self.objects(resource_named(kind, self.server.kinds).type)]
+    def read_all(self, kind: str, *, namespace: str | None = None) -> list[Json]:
+        """Return the objects of a kind, such as ``pods``, as dictionaries.
+
+        If you omit the namespace, the default one is used. An empty string selects all namespaces.
+        """
+        resource = resource_named(kind, self.server.kinds)
+        return [encode(obj) for obj in self.objects(resource.type, namespace=namespace)]
 
     def created(self, kind: str) -> int:
         """Return how many objects of a kind have been created, including those that are gone."""
@@ -181,22 +186,31 @@ class Connection:
 
     async def stream(self, path: str) -> AsyncIterator[Json]:
         path, _, query = path.partition("?")
-        version = parse_qs(query).get("resourceVersion", [""])[0]
+        parameters = {name: values[0] for name, values in parse_qs(query).items()}
         try:
             request = self._parse("GET", path, None)
             watch = self._process.transport.watch(
                 request.type,
                 namespace=request.namespace,
-                resource_version=version,
+                resource_version=parameters.get("resourceVersion", ""),
                 client=self.identity,
             )
+            # The end follows the events, so a stalled connection does not deliver it either.
+            store, timer = self.sandbox.server.store, None
+            end = new_bookmark(store, store.tables[request.type], {})
+            if seconds := _timeout(parameters.get("timeoutSeconds", "0")):
+                timer = self.sandbox.clock.call_later(seconds, send, cast(Any, watch).base, end)
             try:
                 while True:
                     for event in await watch.next():
+                        if event is end:
+                            return
                         if event.type != "BOOKMARK":
                             yield {"type": event.type, "object": encode(event.object)}
             finally:
                 watch.stop()
+                if timer:
+                    timer.cancel()
         except StatusError as error:
             yield {"type": "ERROR", "object": _failure(error)}
         except WatchClosed:
@@ -209,7 +223,7 @@ class Connection:
         length = 1 if root == "api" else 2
         version, parts = "/".join(parts[:length]), parts[length:]
         namespace = ""
-        if len(parts) > 2 and parts[0] == "namespaces":
+        if len(parts) > 2 and parts[0] == "namespaces" and parts[2] not in ("status", "finalize"):
             _, namespace, *parts = parts
         plural, name, subresource, *_ = [*parts, "", "", ""]
         resource = self.sandbox.server.kinds.at(version, plural)
@@ -232,6 +246,12 @@ class Connection:
             agent=self.identity,
             **details,
         )
+
+
+def _timeout(text: str) -> int:
+    if not text.isdecimal():
+        raise BadRequest(f'timeoutSeconds: got "{text}", want a whole number of seconds')
+    return int(text)
 
 
 def _encode(result: object) -> Json:

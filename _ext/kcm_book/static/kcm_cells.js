@@ -77,6 +77,8 @@
     get running() { return Boolean(this.runButton.dataset.runs); }
     get draft() { return this.#draft; }
     get hint() { return "Edit this code and run it in your browser."; }
+    get outdated() { return OUTDATED; }
+    get baseAfterReset() { return this.original; }
 
     load() {
       try {
@@ -112,7 +114,7 @@
       this.resetButton.textContent = draft?.reset ? "Undo reset" : "Reset";
       if (!draft || draft.reset) this.notice.textContent = "";
       else if (!this.#saved) this.notice.textContent = NOT_SAVED;
-      else this.notice.textContent = draft.base === this.original ? "" : OUTDATED;
+      else this.notice.textContent = draft.base === this.original ? "" : this.outdated;
     }
 
     say(text) {
@@ -121,14 +123,16 @@
 
     #edited() {
       const code = this.editor.field.value;
-      this.save(code === this.original ? undefined : { code, base: this.#draft?.base ?? this.original });
+      const base = this.#draft && !this.#draft.reset ? this.#draft.base : this.original;
+      this.save(code === this.original ? undefined : { code, base });
       this.say("Edited. Run to update the output.");
     }
 
     #resetOrUndo() {
       const { code, reset } = this.#draft;
+      const base = this.baseAfterReset; // replacing the text counts as an edit
       this.editor.replaceAll(reset ? code : this.original);
-      this.save({ code, base: this.original, reset: !reset });
+      this.save({ code, base, reset: !reset });
       this.resetButton.focus();
       for (const cell of [this, this.partner]) {
         if (cell?.running) cell.runButton.click();

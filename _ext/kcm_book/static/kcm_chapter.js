@@ -7,6 +7,8 @@
   const index = cells.map(([id, number, kind]) => ({ id, number, kind }));
   const here = new Map();
   const keyOf = (id) => `kcm-draft:${new URL(".", location.href).pathname}#${id}`;
+  const OUTDATED = "The book's version of this cell has changed since you edited it. The next run combines both "
+    + "changes, unless they affect the same line. If this notice stays, copy your edit, choose Reset, and repeat it.";
   const announce = () => document.dispatchEvent(new Event("kcm-drafts"));
 
   function draftOf(id) {
@@ -26,10 +28,19 @@
   }
 
   // Splits text into strings, and links in place of "<chapter 3, cell slow-start>".
-  const withLinks = (text) => text.split(/(<chapter [1-7], cell [\w-]+>)/).map((part, i) =>
+  const withLinks = (text) => text.split(/(<chapter [1-8], cell [\w-]+>)/).map((part, i) =>
     (i % 2 ? link(part.slice(1, -1), ...part.match(/(\d), cell (.*)>/).slice(1)) : part));
 
+  function store(id, draft) {
+    const cell = here.get(id);
+    if (!cell) return localStorage.setItem(keyOf(id), JSON.stringify(draft));
+    cell.save(draft);
+    cell.showDraft();
+  }
+
   class ChapterCell extends Cell {
+    #sent = {};
+
     constructor(controls, { id, kind }) {
       super(controls, keyOf(id), kind === "download" ? "Download" : "Run");
       this.id = id;
@@ -42,6 +53,8 @@
     }
 
     get hint() { return ""; }
+    get outdated() { return OUTDATED; }
+    get baseAfterReset() { return this.draft.base; } // a later run still has to merge
 
     showDraftState() {
       super.showDraftState();
@@ -53,10 +66,12 @@
     }
 
     message() {
-      const drafts = Object.fromEntries(index.filter(isEdited).map(({ id }) => [id, draftOf(id).code]));
+      const each = (field) => Object.fromEntries(index.filter(isEdited).map(({ id }) => [id, draftOf(id)[field]]));
+      const drafts = this.#sent = each("code");
       const ids = [this.id, this.about.example].filter(Boolean);
       const settings = here.get(ids.at(-1)).widget?.settings;
-      return { does: "chapter", request: JSON.stringify({ cells: ids, drafts, settings }) };
+      const request = JSON.stringify({ cells: ids, drafts, bases: each("base"), settings });
+      return { does: "chapter", request, needsLibrary: this.source.includes("download_project") };
     }
 
     async run(started) {
@@ -67,6 +82,10 @@
     }
 
     show(item) {
+      if (item.merged) {
+        const unchanged = Object.entries(item.merged).filter(([id]) => isEdited({ id }) && draftOf(id).code === this.#sent[id]);
+        return unchanged.forEach(([id, draft]) => store(id, draft));
+      }
       if (!item.file) return super.show(item);
       const bytes = Uint8Array.from(atob(item.content), (character) => character.charCodeAt(0));
       const href = URL.createObjectURL(new Blob([bytes], { type: "application/octet-stream" }));
@@ -157,11 +176,7 @@
   // Sets a draft aside, or brings it back.
   function setReset(id, reset) {
     const draft = draftOf(id);
-    const cell = here.get(id);
-    if (!draft) return;
-    if (!cell) return localStorage.setItem(keyOf(id), JSON.stringify({ ...draft, reset }));
-    cell.save({ ...draft, reset });
-    cell.showDraft();
+    if (draft) store(id, { ...draft, reset });
   }
 
   window.kcmChapter = { index, edits, link, setReset, announce, cells: here };

@@ -50,9 +50,10 @@ let hasChapters = false;
 const sendTo = (id) => (json) => postMessage({ id, output: JSON.parse(json) });
 
 const does = {
-  async chapter(python, { id, request }) {
+  async chapter(python, { id, request, needsLibrary }) {
     if (!hasChapters) python.unpackArchive(await archive("chapters.zip"), "zip", { extractDir: "/packages" });
     hasChapters = true;
+    if (needsLibrary) python.FS.writeFile("/packages/kcm_lite/library.zip", new Uint8Array(await archive("library.whl")));
     await zonesFor(python, request);
     return python.pyimport("kcm_book.in_chapter").run(request, sendTo(id));
   },

@@ -1,4 +1,4 @@
-"""Give readers their package, and tell them which of their edits it has."""
+"""Give readers their package or their project, and tell them which of their edits it has."""
 
 from __future__ import annotations
 
@@ -13,10 +13,11 @@ from pathlib import Path
 from urllib.parse import quote
 
 import kcm_lite
-from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, Cell, read_cells
+from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, SHIPPED_CHAPTERS, Cell, read_cells
 from kcm_lite._workbook.edits import edited_cells, lost_edits
 from kcm_lite._workbook.modules import assemble
-from kcm_lite.notebook._chapters import kernel, wheel
+from kcm_lite._workbook.upgrade import outdated_chapters, upgrade
+from kcm_lite.notebook._chapters import kernel, project, wheel
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH
 
@@ -39,7 +40,8 @@ class DownloadLink:
 def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
     """Build a wheel of ``my_manager``, the package of the first part, with your edits.
 
-    In JupyterLab, save the other chapters first. The wheel does not depend on kcm-lite.
+    In JupyterLab, save the other chapters first. The wheel does not depend on kcm-lite, and lacks
+    the operator of the last page; see `download_project`.
 
     Args:
         directory: Where to write the wheel.
@@ -50,11 +52,48 @@ def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
     Raises:
         Exception: The package does not load. The error names the cell.
     """
-    cells = reader_cells()
+    cells = [cell for cell in reader_cells() if cell.chapter <= SHIPPED_CHAPTERS]
     path = wheel.build(cells, Path(directory))
-    in_clone = Path.cwd() == FOLDER.resolve()  # as on Binder: saving overwrites the originals
-    book = _committed_cells() if in_clone else read_cells()
-    edited = {*edited_cells(book, cells), *(_not_shipped(cells) if in_clone else ())}
+    _print_edits(cells)
+    print(
+        "To install and run your manager, use these commands in the folder of the wheel:",
+        f"  pip install {path.name}",
+        f"  {wheel.COMMAND} --kubeconfig FILE",
+        "If another manager holds the Lease, yours stands by, unless you add",
+        f"--leader-elect-resource-name={wheel.COMMAND}.",
+        sep="\n",
+    )
+    offer(path)
+    return path
+
+
+def download_project(directory: str | os.PathLike[str] = "dist") -> Path:
+    """Build a ZIP file with a project for your operator, including your edits from all chapters.
+
+    It has ``my_manager`` with the operator of the last page, tests, a Dockerfile, manifests and a
+    README. It also has a wheel of kcm-lite, which only the tests need. In JupyterLab, save the
+    other chapters first.
+
+    Args:
+        directory: Where to write the file.
+
+    Returns:
+        The path of the file.
+
+    Raises:
+        Exception: The package does not load. The error names the cell.
+    """
+    cells = reader_cells()
+    path = project.build(cells, Path(directory))
+    _print_edits(cells)
+    print(f"Unpack {path.name}, and start with {project.NAME}/README.md.")
+    offer(path)
+    return path
+
+
+def _print_edits(cells: Sequence[Cell]) -> None:
+    book = _unedited_cells()
+    edited = {*edited_cells(book, cells), *(_not_shipped(cells) if _in_clone() else ())}
     names = [f"  {cell.filename} in {cell.module}.py" for cell in cells if cell in edited]
     heading = "Edited cells:" if names else "No cell is edited, so this is the book's code."
     print(heading, *names, sep="\n")
@@ -64,16 +103,15 @@ def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
             f"because {new.cell.filename} replaces that definition. Repeat the edit there."
         )
         print(_fill(warning))
-    print(
-        "To install and run your manager, use these commands in the folder of the wheel:",
-        f"  pip install {path.name}",
-        f"  {wheel.COMMAND} --kubeconfig FILE",
-        "If another manager holds the Lease, yours stands by, unless you add",
-        "--leader-elect=false.",
-        sep="\n",
-    )
-    offer(path)
-    return path
+
+
+def _in_clone() -> bool:
+    """Return whether saving a notebook overwrites the book's, as it does on Binder."""
+    return Path.cwd() == FOLDER.resolve()
+
+
+def _unedited_cells() -> list[Cell]:
+    return _committed_cells() if _in_clone() else read_cells()
 
 
 def _fill(text: str) -> str:
@@ -96,7 +134,7 @@ def _committed_cells() -> list[Cell]:
 def _not_shipped(cells: Sequence[Cell]) -> set[Cell]:
     """Return the cells with code that `kcm_lite.mini` does not have."""
     found = set()
-    for name, module in assemble(cells).items():
+    for name, module in assemble(c for c in cells if c.chapter <= SHIPPED_CHAPTERS).items():
         path = Path(kcm_lite.__file__).parent / "mini" / f"{name}.py"
         shipped = path.read_text(encoding="utf-8") if path.exists() else ""
         found |= {s.cell for s in module.body if f"{s.text}\n" not in shipped}
@@ -109,7 +147,9 @@ def _cells_in_jupyter() -> list[Cell]:
     if chapter := kernel.opened:
         cells = [cell for cell in cells if cell.chapter != chapter.number]
         cells += [cell for cell in chapter.cells if cell.chapter == chapter.number]
-    return sorted(cells, key=lambda cell: cell.chapter)
+    cells.sort(key=lambda cell: cell.chapter)
+    outdated = outdated_chapters(Path.cwd())
+    return upgrade(cells, outdated, _unedited_cells()) if outdated else cells
 
 
 def _offer_in_jupyter(path: Path) -> None:

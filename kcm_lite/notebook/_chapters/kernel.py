@@ -17,6 +17,7 @@ from typing import Any
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
 from kcm_lite._workbook.edits import lost_edits
 from kcm_lite._workbook.modules import assemble, parse
+from kcm_lite._workbook.upgrade import outdated_chapters, upgrade
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._live import NOT_APPLIED
 from kcm_lite.notebook._live.kernel import LOOKS_EXPORTED, call_of
@@ -30,10 +31,16 @@ class Chapter(ast.NodeTransformer):
     Attributes:
         cells: The cells of all chapters, with the reader's edits.
         position: The index of the cell that ran last.
+
+    Args:
+        number: The chapter.
+        namespace: The notebook's variables.
+        first_id: The ID that the client sent for the cell that opens the chapter, if any.
     """
 
-    def __init__(self, number: int, namespace: dict[str, Any]) -> None:
-        self.number, self.cells = number, read_cells(Path.cwd())
+    def __init__(self, number: int, namespace: dict[str, Any], first_id: str = "") -> None:
+        self.number, self.cells = number, _read_saved(number)
+        self._has_real_ids = any(cell.id == first_id for cell in self.cells)
         self.position = next(i for i, cell in enumerate(self.cells) if cell.chapter == number)
         self._saved, self._namespace = list(self.cells), namespace
         self._bound: dict[str, Any] = {}
@@ -69,9 +76,11 @@ class Chapter(ast.NodeTransformer):
         if index is not None:
             self.cells[index] = replace(self.cells[index], source=source)
         elif cell.module:
-            index = self.position + 1
+            original = self._most_similar(cell)
+            index = (self.position if original is None else original) + 1
             self.cells.insert(index, cell)
-            print("This new cell applies after the cell that you ran last.")
+            above = "you ran last" if original is None else "it is a copy of"
+            print(f"This new cell applies after the cell that {above}.")
         try:
             self.go_to(self.position if index is None else index)
         except BaseException as error:
@@ -91,14 +100,19 @@ class Chapter(ast.NodeTransformer):
 
     def _find(self, cell: Cell) -> int | None:
         """Identify a cell by its ID. Only JupyterLab sends that, so fall back on its text."""
-        own = {i: other for i, other in enumerate(self.cells) if other.chapter == self.number}
-        for index, other in own.items():
-            if other.id == cell.id:
+        for index, other in enumerate(self.cells):
+            if (other.chapter, other.id) == (self.number, cell.id):
+                self._has_real_ids |= other in self._saved
                 return index
+        if self._has_real_ids and cell.module:
+            return None  # a copy of an exported cell must not replace the original
+        return self._most_similar(cell)
+
+    def _most_similar(self, cell: Cell) -> int | None:
         similarity = {
             index: 1 if other.source == cell.source else _similarity(other, cell)
-            for index, other in own.items()
-            if other.module == cell.module
+            for index, other in enumerate(self.cells)
+            if (other.chapter, other.module) == (self.number, cell.module)
         }
         best = max(similarity, key=lambda i: (similarity[i], i > self.position, -i), default=None)
         return best if best is not None and similarity[best] > 0.6 else None
@@ -133,7 +147,8 @@ def open_chapter(number: int) -> None:
         raise RuntimeError("a chapter needs an IPython kernel; open the notebook in JupyterLab")
     if number not in range(1, len(NOTEBOOKS) + 1):
         raise ValueError(f"there is no chapter {number!r}; use 1 to {len(NOTEBOOKS)}")
-    chapter = Chapter(number, shell.user_ns)
+    request = getattr(shell, "parent_header", {})  # only a kernel has one
+    chapter = Chapter(number, shell.user_ns, request.get("metadata", {}).get("cellId", ""))
     if opened and opened in shell.ast_transformers:
         shell.ast_transformers.remove(opened)
         shell.events.unregister("pre_run_cell", opened.before_cell)
@@ -154,6 +169,16 @@ def enter_cell(cell_id: str, source: str) -> None:
             entry = entry.tb_next
         error.__traceback__ = entry
         raise
+
+
+def _read_saved(number: int) -> list[Cell]:
+    """Return the saved cells. The open chapter is never upgraded, because it runs as it is."""
+    saved = read_cells(Path.cwd())
+    if not (outdated := outdated_chapters(Path.cwd())):
+        return saved
+    cells = [cell for cell in upgrade(saved, outdated, read_cells()) if cell.chapter != number]
+    cells += [cell for cell in saved if cell.chapter == number]
+    return sorted(cells, key=lambda cell: cell.chapter)
 
 
 def _is_imported(value: object) -> bool:

@@ -18,8 +18,8 @@ from kcm_lite.notebook._live.source import undefined_globals
 
 NAME = "my_manager"
 """The name of the reader's package."""
-HTTP_SIDE = ("connection", "__main__")
-"""These modules need aiohttp and ssl, which a browser does not have."""
+HTTP_SIDE = ("connection", "__main__", "operator")
+"""These modules may need aiohttp and ssl, which a browser does not have."""
 
 current: dict[str, Any] = {}
 """The names in the package that was loaded last."""
@@ -49,6 +49,11 @@ def load(cells: tuple[Cell, ...]) -> dict[str, Any]:
     current.clear()
     current.update(names)
     return names
+
+
+def namespace_of(module: str) -> dict[str, Any]:
+    """Return the names in one module of the package that was loaded last, if it has that module."""
+    return dict(getattr(sys.modules.get(f"{NAME}.{module}"), "__dict__", {}))
 
 
 def describe(error: BaseException) -> str:

@@ -1,17 +1,15 @@
-"""Build a wheel of the reader's package. It uses only zipfile, so it also works in the browser."""
+"""Build a wheel of the reader's package."""
 
 from __future__ import annotations
 
-import base64
 import hashlib
-import zipfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 import kcm_lite
 from kcm_lite._workbook.cells import FOLDER, Cell
 from kcm_lite._workbook.modules import assemble
-from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook._chapters import archives, package
 
 COMMAND = "my-manager"
 HEADER = "# Built from the chapters of kcm-lite, with your edits.\n"
@@ -29,7 +27,6 @@ Requires-Dist: aiohttp>=3.12
 Requires-Dist: PyYAML>=6
 """
 SCRIPTS = f"[console_scripts]\n{COMMAND} = {package.NAME}.__main__:main\n"
-WHEEL = "Wheel-Version: 1.0\nGenerator: kcm-lite\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
 
 
 def build(cells: Sequence[Cell], directory: Path) -> Path:
@@ -38,30 +35,35 @@ def build(cells: Sequence[Cell], directory: Path) -> Path:
     Raises:
         Exception: The package does not load; see `package.load`.
     """
+    files = package_files(cells)
+    # pip skips a version that is already installed. The letter stops it from reading a number.
+    code = b"\0".join(name.encode() + b"\0" + text for name, text in files.items())
+    version = f"{kcm_lite.__version__}+h{hashlib.sha256(code).hexdigest()[:8]}"
+    info = {
+        **licenses(),
+        "METADATA": METADATA.format(name=COMMAND, version=version).encode(),
+        "entry_points.txt": SCRIPTS.encode(),
+    }
+    directory.mkdir(parents=True, exist_ok=True)
+    path = directory / archives.wheel_name(package.NAME, version)
+    content = archives.wheel_files(package.NAME, version, files, info)
+    path.write_bytes(archives.zipped(content, compress=False))
+    return path
+
+
+def package_files(cells: Sequence[Cell]) -> dict[str, bytes]:
+    """Load the package, to check it, and return its files."""
     package.load(tuple(cell for cell in cells if cell.module))
     modules = sorted(assemble(cells).items())
-    files = {f"{package.NAME}/{name}.py": HEADER + module.source() for name, module in modules}
-    files.setdefault(f"{package.NAME}/__init__.py", HEADER)
-    # pip skips a version that is already installed. The letter stops it from reading a number.
-    code = "\0".join(f"{name}\0{text}" for name, text in files.items())
-    version = f"{kcm_lite.__version__}+h{hashlib.sha256(code.encode()).hexdigest()[:8]}"
-    info = f"{package.NAME}-{version}.dist-info"
-    files |= {
-        f"{package.NAME}/py.typed": "",
-        **{f"{info}/licenses/{name}": license_text(name) for name in LICENSES},
-        f"{info}/METADATA": METADATA.format(name=COMMAND, version=version),
-        f"{info}/WHEEL": WHEEL,
-        f"{info}/entry_points.txt": SCRIPTS,
-    }
-    files[f"{info}/RECORD"] = f"{_record(files)}{info}/RECORD,,\n"
-    directory.mkdir(parents=True, exist_ok=True)
-    path = directory / f"{package.NAME}-{version}-py3-none-any.whl"
-    with zipfile.ZipFile(path, "w") as archive:  # uncompressed, because zlib's versions differ
-        for name, text in files.items():
-            entry = zipfile.ZipInfo(name)  # dated 1980
-            entry.create_system, entry.external_attr = 3, 0o100644 << 16  # a Unix file
-            archive.writestr(entry, text)
-    return path
+    files = {f"{name}.py": HEADER + module.source() for name, module in modules}
+    files.setdefault("__init__.py", HEADER)
+    files["py.typed"] = ""
+    return {f"{package.NAME}/{name}": text.encode() for name, text in files.items()}
+
+
+def licenses() -> dict[str, bytes]:
+    """Return the license files of a ``.dist-info`` folder."""
+    return {f"licenses/{name}": license_text(name).encode() for name in LICENSES}
 
 
 def license_text(name: str) -> str:
@@ -71,11 +73,3 @@ def license_text(name: str) -> str:
     from importlib.metadata import distribution
 
     return distribution("kcm-lite").read_text(f"licenses/{name}") or ""
-
-
-def _record(files: Mapping[str, str]) -> str:
-    lines = []
-    for name, text in files.items():
-        digest = base64.urlsafe_b64encode(hashlib.sha256(text.encode()).digest())
-        lines.append(f"{name},sha256={digest.decode().rstrip('=')},{len(text.encode())}\n")
-    return "".join(lines)

@@ -1,6 +1,6 @@
 """Checks for the exercises of the chapters that build `kcm_lite.mini`."""
 
-from kcm_lite.notebook._exercises.mini import objects, simulated, values
+from kcm_lite.notebook._exercises.mini import objects, operator, simulated, values
 
 EXERCISES = {
     "needs_sync": objects.check_needs_sync,
@@ -16,4 +16,5 @@ EXERCISES = {
     "named_pods": simulated.check_named_pods,
     "cache_is_current": values.check_cache_is_current,
     "ttl_controller": simulated.check_ttl_controller,
+    "website_service": operator.check_website_service,
 }

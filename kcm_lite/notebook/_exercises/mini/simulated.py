@@ -1,87 +1,22 @@
 """Exercises that run the reader's code against the simulated API server."""
 
-import inspect
-from collections import Counter
-from collections.abc import Callable, Iterator
-from contextlib import closing
-from copy import deepcopy
-from functools import partial
+from collections.abc import Iterator
 from random import Random
 from typing import Any
 
 from kcm_lite.api._codec.serial import encode
-from kcm_lite.clock import RunLimit
-from kcm_lite.mini import client, controller, manager, options, ownership
+from kcm_lite.mini import client
 from kcm_lite.mini.leaderelection import LEASE
 from kcm_lite.mini.objects import Object, changed, condition, is_terminating, key_of, parse_time
-from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._chapters.workloads import workload
 from kcm_lite.notebook._exercises import (
     Answer,
-    Checker,
-    Feedback,
     Mistake,
-    explain_error,
-    unwrapped,
 )
 from kcm_lite.notebook._exercises.mini.objects import NAMES
+from kcm_lite.notebook._exercises.mini.rig import FLAGS, guarded, lookup, new_sandbox, simulated
 from kcm_lite.sim import Sandbox
 from kcm_lite.trace import ApiWrite
-
-FLAGS = "--leader-elect=false", "--kube-api-qps=1000"
-BUSY = "Sync only after a watch event, or at a known time with `queue.add_after`."
-
-
-def _lookup(name: str) -> Any:
-    """Return a name from the reader's package, whose classes differ from the shipped ones."""
-    shipped = client, controller, manager, options, ownership
-    names = package.current or {k: v for module in shipped for k, v in vars(module).items()}
-    if name not in names:
-        raise Mistake(f"your package does not define `{name}` yet. Run the cells above first.")
-    return names[name]
-
-
-def _simulated(success: str) -> Callable[[Callable[[Answer], None]], Checker]:
-    """Make a checker from a function that raises `Mistake`."""
-    return lambda simulate: partial(_check, simulate, success)
-
-
-def _check(simulate: Callable[[Answer], None], success: str, function: Answer) -> Feedback:
-    if not inspect.iscoroutinefunction(function):
-        raise Mistake("this exercise needs a function defined with `async def`.")
-    try:
-        simulate(unwrapped(function))
-    except Mistake:
-        raise
-    except RunLimit:
-        raise Mistake(f"your code is in a busy loop. {BUSY}") from None
-    except Exception as error:
-        return explain_error(error)
-    return Feedback(True, success)
-
-
-def _sandbox(**options: Any) -> closing[Sandbox]:
-    sandbox = Sandbox(**options)
-    sandbox.clock._limit_steps = 50_000  # the default takes a minute to reach in a browser
-    return closing(sandbox)
-
-
-def _guarded(sync: Answer, max_syncs: int) -> Answer:
-    """Wrap a sync function. A worker logs a `Mistake` as a bug, which ends the simulation."""
-    syncs: Counter[str] = Counter()
-
-    async def guarded(controller: Any, key: str) -> None:
-        syncs[key] += 1
-        if syncs[key] > max_syncs:
-            raise Mistake(f"{key} was synced over {max_syncs} times, which is a busy loop. {BUSY}")
-        cached = controller.cache.get(key)
-        before = deepcopy(cached)
-        await sync(controller, key)
-        if cached != before:
-            advice = "The informer cache is shared, so change a copy, as `changed` does."
-            raise Mistake(f"your sync modified the cached {controller.kind}. {advice}")
-
-    return guarded
 
 
 async def _release(
@@ -89,7 +24,7 @@ async def _release(
 ) -> None:
     """Let the reader release a Lease. A rival takes it over right after the first request."""
     connection.identity, key = me, key_of({"metadata": LEASE})
-    admin, own = client.Client(connection), _lookup("Client")(connection)
+    admin, own = client.Client(connection), lookup("Client")(connection)
     before: Object = {}
     if holder is not None:
         spec = {"holderIdentity": holder, "leaseDurationSeconds": 15}
@@ -106,7 +41,7 @@ async def _release(
     own.send = send_and_take_over
     try:
         await release(own)
-    except _lookup("APIError") as error:
+    except lookup("APIError") as error:
         if holder is None and error.reason == "NotFound":
             raise Mistake('a missing Lease is not an error. Use `ignoring("NotFound")`.') from None
         if not (rival and error.reason == "Conflict"):
@@ -133,22 +68,22 @@ async def _release(
     raise Mistake(f"{diagnosis}\nCase: identity {me!r}, {was}\nExpected: {should}\nActual: {got}")
 
 
-@_simulated("your function releases its own Lease, and leaves any other holder's Lease alone.")
+@simulated("your function releases its own Lease, and leaves any other holder's Lease alone.")
 def check_release_lease(release: Answer) -> None:
     """Try a Lease that is ours, another manager's, free, missing, or taken over in a race."""
     for number in Random(0).sample(range(1, 100), 3):
         me, other = f"manager-{number}", f"manager-{number}0"
         for holder, rival in (me, ""), (other, ""), ("", ""), (None, ""), (me, other):
-            with _sandbox(controllers=[], nodes=1) as sandbox:
+            with new_sandbox(controllers=[], nodes=1) as sandbox:
                 sandbox.call(_release, release, me, holder, rival)
 
 
-@_simulated("the right pods exist after every change, and no others were created, at any lag.")
+@simulated("the right pods exist after every change, and no others were created, at any lag.")
 def check_named_pods(sync: Answer) -> None:
     """Scale a ReplicaSet up and down, and delete its pods, with several watch lags."""
     random = Random(0)
     for name, lag, peak in zip(random.sample(NAMES, 3), (0.002, 0.3, 2), (4, 12, 7), strict=True):
-        with _sandbox(lag=lag, namespace=random.choice(["default", "shop"])) as sandbox:
+        with new_sandbox(lag=lag, namespace=random.choice(["default", "shop"])) as sandbox:
             _start_named(sandbox, sync)
             story, previous = f"ReplicaSet {name}, watch lag {lag} s", 0
             for replicas in random.randint(1, 2), peak, peak, random.randint(2, 3), 0:
@@ -172,18 +107,18 @@ def _start_named(sandbox: Sandbox, sync: Answer) -> None:
         try:
             if len(controller.informers["Pod"].cache) < 30:  # stop a runaway controller
                 await sync(controller, key)
-        except _lookup("APIError") as error:
+        except lookup("APIError") as error:
             if error.reason not in ("AlreadyExists", "NotFound"):
                 raise
             advice = f'A stale cache makes this routine, so use `ignoring("{error.reason}")`.'
             raise Mistake(f"your sync let an error escape: {error}. {advice}") from None
 
     def build(client: Any, informers: Any) -> Any:
-        built = _lookup("Controller")(client, informers, "ReplicaSet", _guarded(checked, 500))
-        _lookup("watch_children")(built, "Pod")
+        built = lookup("Controller")(client, informers, "ReplicaSet", guarded(checked, 500))
+        lookup("watch_children")(built, "Pod")
         return built
 
-    sandbox.start(_lookup("run"), _lookup("new_config")(*FLAGS, known={"replicaset": build}))
+    sandbox.start(lookup("run"), lookup("new_config")(*FLAGS, known={"replicaset": build}))
 
 
 def _expect_pods(sandbox: Sandbox, expected: list[str], story: str) -> None:
@@ -213,6 +148,7 @@ def _expect_pods(sandbox: Sandbox, expected: list[str], story: str) -> None:
     raise Mistake("\n".join(lines + failures[:1]))
 
 
+TTL = "ttl-after-finished"
 CHANGE, CRASH, RESTART, QUIET, END = 25, 60, 70, 120, 420  # seconds
 
 
@@ -243,17 +179,19 @@ def _ttl_jobs(random: Random) -> Iterator[tuple[str, int | None, int | None, str
         yield done, before, after, reread
 
 
-@_simulated("your controller deletes each finished Job on time, even after a crash or a new TTL.")
+@simulated("your controller deletes each finished Job on time, even after a crash or a new TTL.")
 def check_ttl_controller(run: Answer) -> None:
     """Run only the reader's new controller, beside the full Job controller."""
-    if "ttl" not in (known := _lookup("CONTROLLERS")):
-        raise Mistake('CONTROLLERS has no "ttl" entry. Register your builder under that name.')
+    known = lookup("CONTROLLERS")
+    entry = "ttl" if "ttl" in known and TTL not in known else TTL  # its name in older notebooks
+    if entry not in known:
+        raise Mistake(f'CONTROLLERS has no "{TTL}" entry. Register your builder under that name.')
 
     def build(client: Any, informers: Any) -> Any:
-        built = known["ttl"](client, informers)
-        if not isinstance(built, _lookup("Controller")):
-            raise Mistake('CONTROLLERS["ttl"] must be a function that returns a Controller.')
-        sync = _guarded(built.sync, 100)
+        built = known[entry](client, informers)
+        if not isinstance(built, lookup("Controller")):
+            raise Mistake(f'CONTROLLERS["{entry}"] must be a function that returns a Controller.')
+        sync = guarded(built.sync, 100)
 
         async def timed(controller: Any, key: str) -> None:
             start = client.now()
@@ -267,8 +205,8 @@ def check_ttl_controller(run: Answer) -> None:
     random = Random(0)
     for lag in (0.002, 0.3):
         jobs = {f"{random.choice(NAMES)}-{i}": job for i, job in enumerate(_ttl_jobs(random))}
-        with _sandbox(lag=lag, controllers=["garbage-collector", "job"]) as sandbox:
-            sandbox.start(run, _lookup("new_config")(*FLAGS, known={"ttl": build}))
+        with new_sandbox(lag=lag, controllers=["garbage-collector", "job"]) as sandbox:
+            sandbox.start(run, lookup("new_config")(*FLAGS, known={"ttl": build}))
             for name, (script, ttl, *_) in jobs.items():
                 spec: Object = {} if ttl is None else {"ttlSecondsAfterFinished": ttl}
                 sandbox.apply(workload("Job", name, command=script, backoffLimit=0, **spec))

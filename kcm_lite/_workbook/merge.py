@@ -1,0 +1,48 @@
+"""Carry a reader's edit over to a newer version of the same cell."""
+
+from __future__ import annotations
+
+from ast import PyCF_ALLOW_TOP_LEVEL_AWAIT
+from difflib import SequenceMatcher
+from itertools import pairwise
+from typing import NamedTuple
+
+
+class Change(NamedTuple):
+    """Replaces the lines from ``start`` up to ``end``. An insertion has no lines of its own."""
+
+    start: int
+    end: int
+    lines: tuple[str, ...]
+
+
+def merge(base: str, edited: str, current: str) -> str | None:
+    """Return the text with the changes of both sides, or None if they change the same line.
+
+    Args:
+        base: The text from which both sides started.
+        edited: The reader's version. Its lines come first if both sides insert at the same place.
+        current: The book's version.
+    """
+    lines = base.rstrip().split("\n")
+    both = dict.fromkeys([*_changes(lines, edited), *_changes(lines, current)])
+    changes = sorted(both, key=lambda change: (change.start, change.end))
+    if any(first.end > second.start for first, second in pairwise(changes)):
+        return None
+    for change in reversed(changes):
+        lines[change.start : change.end] = change.lines
+    merged = "\n".join(lines)
+    try:
+        compile(merged, "<cell>", "exec", PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
+    except (SyntaxError, ValueError):  # for example, the book has indented the edited block
+        return None
+    return merged
+
+
+def _changes(base: list[str], text: str) -> list[Change]:
+    lines = text.rstrip().split("\n")
+    return [
+        Change(start, end, tuple(lines[first:last]))
+        for tag, start, end, first, last in SequenceMatcher(None, base, lines, False).get_opcodes()
+        if tag != "equal"
+    ]

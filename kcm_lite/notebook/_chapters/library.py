@@ -1,0 +1,57 @@
+"""A wheel of kcm-lite itself, which a reader's project needs because it is not on PyPI."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+
+import kcm_lite
+from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS
+from kcm_lite.notebook._chapters import archives, wheel
+from kcm_lite.sim._loader import examples
+
+PACKAGE = Path(kcm_lite.__file__).parent
+NAME = archives.wheel_name(PACKAGE.name, kcm_lite.__version__)
+PREBUILT = PACKAGE / "library.zip"
+"""The site supplies this file, because the browser has only compiled modules."""
+SUFFIXES = (".py", ".pyi", ".typed", ".yaml", ".yml", ".json", ".txt", ".html", ".css", ".js")
+"""The modules, and the package data in ``pyproject.toml``."""
+FIELDS = ("Name", "Summary", "License-", "Requires-", "Provides-")
+
+
+def build() -> bytes:
+    """Return the wheel of the package that is running, whether from a checkout or installed."""
+    if PREBUILT.exists():
+        return PREBUILT.read_bytes()
+    from importlib.metadata import distribution
+
+    files = _read(PACKAGE, "", _sources(PACKAGE))
+    files |= _read(examples.FOLDER, "examples/", _sources(examples.FOLDER))
+    files |= _read(FOLDER, "chapters/", (FOLDER / f"{name}.ipynb" for name in NOTEBOOKS))
+    installed = distribution("kcm-lite")
+    header = (installed.read_text("METADATA") or installed.read_text("PKG-INFO") or "").split("\n")
+    metadata = ["Metadata-Version: 2.4", f"Version: {kcm_lite.__version__}"]
+    metadata += [line for line in header[: header.index("")] if line.startswith(FIELDS)]
+    info = {
+        **wheel.licenses(),
+        "METADATA": "\n".join([*metadata, ""]).encode(),
+        "entry_points.txt": (installed.read_text("entry_points.txt") or "").encode(),
+    }
+    content = archives.wheel_files(PACKAGE.name, kcm_lite.__version__, files, info)
+    return archives.zipped(content, compress=True)
+
+
+def _sources(folder: Path) -> list[Path]:
+    return [
+        path
+        for path in folder.rglob("*")
+        if path.suffix in SUFFIXES
+        and not any(part.startswith(".") for part in path.relative_to(folder).parts)
+    ]
+
+
+def _read(folder: Path, prefix: str, paths: Iterable[Path]) -> dict[str, bytes]:
+    return {
+        f"{PACKAGE.name}/{prefix}{path.relative_to(folder).as_posix()}": path.read_bytes()
+        for path in sorted(paths)
+    }

@@ -1,0 +1,77 @@
+"""What the checks share that run the reader's package in a sandbox."""
+
+import inspect
+from collections import Counter
+from collections.abc import Callable
+from contextlib import closing
+from copy import deepcopy
+from functools import partial
+from typing import Any
+
+from kcm_lite.clock import RunLimit
+from kcm_lite.mini import client, controller, manager, options, ownership
+from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook._exercises import (
+    Answer,
+    Checker,
+    Feedback,
+    Mistake,
+    explain_error,
+    unwrapped,
+)
+from kcm_lite.sim import Sandbox
+
+FLAGS = "--leader-elect=false", "--kube-api-qps=1000"
+BUSY = "Sync only after a watch event, or at a known time with `queue.add_after`."
+
+
+def lookup(name: str) -> Any:
+    """Return a name from the reader's package, whose classes differ from the shipped ones."""
+    shipped = client, controller, manager, options, ownership
+    names = package.current or {k: v for module in shipped for k, v in vars(module).items()}
+    if name not in names:
+        raise Mistake(f"your package does not define `{name}` yet. Run the cells above first.")
+    return names[name]
+
+
+def simulated(success: str) -> Callable[[Callable[[Answer], None]], Checker]:
+    """Make a checker from a function that raises `Mistake`."""
+    return lambda simulate: partial(_check, simulate, success)
+
+
+def _check(simulate: Callable[[Answer], None], success: str, function: Answer) -> Feedback:
+    if not inspect.iscoroutinefunction(function):
+        raise Mistake("this exercise needs a function defined with `async def`.")
+    try:
+        simulate(unwrapped(function))
+    except Mistake:
+        raise
+    except RunLimit:
+        raise Mistake(f"your code is in a busy loop. {BUSY}") from None
+    except Exception as error:
+        return explain_error(error)
+    return Feedback(True, success)
+
+
+def new_sandbox(**options: Any) -> closing[Sandbox]:
+    sandbox = Sandbox(**options)
+    sandbox.clock._limit_steps = 50_000  # the default takes a minute to reach in a browser
+    return closing(sandbox)
+
+
+def guarded(sync: Answer, max_syncs: int) -> Answer:
+    """Wrap a sync function. A worker logs a `Mistake` as a bug, which ends the simulation."""
+    syncs: Counter[str] = Counter()
+
+    async def wrapper(controller: Any, key: str) -> None:
+        syncs[key] += 1
+        if syncs[key] > max_syncs:
+            raise Mistake(f"{key} was synced over {max_syncs} times, which is a busy loop. {BUSY}")
+        cached = controller.cache.get(key)
+        before = deepcopy(cached)
+        await sync(controller, key)
+        if cached != before:
+            advice = "The informer cache is shared, so change a copy, as `changed` does."
+            raise Mistake(f"your sync modified the cached {controller.kind}. {advice}")
+
+    return wrapper
