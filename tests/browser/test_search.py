@@ -21,7 +21,7 @@ PAGES = {
     "desired state": "1_startup",
     "CrashLoopBackOff": "guides/how_pods_behave",
     "pytest fixture": "guides/test_with_pytest",
-    "CRD": "kubernetes/30_your_own_controller",
+    "CRD": "8_write_an_operator",
     "zero downtime": "kubernetes/13_deployment_in_depth",
     "expectations": "6_expectations",
     "tombstone": "kubernetes/07_informers",
@@ -30,7 +30,7 @@ PAGES = {
 }
 FIRST = {
     "what is an informer": "1_startup",
-    "write my own operator": "kubernetes/30_your_own_controller",
+    "write my own operator": "8_write_an_operator",
     "OOMKilled": "guides/how_pods_behave",
     "how do I test my operator?": "kubernetes/31_test_your_operator",
     "how does a rolling update work": "5_deployment",
