@@ -21,12 +21,12 @@ def merge(base: str, edited: str, current: str) -> str | None:
 
     Args:
         base: The text from which both sides started.
-        edited: The reader's version. Its lines come first if both sides insert at the same place.
+        edited: The reader's version.
         current: The book's version.
     """
     lines = base.rstrip().split("\n")
     both = dict.fromkeys([*_changes(lines, edited), *_changes(lines, current)])
-    changes = sorted(both, key=lambda change: (change.start, change.end))
+    changes = sorted(both, key=lambda change: (change.start, change.end, -_indent(change)))
     if any(first.end > second.start for first, second in pairwise(changes)):
         return None
     for change in reversed(changes):
@@ -46,3 +46,8 @@ def _changes(base: list[str], text: str) -> list[Change]:
         for tag, start, end, first, last in SequenceMatcher(None, base, lines, False).get_opcodes()
         if tag != "equal"
     ]
+
+
+def _indent(change: Change) -> int:
+    """Of two insertions at one place, the one that continues the inner block has to come first."""
+    return next((len(line) - len(line.lstrip()) for line in change.lines if line.strip()), 0)

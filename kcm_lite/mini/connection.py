@@ -104,6 +104,13 @@ def pod_settings() -> Object:
     return {"server": f"https://{address}"} | files
 
 
+def read_token(settings: Object, folder: Path) -> str:
+    """Return the current token, which is empty if there is none."""
+    if settings.get("tokenFile"):
+        return Path(folder, settings["tokenFile"]).read_text().strip()
+    return str(settings.get("token") or "")
+
+
 def authenticator(settings: Object, folder: Path) -> aiohttp.ClientMiddlewareType:
     """Return a middleware that adds the current token and the server's TLS name."""
 
@@ -112,10 +119,7 @@ def authenticator(settings: Object, folder: Path) -> aiohttp.ClientMiddlewareTyp
     ) -> aiohttp.ClientResponse:
         if request.url.scheme == "https":
             request.server_hostname = settings.get("tls-server-name") or None
-            token = settings.get("token")
-            if settings.get("tokenFile"):
-                token = Path(folder, settings["tokenFile"]).read_text().strip()
-            if token:
+            if token := read_token(settings, folder):
                 request.headers["Authorization"] = f"Bearer {token}"
         return await send(request)
 
@@ -149,6 +153,7 @@ def connect(path: Path | None) -> HTTPConnection:
     server = str(settings.get("server"))
     if not server.startswith(("https://", "http://")):
         raise ValueError(f"server is {server}; use a URL such as https://host:6443")
+    read_token(settings, folder)  # to report a missing file now
     url = urllib.parse.urlsplit(server)
     has_proxy = url.scheme in urllib.request.getproxies()
     if has_proxy and not urllib.request.proxy_bypass(url.netloc):

@@ -40,8 +40,9 @@ class SentRequest(NamedTuple):
 class Sandbox(Cluster):
     """A `Cluster` in which you supply the controller manager, such as `kcm_lite.mini`.
 
-    Faults apply to that manager. The sandbox has its own garbage collector, and enforces quotas.
-    Once a manager has started, the sandbox stays in memory until you call `close`.
+    Crashes apply only to that manager, but API faults also apply to the sandbox's own controllers.
+    By default, those are a garbage collector and quotas. Once a manager has started, the sandbox
+    stays in memory until you call `close`.
 
     Args:
         lag: The watch lag in seconds. By default, an event arrives before its write's response.

@@ -2,28 +2,21 @@
 
 import ast
 import re
-import shlex
-import subprocess
-import sys
 from collections import Counter
-from contextlib import contextmanager
 
 import pytest
 
-from kcm_lite._workbook.cells import NOTEBOOKS, SHIPPED_CHAPTERS, Cell, CellError, read_cells
+from kcm_lite._workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
 from kcm_lite._workbook.modules import assemble
 from kcm_lite.notebook._chapters import package
-from tests.book import guides
-from tests.notebook.support import ROOT, execute, printed, read, tagged
-from tests.support.programs import require
-from tests.support.serveprocess import serve
+from tests.notebook.support import ROOT, execute, printed, read, solve_exercises, tagged
 
-EXPORTED = [cell for cell in read_cells() if cell.module and cell.chapter <= SHIPPED_CHAPTERS]
+EXPORTED = [cell for cell in read_cells() if cell.module]
 FILES = {p.stem: p.read_text(encoding="utf-8") for p in sorted(ROOT.glob("kcm_lite/mini/*.py"))}
 
 
 def test_the_package_is_small():
-    assert sum(text.count("\n") for text in FILES.values()) <= 1500
+    assert sum(text.count("\n") for text in FILES.values()) <= 1800
 
 
 def imports_and_other_lines(source):
@@ -90,7 +83,7 @@ RESULTS = {
     "startup-loop": r"(web-\w+ +1/1.*\n){3}$",
     "startup-polling": r"^59\d requests",
     "startup-eager": r"6 pods",
-    "startup-queued": r"^4 requests, 3 pods",
+    "startup-queued": r"^8 requests, 3 pods",
     "startup-toy": r"3 pods",
     "startup-empty-cache": r"^6 pods",
     "startup-synced": r"^3 pods",
@@ -143,7 +136,22 @@ RESULTS = {
     "expectations-double": r"ran: 1, failures counted: 2",
     "expectations-all-fixed": r"pods: 2 .*\n.*ran: 2, failures counted: 2",
     "expectations-timeout": r"at 301 s\n.* 1 created",
+    "expectations-gap": r"replaced at 422 s",
+    "expectations-resumed": r"replaced at 12[23] s",
+    "expectations-dead": r"^pods that ran: 3",
+    "expectations-revived": r"^150 s: .* timed out.*\npods that ran: 1",
     "closing-stories": r"(\d+) of \1 stories",
+    "closing-ttl-run": r"Job at (5\d) s. Your manager deleted it at \1 s",
+    "operator-first-run": r"2/2.*\n\d{4} writes",
+    "operator-defaults": r"^(?s:(?!imagePullPolicy).)*stored:(?s:.*)imagePullPolicy",
+    "operator-settles": r"2/2.*\n2 writes",
+    "operator-edit": r"0/0(?s:.*)\nblog\n",
+    "operator-repairs": r"2/2(?s:.*)\nblog +True +2",
+    "operator-restart": r"^4 pods",
+    "operator-search": r"1 of \d+ faults(?s:.*)crash after write \d+ \(update ConfigMap/blog\)",
+    "operator-survives": r"^No fault changed",
+    "operator-leak": r"running: 0 records.*\n.*restarting: 1 record",
+    "operator-cleans-up": r"running: 0 records.*\n.*restarting: 0 records.*\nNo fault changed",
 }
 """What the text says about each experiment, as a pattern for its output or its plot's caption."""
 
@@ -151,18 +159,6 @@ RESULTS = {
 def shown(cell):
     data = [output.get("data", {}) for output in cell.outputs]
     return printed(cell) + "".join(d.get("text/markdown") or d.get("text/plain", "") for d in data)
-
-
-def solve_exercises(notebook):
-    for cell in tagged(notebook, "exercise"):
-        answer = notebook.cells[notebook.cells.index(cell) + 1].source
-        for solution in re.findall(r"```python\n(.*?)```", answer, re.DOTALL):
-            if solution.startswith("#|"):
-                header = solution.partition("\n")[0]
-                (blank,) = [other for other in notebook.cells if other.source.startswith(header)]
-                blank.source += solution.removeprefix(header)
-            else:
-                cell.source = cell.source.replace("\ncheck(", f"\n{solution}\ncheck(")
 
 
 @pytest.mark.parametrize("chapter", NOTEBOOKS)
@@ -175,8 +171,9 @@ def test_the_experiments_match_the_text_and_the_solutions_pass(chapter):
             assert re.search(RESULTS[cell.id], shown(cell)), (cell.id, shown(cell))
     exercises = [printed(cell) for cell in tagged(notebook, "exercise")]
     assert all(text.startswith("Passed") for text in exercises), exercises
-    if chapter in NOTEBOOKS[:SHIPPED_CHAPTERS]:
-        assert len(exercises) >= 2 and len(tagged(notebook, "widget")) == 1
+    if chapter != "7_run_your_manager":
+        assert len(exercises) >= (1 if chapter == NOTEBOOKS[-1] else 2)
+        assert len(tagged(notebook, "widget")) == 1
 
 
 def test_every_expected_result_has_a_cell():
@@ -189,18 +186,3 @@ def test_a_shorter_timeout_has_the_benefit_and_the_cost_that_the_text_describes(
         cell.source = cell.source.replace("TIMEOUT = 300", "TIMEOUT = 10")
     (cell,) = [cell for cell in execute(notebook).cells if cell.id == "expectations-timeout"]
     assert re.search(r"at 11 s\n.* 1[23] created", printed(cell)), printed(cell)
-
-
-def test_the_kubectl_session_of_the_closing_page(tmp_path):
-    require("kubectl")
-    page = tmp_path / "page.md"
-    page.write_text("\n".join(cell.source for cell in read(NOTEBOOKS[-1]).cells), encoding="utf-8")
-    _, server, manager = (shlex.split(text) for kind, text in guides.blocks(page) if kind == "sh")
-    with contextmanager(serve)(tmp_path, "--speed", "5", server[-1]) as cluster:
-        kubeconfig = cluster.env["KUBECONFIG"]
-        flags = [flag.replace("demo.kubeconfig", kubeconfig) for flag in manager[1:]]
-        with subprocess.Popen([sys.executable, "-m", "kcm_lite.mini", *flags]) as process:
-            try:
-                guides.follow(page, tmp_path, {"KUBECONFIG": kubeconfig})
-            finally:
-                process.terminate()

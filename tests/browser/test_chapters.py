@@ -3,17 +3,21 @@
 import json
 import subprocess
 import sys
+import zipfile
 from contextlib import contextmanager
+from urllib.parse import urlsplit
 
 import pytest
 from playwright.sync_api import expect
 
-from kcm_lite._workbook.cells import NOTEBOOKS, SHIPPED_CHAPTERS, read_cells
+from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from kcm_lite._workbook.edits import replacements
 from kcm_lite.notebook import workload
+from kcm_lite.notebook._chapters import library
 from tests.support.livecell import Cell
 from tests.support.programs import require, unavailable
 from tests.support.serveprocess import serve
+from tests.workbook.support import released_source
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -24,6 +28,7 @@ ONE_TOO_FEW = "min(count, 500)", "min(count - 1, 500)"
 class Reader:
     def __init__(self, watched):
         self.page, self.origin = watched.page, watched.origin
+        self.folder = urlsplit(f"{self.origin}book/").path
         self.notice = self.page.locator(".kcm-edits")
 
     def open(self, chapter):
@@ -87,6 +92,62 @@ def test_an_edit_in_chapter_3_reaches_chapter_5_and_the_download(reader, tmp_pat
     assert reader.notice.is_hidden()
 
     assert pods_for_three_replicas(install(wheel, tmp_path / "venv"), tmp_path) == 2
+
+
+def download_project(reader, cell_id, folder):
+    """Return the project's folder, and the cell's output."""
+    cell = reader.cell(cell_id)
+    with reader.page.expect_download() as download:
+        cell.button("Download").click()
+    download.value.save_as(path := folder / download.value.suggested_filename)
+    cell.button("Download").wait_for()
+    return zipfile.Path(path, "my-operator/"), cell.result.inner_text()
+
+
+def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader, tmp_path):
+    reader.open(3)
+    reader.edit("slow-start", *ONE_TOO_FEW)
+    reader.open(8)
+    reader.edit("website-crd", "nginx:1.27", "httpd:2.4")
+    reader.edit("website-children", '"server"', '"apache"')
+    assert "No fault changed the outcome" in reader.cell("operator-survives").run()
+    project, output = download_project(reader, "operator-download", tmp_path)
+    assert "chapter 3, cell slow-start" in output and "chapter 8, cell website-crd" in output
+    assert ONE_TOO_FEW[1] in (project / "my_manager/pods.py").read_text()
+    assert '"apache"' in (project / "my_manager/website.py").read_text()
+    assert "httpd:2.4" in (project / "manifests/1-crd.yaml").read_text()
+    assert "KCM_LITE_WHEEL" not in (project / "requirements-test.txt").read_text()
+    with zipfile.ZipFile((project / "wheels" / library.NAME).open("rb")) as wheel:
+        assert "kcm_lite/sim/_sandbox.py" in wheel.namelist()
+
+
+def test_released_drafts_survive_when_their_cells_move_or_change(reader, tmp_path):
+    edits = {"connect": ("4 * 2**20", "8 * 2**20"), "elector": ("DURATION = 15", "DURATION = 30")}
+    reader.open(7)
+    for cell_id, (old, new) in edits.items():
+        base = released_source(cell_id)
+        draft = json.dumps({"code": base.replace(old, new), "base": base})
+        reader.page.evaluate(
+            "(args) => localStorage.setItem(...args)",
+            [f"kcm-draft:{reader.folder}#{cell_id}", draft],
+        )
+    reader.page.reload()
+    moved = reader.cell("connect")
+    assert moved.code.input_value() == released_source("connect").replace(*edits["connect"])
+    moved.button("Reset").click()
+    moved.button("Undo reset").click()
+    assert moved.notice.filter(has_text="has changed since you edited it").is_visible()
+
+    project, _ = download_project(reader, "closing-project", tmp_path)
+    for text in moved.code.input_value(), (project / "my_manager/connection.py").read_text():
+        assert "8 * 2**20" in text and "pod_settings()" in text
+    assert moved.notice.filter(has_text="has changed").count() == 0
+    reader.open(1)
+    for text in (
+        reader.cell("elector").code.input_value(),
+        (project / "my_manager/leaderelection.py").read_text(),
+    ):
+        assert "DURATION = 30" in text and "self.lease" in text
 
 
 def install(wheel, folder):
@@ -181,4 +242,4 @@ def test_the_package_is_visible_and_editable_on_a_phone(reader, chapter):
     assert reader.page.locator(".kcm-notice:visible").count() == 0
     assert reader.page.evaluate("document.documentElement.scrollWidth") <= 380
     title = reader.page.locator(".bd-sidenav a.current").text_content()
-    assert title.startswith(f"{chapter}. ") == (chapter <= SHIPPED_CHAPTERS)
+    assert title.startswith(f"{chapter}. ") == (chapter <= 6)

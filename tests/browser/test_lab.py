@@ -319,10 +319,11 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
         if cell.source.startswith("#| export mini.") and outputs:  # the site highlights these
             assert re.fullmatch(r"((Replaced .*:|[+-] .*)\n?)+", second[0]["stdout"]), cell.id
         elif "download" in cell.metadata.get("tags", ()):  # the book's build skips this cell
+            name = "my-operator.zip" if "download_project" in cell.source else "my_manager-"
             with page.expect_download(timeout=60_000) as download:
-                page.get_by_role("link", name="Download my_manager-").click()
-            with zipfile.ZipFile(download.value.path()) as wheel:
-                assert "my_manager/job.py" in wheel.namelist()
+                page.get_by_role("link", name=f"Download {name}").click()
+            with zipfile.ZipFile(download.value.path()) as archive:
+                assert any(entry.endswith("my_manager/job.py") for entry in archive.namelist())
         else:
             assert first == second, f"cell {cell.id}: the output depends on chance"
     check_markup_and_answers(page)

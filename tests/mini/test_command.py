@@ -12,6 +12,7 @@ import threading
 import time
 from base64 import b64encode
 from contextlib import contextmanager
+from functools import partial
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
@@ -19,12 +20,15 @@ import yaml
 from cryptography.hazmat.primitives import serialization
 
 from kcm_lite.mini.__main__ import main
+from kcm_lite.mini.controller import Controller
+from kcm_lite.mini.options import new_config
 from tests.differential.managers import write_certificates
 from tests.support.manifests import deployment
 from tests.support.serveprocess import serve
 from tests.support.tools import ROOT
 
 TOKEN = "do-not-print-this"
+HOLDER = "kubectl get lease/NAME -n kube-system -o jsonpath={.spec.holderIdentity}"
 MALFORMED = "invalid YAML or has the wrong structure"
 
 # A command that fails exits without waiting for its TLS connection to shut down.
@@ -42,11 +46,12 @@ def cluster(tmp_path_factory):
 def fails(monkeypatch, capsys, caplog, in_tmp_path):
     """Run the command, check that it rejects its input safely, and return its output."""
 
-    def run(*flags):
+    def run(*flags, **options):
+        monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)  # the tests may be in a pod
         monkeypatch.setattr(sys, "argv", ["mini", *flags])
         monkeypatch.setattr("logging.basicConfig", lambda **_: None)
         try:
-            status = main()
+            status = main(**options)
         except SystemExit as exit:
             status = exit.code
         output = "".join(capsys.readouterr()) + caplog.text
@@ -67,6 +72,8 @@ def fails(monkeypatch, capsys, caplog, in_tmp_path):
         ("--kube-api-qps=nan", "--kube-api-qps: got nan; use a number above 0"),
         ("--kube-api-burst=1.5", "--kube-api-burst: invalid int value"),
         ("--concurrent-job-syncs=0", "--concurrent-job-syncs: got 0"),
+        ("--leader-elect-resource-name=a/b", "got 'a/b'; use lower-case letters"),
+        ("--leader-elect-resource-namespace=", "--leader-elect-resource-namespace: got ''"),
         ("--kubeconf=x", "unrecognized arguments: --kubeconf=x"),
     ],
 )
@@ -118,6 +125,7 @@ BAD_KEY = "invalid or encrypted certificate or key"
     [
         ({"token": TOKEN}, "Unauthorized"),
         ({"token": f"{TOKEN}\nmore"}, "(?i)newline|control character"),
+        ({"tokenFile": "gone.token"}, "No such file.*gone.token"),
         ({"exec": {"command": TOKEN}}, "exec is not supported; use a token or a certificate"),
         ({"client-certificate-data": "abcde"}, BAD_KEY),
         ({"client-certificate-data": b64encode(TOKEN.encode()).decode()}, BAD_KEY),
@@ -174,7 +182,7 @@ def test_a_server_that_is_not_an_api_server_is_explained(
         threading.Thread(target=server.handle_request, daemon=True).start()
         url = f"http://127.0.0.1:{server.server_port}"
         output = fails(edited(cluster, tmp_path, {"token": TOKEN}, server=url))
-    assert "no valid response for /api/v1/pods" in output
+    assert "no valid response for /api" in output
     assert TOKEN not in received[0]  # like kubectl, which sends credentials only over TLS
 
 
@@ -232,5 +240,46 @@ def test_it_stands_by_while_the_servers_own_controllers_hold_the_lease(cluster, 
     with running(tmp_path, edited(cluster, folder, user)) as (process, wait_for):
         wait_for("Standing by, because kcm-lite-serve holds the Lease")
         process.terminate()
-        assert process.wait(30) == -signal.SIGTERM
+        assert process.wait(30) == 0
         assert "Caches" not in wait_for("")
+
+
+def test_sigterm_releases_the_lease_and_exits_with_status_0(cluster, tmp_path):
+    flags = f"--kubeconfig={cluster.folder / 'kubeconfig'}", "--leader-elect-resource-name=mine"
+    holder = HOLDER.replace("NAME", "mine")
+    with running(tmp_path, *flags) as (process, wait_for):
+        wait_for("Caches have synced")
+        assert cluster(holder)
+        process.terminate()
+        assert process.wait(30) == 0
+        log = wait_for("")
+    assert "Traceback" not in log and "Unclosed" not in log
+    # A renewal that was in flight can win, and then the Lease expires instead.
+    assert (cluster(holder) == "") == ("Released the Lease" in log)
+
+
+def test_an_unknown_kind_is_one_line_and_the_lease_is_released(fails, cluster):
+    known = {"gizmo": lambda client, informers: Controller(client, informers, "Gizmo", None)}
+    flags = f"--kubeconfig={cluster.folder / 'kubeconfig'}", "--leader-elect-resource-name=gizmo"
+    output = fails(*flags, configure=partial(new_config, known=known))
+    assert re.search(
+        r'^error: the kind Gizmo is unknown; .*API_VERSIONS\["Gizmo"\].*$', output, re.M
+    )
+    assert cluster(HOLDER.replace("NAME", "gizmo")) == ""
+
+
+def test_the_usual_kubeconfig_is_never_used(fails, cluster, monkeypatch):
+    monkeypatch.setenv("KUBECONFIG", str(cluster.folder / "kubeconfig"))
+    assert "--kubeconfig is required" in fails()
+
+
+@pytest.mark.parametrize(("flags", "status"), [(["--help"], 0), ([], 2), (["--kubeconfig=x"], 2)])
+def test_without_aiohttp_the_help_works_and_the_extra_is_named(tmp_path, flags, status):
+    shutil.copytree(ROOT / "kcm_lite/mini", tmp_path / "mine")
+    command = [sys.executable, "-S", "-E", "-m", "mine", *flags]
+    result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
+    assert result.returncode == status
+    if status:
+        assert re.fullmatch(r"error: aiohttp is not installed; .*remote extra.*\n", result.stderr)
+    else:
+        assert result.stdout.startswith("usage: python -m mine")

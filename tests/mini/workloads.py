@@ -212,3 +212,20 @@ def outcome(sandbox, plan):
             for rs in sandbox.read_all("rs")
         ]
         yield "history", sorted(history)
+
+
+def crd(kind, plural, scope):
+    """Return a CRD in the group example.com that accepts any fields, and has a status."""
+    schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
+    version = {"name": "v1", "served": True, "storage": True, "subresources": {"status": {}}}
+    return {
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": f"{plural}.example.com"},
+        "spec": {
+            "group": "example.com",
+            "names": {"kind": kind, "plural": plural},
+            "scope": scope,
+            "versions": [version | {"schema": {"openAPIV3Schema": schema}}],
+        },
+    }

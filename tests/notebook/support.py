@@ -1,6 +1,7 @@
 """Read, edit and run the book's notebooks."""
 
 import ast
+import re
 import shutil
 import sys
 import tempfile
@@ -63,14 +64,26 @@ def suggested_edit(experiment):
     return [ast.literal_eval(a) for a in [*call.args[1:], *(k.value for k in call.keywords)]]
 
 
-def execute(notebook, **options):
+def solve_exercises(notebook):
+    for cell in tagged(notebook, "exercise"):
+        answer = notebook.cells[notebook.cells.index(cell) + 1].source
+        for solution in re.findall(r"```python\n(.*?)```", answer, re.DOTALL):
+            if solution.startswith("#|"):
+                header = solution.partition("\n")[0]
+                (blank,) = [other for other in notebook.cells if other.source.startswith(header)]
+                blank.source += solution.removeprefix(header)
+            else:
+                cell.source = cell.source.replace("\ncheck(", f"\n{solution}\ncheck(")
+
+
+def execute(notebook, cwd=ROOT / "book", **options):
     """Run a notebook in a new kernel."""
     kernel = AsyncKernelManager()
     with tempfile.TemporaryDirectory() as sockets:
         if sys.platform != "win32":  # kernels that start concurrently can pick the same TCP port
             kernel.transport, kernel.ip = "ipc", str(Path(sockets, "kernel"))
         client = NotebookClient(notebook, kernel, timeout=600, **options)
-        return client.execute(cwd=str(ROOT / "book"), cleanup_kc=True)
+        return client.execute(cwd=str(cwd), cleanup_kc=True)
 
 
 def printed(cell):

@@ -2,15 +2,14 @@
 
 import asyncio
 import importlib
-import shutil
 import subprocess
 import sys
 from contextlib import closing
-from pathlib import Path
 
 import pytest
 
-from kcm_lite import mini
+from kcm_lite._workbook.cells import read_cells
+from kcm_lite._workbook.modules import assemble
 from kcm_lite.mini.client import RateLimitedClient
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
@@ -132,10 +131,25 @@ async def sync(controller, key):
 CONTROLLERS["ttl"] = lambda client, informers: Controller(client, informers, "Job", sync)
 answer = run
 """,
+    "website_service": """
+async def answer(controller, key):
+    site = controller.cache.get(key)
+    if site is None or is_terminating(site):
+        return
+    service = {"kind": "Service", "metadata": child_metadata(site)}
+    if "port" in site["spec"]:
+        ports = [{"port": site["spec"]["port"], "targetPort": 80}]
+        spec = {"selector": pod_metadata(site)["labels"], "ports": ports}
+        await ensure(controller, service | {"spec": spec})
+    elif actual := find_actual(controller, service):
+        with ignoring("NotFound"):
+            await controller.client.delete(actual)
+""",
 }
 
 REQUEUE = "controller.queue.add_after(key, left)"
 UPDATE = 'client.update(changed(lease, "spec", holderIdentity=""))'
+SERVICES = 'controller.informers["Service"].cache'
 EXPIRY = 'parse_time(final["lastTransitionTime"])'
 
 # Each variant replaces some text of the solution. One without a diagnosis is also correct.
@@ -266,7 +280,8 @@ VARIANTS = {
     "ttl_controller": [
         ("key, left)", "key, min(left + 1, 60))", None),
         ("    ttl, now", '    job = await controller.client.get("Job", key)\n    ttl, now', None),
-        ('["ttl"]', '["cleanup"]', 'no "ttl" entry'),
+        ('["ttl"]', '["ttl-after-finished"]', None),
+        ('["ttl"]', '["cleanup"]', 'no "ttl-after-finished" entry'),
         ('Controller(client, informers, "Job", sync)', "None", "returns a Controller"),
         ("ttl is None", "not ttl", "TTL of 0"),
         (' or condition(job, "Failed")', "", "Failed condition"),
@@ -293,11 +308,27 @@ VARIANTS = {
             "polling",
         ),
     ],
+    "website_service": [
+        ('with ignoring("NotFound")', "if True", None),
+        (" or is_terminating(site)", "", "terminating"),
+        ("site is None or ", "", "TypeError"),
+        ("child_metadata(site)", 'child_metadata(site) | {"ownerReferences": []}', "does not own"),
+        ("find_actual(controller, service)", "None", "still exists"),
+        ("find_actual(controller, service)", f"{SERVICES}.get(key)", "Check the owner"),
+        ("await ensure", f"key in {SERVICES} or await ensure", "should be"),
+        ('"targetPort": 80', '"name": "web"', "should be"),
+        ('pod_metadata(site)["labels"]', '{"app": "web"}', "selector"),
+        (
+            "    service =",
+            '    await controller.client.get("Website", key)\n    service =',
+            "sent GET",
+        ),
+    ],
 }
 
 
-def names_in(root):
-    modules = [importlib.import_module(f"{root}.{name}") for name in MODULES.split()]
+def names_in(root, *more):
+    modules = [importlib.import_module(f"{root}.{name}") for name in [*MODULES.split(), *more]]
     names = {name: value for module in modules for name, value in vars(module).items()}
     return names | {"CONTROLLERS": dict(names["CONTROLLERS"])}
 
@@ -306,7 +337,9 @@ def names_in(root):
 def copied_package(tmp_path_factory):
     """Like the reader's package, a copy has its own classes."""
     folder = tmp_path_factory.mktemp("reader")
-    shutil.copytree(Path(mini.__file__).parent, folder / "copied_manager")
+    (folder / "copied_manager").mkdir()
+    for name, module in assemble(read_cells()).items():
+        (folder / "copied_manager" / f"{name}.py").write_text(module.source(), encoding="utf-8")
     with pytest.MonkeyPatch.context() as patch:
         patch.syspath_prepend(folder)
         yield "copied_manager"
@@ -315,7 +348,7 @@ def copied_package(tmp_path_factory):
 @pytest.fixture
 def grade(copied_package, monkeypatch):
     def grade(name, source):
-        names = names_in(copied_package)
+        names = names_in(copied_package, "desired", "website")
         monkeypatch.setattr(package, "current", names)
         namespace, before = dict(names), set(_sandbox._open)
         exec(source, namespace)

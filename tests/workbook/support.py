@@ -1,7 +1,11 @@
-"""Small stand-ins for the chapters of the first part."""
+"""Small stand-ins for the chapters of the first part, and their released versions."""
+
+import zipfile
 
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell
-from tests.support.tools import code, write_notebook
+from kcm_lite._workbook.edits import header
+from kcm_lite._workbook.upgrade import released_cells
+from tests.support.tools import ROOT, code, write_notebook
 
 
 def exported(cell_id, source, module="pods", chapter=1):
@@ -26,7 +30,7 @@ BOOK = [
         "total", "from .pods import batch\n\n\ndef total():\n    return 10 * batch()", "job", 2
     ),
     Cell(2, "sum", "print(total())"),
-    *map(setup, range(3, 8)),
+    *map(setup, range(3, len(NOTEBOOKS) + 1)),
 ]
 
 
@@ -34,3 +38,16 @@ def save(folder, cells):
     for chapter, name in enumerate(NOTEBOOKS, 1):
         own = [code(cell.id, cell.source, *cell.tags) for cell in cells if cell.chapter == chapter]
         write_notebook(folder / f"{name}.ipynb", own)
+
+
+def released_notebooks(folder, *names):
+    """Write some or all of the notebooks of commit 6816c2e into a folder, and return it."""
+    with zipfile.ZipFile(ROOT / "tests/data/released/first_part-6816c2e.zip") as archive:
+        archive.extractall(folder, names or None)
+    return folder
+
+
+def released_source(cell_id):
+    """Return the text that the site's editor had for an exported cell in that commit."""
+    cell = released_cells()[cell_id]
+    return cell.source[len(header(cell)) :]

@@ -108,6 +108,17 @@ def test_an_error_leaves_the_last_working_version(chapter, old, new, error):
     assert chapter.run("late") == "late 7\n"
 
 
+@pytest.mark.parametrize("earlier", [["naive", "early", "better"], ["setup-1"]])
+def test_a_copy_of_an_exported_cell_leaves_the_original(notebook, earlier):
+    for cell_id in earlier:
+        notebook.run(cell_id)
+    copy = SOURCES["better"].replace("extra", "another")
+    assert "after the cell that it is a copy of" in notebook.run("copy", source=copy)
+    notebook.run("copy", source=copy.replace("return 0", "return 5"))
+    assert notebook.run("late") == "late 2\n"
+    assert notebook.run("new", source="print(extra(), another())") == "0 5\n"
+
+
 def test_saved_edits_carry_over(notebook, tmp_path):
     save(tmp_path, with_drafts(BOOK, {"better": "def batch(): return 7"}))
     assert notebook.run_all(2)[-1] == "70\n"

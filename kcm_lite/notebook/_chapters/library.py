@@ -37,7 +37,9 @@ def build() -> bytes:
         "METADATA": "\n".join([*metadata, ""]).encode(),
         "entry_points.txt": (installed.read_text("entry_points.txt") or "").encode(),
     }
-    content = archives.wheel_files(PACKAGE.name, kcm_lite.__version__, files, info)
+    content = archives.wheel_files(
+        PACKAGE.name, kcm_lite.__version__, dict(sorted(files.items())), info
+    )
     return archives.zipped(content, compress=True)
 
 
@@ -53,5 +55,5 @@ def _sources(folder: Path) -> list[Path]:
 def _read(folder: Path, prefix: str, paths: Iterable[Path]) -> dict[str, bytes]:
     return {
         f"{PACKAGE.name}/{prefix}{path.relative_to(folder).as_posix()}": path.read_bytes()
-        for path in sorted(paths)
+        for path in paths
     }

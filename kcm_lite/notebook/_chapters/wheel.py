@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import kcm_lite
-from kcm_lite._workbook.cells import FOLDER, Cell
+from kcm_lite._workbook.cells import FOLDER, SHIPPED_CHAPTERS, Cell
 from kcm_lite._workbook.modules import assemble
 from kcm_lite.notebook._chapters import archives, package
 
@@ -35,7 +35,7 @@ def build(cells: Sequence[Cell], directory: Path) -> Path:
     Raises:
         Exception: The package does not load; see `package.load`.
     """
-    files = package_files(cells)
+    files = package_files([cell for cell in cells if cell.chapter <= SHIPPED_CHAPTERS])
     # pip skips a version that is already installed. The letter stops it from reading a number.
     code = b"\0".join(name.encode() + b"\0" + text for name, text in files.items())
     version = f"{kcm_lite.__version__}+h{hashlib.sha256(code).hexdigest()[:8]}"

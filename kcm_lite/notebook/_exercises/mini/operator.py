@@ -116,9 +116,10 @@ def _follow_the_website(story: Story, first: int, second: int) -> None:
     sandbox.patch(f"website/{story.name}", {"metadata": {"finalizers": ["example.com/wait"]}})
     sandbox.delete(f"website/{story.name}", propagation="Foreground")
     story.steps.append("a user deletes the Website in the foreground")
-    story.service()
-    if sandbox.created("services") > created:
-        raise story.mistake("your sync created a Service for a Website that is terminating.")
+    for _ in range(40):  # stop before a fight with the garbage collector looks like a busy loop
+        sandbox.run_for(0.1)
+        if sandbox.created("services") > created:
+            raise story.mistake("your sync created a Service for a Website that is terminating.")
     sandbox.patch(f"website/{story.name}", {"metadata": {"finalizers": None}})
     story.service()
 

@@ -1,0 +1,231 @@
+"""The HTTP connection, against a local server that answers as a gateway or an API server might."""
+
+import asyncio
+import json
+import ssl
+from base64 import b64encode
+from contextlib import asynccontextmanager
+from datetime import UTC, datetime
+
+import aiohttp
+import pytest
+from aiohttp import web
+from aiohttp.test_utils import TestServer
+
+from kcm_lite.manager._security.pki import self_signed
+from kcm_lite.mini import client as client_module
+from kcm_lite.mini import connection as connection_module
+from kcm_lite.mini.client import APIError, Client, list_all, watch
+from kcm_lite.mini.connection import connect, pod_settings
+from kcm_lite.mini.objects import changed
+from kcm_lite.notebook import workload
+from tests.mini.workloads import crd
+
+# A test's loop closes without waiting for its TLS connections to shut down.
+pytestmark = pytest.mark.filterwarnings("ignore::ResourceWarning")
+
+POD = {"metadata": {"namespace": "default", "name": "web"}}
+
+
+async def echo(request):
+    body = await request.read()
+    return web.json_response({"user": request.headers.get("Authorization"), "size": len(body)})
+
+
+@asynccontextmanager
+async def serving(folder, handler, address="127.0.0.1"):
+    """Yield a server whose certificate, in ca.crt, is for api.example.test and for an address."""
+    chain, key = self_signed("api.example.test", [address], datetime.now(UTC), elliptic=True)
+    (folder / "ca.crt").write_bytes(chain)
+    (folder / "server.key").write_bytes(key)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(folder / "ca.crt", folder / "server.key")
+    app = web.Application(client_max_size=2**24)
+    app.router.add_route("*", "/{path:.*}", handler)
+    server = TestServer(app, host="127.0.0.1")
+    await server.start_server(ssl=tls)
+    try:
+        yield server
+    finally:
+        await server.close()
+
+
+@pytest.fixture
+def against(tmp_path):
+    """Run ``test(client)`` with a kubeconfig that has some settings."""
+
+    async def run(handler, test, user, cluster, address):
+        async with serving(tmp_path, handler, address) as server:
+            authority = b64encode((tmp_path / "ca.crt").read_bytes()).decode()
+            cluster |= {"server": str(server.make_url("")), "certificate-authority-data": authority}
+            config = {
+                "current-context": "a",
+                "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
+                "clusters": [{"name": "a", "cluster": cluster}],
+                "users": [{"name": "a", "user": user}],
+            }
+            (tmp_path / "config").write_text(json.dumps(config))
+            connection = connect(tmp_path / "config")
+            async with connection.session:
+                return await test(Client(connection))
+
+    return lambda handler, test, user=(), address="127.0.0.1", cluster=(): asyncio.run(
+        run(handler, test, dict(user), dict(cluster), address)
+    )
+
+
+def get(client):
+    return client.get("Pod", "default/web")
+
+
+async def first_event(client):
+    async for event in watch(client, "Pod", "1"):
+        return event
+
+
+@pytest.mark.parametrize("action", [lambda client: client.create("Pod", POD), first_event])
+@pytest.mark.parametrize(
+    ("code", "body"),
+    [
+        (503, b'{"message": "upstream unavailable"}'),
+        (429, b"Too many requests, please try again later.\n"),
+        (404, b"404 page not found"),
+        (502, b"<html>\xff"),
+        (500, b"[]"),
+        (400, b""),
+    ],
+)
+def test_any_status_of_400_or_more_is_an_error(against, action, code, body):
+    async def handler(request):
+        return web.Response(status=code, body=body, content_type="application/json")
+
+    with pytest.raises(APIError, match=f"HTTP {code} for /api/v1/.*pods") as error:
+        against(handler, action)
+    assert body.decode(errors="replace").strip() in str(error.value)
+    assert error.value.reason is None, "a gateway's 404 does not mean that the object is gone"
+
+
+def test_the_api_servers_own_error_keeps_its_reason(against):
+    async def handler(request):
+        status = {"status": "Failure", "reason": "Conflict", "message": "modified"}
+        return web.json_response(status, status=409)
+
+    with pytest.raises(APIError, match=r"^modified$") as error:
+        against(handler, get)
+    assert error.value.reason == "Conflict"
+
+
+@pytest.mark.parametrize("action", [get, first_event])
+def test_a_timeout_is_named(against, monkeypatch, action):
+    async def handler(request):
+        await asyncio.sleep(0.3)
+        return web.Response()
+
+    limit = aiohttp.ClientTimeout(0.1)
+    with monkeypatch.context() as patch, pytest.raises(ConnectionError, match="it timed out"):
+        against(
+            handler,
+            lambda c: (patch.setattr(aiohttp, "ClientTimeout", lambda _: limit), action(c))[1],
+        )
+
+
+def test_text_is_sent_as_utf_8(against):
+    response = against(echo, lambda client: client.create("Pod", POD | {"spec": "я" * 100_000}))
+    assert 200_000 < response["size"] < 200_200
+
+
+def test_tls_server_name_replaces_the_address(against):
+    with pytest.raises(ConnectionError, match="IP address mismatch"):
+        against(echo, get, address="192.0.2.1")
+    assert against(echo, get, address="192.0.2.1", cluster={"tls-server-name": "api.example.test"})
+    with pytest.raises(ConnectionError, match="Hostname mismatch"):
+        against(echo, get, cluster={"tls-server-name": "other.example.test"})
+
+
+def rotating(path):
+    async def test(client):
+        users = []
+        for token in ("first", "second"):
+            path.write_text(f"{token}\n")
+            users += [
+                (await get(client))["user"],
+                (await anext(client.connection.stream("/")))["user"],
+            ]
+        return users
+
+    return test
+
+
+ROTATED = ["Bearer first", "Bearer first", "Bearer second", "Bearer second"]
+
+
+def test_a_token_file_is_read_again_and_overrides_the_token(against, tmp_path):
+    (tmp_path / "token").touch()
+    user = {"tokenFile": "token", "token": "outdated"}
+    assert against(echo, rotating(tmp_path / "token"), user) == ROTATED
+
+
+@pytest.fixture
+def pod(tmp_path, monkeypatch):
+    """The environment of a pod, apart from its files."""
+    monkeypatch.setattr(connection_module, "SERVICE_ACCOUNT", tmp_path)
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
+    monkeypatch.setenv("KUBERNETES_SERVICE_PORT", "443")
+
+
+def test_a_pod_uses_its_service_accounts_rotating_token(pod, tmp_path, monkeypatch):
+    async def test():
+        async with serving(tmp_path, echo) as server:
+            monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(server.port))
+            (tmp_path / "token").touch()
+            connection = connect(None)
+            async with connection.session:
+                return await rotating(tmp_path / "token")(Client(connection))
+
+    assert asyncio.run(test()) == ROTATED
+
+
+def test_a_pod_needs_both_the_variables_and_a_token(pod, tmp_path, monkeypatch):
+    assert pod_settings() == {}
+    (tmp_path / "token").touch()
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "::1")
+    assert pod_settings()["server"] == "https://[::1]:443"
+    monkeypatch.delenv("KUBERNETES_SERVICE_HOST")
+    assert pod_settings() == {}
+
+
+@pytest.mark.parametrize(("no_proxy", "warns"), [("", True), ("127.0.0.1", False)])
+def test_a_proxy_is_not_ignored_silently(against, monkeypatch, caplog, no_proxy, warns):
+    for name, value in {
+        "https_proxy": "http://me:secret@127.0.0.1:1",
+        "no_proxy": no_proxy,
+    }.items():
+        monkeypatch.setenv(name, value)
+        monkeypatch.setenv(name.upper(), value)
+    against(echo, get)
+    assert ("Ignoring HTTPS_PROXY" in caplog.text) == warns and "secret" not in caplog.text
+
+
+def test_a_real_api_server_accepts_large_text_and_cluster_scoped_kinds(control_plane, monkeypatch):
+    monkeypatch.setitem(client_module.API_VERSIONS, "Tenancy", "example.com/v1")
+    definition = control_plane.create(crd("Tenancy", "tenancies", "Cluster"))
+    large = changed(workload("Deployment", "cyrillic"), "metadata", namespace="default")
+    large["spec"]["template"]["spec"]["containers"][0]["env"] = [
+        {"name": "A", "value": "я" * 550_000}
+    ]
+
+    async def test():
+        connection = connect(control_plane.kubeconfig)
+        async with connection.session:
+            client = Client(connection)
+            await client.delete(await client.create("Deployment", large))
+            tenancy = await client.create("Tenancy", {"metadata": {"name": "acme"}})
+            await client.update(changed(tenancy, "status", count=0), "/status")
+            objects, _ = await list_all(client, "Tenancy")
+            await client.delete(await client.get("Tenancy", "acme"))
+            return objects["acme"]["status"]
+
+    try:
+        assert asyncio.run(test()) == {"count": 0}
+    finally:
+        control_plane.request("DELETE", definition)

@@ -1,0 +1,89 @@
+"""Watches that end, die or expire, and retries that must not wait too long."""
+
+import pytest
+
+from kcm_lite.mini.expectations import EXPECTATIONS_TIMEOUT
+from kcm_lite.mini.informer import WATCH_TIMEOUT
+from kcm_lite.mini.manager import run
+from kcm_lite.mini.options import new_config
+from kcm_lite.notebook import workload
+
+WATCH_ENDS = 120  # seconds after the start
+
+
+@pytest.fixture
+def sandbox(sandbox):
+    sandbox.start(run, new_config("--leader-elect=false")).run_for(1)
+    return sandbox
+
+
+def lists(sandbox):
+    return [request for request in sandbox.requests if request.path == "/api/v1/pods"]
+
+
+def test_a_quiet_cluster_is_listed_once_and_nothing_is_logged(sandbox):
+    sandbox.run_for(3600)
+    assert (len(lists(sandbox)), len(sandbox.log)) == (1, 1)
+
+
+@pytest.mark.parametrize("open_only", [True, False])
+@pytest.mark.parametrize("dies_at", [1, 119.9, 120.5, 122, 240])
+def test_a_dead_watch_duplicates_no_pod(sandbox, dies_at, open_only):
+    sandbox.run_until(dies_at)
+    sandbox.inject({"fault": "stallWatch", "resource": "pods", "for": 5000, "openOnly": open_only})
+    sandbox.apply(
+        [workload("Job", "job", command="sleep 5"), workload("ReplicaSet", "web", replicas=3)]
+    )
+    sandbox.run_for(1000)
+    assert sandbox.created("pods") == 4
+    assert sandbox.read("job/job")["status"]["succeeded"] == 1
+    if lists(sandbox)[1:]:
+        assert (
+            f"Watching Pods failed: the watch timed out after {WATCH_TIMEOUT} s" in sandbox.log[1]
+        )
+
+
+def test_two_lists_can_time_out_before_an_expectation_expires():
+    assert WATCH_TIMEOUT + 2 * 61 < EXPECTATIONS_TIMEOUT
+
+
+def test_a_pod_that_comes_and_goes_between_two_watches_is_replaced(sandbox):
+    sandbox.apply(workload("ReplicaSet", "web", replicas=0))
+    # Only the pod watch is between two requests, because the other one has been broken earlier.
+    sandbox.inject({"fault": "dropWatch", "resource": "replicasets", "at": 50})
+    sandbox.run_until(WATCH_ENDS + 0.2)
+    sandbox.scale("rs/web", 1)
+    sandbox.run_for(0.3)
+    (pod,) = sandbox.read_all("pods")
+    sandbox.delete(f"pod/{pod['metadata']['name']}", grace_period_seconds=0)
+    sandbox.run_for(0.3)
+    assert sandbox.read_all("pods") == [], "the watch has ended"
+    sandbox.run_for(2)
+    assert (len(sandbox.read_all("pods")), len(lists(sandbox))) == (1, 1)
+
+
+def test_a_version_that_has_expired_causes_a_new_list(sandbox):
+    sandbox.run_until(WATCH_ENDS + 0.2)
+    (table,) = (t for t in sandbox.server.store.tables.values() if t.resource.kind == "ReplicaSet")
+    sandbox.apply(workload("ReplicaSet", "web", replicas=2))
+    table.forgotten = sandbox.server.store.revision
+    sandbox.run_for(5)
+    assert "too old resource version" in sandbox.log[-1][2]
+    assert sandbox.created("pods") == 2
+
+
+@pytest.mark.parametrize("seconds", [700, 2000])
+def test_a_job_starts_within_a_minute_after_its_quota_has_room(sandbox, seconds):
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "pods"}}
+    sandbox.apply([quota | {"spec": {"hard": {"pods": "0"}}}, workload("Job", "job")])
+    sandbox.run_for(seconds)
+    sandbox.apply(quota | {"spec": {"hard": {"pods": "1"}}})
+    sandbox.run_for(61)
+    assert sandbox.created("pods") == 1
+
+
+@pytest.mark.parametrize("name", ["a" * 250, "a" * 241 + "." + "b" * 11])
+def test_a_deployment_with_a_long_name_gets_pods(sandbox, name):
+    sandbox.apply(workload("Deployment", "web", replicas=2) | {"metadata": {"name": name}})
+    sandbox.run_for(10)
+    assert sandbox.read(f"deployment/{name}")["status"]["availableReplicas"] == 2

@@ -1,0 +1,158 @@
+"""The downloaded project works outside the checkout, as its README and the book describe it."""
+
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import time
+import tomllib
+import zipfile
+from contextlib import contextmanager
+from dataclasses import replace
+from importlib.metadata import PathDistribution, distribution
+
+import pytest
+
+from kcm_lite._workbook.cells import CellError, read_cells
+from kcm_lite._workbook.edits import with_drafts
+from kcm_lite.notebook._chapters import library, package, project
+from tests.book import guides
+from tests.notebook.support import read, solve_exercises
+from tests.support.programs import require
+from tests.support.project import sh_blocks, shell, unpack
+from tests.support.tools import ROOT
+
+PAGE = read("7_run_your_manager")
+
+
+@pytest.fixture(scope="module")
+def archive(tmp_path_factory):
+    """The download of a reader who has written the TTL controller."""
+    solve_exercises(solved := read("7_run_your_manager"))
+    sources = {cell.id: cell.source for cell in solved.cells}
+    cells = [replace(cell, source=sources.get(cell.id, cell.source)) for cell in read_cells()]
+    yield project.build(cells, tmp_path_factory.mktemp("download"))
+    package.load.cache_clear()
+    package.current.clear()
+
+
+@pytest.fixture(scope="module")
+def installed(archive):
+    """The project, and the output of the README's first block."""
+    folder = unpack(archive, archive.parent)
+    return folder, shell(sh_blocks(folder / "README.md")[0], folder)
+
+
+@pytest.fixture
+def folder(installed):
+    return installed[0]
+
+
+def test_the_readme_installs_kcm_lite_from_the_download_and_passes_the_tests(installed):
+    folder, output = installed
+    assert re.search(r"= \d+ passed in", output)
+    assert not re.search(r"(Collecting|Downloading) kcm.lite", output)
+    (origin,) = folder.glob(".venv/lib/*/site-packages/kcm_lite-*/direct_url.json")
+    assert f"my-operator/wheels/{library.NAME}" in origin.read_text()
+
+
+def test_the_operator_does_not_need_kcm_lite(folder):
+    settings = tomllib.loads((folder / "pyproject.toml").read_text())
+    assert settings["project"]["dependencies"] == ["aiohttp>=3.12", "PyYAML>=6"]
+    assert not any("kcm_lite" in path.read_text() for path in folder.glob("my_manager/*.py"))
+
+
+def test_the_operator_has_only_its_own_controller_and_lease(folder):
+    text = " ".join(shell(".venv/bin/my-operator --help", folder).split())
+    assert "usage: my-operator" in text and "(default: website)" in text
+    assert "(default: my-operator)" in text and "replicaset" not in text
+
+
+def test_the_projects_code_is_clean(folder):
+    rules = "--select=E,F,W,B,UP,SIM", "--line-length=100", "--target-version=py311"
+    command = [sys.executable, "-m", "ruff", "check", "--isolated", *rules, "my_manager", "tests"]
+    subprocess.run(command, cwd=folder, check=True)
+
+
+@pytest.mark.parametrize(
+    ("path", "old", "test", "message"),
+    [
+        ("manifests/2-rbac.yaml", "delete", "deletion", "resources: [configmaps], verbs: [delete]"),
+        ("manifests/2-rbac.yaml", "watch, ", "ready", "resources: [websites], verbs: [watch]"),
+        ("my_manager/website.py", "watch_children(controller, kind)", "edits", "1 failed"),
+    ],
+)
+def test_the_projects_tests_notice_a_mistake(folder, tmp_path, path, old, test, message):
+    copy = shutil.copytree(folder, tmp_path / "copy", ignore=shutil.ignore_patterns(".venv"))
+    new = "informers[kind]" if path.endswith(".py") else "get, "
+    (copy / path).write_text((copy / path).read_text().replace(old, new))
+    assert message in shell(f"! {folder}/.venv/bin/pytest -k {test}", copy)
+
+
+@contextmanager
+def terminal(script, folder):
+    """Run a block whose last command does not end, and stop that with Ctrl-C."""
+    *first, last = script.replace("\\\n", "").splitlines()
+    shell("\n".join(first), folder)
+    with subprocess.Popen(shlex.split(last), cwd=folder, stdout=subprocess.DEVNULL) as process:
+        try:
+            yield process
+        finally:
+            process.send_signal(signal.SIGTERM)
+
+
+def follow(page, server, manager, folder):
+    require("kubectl")
+    (kubeconfig := folder / "demo.kubeconfig").unlink(missing_ok=True)
+    with terminal(server, folder) as process:
+        while not kubeconfig.exists():
+            assert process.poll() is None
+            time.sleep(0.1)
+        with terminal(manager, folder):
+            guides.follow(page, folder, {"KUBECONFIG": str(kubeconfig)})
+
+
+def test_the_kubectl_session_of_the_book(archive, folder, tmp_path):
+    page = tmp_path / "page.md"
+    page.write_text("\n".join(cell.source for cell in PAGE.cells), encoding="utf-8")
+    install, server, manager = sh_blocks(page)
+    unzip, enter, *commands = install.splitlines()
+    shutil.copy(archive, tmp_path)
+    shell(f"{unzip}\n{enter}\ntest -f README.md", tmp_path)
+    assert sh_blocks(folder / "README.md")[0].splitlines()[:-1] == commands  # these have run
+    follow(page, server, manager, folder)
+
+
+def test_the_kubectl_session_of_the_readme(folder):
+    _, server, operator, _ = sh_blocks(folder / "README.md")
+    follow(folder / "README.md", server, operator, folder)
+
+
+def test_the_wheel_of_kcm_lite_is_complete(folder):
+    wheel = folder / "wheels" / library.NAME
+    names = zipfile.ZipFile(wheel).namelist()
+    files = (p for p in (ROOT / "kcm_lite").rglob("*.*") if "__pycache__" not in p.parts)
+    assert {path.relative_to(ROOT).as_posix() for path in files} <= set(names)
+    info = PathDistribution(zipfile.Path(wheel, names[-1].removesuffix("RECORD")))
+    assert info.requires == distribution("kcm-lite").requires
+    assert "is complete" in shell(".venv/bin/kcm-lite simulate example:web", folder)
+
+
+def test_an_installed_kcm_lite_gives_the_same_download(folder, tmp_path):
+    code = f"from kcm_lite.notebook import download_project; download_project({str(tmp_path)!r})"
+    shell(f"{folder}/.venv/bin/python -c {shlex.quote(code)}", tmp_path)
+    here = project.build(read_cells(), tmp_path / "here")
+    assert here.read_bytes() == (tmp_path / "my-operator.zip").read_bytes()
+
+
+def test_the_manifests_are_the_readers_strings(tmp_path):
+    drafts = {"operator-deployment": 'DEPLOYMENT = "kind: Mine"\nMONITOR = "kind: Extra"'}
+    path = project.build(with_drafts(read_cells(), drafts), tmp_path)
+    folder = zipfile.Path(path, "my-operator/manifests/")
+    assert (folder / "3-deployment.yaml").read_text() == "kind: Mine"
+    assert (folder / "monitor.yaml").read_text() == "kind: Extra"
+    with pytest.raises(CellError, match=r"no string named RBAC.*2-rbac\.yaml"):
+        project.build(with_drafts(read_cells(), {"operator-rbac": "RULES = ''"}), tmp_path / "new")
+    assert not (tmp_path / "new").exists()

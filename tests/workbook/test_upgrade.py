@@ -1,0 +1,140 @@
+"""Edits that readers made to the released chapters survive the book's later changes."""
+
+import json
+import random
+from dataclasses import replace
+
+import pytest
+
+from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, Cell, read_cells
+from kcm_lite._workbook.edits import edited_cells, header, merged_drafts, replacements, with_drafts
+from kcm_lite._workbook.merge import merge
+from kcm_lite._workbook.modules import assemble, parse
+from kcm_lite._workbook.upgrade import outdated_chapters, released_cells, upgrade
+from kcm_lite.notebook._chapters import package
+from tests.workbook.support import released_notebooks, released_source
+
+BOOK = read_cells()
+CURRENT = {cell.id: cell for cell in BOOK}
+CHANGED = [i for i, cell in released_cells().items() if cell.source != CURRENT[i].source]
+ALL = set(range(1, 8))
+
+
+@pytest.fixture(scope="module")
+def released(tmp_path_factory):
+    """The cells of the released notebooks, followed by those of the pages that are new."""
+    return read_cells(released_notebooks(tmp_path_factory.mktemp("released")))
+
+
+@pytest.fixture
+def load():
+    yield lambda cells: package.load(tuple(cell for cell in cells if cell.module))
+    package.load.cache_clear()
+    package.current.clear()
+
+
+@pytest.mark.parametrize(
+    ("edited", "current", "merged"),
+    [
+        ("A b c", "a b C", "A b C"),
+        ("A b c", "a B c", "A B c"),
+        ("a B c", "a B c", "a B c"),
+        ("a b mine c", "a b book c", "a b mine book c"),
+        ("a c", "a b c d", "a c d"),
+        ("a X c", "a Y c", None),
+        ("a b mine c", "a", None),
+        ("a b c (", "A b c", None),
+    ],
+)
+def test_merging(edited, current, merged):
+    texts = [text and text.replace(" ", "\n") for text in ("a b c", edited, current, merged)]
+    assert merge(*texts[:3]) == texts[3]
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_a_merge_has_every_line_that_either_side_added_and_none_that_it_removed(seed):
+    def edit(side):
+        choices = [[[line]] * 8 + [[], [f"{side}{line}"], [line, f"{side}{line}"]] for line in base]
+        return [line for options in choices for line in rng.choice(options)]
+
+    rng, base, merges = random.Random(seed), [f"x{n}" for n in range(10)], 0
+    for _ in range(200):
+        mine, book = edit("mine"), edit("book")
+        if (merged := merge(*map("\n".join, (base, mine, book)))) is not None:
+            merges += 1
+            expected = {*mine, *book} - (set(base) - ({*mine} & {*book}))
+            assert sorted(merged.split()) == sorted(expected)
+    assert 50 < merges < 200
+
+
+def test_the_record_has_the_exported_cells_of_the_released_notebooks(released):
+    exported = [cell for cell in released if cell.module and cell.chapter in ALL]
+    assert list(released_cells().values()) == exported
+
+
+def test_every_released_cell_still_exists_because_drafts_are_stored_by_id(released):
+    assert [cell.id for cell in released if cell.id not in CURRENT] == []
+    assert [cell.id for cell in released if cell.module != CURRENT[cell.id].module] == []
+
+
+def test_no_definition_that_reached_the_download_is_now_replaced_by_a_later_cell(released):
+    def final(cells):
+        return {(s.cell.id, s.name) for module in assemble(cells).values() for s in module.body}
+
+    replaced = {(old.cell.id, old.name) for old, _ in replacements(BOOK)}
+    assert final(cell for cell in released if cell.chapter in ALL) & replaced == set()
+
+
+def test_only_the_released_notebooks_are_outdated(tmp_path):
+    assert outdated_chapters(released_notebooks(tmp_path)) == ALL
+    assert outdated_chapters(FOLDER) == set()
+    for name in NOTEBOOKS:
+        metadata = json.loads((FOLDER / f"{name}.ipynb").read_bytes())["metadata"]
+        assert metadata["kcm_lite"] == {"format": 2}
+
+
+@pytest.mark.parametrize("outdated", [ALL, *({chapter} for chapter in ALL)], ids=str)
+def test_unedited_notebooks_become_the_book(released, outdated):
+    saved = [cell for cell in released if cell.chapter in outdated]
+    saved += [cell for cell in BOOK if cell.chapter not in outdated]
+    assert upgrade(sorted(saved, key=lambda cell: cell.chapter), outdated, BOOK) == BOOK
+
+
+def test_edits_and_new_cells_follow_a_cell_into_its_new_chapter(released, load):
+    saved = [replace(c, source=c.source.replace("4 * 2**20", "8 * 2**20")) for c in released]
+    mine = Cell(2, "mine", "#| export mini.connection\nCONNECT = connect")
+    saved.insert([cell.id for cell in saved].index("connect") + 1, mine)
+    saved = [cell for cell in saved if cell.id != "closing-register"]
+    cells = upgrade(saved, ALL, BOOK)
+    assert [(c.chapter, c.id) for c in edited_cells(BOOK, cells)] == [(7, "connect"), (7, "mine")]
+    assert "closing-register" not in [cell.id for cell in cells]
+    source = assemble(cells)["connection"].source()
+    assert "8 * 2**20" in source and "pod_settings()" in source and "CONNECT" in load(cells)
+
+
+def test_a_cell_stays_as_it_was_saved_if_the_book_changed_the_edited_line(released):
+    saved = [replace(c, source=c.source.replace("Seconds=600", "Seconds=60")) for c in released]
+    (cell,) = edited_cells(BOOK, upgrade(saved, ALL, BOOK))
+    assert cell in saved
+
+
+@pytest.mark.parametrize("cell_id", CHANGED)
+def test_a_draft_of_a_changed_cell_gets_the_books_changes(cell_id, load):
+    """The edit changes a line that the book has kept, and adds a function."""
+    base, current = released_source(cell_id), CURRENT[cell_id]
+    lines = base.split("\n")
+    kept = [line for line in lines if f"\n{line}\n" in current.source and lines.count(line) == 1]
+    line = next(line for line in reversed(kept) if line.endswith((":", ")")))
+    code = base.replace(f"{line}\n", f"{line}  # mine\n") + "\n\n\ndef mine():\n    return 1"
+    draft = merged_drafts(BOOK, {cell_id: code}, {cell_id: base})[cell_id]
+    cells = with_drafts(BOOK, {cell_id: draft.code})
+    (edited,) = edited_cells(BOOK, cells)
+    assert header(current) + draft.base == current.source
+    assert "# mine" in draft.code and load(cells)["mine"]() == 1
+    texts = [s.text.replace("  # mine", "") for s in parse(edited) if s.name != "mine"]
+    assert sorted(texts) == sorted(statement.text for statement in parse(current))
+
+
+def test_a_draft_of_an_unchanged_cell_is_left_alone():
+    base = released_source("work-queue")
+    assert merged_drafts(BOOK, {"work-queue": "A = 1"}, {"work-queue": base}) == {}
