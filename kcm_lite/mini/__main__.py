@@ -11,7 +11,7 @@ from pathlib import Path
 
 from . import log
 from .client import APIError, Client, UnknownKindError
-from .leaderelection import Elector, release_lease
+from .leaderelection import LEASE, Elector, release_lease
 from .manager import run
 from .options import Config, ConfigError, new_config
 
@@ -35,7 +35,9 @@ async def connect_and_run(config: Config) -> None:
                 raise ConfigError(f"cannot use the ServiceAccount: {error}") from None
             hint = f"Check it with: kubectl --kubeconfig {config.kubeconfig} get pods"
             raise ConfigError(f"cannot use the kubeconfig: {error}\n{hint}") from None
-        log.info("Connected. The cluster needs its own garbage collector")
+        log.info("Connected to %s", connection.server)
+        if config.lease == LEASE:  # we may be taking kube-controller-manager's place
+            log.info("Note that this manager has no garbage collector")
         if config.leader_elect:
             elector = Elector(Client(connection), config.lease)
             cleanup.push_async_callback(release_lease, elector)

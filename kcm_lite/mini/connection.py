@@ -49,6 +49,8 @@ class HTTPConnection:
         data = None if body is None else payload
         try:
             response = await self.session.request(method, url, data=data, timeout=limit)
+            for warning in response.headers.getall("Warning", []):
+                log.warning("%s %s: %s", method, path, warning.removeprefix("299 - "))
             if response.status >= 400:
                 return await failure_in(response)
             return dict(await response.json())

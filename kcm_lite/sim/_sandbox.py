@@ -12,6 +12,7 @@ from typing import Any, NamedTuple, Self, cast
 from urllib.parse import parse_qs
 
 from kcm_lite.api._codec.serial import convert, decode, encode
+from kcm_lite.api._codec.wire import read_object
 from kcm_lite.api.errors import BadRequest, NotFound, StatusError
 from kcm_lite.api.meta import DeleteOptions, Object
 from kcm_lite.api.request import ObjectList, Request, WatchClosed
@@ -25,6 +26,7 @@ from kcm_lite.trace import ApiWrite, Trace
 
 Json = dict[str, Any]
 VERBS = {"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
+_LOGGER = logging.getLogger("controller-manager")
 
 
 class SentRequest(NamedTuple):
@@ -131,9 +133,8 @@ class Sandbox(Cluster):
         self, main: Callable[[Connection], Awaitable[Any]], process: Process, identity: str
     ) -> Any:
         connection = Connection(self, process, identity)
-        logger = logging.getLogger("controller-manager")
-        logger.addFilter(_capture)
-        logger.setLevel(logger.level or logging.INFO)
+        _LOGGER.addFilter(_capture)
+        _LOGGER.setLevel(_LOGGER.level or logging.INFO)
         _running.set(connection)
         try:
             return await main(connection)
@@ -233,6 +234,8 @@ class Connection:
         verb, details = VERBS[method], dict[str, Any]()
         if verb in ("create", "update"):
             details["body"] = decode(body, resource.type)
+            for warning in read_object(body, resource.type, "Warn", version)[1]:
+                _LOGGER.warning("%s %s: %s", method, path, warning)  # as over HTTP
             name = name or details["body"].metadata.name
         elif verb == "patch":
             details = {"body": body, "patch_type": "merge"}

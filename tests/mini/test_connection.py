@@ -229,3 +229,11 @@ def test_a_real_api_server_accepts_large_text_and_cluster_scoped_kinds(control_p
         assert asyncio.run(test()) == {"count": 0}
     finally:
         control_plane.request("DELETE", definition)
+
+
+def test_the_api_servers_warnings_are_logged(against, caplog):
+    async def handler(request):
+        return web.json_response({}, headers={"Warning": '299 - "unknown field spec.replica"'})
+
+    against(handler, lambda client: client.create("Pod", POD))
+    assert 'POST /api/v1/namespaces/default/pods: "unknown field spec.replica"' in caplog.text

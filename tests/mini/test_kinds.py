@@ -196,3 +196,18 @@ def test_a_manager_with_its_own_lease_runs_next_to_another_one(sandbox):
     }
     assert holders == {"kube-system/kube-controller-manager": "manager-1", "mine/jobs": "manager-2"}
     assert failures(sandbox) == []
+
+
+def test_a_field_that_the_api_server_drops_is_logged(sandbox):
+    async def sync(controller, key):
+        await update_status(controller, controller.cache[key], count=1, cuont=1)
+
+    definition = crd("Gadget", "gadgets", "Namespaced")
+    status = {"type": "object", "properties": {"count": {"type": "integer"}}}
+    definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"] = {
+        "status": status
+    }
+    sandbox.apply([definition, custom("Gadget")])
+    start(sandbox, "Gadget", sync)
+    sandbox.run_for(5)
+    assert sandbox.log[-1][2].endswith('/one/status: unknown field "status.cuont"')

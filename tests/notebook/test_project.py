@@ -25,6 +25,7 @@ from tests.support.project import sh_blocks, shell, unpack
 from tests.support.tools import ROOT
 
 PAGE = read("7_run_your_manager")
+RBAC, CODE = "manifests/2-rbac.yaml", "my_manager/website.py"
 
 
 @pytest.fixture(scope="module")
@@ -77,16 +78,22 @@ def test_the_projects_code_is_clean(folder):
 
 
 @pytest.mark.parametrize(
-    ("path", "old", "test", "message"),
+    ("path", "old", "new", "test", "message"),
     [
-        ("manifests/2-rbac.yaml", "delete", "deletion", "resources: [configmaps], verbs: [delete]"),
-        ("manifests/2-rbac.yaml", "watch, ", "ready", "resources: [websites], verbs: [watch]"),
-        ("my_manager/website.py", "watch_children(controller, kind)", "edits", "1 failed"),
+        (RBAC, "[delete]", "[get]", "deletion", "resources: [configmaps], verbs: [delete]"),
+        (RBAC, "watch, ", "", "ready", "resources: [websites], verbs: [watch]"),
+        (RBAC, "ServiceAccount, name: my-", "ServiceAccount, name: ", "ready", "[leases]"),
+        (RBAC, "[leases]", "[leases], resourceNames: [a]", "ready", "[leases], verbs: [get"),
+        (CODE, "watch_children(controller, kind)", "informers[kind]", "edits", "1 failed"),
+        (CODE, '("ConfigMap", "Deployment")', '["ConfigMap"]', "ready", "call watch_children"),
+        (CODE, '"example.com/v1"', '"example.com/v2"', "ready", "no resource at"),
+        (CODE, '"example.com/v1"', '"example.com/v2"', "no_crash", "no resource at"),
+        (CODE, '"mountPath"', '"mountPth"', "no_crash", "mountPath: Required"),
     ],
 )
-def test_the_projects_tests_notice_a_mistake(folder, tmp_path, path, old, test, message):
+def test_the_projects_tests_notice_a_mistake(folder, tmp_path, path, old, new, test, message):
     copy = shutil.copytree(folder, tmp_path / "copy", ignore=shutil.ignore_patterns(".venv"))
-    new = "informers[kind]" if path.endswith(".py") else "get, "
+    assert old in (copy / path).read_text()
     (copy / path).write_text((copy / path).read_text().replace(old, new))
     assert message in shell(f"! {folder}/.venv/bin/pytest -k {test}", copy)
 
@@ -126,8 +133,10 @@ def test_the_kubectl_session_of_the_book(archive, folder, tmp_path):
 
 
 def test_the_kubectl_session_of_the_readme(folder):
-    _, server, operator, _ = sh_blocks(folder / "README.md")
-    follow(folder / "README.md", server, operator, folder)
+    """The operator runs with its ServiceAccount's permissions, as the last block describes."""
+    _, server, operator, _, restricted = sh_blocks(folder / "README.md")
+    setup = operator.removesuffix("\n").rpartition("\n")[0]
+    follow(folder / "README.md", server, f"{setup}\n{restricted}", folder)
 
 
 def test_the_wheel_of_kcm_lite_is_complete(folder):

@@ -150,3 +150,8 @@ class VirtualRun(Run):
     def exit_reason(self) -> str:
         """Report that the main function has returned. An exception propagates from `tick`."""
         return "" if self.cluster.manager.alive else "the operator's function returned"
+
+    def output(self) -> str:
+        """Return the distinct failures that a function has logged."""
+        log = self.cluster.log if isinstance(self.cluster, Sandbox) else []
+        return "\n".join(dict.fromkeys(text for *_, text in log if "failed" in text))
