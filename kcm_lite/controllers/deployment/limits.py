@@ -17,43 +17,6 @@ from kcm_lite.api.apps import RECREATE, ROLLING_UPDATE, Deployment, DeploymentSt
 from kcm_lite.api.intstr import IntOrString, get_scaled_value_from_int_or_percent
 
 
-# %% book/kubernetes/13_deployment_in_depth.ipynb#59ea5c6b
-def wanted(obj: Deployment | ReplicaSet) -> int:
-    """Return the desired replica count, ``spec.replicas``."""
-    return obj.spec.replicas or 0
-
-
-def is_rolling_update(d: Deployment) -> bool:
-    """Report whether the Deployment uses the RollingUpdate strategy."""
-    return d.spec.strategy.type == ROLLING_UPDATE
-
-
-def fenceposts(d: Deployment) -> tuple[int, int]:
-    """Return maxSurge and maxUnavailable in pods, or zeros for Recreate or invalid limits."""
-    rolling = d.spec.strategy.rolling_update
-    if not is_rolling_update(d) or rolling is None:
-        return 0, 0
-    try:
-        return resolve_fenceposts(rolling.max_surge, rolling.max_unavailable, wanted(d))
-    except ValueError:
-        return 0, 0  # the API server rejects such a Deployment
-
-
-def max_surge(d: Deployment) -> int:
-    """Return how many pods a rolling update may add above the desired count."""
-    return fenceposts(d)[0]
-
-
-def min_available(d: Deployment) -> int:
-    """Return how many pods a rolling update must keep available."""
-    return wanted(d) - max_unavailable(d) if is_rolling_update(d) else 0
-
-
-def max_unavailable(d: Deployment) -> int:
-    """Return how many of the desired pods may be unavailable during a rolling update."""
-    return min(fenceposts(d)[1], wanted(d))
-
-
 # %% book/kubernetes/13_deployment_in_depth.ipynb#b3a2ff8f
 def int32(number: int) -> int:
     """Wrap a number to 32 bits, so that huge values overflow as they do in Go."""
@@ -128,6 +91,62 @@ def scale_down_steps(
             spare -= remove
 
 
+# %% book/kubernetes/13_deployment_in_depth.ipynb#a84f8119
+def resolve_fenceposts(
+    max_surge: IntOrString | None, max_unavailable: IntOrString | None, desired: int
+) -> tuple[int, int]:
+    """Convert maxSurge and maxUnavailable to numbers of pods, at least one of which is nonzero.
+
+    Raises:
+        ValueError: A limit is a string but not a percentage.
+    """
+
+    def to_pods(limit: IntOrString | None, *, round_up: bool) -> int:
+        value = 0 if limit is None else limit
+        return int32(get_scaled_value_from_int_or_percent(value, desired, round_up))
+
+    surge = to_pods(max_surge, round_up=True)
+    unavailable = to_pods(max_unavailable, round_up=False)
+    return surge, 1 if surge == 0 and unavailable == 0 else unavailable
+
+
+# %% book/kubernetes/13_deployment_in_depth.ipynb#59ea5c6b
+def wanted(obj: Deployment | ReplicaSet) -> int:
+    """Return the desired replica count, ``spec.replicas``."""
+    return obj.spec.replicas or 0
+
+
+def is_rolling_update(d: Deployment) -> bool:
+    """Report whether the Deployment uses the RollingUpdate strategy."""
+    return d.spec.strategy.type == ROLLING_UPDATE
+
+
+def fenceposts(d: Deployment) -> tuple[int, int]:
+    """Return maxSurge and maxUnavailable in pods, or zeros for Recreate or invalid limits."""
+    rolling = d.spec.strategy.rolling_update
+    if not is_rolling_update(d) or rolling is None:
+        return 0, 0
+    try:
+        return resolve_fenceposts(rolling.max_surge, rolling.max_unavailable, wanted(d))
+    except ValueError:
+        return 0, 0  # the API server rejects such a Deployment
+
+
+def max_surge(d: Deployment) -> int:
+    """Return how many pods a rolling update may add above the desired count."""
+    return fenceposts(d)[0]
+
+
+def min_available(d: Deployment) -> int:
+    """Return how many pods a rolling update must keep available."""
+    return wanted(d) - max_unavailable(d) if is_rolling_update(d) else 0
+
+
+def max_unavailable(d: Deployment) -> int:
+    """Return how many of the desired pods may be unavailable during a rolling update."""
+    return min(fenceposts(d)[1], wanted(d))
+
+
 # %% book/kubernetes/13_deployment_in_depth.ipynb#1fdac613
 def deployment_complete(d: Deployment, status: DeploymentStatus) -> bool:
     """Report whether all desired replicas are updated and available, and no old ones remain."""
@@ -181,22 +200,3 @@ def held_by(d: Deployment, old: Sequence[ReplicaSet], new: ReplicaSet) -> str:
     if not limits and available([new]) < wanted(d):
         limits.append(f"{available([new])} of {wanted(d)} new pods are available")
     return "; ".join(limits)
-
-
-# %% book/kubernetes/13_deployment_in_depth.ipynb#a84f8119
-def resolve_fenceposts(
-    max_surge: IntOrString | None, max_unavailable: IntOrString | None, desired: int
-) -> tuple[int, int]:
-    """Convert maxSurge and maxUnavailable to numbers of pods, at least one of which is nonzero.
-
-    Raises:
-        ValueError: A limit is a string but not a percentage.
-    """
-
-    def to_pods(limit: IntOrString | None, *, round_up: bool) -> int:
-        value = 0 if limit is None else limit
-        return int32(get_scaled_value_from_int_or_percent(value, desired, round_up))
-
-    surge = to_pods(max_surge, round_up=True)
-    unavailable = to_pods(max_unavailable, round_up=False)
-    return surge, 1 if surge == 0 and unavailable == 0 else unavailable

@@ -31,6 +31,24 @@ from kcm_lite.reconcile.victims import (
 )
 
 
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#d31eb2d6
+async def manage_replicas(rsc: ReplicaSetController[W], rs: W, found: Found) -> Exception | None:
+    """Create missing pods or delete surplus pods; return the first error, if any."""
+    diff = found.count(ACTIVE) - (rs.spec.replicas or 0)
+    if diff == 0:
+        return None
+    if abs(diff) > rsc.burst_replicas:
+        text = f"{abs(diff)} pods to create or delete, at most {rsc.burst_replicas} per sync"
+        decide(rsc, object_key(rs), "burst", object_key(rs), text)
+    if diff < 0:
+        return await create_missing(rsc, rs, min(-diff, rsc.burst_replicas))
+    active = found.pods
+    if active is None:
+        pods = filter_pods_by_owner(rsc.pods.indexer, rs, orphans=False)
+        active = filter_active_pods(pods)
+    return await delete_surplus(rsc, rs, active, min(diff, rsc.burst_replicas))
+
+
 # %% book/kubernetes/09_replicaset_in_depth.ipynb#29698f66
 async def create_missing(rsc: ReplicaSetController[W], rs: W, count: int) -> Exception | None:
     """Create ``count`` pods with slow start; return the first error, if any."""
@@ -122,21 +140,3 @@ def get_indirectly_related_pods(rsc: ReplicaSetController[W], rs: W) -> list[Pod
             selector = rsc.kind.selector(sibling)
             related |= matching(rsc.pods.indexer, sibling.metadata.namespace, selector)
     return [*related.values()]
-
-
-# %% book/kubernetes/09_replicaset_in_depth.ipynb#d31eb2d6
-async def manage_replicas(rsc: ReplicaSetController[W], rs: W, found: Found) -> Exception | None:
-    """Create missing pods or delete surplus pods; return the first error, if any."""
-    diff = found.count(ACTIVE) - (rs.spec.replicas or 0)
-    if diff == 0:
-        return None
-    if abs(diff) > rsc.burst_replicas:
-        text = f"{abs(diff)} pods to create or delete, at most {rsc.burst_replicas} per sync"
-        decide(rsc, object_key(rs), "burst", object_key(rs), text)
-    if diff < 0:
-        return await create_missing(rsc, rs, min(-diff, rsc.burst_replicas))
-    active = found.pods
-    if active is None:
-        pods = filter_pods_by_owner(rsc.pods.indexer, rs, orphans=False)
-        active = filter_active_pods(pods)
-    return await delete_surplus(rsc, rs, active, min(diff, rsc.burst_replicas))
