@@ -9,12 +9,26 @@ from kcm_lite._workbook.cells import NOTEBOOKS
 from tests.notebook.support import execute, printed, read, solve_exercises, tagged
 from tests.workbook.support import released_notebooks
 
+# The released solutions of these exercises were wrong, so the feedback must say what has changed.
+OUTDATED = {
+    "options-exercise-select": (
+        "the first entry that names a controller",
+        "has since been corrected",
+    ),
+    "expectations-exercise-named": ("has finished", "has since been tightened"),
+    "closing-check": ("The cache was stale", "has since been tightened"),
+}
+
 
 def run(notebook, folder):
     solve_exercises(notebook)
     execute(notebook, cwd=folder, skip_cells_with_tag="none")
-    exercises = [printed(cell) for cell in tagged(notebook, "exercise")]
-    assert exercises and all(text.startswith("Passed") for text in exercises), exercises
+    exercises = {cell.id: " ".join(printed(cell).split()) for cell in tagged(notebook, "exercise")}
+    assert exercises
+    for name, text in exercises.items():
+        assert text.startswith("Not yet" if name in OUTDATED else "Passed"), text
+        assert all(part in text for part in OUTDATED.get(name, ())), text
+        assert "Traceback" not in text, text
 
 
 @pytest.mark.parametrize("name", NOTEBOOKS[:6])

@@ -42,7 +42,8 @@ def answer(value, known):
     entries = value.split(",")
     if unknown := [e for e in entries if e != "*" and e.removeprefix("-") not in known]:
         raise ValueError(f"unknown: {unknown}")
-    return [n for n in known if f"-{n}" not in entries and (n in entries or "*" in entries)]
+    first = {e.removeprefix("-"): e in known for e in reversed(entries)}
+    return [n for n in known if first.get(n, "*" in entries)]
 """,
     "throttle_time": """
 def answer(requests, qps, burst, idle):
@@ -98,14 +99,14 @@ def answer(sizes, total):
     "named_pods": """
 async def answer(controller, key):
     rs = controller.cache.get(key)
-    if rs is None:
+    if rs is None or is_terminating(rs):
         return
     names = [f"{rs['metadata']['name']}-{i}" for i in range(rs["spec"]["replicas"])]
-    pods = {p["metadata"]["name"]: p for p in children(controller, "Pod", key)}
+    pods = {p["metadata"]["name"]: p for p in await claim(controller, rs, "Pod")}
     for name in [n for n in names if n not in pods]:
         with ignoring("AlreadyExists"):
             await controller.client.create("Pod", changed(new_pod(rs), "metadata", name=name))
-    for name in [n for n in pods if n not in names]:
+    for name in [n for n in pods if n not in names or has_finished(pods[n])]:
         with ignoring("NotFound"):
             await controller.client.delete(pods[name])
 """,
@@ -126,7 +127,9 @@ async def sync(controller, key):
     if left > 0:
         return controller.queue.add_after(key, left)
     with ignoring("NotFound"):
-        await controller.client.delete(job)
+        live = await controller.client.get("Job", key)
+        if live["spec"].get("ttlSecondsAfterFinished") == ttl:
+            await controller.client.delete(job)
 
 CONTROLLERS["ttl"] = lambda client, informers: Controller(client, informers, "Job", sync)
 answer = run
@@ -151,11 +154,45 @@ REQUEUE = "controller.queue.add_after(key, left)"
 UPDATE = 'client.update(changed(lease, "spec", holderIdentity=""))'
 SERVICES = 'controller.informers["Service"].cache'
 EXPIRY = 'parse_time(final["lastTransitionTime"])'
+HOLDS = 'lease["spec"].get("holderIdentity") == client.connection.identity'
+GENERATION = 'a["generation"] != b["generation"]'
+FIRST = 'first.get(n, "*" in entries)'
+PREVIOUS = "sorted(sets, key=revision)[-2]"
+CLAIM = 'await claim(controller, rs, "Pod")'
+ALL_PODS = 'controller.informers["Pod"].cache.values()'
+NEARBY = f'[p for p in {ALL_PODS} if p["metadata"]["namespace"] == rs["metadata"]["namespace"]'
+SURPLUS = "[n for n in pods if n not in names or has_finished(pods[n])]"
+FINAL = 'condition(job, "Complete") or condition(job, "Failed")'
+CONDITIONS = 'job["status"].get("conditions", [{}])'
+UNCHANGED = 'live["spec"].get("ttlSecondsAfterFinished") == ttl'
+DELETE = "await controller.client.delete(job)"
+RECHECK = f"""live = await controller.client.get("Job", key)
+        if {UNCHANGED}:
+            {DELETE}"""
+SEND_DELETE = 'await controller.client.send("DELETE", path_of("Job", key)'
+SAME = '"preconditions": {f: job["metadata"][f] for f in ("uid", "resourceVersion")}'
+
+
+def hiding(errors):
+    return f'with __import__("contextlib").suppress({errors})'
+
 
 # Each variant replaces some text of the solution. One without a diagnosis is also correct.
 VARIANTS = {
     "needs_sync": [
         ('a["generation"] != b["generation"]', 'old["spec"] != new["spec"]', None),
+        (GENERATION, GENERATION.replace("!=", "<"), None),
+        (GENERATION, 'old["spec"]["replicas"] != new["spec"]["replicas"]', "any field"),
+        (
+            GENERATION,
+            'any(old["spec"][f] != new["spec"][f] for f in ("replicas", "template"))',
+            "any field",
+        ),
+        (GENERATION, 'a["generation"] + 1 == b["generation"]', "any field"),
+        ("    a, b", '    if old["status"] != new["status"]: return False\n    a, b', "combine"),
+        ("    a, b", "    if is_terminating(old): return False\n    a, b", "also apply"),
+        (" or began", ' or began or a.get("finalizers") != b.get("finalizers")', "Other metadata"),
+        ('"uid"', '"creationTimestamp"', "UIDs"),
         ('a["uid"] != b["uid"] or ', "", "UIDs"),
         (" or began", "", "deletionTimestamp"),
         (" and not is_terminating(old)", "", "began earlier"),
@@ -165,7 +202,30 @@ VARIANTS = {
         ('a["uid"]', 'a.pop("uid")', "modified its argument `old`"),
     ],
     "release_lease": [
-        (UPDATE, UPDATE.replace('""', '"", leaseDurationSeconds=1'), None),
+        (UPDATE, UPDATE.replace('""', '"", leaseDurationSeconds=1'), "leaseDurationSeconds"),
+        (
+            f"await {UPDATE}",
+            'lease["spec"]["holderIdentity"] = ""; await client.update(lease)',
+            None,
+        ),
+        (
+            f"await {UPDATE}",
+            f"try: await {UPDATE}\n"
+            "            except APIError as error:\n"
+            '                if error.reason != "Conflict": raise\n'
+            "                await answer(client)",
+            None,
+        ),
+        (UPDATE, 'client.update(lease | {"spec": {"holderIdentity": ""}})', "rest of the spec"),
+        ('Identity=""', "Identity=None", "set spec.holderIdentity"),
+        ('with ignoring("NotFound")', hiding("Exception"), "hid the InternalError"),
+        ('with ignoring("NotFound")', hiding("APIError"), "hid the InternalError"),
+        ('with ignoring("NotFound")', hiding("OSError") + ', ignoring("NotFound")', "hid the Conn"),
+        ('"NotFound")', '"NotFound"), ignoring("Conflict")', "hid the Conflict"),
+        (f"await {UPDATE}", f"{hiding('APIError')}: await {UPDATE}", "hid the InternalError"),
+        ('Identity") ==', 'Identity", "?") in', "only if"),
+        (HOLDS, 'client.connection.identity in lease["spec"].get("holderIdentity", "")', "only if"),
+        ('.get("holderIdentity")', '["holderIdentity"]', "can lack"),
         ("== client.connection.identity", "", "only if"),
         ("client.connection.identity", '"user"', "set spec.holderIdentity"),
         ('"NotFound"', '"Conflict"', "missing Lease"),
@@ -181,11 +241,20 @@ VARIANTS = {
         ("{unknown}", "{[e.lstrip('-') for e in unknown]}; choose from {known}", None),
         ("{unknown}", "{unknown[0]}", "every unknown entry"),
         ('raise ValueError(f"unknown: {unknown}")', "pass", "raise a ValueError"),
+        ("{unknown}", "{unknown}; did you mean {[n for n in known if n + 's' in unknown]}?", None),
+        ("{unknown}", "{value}", "which is valid"),
+        ("{unknown}", "{entries}; choose from {known}", "which is valid"),
         ('removeprefix("-")', 'replace("-", "")', "leading '-'"),
-        ('f"-{n}" not in entries and ', "", "disables"),
-        (' and (n in entries or "*" in entries)', "", "Without '*'"),
+        ('removeprefix("-") not in known', 'removeprefix("-") not in str(known)', "ValueError"),
+        (FIRST, 'f"-{n}" not in entries and (n in entries or "*" in entries)', "been corrected"),
+        (FIRST, 'n in entries or ("*" in entries and f"-{n}" not in entries)', "earlier '-name'"),
+        ("reversed(entries)", "entries", "A later entry"),
+        (FIRST, 'n in entries or "*" in entries', "disables"),
+        (FIRST, 'next((e[0] != "-" for e in entries if e in (n, f"-{n}", "*")), False)', "only to"),
+        ('"*" in entries)', "True)", "Without '*'"),
+        ('"*" in entries)', 'entries[0] == "*")', "'*' enables"),
         ("n in known if", "n in sorted(known) if", "order of `known`"),
-        ("(n in entries", "(n in value", "whole names"),
+        ('"*" in entries)', '"*" in entries or n in value)', "whole names"),
     ],
     "throttle_time": [
         (
@@ -204,6 +273,7 @@ VARIANTS = {
         ("min(missing, 500)", "missing", "at most 500"),
         ("return batch - room", "return remaining - room", "stops after"),
         ("return batch - room", "return batch", "fit in the quota"),
+        ("min(missing, 500)", "min(missing, 501)", "at most 500"),
         ("return batch - room", "return 1", "concurrently"),
         ("min(batch, remaining)", "batch", "still missing"),
     ],
@@ -211,6 +281,13 @@ VARIANTS = {
         ("min(left,", "min(left[::-1],", None),
         ("return chosen", "return chosen[::-1]", None),
         ("is_ready(p), ", "0, ", "not ready first"),
+        ("is_ready(p), ", 'p["status"]["phase"] == "Running", ', "not ready first"),
+        ("is_ready(p), ", 'condition(p, "Ready").get("status", "False") != "False", ', "not ready"),
+        (
+            "is_ready(p), ",
+            'any(c["status"] == "True" for c in p["status"].get("conditions", [])), ',
+            "not ready first",
+        ),
         ("for p in left]", "for p in pods]", "Count again"),
         ("list(pods)", "pods", "modified its argument `pods`"),
         ("left.remove(pod)", "pass", "different pods"),
@@ -225,6 +302,7 @@ VARIANTS = {
     "next_indexes": [
         ("is_active(p)", "not (has_finished(p) or is_terminating(p))", None),
         ("is_active(p)", "not has_finished(p)", "terminating"),
+        ('== "Succeeded"', '== "Succeeded" and not is_terminating(p)', "even if it is terminating"),
         ("active + done", "active", "succeeded pod is complete"),
         ('== "Succeeded"', 'in ("Succeeded", "Failed")', "failed pod"),
         (" - len(active)", "", "count toward"),
@@ -236,6 +314,24 @@ VARIANTS = {
         ("key=revision", "key=lambda rs: str(revision(rs))", "as numbers"),
         ("key=revision", 'key=lambda rs: rs["metadata"]["creationTimestamp"]', "Sort by revision"),
         ("sorted(sets, key=revision)", "sets", "Sort by revision"),
+        (
+            PREVIOUS,
+            "max((s for s in sets if revision(s) < revision(deployment)), key=revision)",
+            None,
+        ),
+        (PREVIOUS, 'max((s for s in sets if not s["spec"]["replicas"]), key=revision)', "stuck"),
+        (
+            "template_of(rs)",
+            '{"metadata": {"labels": template_of(rs)["metadata"]["labels"]}, '
+            '"spec": {"containers": template_of(rs)["spec"]["containers"]}}',
+            "whole template",
+        ),
+        (
+            "template_of(rs)",
+            '{k: v | template_of(rs)[k] for k, v in deployment["spec"]["template"].items()}',
+            "whole template",
+        ),
+        ("template_of(rs)", 'template_of(rs), replicas=rs["spec"]["replicas"]', "leave the rest"),
         ("template_of(rs)", 'rs["spec"]["template"]', "pod-template-hash"),
         ('raise LookupError("no previous revision")', "return deployment", "raise LookupError"),
         (
@@ -257,14 +353,51 @@ VARIANTS = {
     ],
     "named_pods": [
         ("[n for n in names if n not in pods]", "names", None),
+        ("if n not in pods]", "if n not in pods or not is_active(pods[n])]", None),
+        (
+            "    for name in [n for n in names",
+            "    for name in [n for n in names if n in pods and has_finished(pods[n])]:\n"
+            '        with ignoring("NotFound"), ignoring("Conflict"):\n'
+            "            await controller.client.delete(pods.pop(name))\n"
+            "    for name in [n for n in names",
+            None,
+        ),
         ('"AlreadyExists"', '"Other"', 'ignoring("AlreadyExists")'),
         ('"NotFound"', '"Other"', 'ignoring("NotFound")'),
         (", name=name", "", "Set metadata.name"),
         ("name=name", "name=name, ownerReferences=[]", "owner reference"),
         ("-{i}", "-{i + 1}", "your sync created"),
         ("[n for n in names if n not in pods]", "names[len(pods):]", "missing"),
-        ("[n for n in pods if n not in names]", "[]", "surplus pods remain"),
-        ("[n for n in pods if n not in names]", "sorted(pods)[len(names):]", "which is desired"),
+        (SURPLUS, "[]", "surplus pods remain"),
+        ("n not in names or", "n in sorted(pods)[len(names):] or", "which is desired"),
+        (SURPLUS, f"[n for n in {SURPLUS} if not is_terminating(pods[n])]", None),
+        ("n not in names or", 'int(n.rpartition("-")[2]) >= len(names) or', None),
+        ("has_finished(pods[n])", "not is_active(pods[n])", None),
+        ('"NotFound")', '"NotFound"), ignoring("Conflict")', None),
+        (" or has_finished(pods[n])", "", "not replaced"),
+        ("has_finished(pods[n])", 'pods[n]["status"]["phase"] == "Failed"', "not replaced"),
+        ("has_finished(pods[n])", "not is_ready(pods[n])", "has not finished"),
+        (" or is_terminating(rs)", "", "is terminating"),
+        (
+            " or is_terminating(rs):\n        return",
+            ':\n        return\n    if is_terminating(rs): rs = changed(rs, "spec", replicas=0)',
+            "is terminating",
+        ),
+        ('with ignoring("AlreadyExists")', hiding("APIError"), "only the errors that you expect"),
+        (CLAIM, 'children(controller, "Pod", key)', "a Job with the same name"),
+        (CLAIM, ALL_PODS, "selector does not match"),
+        (CLAIM, f"[p for p in {ALL_PODS} if selects(rs, p)]", "a Job with the same name"),
+        (CLAIM, f"[p for p in {ALL_PODS} if is_owned_by(p, rs)]", "Adopt orphans"),
+        (
+            CLAIM,
+            f'{NEARBY} and selects(rs, p) and controller_of(p).get("kind") != "Job"]',
+            "checks the owner's UID",
+        ),
+        (
+            CLAIM,
+            f"{NEARBY} and selects(rs, p) and (is_owned_by(p, rs) or not controller_of(p))]",
+            "Adopt orphans",
+        ),
         ("cache.get(key)", "cache[key]", "KeyError"),
         ("    names =", "    controller.queue.add(key)\n    names =", "busy loop"),
         ("    names =", '    rs["spec"]["x"] = 1\n    names =', "modified the cached"),
@@ -278,7 +411,29 @@ VARIANTS = {
         ("all(", "any(", "Every written kind"),
     ],
     "ttl_controller": [
-        ("key, left)", "key, min(left + 1, 60))", None),
+        ("key, left)", "key, min(left + 1, 3600))", None),
+        (
+            UNCHANGED,
+            'live["metadata"]["resourceVersion"] == job["metadata"]["resourceVersion"]',
+            None,
+        ),
+        (RECHECK, f'{SEND_DELETE}, {{{SAME}, "propagationPolicy": "Background"}})', None),
+        (RECHECK, f'{SEND_DELETE}, {{{SAME}, "propagationPolicy": "Foreground"}})', None),
+        (RECHECK, f"{SEND_DELETE}, {{{SAME}}})", "its pod remains"),
+        (DELETE, f"{SEND_DELETE})", "its pod remains"),
+        (RECHECK, DELETE, "cache was stale"),
+        (RECHECK, f"await asyncio.sleep(1); key in controller.cache and {DELETE}", "was stale"),
+        (UNCHANGED, '"ttlSecondsAfterFinished" in live["spec"]', "cache was stale"),
+        (UNCHANGED, UNCHANGED.replace('")', '", ttl)'), "cache was stale"),
+        ("delete(job)", "delete(live)", "same name"),
+        ('with ignoring("NotFound")', hiding("APIError"), "only the errors that you expect"),
+        ('"Failed"', '"FailureTarget"', "only FailureTarget"),
+        (FINAL, f"{CONDITIONS}[0]", "by its type"),
+        (FINAL, f"{CONDITIONS}[-1]", "by its type"),
+        (EXPIRY, EXPIRY.replace("final", f"{CONDITIONS}[0]"), "need not be the first"),
+        ("key, left)", "key, min(left, 5))", "polling"),
+        ("key, left)", "key, min(left, 60))", "polling"),
+        ("not final:\n        return", f"not final:\n        return {REQUEUE[:-5]}30)", "polling"),
         ("    ttl, now", '    job = await controller.client.get("Job", key)\n    ttl, now', None),
         ('["ttl"]', '["ttl-after-finished"]', None),
         ('["ttl"]', '["cleanup"]', 'no "ttl-after-finished" entry'),

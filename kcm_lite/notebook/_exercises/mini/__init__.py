@@ -1,10 +1,10 @@
 """Checks for the exercises of the chapters that build `kcm_lite.mini`."""
 
-from kcm_lite.notebook._exercises.mini import objects, operator, simulated, values
+from kcm_lite.notebook._exercises.mini import lease, named_pods, objects, operator, ttl, values
 
 EXERCISES = {
     "needs_sync": objects.check_needs_sync,
-    "release_lease": simulated.check_release_lease,
+    "release_lease": lease.check_release_lease,
     "select_controllers": values.check_select_controllers,
     "throttle_time": values.check_throttle_time,
     "rejected_requests": values.check_rejected_requests,
@@ -13,8 +13,8 @@ EXERCISES = {
     "next_indexes": objects.check_next_indexes,
     "undo": objects.check_undo,
     "scale_proportionally": values.check_scale_proportionally,
-    "named_pods": simulated.check_named_pods,
+    "named_pods": named_pods.check_named_pods,
     "cache_is_current": values.check_cache_is_current,
-    "ttl_controller": simulated.check_ttl_controller,
+    "ttl_controller": ttl.check_ttl_controller,
     "website_service": operator.check_website_service,
 }

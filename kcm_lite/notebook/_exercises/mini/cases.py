@@ -28,7 +28,7 @@ class Case(NamedTuple):
         args: The arguments.
         expected: A correct result, or the exception to raise.
         hint: The rule to state if no other diagnosis fits.
-        mistakes: For each diagnosis, the wrong result that it explains.
+        mistakes: For each diagnosis, the wrong result that it explains, or a test for it.
         text: Describes arguments that are too long to print.
         judge: Replaces the comparison with ``expected``. It returns a diagnosis or "".
     """
@@ -96,7 +96,7 @@ def _diagnose(case: Case, actual: Any) -> list[str]:
     elif _kind(actual) != _kind(case.expected):
         return [f"your function must return {_kind(case.expected)}."]
     elif not case.judge and not _same(actual, case.expected):
-        known = [text for text, wrong in (case.mistakes or {}).items() if _same(actual, wrong)]
+        known = [text for text, wrong in (case.mistakes or {}).items() if _fits(actual, wrong)]
         return [f"the result is wrong. {text}" for text in known or [case.hint]]
     return [diagnosis] if case.judge and (diagnosis := case.judge(actual)) else []
 
@@ -104,6 +104,13 @@ def _diagnose(case: Case, actual: Any) -> list[str]:
 def _kind(value: object) -> str:
     kinds = (bool, "True or False"), (int | float, "a number"), (list, "a list"), (dict, "a dict")
     return next((text for kind, text in kinds if isinstance(value, kind)), "")
+
+
+def _fits(actual: Any, wrong: Any) -> bool:
+    try:
+        return bool(wrong(actual)) if callable(wrong) else _same(actual, wrong)
+    except (LookupError, TypeError):  # the result does not have the expected structure
+        return False
 
 
 def _same(actual: Any, other: Any) -> bool:

@@ -2,8 +2,8 @@
 
 import inspect
 from collections import Counter
-from collections.abc import Callable
-from contextlib import closing
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
 from copy import deepcopy
 from functools import partial
 from typing import Any
@@ -23,6 +23,7 @@ from kcm_lite.sim import Sandbox
 
 FLAGS = "--leader-elect=false", "--kube-api-qps=1000"
 BUSY = "Sync only after a watch event, or at a known time with `queue.add_after`."
+TIGHTENED = "If your notebook's task does not ask for this, the exercise has since been tightened."
 
 
 def lookup(name: str) -> Any:
@@ -51,6 +52,15 @@ def _check(simulate: Callable[[Answer], None], success: str, function: Answer) -
     except Exception as error:
         return explain_error(error)
     return Feedback(True, success)
+
+
+@contextmanager
+def tightened() -> Iterator[None]:
+    """Mark the checks that a reader's stored copy of the notebook may not ask for."""
+    try:
+        yield
+    except Mistake as mistake:
+        raise Mistake(f"{mistake}\n{TIGHTENED}") from None
 
 
 def new_sandbox(**options: Any) -> closing[Sandbox]:

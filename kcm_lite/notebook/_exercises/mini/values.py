@@ -1,5 +1,9 @@
 """Exercises about numbers and strings."""
 
+import re
+from collections import Counter
+from difflib import get_close_matches
+from functools import partial
 from itertools import accumulate, pairwise
 from random import Random
 from typing import Any
@@ -7,6 +11,8 @@ from typing import Any
 from kcm_lite.notebook._exercises.mini.cases import Case, random_cases
 
 CONTROLLERS = ["job", "cronjob", "replicaset", "ttl", "ttl-after-finished", "node-ipam", "pod-gc"]
+UNKNOWN = ["jobs", "replica-set", "hpa", "ipam", "ttl-after"]
+NAME_THEM = "raise a ValueError that names every unknown entry, with or without a leading '-'."
 
 
 @random_cases("value, known")
@@ -14,27 +20,55 @@ def check_select_controllers(random: Random, size: int) -> Case:
     """Parse ``--controllers``."""
     known = random.sample(CONTROLLERS, min(2 + size // 4, len(CONTROLLERS)))
     named = random.sample(known, random.randint(0, len(known)))
-    unknown = random.sample(["jobs", "replica-set", "hpa"], random.choice([0, 0, 0, 0, 1, 2, 3]))
+    named += random.choices(named, k=random.randint(0, 3)) if named and size > 5 else []
+    absent = UNKNOWN + [name for name in CONTROLLERS if name not in known]
+    unknown = random.sample(absent, random.choice([0, 0, 0, 0, 0, 1, 2, 3]))
     entries = [random.choice(["", "-"]) + name for name in named + unknown]
-    entries += ["*"] if not entries or random.random() < 0.5 else []
-    entries += random.sample(entries, random.random() < 0.2)
+    entries += ["*"] * random.choice([0, 0, 0, 1, 1, 2] if entries else [1])
     random.shuffle(entries)
     args = ",".join(entries), known
     if unknown:
-        hint = "raise a ValueError that names every unknown entry, with or without a leading '-'."
         error = ValueError(f"unknown controllers: {', '.join(unknown)}")
-        return Case(
-            args, error, hint, judge=lambda e: "" if all(n in str(e) for n in unknown) else hint
-        )
-    allowed = [name for name in known if f"-{name}" not in entries]
-    expected = [name for name in allowed if name in entries or "*" in entries]
+        return Case(args, error, NAME_THEM, judge=partial(_judge_error, known, named, unknown))
+
+    def select(order: list[str], default: bool = "*" in entries) -> list[str]:
+        first = {entry.removeprefix("-"): entry in known for entry in reversed(order)}
+        return [name for name in known if first.get(name, default)]
+
+    expected, rule = select(entries), "the first entry that names a controller decides"
+    corrected = (
+        f"In Kubernetes, {rule}, so 'job,-job' enables job. If your notebook says that '-name' "
+        "disables a controller wherever it appears, the exercise has since been corrected."
+    )
+    before_star = entries[: entries.index("*")] if "*" in entries else entries
     mistakes = {
-        "'-name' disables a controller wherever it appears, even before '*'.": known,
-        "Without '*', only the controllers that are named are enabled.": allowed,
-        "Return each name once, in the order of `known`.": [e for e in entries if e in expected],
+        corrected: select(sorted(entries, key=lambda entry: entry in known)),
+        f"A later entry does not override an earlier one: {rule}.": select(entries[::-1]),
+        f"A name does not override an earlier '-name': {rule}.": select(
+            sorted(entries, key=lambda entry: entry not in known)
+        ),
+        "'-name' disables a controller, even if there is a '*'.": select(
+            [entry for entry in entries if entry in known]
+        ),
+        "'*' applies only to the controllers that no entry names, even later.": select(before_star),
+        "Without '*', only the controllers that are named are enabled.": select(entries, True),
+        "'*' enables each controller that no entry names.": select(entries, False),
+        "Return each name once, in the order of `known`.": lambda got: set(got) == set(expected),
     }
     hint = "Compare whole names, and keep the order of `known`. Only a leading '-' disables."
     return Case(args, expected, hint, mistakes)
+
+
+def _judge_error(known: list[str], named: list[str], unknown: list[str], error: Exception) -> str:
+    words = Counter(word.strip("-") for word in re.findall(r"[\w-]+", str(error)))
+    if not all(words[name] for name in unknown):
+        return NAME_THEM
+    # A message may list all available controllers, or suggest one in place of a typo.
+    listed = min(words[name] for name in known)
+    suggested = [match for name in unknown for match in get_close_matches(name, known, cutoff=0.4)]
+    if valid := [name for name in named if words[name] > listed and name not in suggested]:
+        return f"the error names {valid[0]}, which is valid. Name only the unknown entries."
+    return ""
 
 
 def throttle_time(requests: int, qps: float, tokens: float) -> float:
@@ -74,6 +108,8 @@ def check_rejected_requests(random: Random, size: int) -> Case:
     """Predict the cost of slow start under a quota."""
     missing = random.randint(0, 4 + size * size * 2)
     room = random.choice([random.randint(0, missing + 2), 2 ** random.randint(0, size // 3) - 1])
+    if random.random() < 0.2:  # uniform values rarely hit the limits
+        room = max(min(missing, 500) + random.randint(-2, 1), 0)
     batch = 2 ** ((room + 1).bit_length() - 1)
     last = min(batch, min(missing, 500) - (batch - 1))
     mistakes = {
@@ -84,6 +120,7 @@ def check_rejected_requests(random: Random, size: int) -> Case:
         "A batch is sent concurrently, so several of its requests can be rejected.": 1,
     }
     hint = "The batches have 1, 2, 4, ... requests. Find the first one that exceeds the quota."
+    hint += " One call creates at most 500 pods." * (missing > 500)
     return Case((missing, room), rejected_requests(missing, room), hint, mistakes)
 
 
