@@ -5,6 +5,7 @@
 - ``cells``: the badge of exported cells; plotly figures and Explorers as HTML
 - ``folding``: which code is folded, and the labels of the folds
 - ``part_one``: the badges and controls of the first part's cells
+- ``finished_files``: the listings at the end of its chapters
 - ``opening``: a copy of a chapter's main Explorer at the top of its page
 - ``moved``: old addresses of pages
 - ``navigation``: the list of pages in the sidebar
@@ -37,6 +38,7 @@ import kcm_lite
 from kcm_book import (
     cells,
     execute,
+    finished_files,
     folding,
     light,
     live,
@@ -129,6 +131,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_post_transform(opening.RepeatOpening)
     app.add_post_transform(folding.FoldCode)
     app.add_post_transform(part_one.MarkChapter)
+    app.add_post_transform(finished_files.ShowFinishedFiles)
     app.add_post_transform(cells.ExportBadge)
     app.add_post_transform(cells.BreakLongNames)
     app.add_html_math_renderer("kcm_mathml", (mathml.inline, None), (mathml.block, None))

@@ -11,11 +11,14 @@ from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
+import msgspec
+
 from kcm_book import in_cell
 from kcm_lite._workbook.cells import Cell, CellError, read_cells
 from kcm_lite._workbook.edits import edited_cells, merged_drafts, with_drafts
 from kcm_lite._workbook.examples import prerequisites
 from kcm_lite.notebook._chapters import download, figures, package
+from kcm_lite.notebook._steps import show as steps
 from kcm_lite.sim._sandbox import closing_sandboxes
 
 book = cache(read_cells)
@@ -30,6 +33,7 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
             and ``settings`` has a widget's choices by control label.
         send: Receives each item of output, as in `in_cell.run`. An item can also have ``file`` and
             ``content`` (in Base64), and a widget's figure comes with ``question`` and ``controls``.
+            An item with ``steps`` has a run for the player.
             An item with ``merged`` has drafts that now include the book's later changes.
     """
     asked, output = json.loads(request), in_cell.Output(send)
@@ -77,18 +81,19 @@ async def _run_cell(cells: Sequence[Cell], position: int, namespace: dict[str, A
 def _on_site(
     output: in_cell.Output, cells: list[Cell], settings: Mapping[str, str]
 ) -> Iterator[None]:
-    """Send widgets and downloads to the page."""
+    """Send widgets, steps and downloads to the page."""
 
     def offer(path: Path) -> None:
         output.emit(file=path.name, content=base64.b64encode(path.read_bytes()).decode())
 
-    before = figures.renderer, download.reader_cells, download.offer
+    before = figures.renderer, steps.renderer, download.reader_cells, download.offer
     figures.renderer = partial(_show_widget, output, settings)
+    steps.renderer = lambda run: output.emit(steps=msgspec.to_builtins(run))
     download.reader_cells, download.offer = cells.copy, offer
     try:
         yield
     finally:
-        figures.renderer, download.reader_cells, download.offer = before
+        figures.renderer, steps.renderer, download.reader_cells, download.offer = before
 
 
 def _show_widget(

@@ -18,6 +18,9 @@ from kcm_lite._workbook.cells import NOTEBOOKS, Cell, read_cells
 from kcm_lite._workbook.edits import header, replacements
 from kcm_lite._workbook.modules import Statement
 from kcm_lite.notebook._chapters import wheel
+from kcm_lite.notebook._steps.show import LABEL
+from kcm_lite.viz.film.beats import Beat, Run
+from kcm_lite.viz.film.page import Film
 
 PAGES = tuple(f"book/{name}" for name in NOTEBOOKS)
 SCRIPTS = [
@@ -53,6 +56,9 @@ def pack(source: Path, target: Path) -> None:
             archive.writestr(f"kcm_lite/chapters/{name}.ipynb", json.dumps({"cells": content}))
         for name in wheel.LICENSES:
             archive.writestr(f"kcm_lite/{name}", wheel.license_text(name))
+    # After a run, the page fills this player with the data of the reader's steps.
+    player = Film([Run("steps", "", [], [Beat(0)])], "manager", LABEL)
+    target.with_name("steps.html").write_text(player._repr_html_(), encoding="utf-8")
 
 
 def is_runnable(cell: Cell) -> bool:

@@ -16,6 +16,9 @@ from sphinx import addnodes
 from sphinx.application import Sphinx
 from sphinx.config import Config
 from sphinx.search.en import SearchEnglish
+from sphinx.util.nodes import traverse_parent
+
+from kcm_book import part_one
 
 GLOSSARY = "book/reference/glossary.md"
 ENTRY = re.compile(
@@ -39,6 +42,19 @@ def index_glossary_terms(app: Sphinx, doctree: nodes.document) -> None:
     section.append(addnodes.index(entries=entries))
 
 
+def index_go_names(app: Sphinx, doctree: nodes.document) -> None:
+    """Add an index entry for each Go function that a chapter of the first part links to."""
+    if app.env.docname not in part_one.PAGES:
+        return
+    for link in list(doctree.findall(nodes.reference)):
+        if link.get("refuri", "").endswith(".go"):
+            section = next(iter(traverse_parent(link, nodes.section)))
+            name = link.astext().rpartition(".")[2]
+            if not name[1:].islower():  # Run or Done alone would match other queries
+                entry = ("single", name, section["ids"][0], "main", None)
+                section.append(addnodes.index(entries=[entry]))
+
+
 def use_scorer(app: Sphinx, config: Config) -> None:
     """Replace Sphinx's default weights."""
     config.html_search_scorer = str(Path(__file__).with_name("search_scorer.js"))
@@ -58,3 +74,4 @@ def setup(app: Sphinx) -> None:
     app.add_search_language(English)
     app.connect("config-inited", use_scorer)
     app.connect("doctree-read", index_glossary_terms)
+    app.connect("doctree-read", index_go_names)

@@ -23,6 +23,7 @@ from kcm_lite.notebook._chapters.workloads import workload
 from kcm_lite.notebook._live import modules as _modules
 from kcm_lite.notebook._live.kernel import enable_live_cells
 from kcm_lite.notebook._plots import Plot, plot_steps
+from kcm_lite.notebook._steps.show import step_through
 from kcm_lite.viz.explorer import Control  # noqa: F401 (the chapters import it from here)
 
 __all__ = [
@@ -39,6 +40,7 @@ __all__ = [
     "open_chapter",
     "plot_steps",
     "restore",
+    "step_through",
     "workload",
 ]
 

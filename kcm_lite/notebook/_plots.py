@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from html import escape
 from itertools import cycle
 
+from kcm_lite.notebook._marks import Marks, annotate, label_spans
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz._plotting.parts import Json, bars
 from kcm_lite.viz.figures import COLOURS, SETS, Figure
@@ -43,6 +44,9 @@ class Plot:
         reference: tuple[str, float] | None = None,
         steps: bool = True,
         stacked: int = 0,
+        marks: Marks = (),
+        limits: Mapping[str, float] | None = None,
+        shade: tuple[float, float, str] | None = None,
     ) -> Plot:
         """Plot lines.
 
@@ -55,6 +59,9 @@ class Plot:
             reference: The label and value of a dotted horizontal line.
             steps: Whether a value holds until the next point, or the points are measurements.
             stacked: How many of the first lines to draw as stacked areas. They need the same ``x``.
+            marks: The position and label of each moment to point out.
+            limits: Horizontal lines, by the label that is written on them.
+            shade: The start, end and label of a period to shade, such as an outage.
         """
         figure = _step_figure(series, x, y, reference)
         for line, color in zip(figure["data"], colors, strict=False):
@@ -65,6 +72,7 @@ class Plot:
         for line in [] if steps else figure["data"][: len(series)]:
             line |= {"x": line["x"][:-1], "y": line["y"][:-1], "mode": "lines+markers"}
             line["line"]["shape"] = "linear"
+        annotate(figure, marks, limits or {}, shade)
         return cls(figure, caption)
 
     @classmethod
@@ -75,6 +83,8 @@ class Plot:
         *,
         colors: Mapping[str, str],
         x: str = "seconds",
+        marks: Marks = (),
+        durations: Sequence[str] = (),
     ) -> Plot:
         """Plot periods of time as horizontal bars.
 
@@ -83,6 +93,8 @@ class Plot:
             caption: A sentence that states the finding.
             colors: The color of each state, as in `lines`.
             x: The title of the horizontal axis.
+            marks: The time and label of each moment to point out.
+            durations: The states whose length is written at their bars.
         """
         data, hover = [], "%{base:.2f} to %{x:.2f}"
         for state, color in colors.items():
@@ -92,7 +104,47 @@ class Plot:
         rows = list(dict.fromkeys(escape(row) for row, *_ in spans))
         x_axis = {"title": {"text": escape(x)}, "rangemode": "tozero"}
         y_axis = {"type": "category", "categoryarray": rows[::-1], "automargin": True}
-        return cls(_figure(data, barmode="overlay", xaxis=x_axis, yaxis=y_axis), caption)
+        figure = _figure(data, barmode="overlay", xaxis=x_axis, yaxis=y_axis)
+        annotate(figure, marks)
+        label_spans(figure, [(row, t, end) for row, kind, t, end in spans if kind in durations])
+        return cls(figure, caption)
+
+    @classmethod
+    def bars(
+        cls,
+        series: Mapping[str, Sequence[float]],
+        caption: str,
+        *,
+        labels: Sequence[str],
+        colors: Sequence[str],
+        x: str,
+        y: str,
+    ) -> Plot:
+        """Plot stacked columns, with each value written on its part.
+
+        Args:
+            series: For each part, its value in every column.
+            caption: A sentence that states the finding.
+            labels: The name of each column.
+            colors: The color of each part, as in `lines`.
+            x: The title of the horizontal axis.
+            y: The title of the vertical axis.
+        """
+        data = [
+            {
+                "type": "bar",
+                "name": _text(name),
+                "x": [_text(label) for label in labels],
+                "y": list(values),
+                "text": [f"{value:g}" if value else "" for value in values],
+                "textangle": 0,
+                "marker": {"color": PALETTE[color]},
+            }
+            for (name, values), color in zip(series.items(), colors, strict=True)
+        ]
+        x_axis = {"title": {"text": _text(x)}, "type": "category", "automargin": True}
+        y_axis = {"title": {"text": _text(y)}}
+        return cls(_figure(data, barmode="stack", xaxis=x_axis, yaxis=y_axis), caption)
 
     def show(self) -> None:
         """Display the plot, in a notebook or on the site."""

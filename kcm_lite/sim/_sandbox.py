@@ -173,6 +173,10 @@ class Connection:
     def __init__(self, sandbox: Sandbox, process: Process, identity: str) -> None:
         self.sandbox, self.identity, self._process = sandbox, identity, process
 
+    @property
+    def is_alive(self) -> bool:
+        return self._process.alive
+
     def now(self) -> float:
         return self._process.clock.now().timestamp()
 
@@ -273,9 +277,14 @@ def _failure(error: StatusError) -> Json:
 _running: ContextVar[Connection] = ContextVar("sandbox")
 
 
+def current_connection() -> Connection | None:
+    """Return the connection of the process whose code is running, if any."""
+    return _running.get(None)
+
+
 def _capture(record: logging.LogRecord) -> bool:
     """Keep a simulated manager's messages, and end the run if one reports a bug."""
-    connection = _running.get(None)
+    connection = current_connection()
     if connection is None:
         return True
     sandbox = connection.sandbox

@@ -80,10 +80,10 @@ def test_names_are_unique_because_a_notebook_sees_all_modules():
 
 
 RESULTS = {
-    "startup-loop": r"(web-\w+ +1/1.*\n){3}$",
+    "startup-loop": r"You delete pod a(?s:.*)creates pod d",
     "startup-polling": r"^59\d requests",
-    "startup-eager": r"6 pods",
-    "startup-queued": r"^8 requests, 3 pods",
+    "startup-eager": r"6 pods(?s:.*)Task 2 creates",
+    "startup-queued": r"^4 requests, 3 pods(?s:.*)queued again because it is dirty",
     "startup-toy": r"3 pods",
     "startup-empty-cache": r"^6 pods",
     "startup-synced": r"^3 pods",
@@ -94,11 +94,14 @@ RESULTS = {
     "options-naive": r"0 workers for job(?s:.*)still taken: True",
     "options-problems": r"^(--.*\n){3}$",
     "options-limited": r"200 requests in 8\.5",
+    "options-steps": r" 1\.0\d+ s .* reads(?s:.*) 2\.0\d+ s .* reads",
     "options-serve": r"node-1",
     "replicaset-toy": r"AGE\n(web-.*\n){3}$",
     "replicaset-works": r"AGE\n(api-.*\n){2}(web-.*\n){3}$",
     "replicaset-quota": r"96 in the first sync, 12\d\d in",
     "replicaset-slow-start": r" 3 in the first sync, \d\d in",
+    "replicaset-batches": r"in the batch of 4. After that, a retry costs 1\.",
+    "replicaset-steps": r"You delete pod(?s:.*)creates pod d",
     "replicaset-wrong-pod": r"1/1 +Terminating",
     "replicaset-right-pod": r"0/1 +Terminating",
     "replicaset-orphans": r"^6 pods",
@@ -112,6 +115,7 @@ RESULTS = {
     "job-remembers": r"created=3 succeeded=3",
     "job-crashes": r"update pods: created=2",
     "job-survives": r"^(.*created=1 succeeded=1.*\n){4}$",
+    "job-three-writes-plot": r"UID recorded(?s:.*)no finalizer.*\n.*stops(?s:.*)1 succeeded",
     "job-stuck": r"^2 pods",
     "job-unstuck": r"^0 pods",
     "job-forever": r"^created=5 .*\n$",
@@ -120,7 +124,8 @@ RESULTS = {
     "job-left-alone": r"created=0(?s:.*)spec.completionMode",
     "deployment-why": r"{'app:1': 10}",
     "deployment-downtime": r"took 5 s.* ready pods: 0",
-    "deployment-rolling": r"'app:1': 8(?s:.*)ready pods: 8.* active pods: 13",
+    "deployment-rolling": r"ready pods: 8.* active pods: 13(?s:.*)stuck.* ready pods: 8",
+    "deployment-one": r"Conflict(?s:.*)pod b as ready(?s:.*)for app:1: replicas 0",
     "deployment-overlap": r"gone at 13\..* created at 10\.",
     "deployment-no-overlap": r"gone at 13\.05.* created at 13\.06",
     "deployment-no-undo": r"{'app:1': 10}",
@@ -131,7 +136,9 @@ RESULTS = {
     "deployment-status": r"ReplicaSets: 1(?s:.*)NewReplicaSetAvailable(?s:.*)DeadlineExceeded",
     "expectations-lag": r"^[2-9]\d pods",
     "expectations-idea": r"^10 pods",
-    "expectations-fixed": r"up to 10 pods",
+    "expectations-stale-steps": r"creates pod c(?s:.*)cache receives pod a",
+    "expectations-fixed": r"skips default/web(?s:.*)cache receives pod b",
+    "expectations-fixed-plot": r"with expectations created up to 10 pods",
     "expectations-delete": r"pods: 1 ",
     "expectations-double": r"ran: 1, failures counted: 2",
     "expectations-all-fixed": r"pods: 2 .*\n.*ran: 2, failures counted: 2",
@@ -147,6 +154,7 @@ RESULTS = {
     "operator-settles": r"2/2.*\n2 writes",
     "operator-edit": r"0/0(?s:.*)\nblog\n",
     "operator-repairs": r"2/2(?s:.*)\nblog +True +2",
+    "operator-steps": r"a handler queues default/blog(?s:.*)Deployment blog: replicas 2",
     "operator-restart": r"^4 pods",
     "operator-search": r"1 of \d+ faults(?s:.*)crash after write \d+ \(update ConfigMap/blog\)",
     "operator-survives": r"^No fault changed",
@@ -186,3 +194,15 @@ def test_a_shorter_timeout_has_the_benefit_and_the_cost_that_the_text_describes(
         cell.source = cell.source.replace("TIMEOUT = 300", "TIMEOUT = 10")
     (cell,) = [cell for cell in execute(notebook).cells if cell.id == "expectations-timeout"]
     assert re.search(r"at 11 s\n.* 1[23] created", printed(cell)), printed(cell)
+
+
+@pytest.mark.parametrize("chapter", range(1, 7))
+def test_the_table_of_go_names_lists_the_readers_own_names(chapter):
+    (text,) = [c.source for c in read(NOTEBOOKS[chapter - 1]).cells if "## In the Go" in c.source]
+    rows = re.findall(r"^\| (.*) \| (\[.*) \|$", text, re.MULTILINE)
+    source = "\n".join(cell.source for cell in EXPORTED if cell.chapter <= chapter)
+    assert len(rows) >= 5
+    for ours, theirs in rows:
+        for name in re.findall(r"`(?:\w+\.)?(\w+)`", ours):
+            assert re.search(rf"(def|class) {name}\b|^{name}\b", source, re.MULTILINE), name
+        assert all("/blob/v1.36.2/" in link for link in re.findall(r"\]\((.*?)\)", theirs))

@@ -5,7 +5,6 @@ import subprocess
 import sys
 import zipfile
 from contextlib import contextmanager
-from urllib.parse import urlsplit
 
 import pytest
 from playwright.sync_api import expect
@@ -14,7 +13,7 @@ from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from kcm_lite._workbook.edits import replacements
 from kcm_lite.notebook import workload
 from kcm_lite.notebook._chapters import library
-from tests.support.livecell import Cell
+from tests.support.livecell import Reader
 from tests.support.programs import require, unavailable
 from tests.support.serveprocess import serve
 from tests.workbook.support import released_source
@@ -23,27 +22,6 @@ pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
 ONE_TOO_FEW = "min(count, 500)", "min(count - 1, 500)"
 """An edit to slow start that leaves every ReplicaSet one pod short."""
-
-
-class Reader:
-    def __init__(self, watched):
-        self.page, self.origin = watched.page, watched.origin
-        self.folder = urlsplit(f"{self.origin}book/").path
-        self.notice = self.page.locator(".kcm-edits")
-
-    def open(self, chapter):
-        self.page.goto(f"{self.origin}book/{NOTEBOOKS[chapter - 1]}.html")
-
-    def cell(self, cell_id):
-        return Cell(self.page, {"id": cell_id})
-
-    def edit(self, cell_id, old, new):
-        cell = self.cell(cell_id)
-        if cell.code.is_hidden():
-            cell.root.locator("summary").click()
-        assert old in cell.code.input_value()
-        cell.code.fill(cell.code.input_value().replace(old, new))
-        return cell
 
 
 @pytest.fixture

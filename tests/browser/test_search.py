@@ -31,6 +31,11 @@ PAGES = {
 FIRST = {
     "what is an informer": "1_startup",
     "write my own operator": "8_write_an_operator",
+    "syncReplicaSet": "3_replicaset",
+    "slowStartBatch": "3_replicaset",
+    "manageJob": "4_job",
+    "rolloutRolling": "5_deployment",
+    "SatisfiedExpectations": "6_expectations",
     "OOMKilled": "guides/how_pods_behave",
     "how do I test my operator?": "kubernetes/31_test_your_operator",
     "how does a rolling update work": "5_deployment",

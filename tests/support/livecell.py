@@ -1,5 +1,9 @@
 """Operate a live cell of the site in a browser."""
 
+from urllib.parse import urlsplit
+
+from kcm_lite._workbook.cells import NOTEBOOKS
+
 
 class Cell:
     """A live cell in a page."""
@@ -30,3 +34,26 @@ class Cell:
         return self.result.locator(".kcm-plot[data-drawn]").first.evaluate(
             "(plot) => plot.data.filter((t) => t.line?.shape === 'hv').map((t) => [t.x, t.y])"
         )
+
+
+class Reader:
+    """A reader of the first part."""
+
+    def __init__(self, watched):
+        self.page, self.origin = watched.page, watched.origin
+        self.folder = urlsplit(f"{self.origin}book/").path
+        self.notice = self.page.locator(".kcm-edits")
+
+    def open(self, chapter):
+        self.page.goto(f"{self.origin}book/{NOTEBOOKS[chapter - 1]}.html")
+
+    def cell(self, cell_id):
+        return Cell(self.page, {"id": cell_id})
+
+    def edit(self, cell_id, old, new):
+        cell = self.cell(cell_id)
+        if cell.code.is_hidden():
+            cell.root.locator("summary").click()
+        assert old in cell.code.input_value()
+        cell.code.fill(cell.code.input_value().replace(old, new))
+        return cell

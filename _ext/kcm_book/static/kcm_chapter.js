@@ -31,6 +31,22 @@
   const withLinks = (text) => text.split(/(<chapter [1-8], cell [\w-]+>)/).map((part, i) =>
     (i % 2 ? link(part.slice(1, -1), ...part.match(/(\d), cell (.*)>/).slice(1)) : part));
 
+  // The markup is the site's own. The reader's run is only data, which the player inserts as text.
+  const PLAYER = new URL("live/steps.html", document.currentScript.src);
+  let player;
+  async function showSteps(run, holder) {
+    holder.setAttribute("aria-live", "off"); // the player announces each step itself
+    try {
+      player ??= await (await fetch(PLAYER)).text();
+      const fragment = new Range().createContextualFragment(player);
+      const data = { runs: [run], invite: run.title || run.beats[0].say };
+      fragment.querySelector(".kcm-data").textContent = JSON.stringify(data);
+      holder.append(fragment);
+    } catch {
+      holder.append(make("pre", run.beats.map(({ say }) => say).join("\n")));
+    }
+  }
+
   function store(id, draft) {
     const cell = here.get(id);
     if (!cell) return localStorage.setItem(keyOf(id), JSON.stringify(draft));
@@ -86,6 +102,7 @@
         const unchanged = Object.entries(item.merged).filter(([id]) => isEdited({ id }) && draftOf(id).code === this.#sent[id]);
         return unchanged.forEach(([id, draft]) => store(id, draft));
       }
+      if (item.steps) return showSteps(item.steps, this.result.appendChild(make("div")));
       if (!item.file) return super.show(item);
       const bytes = Uint8Array.from(atob(item.content), (character) => character.charCodeAt(0));
       const href = URL.createObjectURL(new Blob([bytes], { type: "application/octet-stream" }));

@@ -31,12 +31,24 @@
     return indent;
   }
 
+  const CONTEXT = 1; // unchanged lines that stay visible next to a change
+  const SHORTEST_FOLD = 4;
+
+  // Returns the first line and the length of each run of lines that can be folded.
+  function foldsOf(lines, changed) {
+    const stays = (line, i) => /^\s*(async def|def|class) /.test(line) || changed.slice(Math.max(i - CONTEXT, 0), i + CONTEXT + 1).includes(true);
+    const runs = lines.map((line, i) => (stays(line, i) ? " " : "x")).join("").matchAll(new RegExp(`x{${SHORTEST_FOLD},}`, "g"));
+    return [...runs].map((run) => [run.index, run[0].length]);
+  }
+
   window.KcmEditor = class {
     field = document.createElement("textarea");
     #gutter = document.createElement("div");
     #lines;
     #findChanges;
     #pre;
+    #root;
+    #folds = [];
     #firstLine;
     #prism;
     #loading;
@@ -53,6 +65,7 @@
 
       const [root, scroller, layers] = ["kcm-editor", "kcm-editor-scroller", "kcm-editor-layers"]
         .map((className) => Object.assign(document.createElement("div"), { className }));
+      this.#root = root;
       this.#gutter.className = "kcm-editor-gutter";
       for (const node of [pre, this.#gutter]) node.setAttribute("aria-hidden", "true");
       pre.replaceWith(root);
@@ -64,7 +77,11 @@
 
       field.addEventListener("input", () => this.#paint());
       field.addEventListener("keydown", (event) => this.#onKey(event));
-      field.addEventListener("focus", () => this.#loadHighlighter());
+      field.addEventListener("focus", () => {
+        this.#unfold();
+        this.#loadHighlighter();
+      });
+      addEventListener("beforeprint", () => this.#unfold());
       pre.addEventListener("click", (event) => this.#editAt(event));
       field.addEventListener("pointerdown", () => { this.#tabIndents = true; });
       field.addEventListener("blur", () => { this.#tabIndents = false; });
@@ -72,14 +89,35 @@
 
     // Sets the text without taking the focus or firing an input event.
     load(text) {
+      this.#unfold();
       this.field.value = text;
       this.#paint();
       this.#loadHighlighter();
     }
 
     // Marks lines from now on. `find` takes the lines, and returns for each whether it has changed.
+    // Long runs of unchanged lines are folded until the editor gets the focus or another text.
     markChanges(find) {
       this.#findChanges = find;
+      const lines = this.field.value.split("\n");
+      this.#folds = foldsOf(lines, find(lines));
+      for (const [first, length] of this.#folds) {
+        // The label is an attribute, so that the block's text stays the same as the code.
+        const label = Object.assign(document.createElement("span"), { className: "kcm-fold" });
+        label.dataset.text = `⋯ ${length} unchanged lines`;
+        this.#lines[first].before(label);
+        for (const line of this.#lines.slice(first, first + length)) line.classList.add("kcm-folded");
+      }
+      this.#root.classList.toggle("kcm-has-folds", this.#folds.length > 0);
+      this.#numberLines();
+    }
+
+    #unfold() {
+      if (!this.#folds.length) return;
+      this.#folds = [];
+      this.#root.classList.remove("kcm-has-folds");
+      for (const label of this.#pre.querySelectorAll(".kcm-fold")) label.hidden = true;
+      for (const line of this.#lines) line.classList.remove("kcm-folded");
       this.#numberLines();
     }
 
@@ -90,8 +128,9 @@
     }
 
     // On a phone, the block has hanging indents until it has the focus. A <textarea> cannot have
-    // them, so it would put the caret in the wrong place.
+    // them, nor folds, so it would put the caret in the wrong place.
     #editAt({ clientX: x, clientY: y, target }) {
+      if (target.matches(".kcm-fold")) return this.#unfold();
       const caret = document.caretPositionFromPoint?.(x, y) ?? document.caretRangeFromPoint(x, y);
       const before = new Range();
       before.setStart(this.#pre, 0);
@@ -132,7 +171,9 @@
       const lines = this.field.value.split("\n");
       const changed = this.#findChanges?.(lines);
       const numbers = lines.map((_, i) => this.#firstLine + i);
-      this.#gutter.textContent = numbers.map((n, i) => (changed ? `${n} ${changed[i] ? "+" : " "}` : n)).join("\n");
+      const labels = numbers.map((n, i) => (changed ? `${n} ${changed[i] ? "+" : " "}` : n));
+      for (const [first, length] of [...this.#folds].reverse()) labels.splice(first, length, " ");
+      this.#gutter.textContent = labels.join("\n");
       this.#lines.forEach((line, i) => {
         line.dataset.number = numbers[i] ?? "";
         line.classList.toggle("kcm-changed", Boolean(changed?.[i]));

@@ -205,7 +205,7 @@ def compare_stories(run: Callable[..., Awaitable[object]], new_config: Callable[
         run: The manager's main function, which takes a connection and a config.
         new_config: Returns the config.
     """
-    print(f"{'story':<18}  created  peak  {'final status':<34}  agrees")
+    print(f"{'story':<18}  pods  peak  agrees")  # narrow enough for a phone
     details = []
     for name, story in STORIES.items():
         expected = play(story, full_controllers(lag=LAG, detail=False))
@@ -213,17 +213,17 @@ def compare_stories(run: Callable[..., Awaitable[object]], new_config: Callable[
         try:
             config = new_config()
             yours = play(story, Sandbox(lag=LAG, detail=False).start(run, config))
-            cells: tuple[object, ...] = yours
+            cells: tuple[object, ...] = yours[:2]
         except Exception as error:
             yours = textwrap.shorten(f"{type(error).__name__}: {error}", 300)
-            cells = ("-", "-", type(error).__name__[:34])
+            cells = ("-", "-")
         verdict = "yes" if yours == expected else "NO"
-        print(f"{name:<18}  {cells[0]:>7}  {cells[1]:>4}  {cells[2]:<34}  {verdict}")
+        print(f"{name:<18}  {cells[0]:>4}  {cells[1]:>4}  {verdict}")
         if yours != expected:
             details.append((name, yours, expected))
     agreed = len(STORIES) - len(details)
     print(
-        f"\n{agreed} of {len(STORIES)} stories have the same outcome as with the full controllers."
+        f"\n{agreed} of {len(STORIES)} stories have the same\noutcome as with the full controllers."
     )
     for name, yours, expected in details:
         print(f"\n{name}")

@@ -8,10 +8,11 @@ from contextlib import ExitStack, contextmanager
 from textwrap import indent
 from typing import NamedTuple
 
+from kcm_lite.api._codec.secretvalues import redact
 from kcm_lite.sim._manifests.kinds import CustomKind
 from kcm_lite.sim.faults.types import DropWatch, WatchLag
 from kcm_lite.testing._search.runs import Run
-from kcm_lite.testing._search.states import Baseline, Snapshot, redact, step_name
+from kcm_lite.testing._search.states import Baseline, Snapshot, step_name
 from kcm_lite.testing._search.workload import Limits, Player, RunFailed, Step
 
 _ATTEMPTS = 3

@@ -6,16 +6,14 @@ field or name, so this module learns them from two runs.
 
 from __future__ import annotations
 
-import json
 import os
 import re
-from base64 import b64decode, b64encode
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._codec.redaction import REDACTED
+from kcm_lite.api._codec.secretvalues import redact, secret_data
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Node, Pod
@@ -41,8 +39,6 @@ _ALWAYS_IGNORED = (
     f"metadata.annotations.{LAST_APPLIED}",
 )
 _METADATA = ("labels", "annotations", "ownerReferences", "deletionTimestamp")
-_SHORTEST_SECRET = 6
-"""A shorter value is hidden in its Secret, but not elsewhere, where it could be any word."""
 
 
 class Baseline:
@@ -200,17 +196,3 @@ def _values(states: Sequence[State]) -> dict[Place, list[str]]:
             for path, value in fields.items():
                 values[step, label, path].append(value)
     return {place: sorted(found) for place, found in values.items()}
-
-
-def secret_data(secret: Object) -> dict[str, str]:
-    """Return the decoded values of a Secret."""
-    data = encode(secret).get("data") or {}
-    return {k: b64decode(v or "").decode(errors="backslashreplace") for k, v in data.items()}
-
-
-def redact(text: str, secrets: Iterable[str]) -> str:
-    """Hide the values of Secrets, plain, in base64 or escaped as in a JSON log, in any text."""
-    for value in sorted((s for s in secrets if len(s) >= _SHORTEST_SECRET), key=len, reverse=True):
-        for form in (b64encode(value.encode()).decode(), json.dumps(value)[1:-1], value):
-            text = text.replace(form, REDACTED)
-    return text

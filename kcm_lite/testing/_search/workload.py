@@ -8,6 +8,7 @@ from inspect import iscoroutine
 from pathlib import Path
 from typing import NamedTuple
 
+from kcm_lite.api._codec.secretvalues import secret_data
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
 from kcm_lite.reconcile.podutil import is_pod_active
@@ -15,7 +16,7 @@ from kcm_lite.sim._manifests.files import read_files
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.scenario.run import has_converged
 from kcm_lite.testing._search.runs import ROUTINE, Run
-from kcm_lite.testing._search.states import Snapshot, secret_data
+from kcm_lite.testing._search.states import Snapshot
 from kcm_lite.trace import ApiWrite
 
 Step = str | Path | Callable[[Cluster], object]

@@ -23,7 +23,7 @@ class Film:
 
     Args:
         runs: The runs to play. If there are several, each gets a button.
-        scene: The diagram: ``cluster`` or ``queue``.
+        scene: The diagram: ``cluster``, ``queue`` or ``manager``.
         label: A description for screen readers.
         invite: The text shown before playback. Defaults to the first step's narration.
         linked: Whether the animation plays automatically and the page URL can link to a step.

@@ -15,6 +15,8 @@ function makePlayer(root) {
   const parts = explainParts($("stage"));
   const [slider, button, say, live, clock, speed] = ["time", "play", "say", "live", "clock", "speed"].map($);
   const choices = [...root.querySelectorAll(".kcm-runs [data-run]")];
+  // In a scene that shows code, the picture must change together with the sentence.
+  const immediate = "immediate" in $("stage").dataset;
   let run, pictures, starts, total;
   let at = 0; // seconds of the film
   let stop = null; // where it will stop; null while it stands
@@ -55,12 +57,12 @@ function makePlayer(root) {
     const local = Math.max(0, at - starts[k]);
     const travel = flights.length ? Math.max(0.7, beat.hold * 0.6) : 0.01;
     const begun = at > 0 || stop !== null;
-    const picture = pictures[begun && (still || local >= travel) ? k + 1 : k];
+    const picture = pictures[begun && (still || immediate || local >= travel) ? k + 1 : k];
     if (picture !== painted) stage.paint((painted = picture));
     if (shown !== beat) stage.launch(begun ? flights : []);
     shown = begun ? beat : undefined;
     stage.move(still ? 0.5 : local < travel ? local / travel : 1 + (local - travel) / AFTERGLOW);
-    const before = run.beats[k - 1]?.t ?? 0;
+    const before = immediate ? beat.t : run.beats[k - 1]?.t ?? 0;
     const passed = still ? 1 : Math.min(1, local / (flights.length ? 0.3 : beat.hold * 0.8));
     clock.textContent = clockText(before + (beat.t - before) * passed);
     say.textContent = begun ? beat.say : invite;
@@ -161,6 +163,12 @@ function makePlayer(root) {
     if (!by) return;
     event.preventDefault();
     seek(endOf(Math.max(0, Math.min(run.beats.length - 1, current() + (at > 0 ? by : 0)))));
+  });
+  root.addEventListener("keydown", (event) => {
+    const by = { ArrowRight: 1, ArrowLeft: -1 }[event.key];
+    if (!by || event.altKey || event.ctrlKey || event.metaKey || !event.target.matches("button")) return;
+    event.preventDefault();
+    step(by);
   });
   for (const each of root.querySelectorAll("[data-run]"))
     each.addEventListener("click", () => {

@@ -1,0 +1,28 @@
+"""Hide the values of known Secrets wherever they appear in a text."""
+
+from __future__ import annotations
+
+import json
+from base64 import b64decode, b64encode
+from collections.abc import Iterable
+
+from kcm_lite.api._codec.redaction import REDACTED
+from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.meta import Object
+
+_SHORTEST_SECRET = 6
+"""A shorter value is hidden in its Secret, but not elsewhere, where it could be any word."""
+
+
+def secret_data(secret: Object) -> dict[str, str]:
+    """Return the decoded values of a Secret."""
+    data = encode(secret).get("data") or {}
+    return {k: b64decode(v or "").decode(errors="backslashreplace") for k, v in data.items()}
+
+
+def redact(text: str, secrets: Iterable[str]) -> str:
+    """Hide the values of Secrets, plain, in base64 or escaped as in a JSON log, in any text."""
+    for value in sorted((s for s in secrets if len(s) >= _SHORTEST_SECRET), key=len, reverse=True):
+        for form in (b64encode(value.encode()).decode(), json.dumps(value)[1:-1], value):
+            text = text.replace(form, REDACTED)
+    return text

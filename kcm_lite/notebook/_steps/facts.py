@@ -1,0 +1,70 @@
+"""Describe an object in a few words. These never include its data, which could be a Secret's."""
+
+from __future__ import annotations
+
+from string import ascii_lowercase
+
+from kcm_lite.mini.objects import condition, controller_of, is_terminating
+from kcm_lite.notebook._steps.moments import Json
+
+COST = "controller.kubernetes.io/pod-deletion-cost"
+
+
+class Names:
+    """Gives a letter to each object with a generated name, which is easier to follow."""
+
+    def __init__(self) -> None:
+        self._letters: dict[str, str] = {}
+
+    def of(self, obj: Json) -> str:
+        """Return an object's short name."""
+        metadata = obj["metadata"]
+        if metadata.get("generateName") and metadata["name"].startswith(metadata["generateName"]):
+            number, letter = divmod(len(self._letters), 26)
+            default = f"{ascii_lowercase[letter]}{number or ''}"
+            return self._letters.setdefault(metadata["uid"], default)
+        if obj["kind"] == "ReplicaSet" and controller_of(obj).get("kind") == "Deployment":
+            return f"for {obj['spec']['template']['spec']['containers'][0]['image']}"
+        return str(metadata["name"])
+
+
+def state_of(obj: Json) -> str:
+    """Return the word for an object's color, or an empty string."""
+    phase = obj.get("status", {}).get("phase", "") if obj["kind"] == "Pod" else ""
+    if is_terminating(obj):
+        return "terminating"
+    if phase in ("Succeeded", "Failed"):
+        return str(phase.lower())
+    if phase == "Running":
+        return "ready" if condition(obj, "Ready").get("status") == "True" else "running"
+    return "pending" if phase else ""
+
+
+def facts_of(obj: Json) -> dict[str, str]:
+    """Return the facts that the picture shows, by subject."""
+    metadata, spec, status = obj["metadata"], _section(obj, "spec"), _section(obj, "status")
+    facts = {"state": state_of(obj)}
+    if isinstance(spec.get("replicas"), int):
+        facts["replicas"] = f"replicas {spec['replicas']}"
+    if obj["kind"] == "Deployment":
+        facts["image"] = f"image {spec['template']['spec']['containers'][0]['image']}"
+    if isinstance(ready := status.get("readyReplicas"), int) and ready:
+        facts["ready pods"] = f"{ready} ready"
+    if obj["kind"] == "Job":
+        recorded = sum(map(len, status.get("uncountedTerminatedPods", {}).values()))
+        facts["recorded UID"] = f"{recorded} UID recorded" * bool(recorded)
+        facts |= {
+            name: f"{status[name]} {name}" for name in ("succeeded", "failed") if name in status
+        }
+    if obj["kind"] == "Pod":
+        facts["orphan"] = "orphan" * ("labels" in metadata and not controller_of(obj))
+        if cost := metadata.get("annotations", {}).get(COST):
+            facts["deletion cost"] = f"cost {cost}"
+    finalizers = [name for name in metadata.get("finalizers", ()) if name != "orphan"]
+    facts["finalizer"] = "finalizer" * bool(finalizers)
+    return {subject: text for subject, text in facts.items() if text}
+
+
+def _section(obj: Json, name: str) -> Json:
+    section = obj.get(name)
+    return section if isinstance(section, dict) else {}

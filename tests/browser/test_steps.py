@@ -1,0 +1,92 @@
+"""Stepping through the reader's manager on the site, and the folds that shorten a chapter."""
+
+import pytest
+from playwright.sync_api import expect
+
+from kcm_lite._workbook.cells import read_cells
+from kcm_lite._workbook.modules import assemble
+from tests.support.livecell import Reader
+
+pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
+
+
+@pytest.fixture
+def reader(watched):
+    yield Reader(watched)
+    watched.check()
+
+
+def go_to(film, text):
+    film.get_by_text("All steps").click()
+    film.locator(".kcm-steps button", has_text=text).first.click()
+
+
+@pytest.mark.parametrize("chapter", [1, 2, 3, 4, 5, 6, 8])
+def test_the_steps_work_on_a_phone_without_python(reader, chapter):
+    requests = []
+    reader.page.on("request", lambda request: requests.append(request.url))
+    reader.page.set_viewport_size({"width": 380, "height": 800})
+    reader.open(chapter)
+    films = reader.page.locator(".kcm-film").all()
+    assert films
+    for film in films:
+        sentences = film.locator(".kcm-steps button").all_text_contents()
+        film.get_by_role("button", name="One step forward").click()
+        for key, number in ("ArrowRight", 1), ("ArrowRight", 2), ("ArrowLeft", 1):
+            reader.page.keyboard.press(key)
+            expect(film.locator(".kcm-say")).to_have_text(sentences[number])
+        film.get_by_role("slider").press("End")
+        expect(film.locator(".kcm-say")).to_have_text(sentences[-1])
+        assert film.evaluate("(film) => film.scrollWidth <= film.clientWidth + 1")
+    assert not [url for url in requests if "/live/" in url]
+
+
+def test_chapter_1_adds_the_parts_one_by_one(reader):
+    reader.open(1)
+    films = reader.page.locator(".kcm-film").all()
+    parts = [film.locator(".kcm-inner:visible > .kcm-name").all_inner_texts() for film in films]
+    assert parts == [[], ["cache"], ["cache", "queue", "workers"]]
+
+
+def test_an_edit_to_manage_replicas_and_its_effect_are_in_the_steps(reader):
+    line = "await create_pods(controller, new_pod(rs), 2 * missing)  # <b>twice</b>"
+    reader.open(3)
+    reader.edit("manage-replicas", "await create_pods(controller, new_pod(rs), missing)", line)
+    cell = reader.cell("replicaset-steps")
+    cell.run()
+    film = cell.result.locator(".kcm-film")
+    go_to(film, "Your manager creates pods")
+    expect(film.locator(".kcm-current")).to_contain_text(line)
+    assert film.locator("b").count() == 0
+    assert cell.root.locator(".kcm-film:visible").count() == 1
+
+    reader.edit("manage-replicas", "2 * missing", "1 // 0")
+    assert "ZeroDivisionError" in cell.run()
+    film.get_by_role("slider").press("End")
+    expect(film.locator(".kcm-say")).to_contain_text("This line raises ZeroDivisionError")
+    expect(film.locator(".kcm-raises")).to_contain_text("1 // 0")
+
+
+@pytest.mark.parametrize("width", [380, 1280])
+def test_unchanged_lines_are_folded_until_the_reader_needs_them(reader, width):
+    reader.page.set_viewport_size({"width": width, "height": 800})
+    reader.open(6)
+    first, second = reader.cell("expecting-worker"), reader.cell("expect-changes")
+    for cell in first, second:
+        assert cell.root.locator(".kcm-folded").count() >= 4
+        assert cell.root.locator(".kcm-changed.kcm-folded").count() == 0
+    first.root.locator(".kcm-fold").first.click()
+    assert first.root.locator(".kcm-folded").count() == 0
+    second.root.locator(".kcm-line", has_text="def newer_than").click(position={"x": 60, "y": 8})
+    assert second.root.locator(".kcm-folded").count() == 0
+    before = second.code.evaluate("(field) => field.value.slice(0, field.selectionStart)")
+    assert "def newer_than(obj".startswith(before.rpartition("\n")[2])
+    assert before.count("\n") == second.code.input_value().partition("def newer")[0].count("\n")
+
+
+def test_a_chapter_ends_with_its_finished_files(reader):
+    reader.open(4)
+    listing = reader.page.locator(".kcm-files details", has_text="tracking.py")
+    assert listing.locator("pre").is_hidden()
+    source = assemble(cell for cell in read_cells() if cell.chapter <= 4)["tracking"].source()
+    assert listing.locator("pre").text_content() == source

@@ -1,0 +1,214 @@
+"""`step_through` shows the reader's own code, and never changes or hides what it does."""
+
+import random
+import sys
+from contextlib import closing, nullcontext
+
+import pytest
+
+from kcm_lite._workbook.cells import read_cells
+from kcm_lite._workbook.edits import header, with_drafts
+from kcm_lite.mini.controller import Controller
+from kcm_lite.mini.manager import run
+from kcm_lite.mini.options import new_config
+from kcm_lite.notebook import step_through, workload
+from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook._steps import narration, show
+from kcm_lite.sim import Sandbox
+from kcm_lite.viz.film.page import Film
+
+PASSWORD = "hunter2-do-not-show"
+
+
+class Steps:
+    """What the player would show after each step of the last recording."""
+
+    def __call__(self, recorded):
+        self.run, self.pictures, picture = recorded, [], {}
+        self.html = Film([recorded], "manager", "label")._repr_html_()
+        for changes in [recorded.start, *(beat.changes for beat in recorded.beats)]:
+            for change in changes:
+                if change[0] == "drop":
+                    del picture[change[1]]
+                else:
+                    picture[change[2] if change[0] == "put" else change[1]] = change
+            self.pictures.append(dict(picture))
+        self.sentences = [beat.say for beat in recorded.beats]
+
+    def chips(self, text):
+        """Return the place, text and tone of each chip, at the first step with this text."""
+        number = next(i for i, sentence in enumerate(self.sentences, 1) if text in sentence)
+        return [(c[1], *c[3:]) for c in self.pictures[number].values() if c[0] == "put"]
+
+    def line(self, text):
+        (line,) = [line for _, line, tone in self.chips(text) if "kcm-current" in tone]
+        return line.strip()
+
+    @property
+    def absent(self):
+        return {c[1] for c in self.pictures[-1].values() if c[0] == "mark" and c[2] == "absent"}
+
+
+@pytest.fixture
+def steps(monkeypatch):
+    monkeypatch.setattr(show, "renderer", steps := Steps())
+    return steps
+
+
+@pytest.fixture
+def edited():
+    """Load the package up to a chapter, after replacing some text in all of its cells."""
+
+    def load(chapter, *replacements):
+        cells = [cell for cell in read_cells() if cell.module and cell.chapter <= chapter]
+        drafts = {cell.id: cell.source[len(header(cell)) :] for cell in cells}
+        for old, new in replacements:
+            assert any(old in text for text in drafts.values())
+            drafts = {cell_id: text.replace(old, new) for cell_id, text in drafts.items()}
+        return package.load(tuple(with_drafts(cells, drafts)))
+
+    yield load
+    package.load.cache_clear()
+    package.current.clear()
+
+
+def create_web(names, replicas=2, lag=0.002, seconds=0.5):
+    with closing(Sandbox(lag=lag)) as sandbox:
+        sandbox.start(names["run"], names["new_config"]("--controllers=replicaset"))
+        with step_through(sandbox, start=1):
+            sandbox.run_until(1)
+            sandbox.apply(workload("ReplicaSet", "web", replicas=replicas))
+            sandbox.run_for(seconds)
+
+
+def test_each_step_shows_the_line_that_explains_it(steps, edited):
+    create_web(edited(6))
+    assert steps.line("a handler queues") == "self.queue.add(key_of(obj))"
+    assert steps.line("A worker takes") == "key = await queue.get()"
+    assert steps.line("now expects 1 creation") == "controller.expectations.raise_creations(key)"
+    assert steps.line("creates pod a") == "await create_pods(controller, new_pod(rs), missing)"
+    texts = [text for _, text, _ in steps.chips("creates pod a")]
+    assert "replicaset.py: worker > sync_replica_set > manage_replicas" in texts
+    assert {"missing = 2", "default/web", "a · not here yet"} <= set(texts)
+    assert steps.absent == set()
+
+
+def test_the_same_story_differs_before_and_after_expectations(steps, edited):
+    create_web(edited(5), lag=0.2)
+    assert steps.absent == {"expectations"}
+    assert [t for _, t, _ in steps.chips("creates pod c")].count("a · not here yet") == 1
+    create_web(edited(6), lag=0.2)
+    assert "A worker skips default/web, because it still expects 2 creations." in steps.sentences
+    assert not any("pod c" in sentence for sentence in steps.sentences)
+
+
+def test_renamed_classes_are_found_and_a_part_that_is_not_recognized_is_left_out(steps, edited):
+
+    create_web(edited(3, ("WorkQueue", "Line"), ("manage_replicas", "balance")))
+    assert steps.absent == {"expectations"}
+    assert any(text.endswith("> balance") for _, text, _ in steps.chips("creates pod"))
+    create_web(edited(3, ("self.dirty", "self.needed")))
+    assert steps.absent == {"expectations", "queue", "workers"}
+    assert steps.line("creates pod").startswith("await create_pods")
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "line"),
+    [
+        ('rs["spec"]["replicas"] -', 'rs["spec"]["replica"] -', 'missing = rs["spec"]["replica"]'),
+        ("if obj := new or old:", 'if obj := new["x"]:', 'if obj := new["x"]:'),
+        ("self.cache = informers[kind].cache", "self.cache = {}[kind]", "self.cache = {}[kind]"),
+    ],
+)
+def test_an_exception_is_the_last_step_and_is_still_raised(steps, edited, old, new, line):
+    with pytest.raises(KeyError):
+        create_web(edited(3, (old, new)))
+    assert steps.sentences[-1].startswith("This line raises KeyError: ")
+    assert steps.line("This line raises").startswith(line)
+
+
+def test_a_long_run_is_cut_and_says_so(steps, edited):
+    create_web(edited(6), replicas=200, seconds=30)
+    assert len(steps.sentences) <= narration.MAX_STEPS + 1
+    assert f"only its first {len(steps.sentences) - 1} steps" in steps.sentences[-1]
+    assert any(text.endswith(" more") for _, text, _ in steps.chips("only its first"))
+
+
+def test_a_crash_empties_the_manager_and_the_next_process_is_followed(steps):
+    with closing(Sandbox(faults=[{"fault": "crashManager", "afterWrite": 2}])) as sandbox:
+        sandbox.start(run, new_config("--leader-elect=false"))
+        with step_through(sandbox):
+            sandbox.apply(workload("ReplicaSet", "web", replicas=2))
+            sandbox.run_for(1.5)
+    places = {place.partition("-")[0] for place, _, tone in steps.chips("stops") if tone != "kind"}
+    assert places == {"api", "code"}
+    after = steps.sentences[steps.sentences.index("A new manager process starts.") :]
+    assert "Your manager creates pod b." in after
+
+
+@pytest.mark.parametrize("password", [PASSWORD, "pw1"])
+def test_a_secrets_value_is_never_shown(steps, password):
+    async def sync(controller, key):
+        secret = controller.cache[key]
+        value = secret["data"]["password"]
+        copy = {"metadata": {"namespace": "default", "name": "copy"}, "data": {"a": value}}
+        await controller.client.create("ConfigMap", copy)  # hunter2-do-not-show
+        raise ValueError(f"{password} in {secret}")
+
+    config = new_config(known={"own": lambda *parts: Controller(*parts, "Secret", sync)})
+    header = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "login"}}
+    with closing(Sandbox().start(run, config)) as sandbox:
+        with pytest.raises(ValueError, match=password), step_through(sandbox):
+            sandbox.apply(header | {"stringData": {"password": password}})
+            sandbox.run_for(1)
+        encoded = sandbox.read("secret/login")["data"]["password"]
+    assert steps.sentences[-1] == "This line raises ValueError"
+    assert "Secret login" in steps.html
+    assert password not in steps.html and encoded not in steps.html
+
+
+def test_html_in_code_names_and_titles_stays_data(steps, edited):
+    attack = "</script><img src=x onerror=alert(1)>"
+    names = edited(3, ("new_pod(rs), missing)", f"new_pod(rs), missing)  # {attack}"))
+    sandbox = Sandbox().start(names["run"], names["new_config"]())
+    with closing(sandbox), step_through(sandbox, attack):
+        sandbox.apply(workload("Deployment", "api", image=attack.replace(" ", "")))
+        sandbox.apply(workload("ReplicaSet", "web"))
+        sandbox.run_for(0.1)
+    assert steps.line("creates pod").endswith(attack) and "<img" not in steps.html
+
+
+def test_outside_a_notebook_the_steps_are_printed_and_tracing_is_restored(capsys):
+    before = sys.gettrace()
+    with closing(Sandbox()) as sandbox:
+        with step_through(sandbox):
+            sandbox.run_for(1)
+        with step_through(sandbox, "A title"):
+            sandbox.apply(workload("ReplicaSet", "web"))
+    assert sys.gettrace() is before
+    empty, *lines = capsys.readouterr().out.splitlines()
+    assert "no steps" in empty and lines == ["A title", "  1.000 s  You create ReplicaSet web."]
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_recording_does_not_change_the_requests(steps, seed):
+    def play(recorded):
+        rng = random.Random(seed)
+        faults = [
+            {"fault": "crashManager", "afterWrite": rng.randint(1, 30)},
+            {"fault": "callError", "error": rng.choice(["internal", "reset"]), "rate": 0.1},
+            {"fault": "dropWatch", "at": rng.randint(1, 9)},
+        ]
+        options = {"seed": seed, "lag": rng.choice([0.002, 0.3]), "faults": rng.sample(faults, 2)}
+        with closing(Sandbox(**options)) as sandbox:
+            sandbox.start(run, new_config(f"--leader-elect={rng.choice(['true', 'false'])}"))
+            with step_through(sandbox, start=seed % 5) if recorded else nullcontext():
+                sandbox.apply(workload("Job", "job", command=f"exit {seed % 2}", completions=2))
+                for kind in rng.choices(["ReplicaSet", "Deployment"], k=4):
+                    spec = {"replicas": rng.randint(0, 3), "image": f"app:{rng.randint(1, 2)}"}
+                    sandbox.apply(workload(kind, kind.lower(), **spec))
+                    sandbox.run_for(rng.uniform(2, 6))
+            return sandbox.requests, sandbox.log, sandbox.read_all("pods")
+
+    assert play(recorded=True) == play(recorded=False)
+    assert len(steps.sentences) > 1 and all(text.endswith(".") for text in steps.sentences)
