@@ -43,8 +43,8 @@ def annotate(
     if shade:
         start, end, text = shade
         place = {"x0": start, "x1": end, "yref": "paper", "y0": 0, "y1": top}
-        fill = {"fillcolor": COLOURS["failed"], "opacity": 0.13, "line": {"width": 0}}
-        shapes.append({"type": "rect", "layer": "below", **fill, **place})
+        fill = {"fillcolor": COLOURS["failed"], "opacity": 0.2, "line": {"width": 0}}
+        shapes.append({"type": "rect", **fill, **place})
         labels.append(_label(text, x=(start + end) / 2, yref="paper", y=top / 2))
     if marks:
         layout["yaxis"]["domain"] = [0, top]

@@ -100,6 +100,8 @@ def test_the_same_story_differs_before_and_after_expectations(steps, edited):
     create_web(edited(6), lag=0.2)
     assert "A worker skips default/web, because it still expects 2 creations." in steps.sentences
     assert not any("pod c" in sentence for sentence in steps.sentences)
+    (line,) = [text for _, text, tone in steps.chips("skips") if "kcm-current" in tone]
+    assert "satisfied(key)" in line
 
 
 def test_renamed_classes_are_found_and_a_part_that_is_not_recognized_is_left_out(steps, edited):

@@ -65,7 +65,7 @@ def source_of(stack: Sequence[Call]) -> Source:
         max(last.line - BEFORE, last.code.co_firstlineno), min(last.line + AFTER, end) + 1
     )
     text = "\n".join(linecache.getline(last.code.co_filename, n).rstrip() for n in numbers)
-    used = dict.fromkeys(re.findall(r"(?<![.\"'])\b\w+", text))
+    used = dict.fromkeys(re.findall(r"(?<![.\"'])\b[^\W_]\w*", text))
     values = [f"{name} = {_shown(last.numbers[name])}" for name in used if name in last.numbers]
     title = f"{last.file}: {' > '.join(call.code.co_name for call in stack[-3:])}"
     lines = tuple(line[:200] for line in textwrap.dedent(text).split("\n"))

@@ -54,7 +54,7 @@ class Moment:
         task: The number of the manager's task that sent a request.
         changes: The old and the new version of each object that was written or observed.
         keys: The keys that entered, or moved within, the queue or the expectations.
-        detail: The subject of a read, or the reason for a failure.
+        detail: The subject of a read, the reason for a failure, or "again" for a repeated deletion.
         then_idle: Whether the sync that this event triggered had nothing to do.
     """
 

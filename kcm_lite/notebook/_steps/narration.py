@@ -134,6 +134,8 @@ def _write(step: Moment, names: Names, manager: str) -> str:
     if old and new and _verb((old, new)) == "update":
         if step.agent == "kubelet" and state_of(old) != state_of(new):
             return f"The node reports {objects} as {state_of(new)}."
+        if step.detail == "again":
+            return f"{who} deletes {objects} again, which has no effect."
         if old["metadata"]["resourceVersion"] == new["metadata"]["resourceVersion"]:
             return f"{who} send{ending} an update that leaves {objects} unchanged."
         if old.get("status") != new.get("status"):

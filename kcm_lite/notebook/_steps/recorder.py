@@ -124,7 +124,14 @@ class Recorder:
     def _on_return(self, frame: FrameType, event: str, argument: Any) -> Tracer | None:
         if event == "return" and not self._is_cut and self._follows(current_connection()):
             self._observe(frame, frame)
+            if argument is False and id(frame.f_locals.get("self")) in self._parts.ids:
+                self._note_refusal(frame)
         return self._on_return
+
+    def _note_refusal(self, frame: FrameType) -> None:
+        """If a part says no right after a key was taken, the line that asked explains the step."""
+        if self.moments and self.moments[-1].action == "take":
+            self.moments[-1].source = frames.explain(self._stack(frame), self._parts.ids, ())
 
     def _observe(self, actor: FrameType, frame: FrameType) -> None:
         """Record the changes since the last observation, which the code in ``actor`` has made."""
@@ -203,7 +210,8 @@ class Recorder:
         view, sent = self._view._replace(stored=stored), self._match(write)
         self._work += len(stored) if self._has_started else 0
         if sent:
-            self._add("write", view, sent.source, write.t, task=sent.task, changes=[(old, new)])
+            more = {"task": sent.task, "detail": "again" * (sent.method == "DELETE" and old == new)}
+            self._add("write", view, sent.source, write.t, changes=[(old, new)], **more)
         else:
             self._add("write", view, None, write.t, agent=write.agent, changes=[(old, new)])
 
