@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
+from kcm_lite.api._codec.redaction import redact_patch
 from kcm_lite.cli._terminal import escape
 from kcm_lite.sim._analysis.changes import changes_of
 from kcm_lite.sim._analysis.checks import check
@@ -49,6 +50,12 @@ def summary(run: Run) -> str:
             label = heading[0].upper() + heading[1:]
             out += [f"<details><summary>{label}</summary>", "", *_items(lines), "</details>", ""]
     return "\n".join(out)
+
+
+def error_summary(errors: Iterable[str]) -> str:
+    """Return the summary of a run that an error has prevented."""
+    headline = "### kcm-lite: ERROR: nothing was checked"
+    return "\n".join([MARKDOWN_START, headline, "", *_items(map(redact_patch, errors))])
 
 
 def _items(lines: Iterable[str]) -> list[str]:

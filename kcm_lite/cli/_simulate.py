@@ -8,6 +8,7 @@ import os
 import sys
 import warnings
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import fields, replace
 from io import TextIOWrapper
 from itertools import combinations
@@ -21,7 +22,7 @@ from kcm_lite.api._codec.yaml import ManifestError
 from kcm_lite.api._custom.patterns import PatternSkippedWarning
 from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api.errors import StatusError
-from kcm_lite.cli._markdown import summary
+from kcm_lite.cli._markdown import error_summary, summary
 from kcm_lite.cli._report import detect_style, report
 from kcm_lite.cli._terminal import escape_json, escape_page, print_error
 from kcm_lite.sim._analysis.checks import REGRESSION, check
@@ -57,11 +58,11 @@ def main(args: argparse.Namespace) -> int:
         renderers = {flag: _renderer(flag) for flag in targets}
         run = read_and_simulate(options)
     except BadInput as error:
-        return print_error(*error.lines())
+        return _give_up(error.lines(), args.markdown)
     except ManifestError as error:
-        return print_error(str(error))
+        return _give_up([str(error)], args.markdown)
     except OSError as error:
-        return print_error(f"{error.filename}: {error.strerror}")
+        return _give_up([f"{error.filename}: {error.strerror}"], args.markdown)
     out = sys.stderr if "-" in targets.values() else sys.stdout
     style = detect_style(out, os.environ)
     print("\n".join(report(run, every_line=args.all, look=style)), file=out)
@@ -83,6 +84,15 @@ def main(args: argparse.Namespace) -> int:
         sys.stdout.flush()  # keep the reasons below the report in a CI log
     code = 0 if run.ok and not failed else 1
     return code if style.terminal else print_error(*failed, code=code)
+
+
+def _give_up(errors: list[str], markdown: str | None) -> int:
+    """Print errors, and write them to the summary, which may be all that a reviewer reads."""
+    if markdown is not None:
+        with suppress(OSError):  # an unusable target is the error, or shows on the next attempt
+            targets = check_outputs({"--markdown": markdown})
+            write_outputs({"--markdown": error_summary(errors)}, targets)
+    return print_error(*errors)
 
 
 def failed_checks(run: Run) -> list[str]:

@@ -12,6 +12,7 @@ import sys
 # Control characters except tab and newline, Unicode line breaks, and text direction controls.
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]")
 _CI_COMMAND = re.compile(r"^(\s*):(?=:.*::)")  # as in ::error::, which GitHub Actions obeys
+_OLD_CI_COMMAND = "##["  # as in ##[error], which it obeys anywhere in a line
 _KUBECTL = {"\x1b": "^[", "\r": "\\r"}
 
 
@@ -24,6 +25,7 @@ def escape(text: str) -> str:
     if isinstance(text, Styled):
         return text
     text = _CONTROL.sub(lambda match: _KUBECTL.get(match[0], ascii(match[0])[1:-1]), text)
+    text = text.replace(_OLD_CI_COMMAND, "##\\x5b")
     return _CI_COMMAND.sub(r"\1\\x3a", text.replace("\n", "\\n"))
 
 
@@ -33,7 +35,8 @@ def escape_lines(text: str) -> str:
 
 
 def escape_json(text: str) -> str:
-    """Return equivalent JSON without the control characters that `json.dumps` leaves in."""
+    """Return equivalent JSON without the control characters and CI commands in its strings."""
+    text = text.replace(_OLD_CI_COMMAND, "##\\u005b")
     return _CONTROL.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
 
 

@@ -51,10 +51,17 @@ def redact(value: Any) -> Any:
 
 
 def mask(value: Any) -> Any:
-    """Hide a value, or the values of a map. Null stays, because it means that there is none."""
+    """Hide a value, or the values of a map and its `valueless_keys`."""
     if isinstance(value, Mapping):
-        return {key: None if item is None else REDACTED for key, item in value.items()}
+        shown = {key: REDACTED for key, item in value.items() if item is not None}
+        return shown if len(shown) == len(value) else shown | {REDACTED: None}
     return None if value is None else REDACTED
+
+
+def valueless_keys(raw: Mapping[str, Any]) -> list[str]:
+    """Return a Secret's keys without a value. In ``{a: b,c}``, such a key is a part of a value."""
+    maps = (raw.get(field) for field in ("data", "stringData") if is_secret(raw))
+    return [k for m in maps if isinstance(m, Mapping) for k, item in m.items() if item is None]
 
 
 def redact_patch(message: str) -> str:

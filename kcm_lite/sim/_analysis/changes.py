@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from kcm_lite.api._codec.redaction import REDACTED, is_secret
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import TEMPLATE_GENERATION, DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
@@ -287,6 +288,9 @@ def _comparable(obj: Object) -> dict[str, Any]:
     meta = {key: value for key, value in wire["metadata"].items() if key not in SERVERS_OWN}
     own = LAST_APPLIED, TEMPLATE_GENERATION
     meta["annotations"] = {k: v for k, v in obj.metadata.annotations.items() if k not in own}
+    if is_secret(wire) and (data := wire.get("data")):  # see `valueless_keys`
+        empty = sorted(key for key, value in data.items() if not value)
+        wire["data"] = {k: v for k, v in data.items() if v} | ({REDACTED: empty} if empty else {})
     return {**wire, "metadata": meta}
 
 

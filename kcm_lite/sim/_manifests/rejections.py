@@ -8,7 +8,7 @@ from typing import Any
 
 from kcm_lite.api._codec.fieldcheck import Reading, availability, check_fields
 from kcm_lite.api._codec.fieldtable import OLDEST_RELEASE, kinds
-from kcm_lite.api._codec.redaction import REDACTED, is_secret
+from kcm_lite.api._codec.redaction import REDACTED, is_secret, valueless_keys
 from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._codec.yaml import RENDER
 from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
@@ -65,9 +65,13 @@ def _problems(errors: Iterable[DecodeError], raw: Mapping[str, Any]) -> list[Pro
 def _problem(path: str, message: str, raw: Mapping[str, Any]) -> Problem:
     if is_secret(raw) and (found := re.match(r"[^:=]*[:=]", path)):  # the key holds the value too
         return Problem(f"{found[0]}{REDACTED}{']' * ('[' in found[0])}", _NO_VALUE)
+    field, _, key = path.partition("[")
+    if key[:-1] in valueless_keys(raw):
+        return Problem(f"{field}[{REDACTED}]", f"the key is invalid and has no value; {QUOTE}")
     return Problem(path, message)
 
 
+QUOTE = "if it is the rest of a value with a comma, put that value in quotes"
 _NO_VALUE = 'the key is invalid; separate it from its value with ": "'
 
 
