@@ -16,7 +16,7 @@ from datetime import datetime
 from functools import reduce
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.fieldtable import fields_of, is_atomic, type_of
+from kcm_lite.api._codec.fieldtable import fields_of, is_atomic, is_struct, type_of
 from kcm_lite.api._codec.serial import decode, encode, format_time
 from kcm_lite.api._codec.wire import read_object
 from kcm_lite.api._custom.tree import EMBEDDED, MAP_TYPE, properties
@@ -233,12 +233,26 @@ def apply(
     if conflicts and not force:
         raise _conflict(conflicts)
     kept = frozenset[Path]().union(*others.values())
-    removed = before - applied - kept
-    removed = frozenset(p for p in removed if not any(o[: len(p)] == p for o in applied | kept))
+    needed = {path[:depth] for path in applied | kept for depth in range(1, len(path) + 1)}
+    removed = frozenset(_with_its_struct(path, needed, root) for path in before - needed)
     merged = _with_nulls(without(merged, removed, root), config)
     existing = frozenset(paths_in(merged, root))
     out = {other: (paths - differing) & existing for other, paths in others.items()}
     return merged, out | {who: applied}
+
+
+def _with_its_struct(path: Path, needed: set[Path], part: FieldType) -> Path:
+    """Extend a removed field to the outermost struct in which nobody owns a field anymore.
+
+    Such a struct is removed with its defaults, such as the ``scheme`` of a probe's ``httpGet``.
+    Maps and top-level fields stay, because a simulation's controllers write without owning.
+    """
+    for depth, step in enumerate(path, 1):
+        part = field_type(part.type, step[2:]) if step[0] == "f" else item_type(part)
+        struct = is_struct(part.type) if isinstance(part.type, str) else "properties" in part.type
+        if struct and depth > 1 and path[:depth] not in needed:
+            return path[:depth]
+    return path
 
 
 def merge(live: Any, config: Any, part: FieldType) -> Any:
