@@ -119,6 +119,7 @@ class Refusal(Record, frozen=True, gc=False):
     reason: str  # "Forbidden", "NotFound"; "" if no request was sent
     message: str
     text: str  # what kubectl prints
+    _key: tuple[str, str, str, str] | None = None  # identifies a rejected manifest
 
 
 class Trace:

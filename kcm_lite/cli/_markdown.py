@@ -12,6 +12,8 @@ from kcm_lite.sim._analysis.checks import check
 from kcm_lite.sim._analysis.results import (
     describe_settings,
     findings,
+    how_to_accept,
+    input_warnings,
     notes,
     title_of,
     truncate,
@@ -33,18 +35,23 @@ def summary(run: Run) -> str:
     changes = changes_of(run.cluster)
     reasons = [f"{failure.check}: {failure.message}" for failure in result.failed]
     reasons += [f"assertion: {o.expectation.text}" for o in run.outcomes if not o.ok]
-    reported = {failure.message for failure in result.failed} | {*run.scenario._warnings}
+    reported = {failure.message for failure in result.failed} | {*input_warnings(run)}
     sections = {
-        **result.others,
+        **result.excused,
         "changes": [line for change in changes for line in (change.line, *change.facts)],
         "workloads": ["; ".join((outcome.line.rstrip("."), *outcome.facts)) for outcome in found],
         "other findings": [line for line in findings(run, found) if line not in reported],
         "assumptions and notes": [line for lines in notes(run, brief=True) for line in lines],
     }
-    warnings = [*run.scenario._warnings, *(f for c in changes for f in c.facts if "warning:" in f)]
+    warnings = [*input_warnings(run), *(f for c in changes for f in c.facts if "warning:" in f)]
     out = [MARKDOWN_START, f"### kcm-lite: {result.headline or 'no checks were selected'}", ""]
     out += [_as_text(f"{title_of(run)} ({describe_settings(run.scenario)})"), ""]
     out += _items([*reasons, *warnings])
+    if result.entries:  # each starts with a dash, so none can end the code block
+        entries = map(escape, truncate(result.entries, False))
+        out += [f"{_as_text(how_to_accept(run))}:", "", "```yaml", *entries, "```", ""]
+    for heading, lines in result.acceptances.items():  # never folded, because a reviewer decides
+        out += [f"{heading.capitalize()}:", "", *_items(lines)]
     for heading, lines in sections.items():
         if lines:
             label = heading[0].upper() + heading[1:]

@@ -322,9 +322,10 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
     )
     add(
         "--apply-with TOOL",
-        "tool whose rules --apply follows: kubectl, or helm, which also runs hooks and deletes "
-        "removed objects (default: kubectl)",
-        choices=("kubectl", "helm"),
+        "tool whose rules --apply follows: kubectl; helm, which runs hooks, uses server-side "
+        "apply and deletes removed objects; or helm3, which uses a three-way merge instead "
+        "(default: kubectl)",
+        choices=("kubectl", "helm", "helm3"),
     )
     add(
         "--fail-on CHECK[,CHECK...]",
@@ -333,10 +334,15 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         "finish, a Job or hook fails, or pods are in a crash loop. rejected: the API server "
         "rejects a change. outage: a Service or one of its ports loses all ready endpoints, or a "
         "workload loses all available pods. any: these three. damage: after --apply, a restart, a "
-        "drain, an autoscaler or a route would fail",
+        "drain, an autoscaler or a route would fail, or data is lost",
         _checks,
         action="extend",
         default=[],
+    )
+    add(
+        "--accept FILE",
+        "file that lists the findings of --apply that do not fail a check, each with a reason "
+        "(default: .kcm-lite-accept.yaml, if it exists)",
     )
     add("--scenario FILE", "scenario file to run against the manifests")
     add(

@@ -18,6 +18,7 @@ from kcm_lite.sim._analysis.results import (
     describe_settings,
     final_state,
     findings,
+    how_to_accept,
     notes,
     truncate,
     verdicts,
@@ -134,7 +135,7 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
     if len(tables) > MAX_TABLES and not every_line:
         state += ["", omitted(len(tables) - MAX_TABLES, "tables")]
     results = [line for part in (ending, assertions) if part for line in ("", *part)]
-    out = _result_lines(result, every_line, look)
+    out = _result_lines(run, result, every_line, look)
     out.append(look.bold(f"{title}  ({describe_settings(scenario)})"))
     if look.terminal:
         out += [*results, *remarks, *events, *state]
@@ -147,12 +148,16 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
     return [escape(line) for line in out]
 
 
-def _result_lines(result: CheckResult, every_line: bool, style: OutputStyle) -> list[str]:
+def _result_lines(run: Run, result: CheckResult, every_line: bool, style: OutputStyle) -> list[str]:
     """Return whether the checks passed and the reasons, followed by an empty line."""
     if not result.headline:
         return []
     lines = truncate([f"  {f.check}: {f.message}" for f in result.failed], every_line)
-    for heading, others in result.others.items():
+    if result.entries:  # at the margin, so that the lines can be pasted
+        lines += [f"{how_to_accept(run)}:", *truncate(result.entries, every_line)]
+    for heading, texts in result.acceptances.items():
+        lines += [f"{heading}:", *(f"  {text}" for text in texts)]
+    for heading, others in result.excused.items():
         # Many charts have a gap in several Services at every restart.
         hidden = [] if every_line else [t for t in others if t.startswith("outage")][MAX_DETAILED:]
         shown = truncate([text for text in others if text not in hidden], every_line)
@@ -174,11 +179,11 @@ def _upgrade_report(
         healthy = common_state(outcome) == "finished" and "shortage" not in outcome.data
         lines += [outcome.line] if healthy and len(shown) > MAX_DETAILED else outcome.lines()
     lines += summary_lines(shown, PLAIN) if many else []
-    reported = "\n".join(_result_lines(result, True, PLAIN))
+    reported = "\n".join(_result_lines(run, result, True, PLAIN))
     lines += [line for line in findings(run, found) if escape(line) not in reported]
     lines += ["", *(line for paragraph in notes(run, brief=True) for line in paragraph)]
     lines.append(f"{describe_settings(run.scenario)}; --all adds the timeline and the final state")
-    return [*_result_lines(result, False, style), *_wrap_all(lines, style)]
+    return [*_result_lines(run, result, False, style), *_wrap_all(lines, style)]
 
 
 def _wrap_all(lines: Iterable[str], style: OutputStyle, indent: int = 4) -> list[str]:

@@ -86,6 +86,7 @@ from kcm_lite.sim.report.tables import Table, table
 from kcm_lite.sim.report.timeline import Timeline, timeline
 from kcm_lite.trace import Note, Trace
 
+_Send = Callable[[APIServer, Object, Mapping[str, Any] | None], Object]
 T = TypeVar("T", bound=Object)
 
 LATENCY = Latency()
@@ -395,7 +396,12 @@ class Cluster:
         Raises:
             StatusError: The API server rejected the object.
         """
-        stored = self._write(obj, manifest, apply)
+        return self._put(obj, manifest, apply)
+
+    def _put(
+        self, obj: Object | Inert, manifest: Mapping[str, Any] | None, send: _Send
+    ) -> Object | None:
+        stored = self._write(obj, manifest, send)
         return count_now(self.server, stored) if isinstance(stored, ResourceQuota) else stored
 
     def create(self, obj: T) -> T:
@@ -404,10 +410,7 @@ class Cluster:
         return cast(T, self._write(obj, None, lambda server, new, _: server.create(new)))
 
     def _write(
-        self,
-        obj: Object | Inert,
-        manifest: Mapping[str, Any] | None,
-        send: Callable[[APIServer, Object, Mapping[str, Any] | None], Object],
+        self, obj: Object | Inert, manifest: Mapping[str, Any] | None, send: _Send
     ) -> Object | None:
         """Decode an object if necessary, prepare its namespace and owners, and send it."""
         if not isinstance(obj, Inert):

@@ -163,12 +163,12 @@ def test_the_old_manifests_settle_although_the_cluster_is_never_idle(other):
 
 
 def test_a_workload_that_was_already_stuck_does_not_fail_the_change():
-    stuck = container(deployment(1, "gpu"), resources={"requests": {"cpu": "100"}})
+    stuck = deployment(1, "broken", image="app:")
     report = upgrade([stuck, deployment()], [stuck, deployment(image="app:2")], "--fail-on", "any")
     assert report.code == 0
     assert report.verdict("Deployment/web")["state"] == "finished"
     assert "this rollout started before --apply" in report.out
-    changed = container(stuck, image="app:2")
+    changed = container(stuck, args=["2"])
     assert upgrade([stuck], [changed], "--fail-on", "any").code == 1
 
 

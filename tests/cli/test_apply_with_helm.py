@@ -96,11 +96,11 @@ def test_a_failed_install_hook_is_only_a_warning():
     assert "installed although their pre-install hook Job/batch failed" in report.out
 
 
-def test_an_old_object_that_is_rejected_after_a_hook_is_an_input_error():
+def test_an_old_object_that_is_rejected_after_a_hook_is_a_warning():
     taken = [edited(service(name), "spec", clusterIP="10.96.0.50") for name in "ab"]
     report = upgrade([hook(job(), "pre-install"), *taken], [NEW])
-    assert report.code == 2
-    assert "in.yaml" in report.err
+    assert report.code == 0
+    assert "is invalid, so it is treated as absent: in.yaml: document 3" in report.out
 
 
 def test_removed_objects_are_deleted_unless_they_are_kept():

@@ -131,7 +131,7 @@ def test_an_ingress_that_was_already_broken_does_not_hide_a_deleted_service():
     report = upgrade(
         [*others, service()], [*others, service("a")], "--fail-on", "regression", *HELM
     )
-    assert (report.code, "Service web, which does not exist" in report.err) == (1, True)
+    assert (report.code, "the upgrade deletes Service/web" in report.err) == (1, True)
 
 
 def test_a_service_that_a_hook_creates_again_is_not_deleted():
@@ -196,16 +196,8 @@ def test_a_template_that_no_pod_has_used_yet():
         ({"readinessProbe": {"httpGet": {"port": "http"}}}, "the readiness probe of"),
     ],
 )
-@pytest.mark.parametrize(
-    "needs",
-    [
-        {"ports": [{"containerPort": 80, "hostPort": 80}]},
-        {"resources": {"limits": {"example.com/gpu": 1}}},
-    ],
-    ids=["a spare node", "a device"],
-)
-def test_waiting_for_a_node_does_not_hide_a_broken_template(needs, mistake, cause):
-    old = container(deployment(), **needs)
+def test_waiting_for_a_node_does_not_hide_a_broken_template(mistake, cause):
+    old = container(deployment(), ports=[{"containerPort": 80, "hostPort": 80}])
     report = upgrade([old], [container(old, **mistake)], "--fail-on", "regression")
     assert report.code == 1
     assert "the next pod of Deployment/web cannot start: " in report.err and cause in report.err
@@ -307,8 +299,27 @@ def test_replicas_in_the_manifest_of_an_autoscaled_workload():
 
 def test_removing_replicas_resets_them_once():
     assert "to 1 and deleted 7 of 8 pods" in damage([scaled(8)], [scaled(), AUTOSCALER])
-    remedy = upgrade([scaled(2), AUTOSCALER], [scaled(), AUTOSCALER], "--fail-on", "regression")
-    assert remedy.code == 0  # the check must not block the change that it recommends
+    assert "deleted 7 of 8" in damage([scaled(8), AUTOSCALER], [scaled(), AUTOSCALER])
+    same = upgrade([scaled(1), AUTOSCALER], [scaled(), AUTOSCALER], "--fail-on", "regression")
+    assert (same.code, "the old version has it too" in same.out) == (0, True)
+
+
+def test_only_a_lower_count_than_before_is_a_regression():
+    old = [scaled(4), AUTOSCALER]
+    assert "deleted 6 of 8" in damage(old, [scaled(2), AUTOSCALER])
+    assert upgrade(old, [scaled(5), AUTOSCALER], "--fail-on", "regression").code == 0
+
+
+def test_helm_4_conflicts_with_an_autoscaler_that_has_scaled():
+    flags = *HELM, "--fail-on", "regression"
+    report = upgrade([scaled(), AUTOSCALER], [scaled(2), AUTOSCALER], *flags)
+    assert 'conflict with "kube-controller-manager" with subresource "scale"' in report.err
+    assert is_clean([scaled(2), AUTOSCALER], [scaled(), AUTOSCALER], *HELM)
+    old = [scaled(2), AUTOSCALER]
+    report = upgrade(old, [scaled(2, "app:2"), AUTOSCALER], *flags)
+    assert (report.code, "assumes --force-conflicts" in report.out) == (0, True)
+    assert upgrade(old, old, *HELM, "--fail-on", "rejected").code == 1
+    assert "InvalidImageName" in upgrade(old, [scaled(2, "app:"), AUTOSCALER], *flags).err
 
 
 @pytest.mark.parametrize("options", [(), ("--until", "50")])

@@ -48,7 +48,7 @@ def test_a_gap_that_every_restart_has_is_reported_and_passes(workload, front, to
     assert upgrade(*versions, "--fail-on", "any").code == 1
 
 
-@pytest.mark.parametrize("tool", ["kubectl", "helm"])
+@pytest.mark.parametrize("tool", ["kubectl", "helm3"])
 def test_a_new_service_shares_the_gap_of_its_pods(tool):
     metrics, flags = (
         service("metrics", selector={"app": "web"}),

@@ -7,16 +7,26 @@ import time
 
 import pytest
 
+from kcm_lite.api._objects.paths import jsonpath
 from kcm_lite.sim._analysis.changes import changes_of
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.trace import ApiWrite
 from tests.parity.conftest import prepared
-from tests.support.manifests import annotated, config_map, job, manifest, pod, secret, service
+from tests.support.manifests import (
+    annotated,
+    config_map,
+    deployment,
+    job,
+    manifest,
+    pod,
+    secret,
+    service,
+)
 from tests.support.manifests import helm_hook as hook
 from tests.support.programs import require
 from tests.support.serve import collection_of
-from tests.support.simulate import container, edited, save
+from tests.support.simulate import container, edited, save, upgrade
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
@@ -104,7 +114,7 @@ def finish_hooks(client, namespace):
         client.request("PATCH", f"{path}/status", {"status": {"phase": phase}}, merge)
 
 
-def helm(client, namespace, verb, documents, folder):
+def helm(client, namespace, verb, documents, folder, *options, release="demo"):
     """Install or upgrade a chart, and return Helm's exit status."""
     save("chart/Chart.yaml", [{"apiVersion": "v2", "name": "demo", "version": "1.0.0"}])
     save("chart/templates/all.yaml", documents)
@@ -113,9 +123,10 @@ def helm(client, namespace, verb, documents, folder):
         f"--namespace={namespace}",
         f"--kubeconfig={client.kubeconfig}",
         f"--timeout={timeout}",
+        *options,
     ]
     env = {"PATH": os.environ["PATH"], "HOME": str(folder)}
-    with subprocess.Popen([require("helm"), verb, "demo", "chart", *flags], env=env) as process:
+    with subprocess.Popen([require("helm"), verb, release, "chart", *flags], env=env) as process:
         while process.poll() is None:
             finish_hooks(client, namespace)
             time.sleep(0.1)
@@ -167,3 +178,62 @@ def test_the_writes_are_those_of_helm(case, control_plane, namespace, tmp_path):
 
     assert of_the_chart(real)
     assert of_the_chart(simulated_writes(cluster)) == of_the_chart(real)
+
+
+def probed(**handler):
+    return container(deployment(), livenessProbe=handler)
+
+
+def strategy(**fields):
+    return deployment(strategy=fields)
+
+
+TWICE = container(deployment(), env=[{"name": "A", "value": "1"}, {"name": "A", "value": "2"}])
+HTTP = probed(httpGet={"port": 80})
+MERGES = {
+    "to Recreate": (deployment(), strategy(type="Recreate")),
+    "to Recreate with null": (deployment(), strategy(type="Recreate", rollingUpdate=None)),
+    "from a type to Recreate": (strategy(type="RollingUpdate"), strategy(type="Recreate")),
+    "from a surge to Recreate": (
+        strategy(rollingUpdate={"maxSurge": 1}),
+        strategy(type="Recreate"),
+    ),
+    "a repeated variable": (deployment(), TWICE),
+    "another probe": (HTTP, probed(tcpSocket={"port": 80})),
+    "no probe": (HTTP, deployment()),
+    "to ClusterIP": (service(type="NodePort"), service()),
+    "another port": (service(), service(ports=[{"port": 81}])),
+    "too large for kubectl": (config_map(), config_map(a="a" * 300_000)),
+}
+
+
+@pytest.mark.parametrize(
+    ("case", "tool"), [*((case, "helm") for case in MERGES), ("a repeated variable", "helm3")]
+)
+def test_objects_are_merged_as_by_helm(case, tool, control_plane, namespace, tmp_path):
+    old, new = MERGES[case]
+    client, flag = (
+        prepared(control_plane, namespace),
+        f"--server-side={str(tool == 'helm').lower()}",
+    )
+    assert helm(client, namespace, "install", [old], tmp_path, flag) == 0
+    failed = helm(client, namespace, "upgrade", [new], tmp_path)
+    report = upgrade([old], [new], "--apply-with", tool, "--fail-on", "rejected")
+    assert report.code == failed
+    name = new["metadata"]["name"]
+    real = client.request("GET", f"{collection_of(new, namespace)}/{name}").json()
+    for path in (".spec.strategy", ".spec..livenessProbe", ".spec..env", ".spec.ports[*].port"):
+        assert jsonpath(report.object(new["kind"], name), path) == jsonpath(real, path)
+
+
+def test_an_object_of_another_release_is_rejected(control_plane, namespace, tmp_path):
+    client, shared = prepared(control_plane, namespace), config_map("shared")
+    assert helm(client, namespace, "install", [shared], tmp_path, release="other") == 0
+    assert helm(client, namespace, "install", [deployment()], tmp_path) == 0
+    paths = (
+        f"{collection_of(r, namespace)}/{r['metadata']['name']}" for r in (shared, deployment())
+    )
+    export = [client.request("GET", path).json() for path in paths]
+    for new in ([deployment(), shared], [deployment(image="app:2")]):
+        report = upgrade(export, new, "--apply-with", "helm", "--fail-on", "regression")
+        assert report.code == helm(client, namespace, "upgrade", new, tmp_path) == (shared in new)

@@ -3,7 +3,7 @@
 import pytest
 
 from kcm_lite.api.core import Pod
-from kcm_lite.sim._analysis.checks import failures_of
+from kcm_lite.sim._analysis.failures import failures_of
 from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.scenario.parse import Scenario

@@ -61,7 +61,7 @@ class Part:
         """The parsed value, and the line numbers of its keys and items."""
         places: Places = {}
         try:
-            return read_value(str(self), {}, places), places
+            return read_value(str(self), {}, places, {}), places
         except Unreadable:  # JSON with tabs, which YAML does not allow everywhere
             return None, {}
 

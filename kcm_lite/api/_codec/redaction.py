@@ -64,6 +64,15 @@ def valueless_keys(raw: Mapping[str, Any]) -> list[str]:
     return [k for m in maps if isinstance(m, Mapping) for k, item in m.items() if item is None]
 
 
+def hide_empty_keys(wire: dict[str, Any]) -> dict[str, Any]:
+    """Gather a stored Secret's empty keys, which `valueless_keys` become, under a neutral name."""
+    data = wire.get("data") if is_secret(wire) else None
+    if not data or all(data.values()):
+        return wire
+    empty = sorted(key for key, value in data.items() if not value)
+    return wire | {"data": {k: v for k, v in data.items() if v} | {REDACTED: ",".join(empty)}}
+
+
 def redact_patch(message: str) -> str:
     """Hide the patch or object that the API server quotes in an error, if it has any data."""
     found = _PATCH.search(message)

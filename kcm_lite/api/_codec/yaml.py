@@ -93,7 +93,11 @@ class _Value(NamedTuple):
 
 
 def load_documents(
-    text: str | TextIO, source: str = "file", *, strays: list[NoMap] | None = None
+    text: str | TextIO,
+    source: str = "file",
+    *,
+    strays: list[NoMap] | None = None,
+    _repeats: list[str] | None = None,
 ) -> list[Document]:
     """Parse all documents, skipping empty ones and expanding List objects into their items.
 
@@ -101,6 +105,7 @@ def load_documents(
         text: The contents of a file.
         source: The file's name.
         strays: If provided, each `NoMap` error is added here instead of being raised.
+        _repeats: If provided, a duplicate key takes its last value, and a message is added here.
 
     Raises:
         ManifestError: A document is invalid YAML, has a duplicate key, or is not a map.
@@ -113,8 +118,9 @@ def load_documents(
     index = 0
     for part in parts(text):
         index += part.separator is not None or not part.empty
+        repeats: dict[str, None] | None = None if _repeats is None else {}
         try:
-            for number, value in enumerate(_values(part)):
+            for number, value in enumerate(_values(part, repeats)):
                 index += number > 0
                 if not isinstance(value.raw, Mapping) and not _lists_objects(value.raw):
                     where = f"{source}: document {index}, line {part.line_in_file(value.line)}"
@@ -133,7 +139,16 @@ def load_documents(
             problem = _without_values(error, str(part)) if secret else error
             where = f"{source}: document {index}, line {part.line_in_file(error.line)}"
             raise ManifestError(f"{where}: {problem}") from None
+        if _repeats is not None and repeats:
+            _repeats += (f"{source}: document {index}, {_repeat(r, part)}" for r in repeats)
     return documents
+
+
+def _repeat(message: str, part: Part) -> str:
+    """Reword Go's message about a repeated key. A Secret's key may be the rest of a value."""
+    line, _, key = message.removeprefix("line ").removesuffix(" already set in map").partition(": ")
+    subject = "a key" if contains_secret(str(part)) else key
+    return f"line {part.line_in_file(int(line))}: {subject} occurs twice; the last value counts"
 
 
 def _lists_objects(raw: Any) -> bool:
@@ -163,7 +178,7 @@ def _without_values(error: Unreadable, text: str) -> str:
     return f"{field[1]}: {problem}; if this is the value, put it in quotes"
 
 
-def _values(part: Part) -> list[_Value]:
+def _values(part: Part, repeats: dict[str, None] | None) -> list[_Value]:
     """Parse a part of a file, which contains one YAML document or one or more JSON documents."""
     if _bad_separator(part):
         found = quote(part.separator or "")
@@ -180,7 +195,7 @@ def _values(part: Part) -> list[_Value]:
         problem = f"the document is {len(part) >> 20} MB, but the limit is {LARGEST >> 20} MB"
         raise Unreadable(f'{problem}; separate its objects with "---" lines', part.first)
     lines: dict[int, int] = {}
-    raw = read_value(str(part), lines)
+    raw = read_value(str(part), lines, None, repeats)
     return [] if raw is None else [_Value(raw, part.first, lines)]
 
 

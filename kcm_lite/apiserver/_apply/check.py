@@ -31,6 +31,7 @@ from kcm_lite.apiserver._apply.fieldmanager import (
 from kcm_lite.apiserver.registry import invalid
 
 _UNDECLARED = "field not declared in schema"
+_DUPLICATE = "duplicate entries for key"
 
 
 def check_manifest(request: Request) -> None:
@@ -64,6 +65,11 @@ def check_manifest(request: Request) -> None:
         raise StatusError(f"failed to create typed patch object ({subject}): {text}")
 
 
+def repeated_items(manifest: Mapping[str, Any], root: FieldType) -> list[str]:
+    """Return the errors about list items that have the same key, which other writes accept."""
+    return [error for error in _errors(manifest, root, "") if f": {_DUPLICATE} " in error]
+
+
 def _errors(value: Any, part: FieldType, at: str) -> Iterator[str]:
     """Yield wrong types and duplicate list items, and the unknown fields of a built-in kind."""
     if value is not None and (problem := _mismatch(value, part)):
@@ -82,7 +88,7 @@ def _errors(value: Any, part: FieldType, at: str) -> Iterator[str]:
             keyed = children([item], part)
             step = format_path(tuple(keyed)) if keyed else f"[{i}]"
             if step in steps:
-                yield f"{at}: duplicate entries for key {step}"
+                yield f"{at}: {_DUPLICATE} {step}"
             steps.add(step)
             yield from _errors(item, item_type(part), at + step)
 

@@ -19,17 +19,20 @@ from kcm_lite.api.core import Namespace, PersistentVolumeClaim, Pod, PodSpec
 from kcm_lite.apiserver._plugins.podsecurity import ENFORCE_LABEL
 from kcm_lite.controllers.deployment.limits import is_rolling_update, max_unavailable, wanted
 from kcm_lite.reconcile.podutil import is_pod_active
+from kcm_lite.sim._analysis.changes import upgrade_time
 from kcm_lite.sim._analysis.services import pod_from_template
 from kcm_lite.sim._analysis.volumes import RECREATE, remedy_for_sharing
 from kcm_lite.sim._kubelet.config import references
 from kcm_lite.sim._kubelet.startchecks import defect_of, run_as, unsafe_sysctls
 from kcm_lite.sim._manifests.kinds import resource_named
+from kcm_lite.sim._manifests.references import products_of
 from kcm_lite.sim._scheduler.scoring import HOSTNAME
 from kcm_lite.sim._storage.state import BOUND, DEFAULT
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import accepted_writes, grouped, owner_uid
+from kcm_lite.sim.report._common.history import accepted_writes, grouped, noted, owner_uid
 from kcm_lite.sim.report._common.wording import first_names
+from kcm_lite.sim.scenario._actions.running import Assumed
 
 LOCAL_PROFILES = "the nodes have the Localhost security profiles"
 
@@ -85,6 +88,7 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
         and cluster.kubelets.profile.version == 1
     }
     storage = cluster._storage
+    products = {} if upgrade_time(cluster) is None else products_of(cluster.inert)
     pods = cluster.objects(Pod, namespace="")
     for pod, *_ in grouped(pods, lambda pod: owner_uid(pod) or pod.metadata.uid).values():
         namespace, spec = pod.metadata.namespace, to_wire(pod.spec)
@@ -99,7 +103,9 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
         if policy := enforced.get(namespace):
             ignored[f"the Pod Security level {policy} that namespace {namespace} enforces"] = None
         scheduler = spec.get("schedulerName", "default-scheduler")
-        if scheduler != "default-scheduler":
+        if scheduler != "default-scheduler" and scheduler in cluster._scheduler.names:
+            granted[f"the scheduler {scheduler} works like the default one"] = None
+        elif scheduler != "default-scheduler":
             ignored[f"the scheduler {scheduler} (its pods stay Pending)"] = None
         for field, (kind, built_in) in ADMISSION_REFERENCES.items():
             name, scope = spec.get(field), "" if kind in CLUSTER_SCOPED else namespace
@@ -107,8 +113,11 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
                 missing[f"{kind}/{name}"] = None
         for ref in references(pod.spec):
             absent = ref.required and cluster.kubelets.config.is_assumed(namespace, ref)
-            if absent and ref.name != "kube-root-ca.crt":  # every real namespace has that one
+            if ref.kind == "Secret" and (product := products.get((namespace, ref.name))):
+                granted[f"{product.source} produces Secret/{ref.name}"] = None
+            elif absent and ref.name != "kube-root-ca.crt":  # every real namespace has that one
                 missing[f"{ref.kind}/{ref.name}"] = None
+    granted |= dict.fromkeys(assumed.text for assumed in noted(cluster.trace, Assumed))
     if cluster._driver.zonal:
         granted["a provisioned disk is restricted to one zone"] = None
     return {"granted": [*granted], "missing": [*missing], "ignored": [*ignored]}

@@ -5,7 +5,7 @@ A status condition can be out of date, so the diagnosis uses the final objects a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Set
+from collections.abc import Iterable, Iterator, Mapping, Set
 from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import Any, NamedTuple
@@ -20,7 +20,7 @@ from kcm_lite.api._scheduling.topologyspread import spreads
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Event, Namespace, Node, Pod, PodSpec
-from kcm_lite.api.meta import Object, ObjectMeta, controller_of
+from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.api.selectors import Selector, SelectorError
 from kcm_lite.controllers.deployment.limits import by_creation, is_rolling_update, wanted
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
@@ -174,19 +174,17 @@ def _names(objects: Iterable[Object]) -> str:
     return first_names([obj.metadata.name for obj in objects])
 
 
-def stuck_pods(final: FinalState, include: Callable[[ObjectMeta], bool]) -> list[str]:
-    """Describe the selected standalone pods that have not started or are in a crash loop."""
+def stuck_pods(final: FinalState) -> list[Pod]:
+    """Return the standalone pods that have not started or are in a crash loop."""
     bare = [p for p in final.cluster.objects(Pod, namespace="") if controller_of(p) is None]
     looping = {uid for uid, found in final.restarts.items() if found.looping} if bare else set()
-    stuck = [
+    return [
         pod
         for pod in bare
         if pod.status.phase == "Pending"
         or pod.metadata.uid in looping
         or _start_problem(final.cluster, pod)
-        if include(pod.metadata)
     ]
-    return describe_pods(final, stuck, "standalone ")
 
 
 def start_failures(final: FinalState, job: Job) -> list[str]:
@@ -263,14 +261,14 @@ def _scheduler_message(cluster: Cluster, pod: Pod) -> str:
         return problem
     condition = find_condition(pod.status.conditions, "PodScheduled")
     if condition is None or condition.status != "False":
-        return other_scheduler(pod)
+        return other_scheduler(pod, cluster._scheduler.names)
     diagnosis = cluster._scheduler.diagnoses.get(pod.metadata.uid)
     return diagnosis.summary if diagnosis else condition.message
 
 
-def terminating_namespaces(cluster: Cluster) -> list[str]:
-    """Describe each namespace that is still being deleted, with the reasons in its status."""
-    out = []
+def terminating_namespaces(cluster: Cluster) -> dict[str, str]:
+    """Describe, by name, each namespace that is still being deleted, with the reasons."""
+    out = {}
     for namespace in cluster.objects(Namespace):
         meta = namespace.metadata
         if meta.deletion_timestamp is not None:
@@ -279,7 +277,7 @@ def terminating_namespaces(cluster: Cluster) -> list[str]:
             # The conditions do not mention pods, which are deleted before everything else.
             why += describe_pods(FinalState(cluster), cluster.objects(Pod, namespace=meta.name))
             state = f"stuck in Terminating: {'; '.join(why)}" if why else "still Terminating"
-            out.append(f"Namespace/{meta.name} is {state}")
+            out[meta.name] = f"Namespace/{meta.name} is {state}"
     return out
 
 

@@ -10,13 +10,14 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.redaction import REDACTED, is_secret
+from kcm_lite.api._codec.redaction import hide_empty_keys
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import TEMPLATE_GENERATION, DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.api.services import Service
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
+from kcm_lite.sim._analysis.findings import Ref as Ref
 from kcm_lite.sim._kubelet.config import references
 from kcm_lite.sim._manifests.files import HELM_HOOK
 from kcm_lite.sim._manifests.reading import Key, key_of
@@ -28,14 +29,16 @@ from kcm_lite.sim.report._common.wording import counted
 from kcm_lite.sim.scenario._actions.helm import Hook, Operation, is_hook
 from kcm_lite.sim.scenario._actions.newpods import has_new_template, pod_template
 from kcm_lite.sim.scenario._actions.release import AppliedRelease, Result
-from kcm_lite.trace import ApiWrite, Note
+from kcm_lite.trace import ApiWrite, Note, Record
 
 MAX_LISTED = 10
+KEPT_DEFAULT = (
+    "server-side apply keeps the defaulted rollingUpdate, so first release a version that sets "
+    "rollingUpdate.maxSurge, or use Helm with --server-side=false and --apply-with helm3"
+)
 OUTCOMES = ("created", "changed", "unchanged", "rejected", "skipped")
 CONFIGURATION = ("ConfigMap", "Secret")
 LONG_RUNNING = (Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController)
-
-Ref = tuple[str, str, str]  # kind, namespace, name
 
 
 class Change(NamedTuple):
@@ -131,7 +134,11 @@ def _change(cluster: Cluster, applied: AppliedRelease, every_line: bool) -> Chan
         notable = (hook for hook in hooks if every_line or _is_notable(hook))
         for event, group in grouped(notable, lambda hook: hook.event).items():
             facts.append(f"{event} hooks: {listed([*map(_hook_text, group)])}")
-        more = []
+        more = [
+            f"{label(key[1:])} has a field conflict that the old manifests have too, so the rest "
+            "of the run assumes --force-conflicts"
+            for key in upgrade.forced
+        ]
         if error := abridged(install.error):
             more.append(f"the old manifests were installed although their {error}")
         remaining = {key_of(service) for service in cluster.objects(Service, namespace="")}
@@ -220,17 +227,23 @@ def upgrade_time(cluster: Cluster) -> float | None:
 
 def objects_before_upgrade(cluster: Cluster) -> dict[Ref, Object]:
     """Return the objects that existed when ``--apply`` began; none in a run without it."""
+    for i, record in enumerate(cluster.trace.records):
+        applied = record.data if isinstance(record, Note) else None
+        if isinstance(applied, AppliedRelease) and applied.release.where == "--apply":
+            return objects_after(cluster.trace.records[:i])
+    return {}
+
+
+def objects_after(records: Iterable[Record]) -> dict[Ref, Object]:
+    """Return the objects of all kinds that exist after a part of a trace."""
     objects: dict[Ref, Object] = {}
-    for record in cluster.trace.records:
+    for record in records:
         if isinstance(record, ApiWrite) and record.code < 300:
             if (new := record.new) is not None:
                 objects[new.KIND, record.namespace, new.metadata.name] = new
             elif (old := record.old) is not None:
                 objects.pop((old.KIND, record.namespace, old.metadata.name), None)
-        applied = record.data if isinstance(record, Note) else None
-        if isinstance(applied, AppliedRelease) and applied.release.where == "--apply":
-            return objects
-    return {}
+    return objects
 
 
 def changed_objects(cluster: Cluster) -> set[Ref]:
@@ -277,6 +290,8 @@ def abridged(error: str) -> str:
 def _why(result: Result) -> str:
     """Return kubectl's error, and say if Helm would have avoided it."""
     text = abridged(result.error)
+    if "spec.strategy.rollingUpdate: Forbidden" in text:
+        return f"{text}; {KEPT_DEFAULT}"
     if result.before is None or HELM_HOOK not in result.before.metadata.annotations:
         return text
     return f"{text}; helm upgrade would by default delete this hook and create it again"
@@ -284,13 +299,10 @@ def _why(result: Result) -> str:
 
 def _comparable(obj: Object) -> dict[str, Any]:
     """Return an object without the fields that change whenever it is applied."""
-    wire = {key: value for key, value in encode(obj).items() if key != "status"}
+    wire = {key: value for key, value in hide_empty_keys(encode(obj)).items() if key != "status"}
     meta = {key: value for key, value in wire["metadata"].items() if key not in SERVERS_OWN}
     own = LAST_APPLIED, TEMPLATE_GENERATION
     meta["annotations"] = {k: v for k, v in obj.metadata.annotations.items() if k not in own}
-    if is_secret(wire) and (data := wire.get("data")):  # see `valueless_keys`
-        empty = sorted(key for key, value in data.items() if not value)
-        wire["data"] = {k: v for k, v in data.items() if v} | ({REDACTED: empty} if empty else {})
     return {**wire, "metadata": meta}
 
 

@@ -3,22 +3,25 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api.apps import DaemonSet, Deployment, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob
 from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.api.meta import Object
-from kcm_lite.api.policy import PodDisruptionBudget
+from kcm_lite.api.policy import SYNC_FAILED, PodDisruptionBudget, disruption_condition
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.apiserver.budgets import budgets_of
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim._analysis.changes import Ref, objects_before_upgrade, ref_of, upgrade_time
-from kcm_lite.sim._analysis.services import Found, abandoned_pods, abandoned_ports, ingress_warnings
+from kcm_lite.sim._analysis.assumptions import CLUSTER_SCOPED
+from kcm_lite.sim._analysis.changes import ref_of
+from kcm_lite.sim._analysis.findings import Finding, Found, Ref, ref_to, subject_of
+from kcm_lite.sim._analysis.lostdata import lost_data
+from kcm_lite.sim._analysis.references import REFERENCE, broken_references
+from kcm_lite.sim._analysis.versions import Upgrade
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome
 from kcm_lite.sim._kubelet.config import references
 from kcm_lite.sim._kubelet.startchecks import POD, defect_of
@@ -26,75 +29,55 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report._common.history import noted, owner_uid
 from kcm_lite.sim.report._common.wording import counted, first_names
 from kcm_lite.sim.report.verdicts import verdict_of
-from kcm_lite.sim.scenario._actions.helm import Operation
-from kcm_lite.sim.scenario._actions.newpods import pod_template
 from kcm_lite.sim.scenario._actions.release import AppliedRelease, stored
+
+NEXT_POD = "next-pod"
 
 MIN_MEMORY = 2**20
 """No container runtime can start a process with fewer bytes."""
 
 
-def damage_of(cluster: Cluster, outcomes: Sequence[WorkloadOutcome]) -> Found:
+def damage_of(upgrade: Upgrade, outcomes: Sequence[WorkloadOutcome]) -> Found:
     """Yield the findings of the check ``damage``, which examines the state after ``--apply``."""
-    if upgrade_time(cluster) is None:
-        return
-    before = objects_before_upgrade(cluster)
-    deleted = [key[1:] for helm in noted(cluster.trace, Operation) for key in helm.deleted]
-    found = {
-        "pods": _broken_templates(cluster, before, {*deleted}),
-        "volumes": _deleted_claims(deleted),
-        "budgets": _blocking_budgets(cluster),
-        "replicas": _contested_replicas(cluster),
-        "autoscalers": _broken_autoscalers(outcomes),
-        "ingresses": ingress_warnings(cluster),
-        "services": abandoned_pods(cluster, map(before.get, deleted)),
-        "ports": abandoned_ports(cluster, before),
-    }
-    yield from (((rule, key), text) for rule in found for key, text in found[rule])
-
-
-def _ref(obj: Object) -> Ref:
-    return obj.KIND, obj.metadata.namespace, obj.metadata.name
-
-
-def _deleted_claims(deleted: Sequence[Ref]) -> Found:
-    for kind, namespace, name in deleted:
-        if kind == "PersistentVolumeClaim":
-            text = f"the upgrade deletes {kind}/{name}, and by default its data"
-            yield (namespace, name), f"{text}; first annotate it with helm.sh/resource-policy: keep"
+    yield from _broken_templates(upgrade)
+    yield from lost_data(upgrade)
+    yield from _blocking_budgets(upgrade)
+    yield from _contested_replicas(upgrade.cluster)
+    yield from _broken_autoscalers(outcomes)
+    yield from broken_references(upgrade)
 
 
 # ---- pods that are created later
 
 
-def _broken_templates(cluster: Cluster, before: Mapping[Ref, Object], deleted: set[Ref]) -> Found:
+def _broken_templates(upgrade: Upgrade) -> Found:
     """Yield the workloads whose next pod cannot start, unless their rollout already shows it.
 
     A rollout shows nothing about a template while its pods wait for a node.
     """
+    cluster = upgrade.cluster
     waiting = [p.metadata for p in cluster.objects(Pod, namespace="") if not p.spec.node_name]
-    for kind in (Deployment, StatefulSet, DaemonSet, CronJob):
-        for obj in cluster.objects(kind, namespace=""):
-            template, old = pod_template(obj), pod_template(before.get(_ref(obj)))
-            assert template is not None
-            namespace, subject = obj.metadata.namespace, f"{obj.KIND}/{obj.metadata.name}"
-            labels = template.metadata.labels.items()
-            own = (p for p in waiting if p.namespace == namespace and labels <= p.labels.items())
-            if verdict_of(obj) not in (None, "complete") and not any(own):
-                continue
-            if why := _start_problem(cluster, obj, template.spec, deleted):
-                yield (_ref(obj), why), f"the next pod of {subject} cannot start: {why}"
-            elif old and (why := _dangling_reference(cluster, namespace, old.spec, template.spec)):
-                yield (_ref(obj), why), f"{subject} {why}"
+    for ref, pod in upgrade.new.workloads.items():
+        obj, labels = upgrade.new.objects[ref], pod.metadata.labels.items()
+        own = (p for p in waiting if p.namespace == ref[1] and labels <= p.labels.items())
+        if verdict_of(obj) not in (None, "complete") and not any(own):
+            continue
+        if why := _start_problem(upgrade, obj, pod.spec):
+            text = f"the next pod of {subject_of(ref)} cannot start: {why}"
+            yield Finding(NEXT_POD, ref, text, ((ref, why),))
+        elif (old := upgrade.old.workloads.get(ref)) and (
+            why := _dangling_reference(upgrade, ref[1], old.spec, pod.spec)
+        ):
+            yield Finding(REFERENCE, ref, f"{subject_of(ref)} {why}")
 
 
-def _start_problem(cluster: Cluster, owner: Object, spec: PodSpec, deleted: set[Ref]) -> str:
+def _start_problem(upgrade: Upgrade, owner: Object, spec: PodSpec) -> str:
     """Return why a new pod would not start on any node, or an empty string."""
     namespace = owner.metadata.namespace
-    if problem := cluster.kubelets.config.problem(namespace, references(spec)):
+    if problem := upgrade.cluster.kubelets.config.problem(namespace, references(spec)):
         return problem
     for (kind, *_), name in _dependencies(spec).items():
-        if (kind, namespace, name) in deleted:
+        if (kind, "" if kind in CLUSTER_SCOPED else namespace, name) in upgrade.deleted:
             return f"the upgrade deletes {kind}/{name}"
     for container in (*spec.init_containers, *spec.containers):
         if (defect := defect_of(container, spec)) and not defect.cause:  # not a probe or a hook
@@ -111,13 +94,14 @@ def _dependencies(spec: PodSpec) -> dict[tuple[str, ...], str]:
     """Return the names of the objects that a pod needs, by their kind and their use in the pod."""
     found = {(r.kind, r.volume, *r.keys): r.name for r in references(spec) if r.required}
     found["ServiceAccount", ""] = spec.service_account_name or "default"
+    found["PriorityClass", ""] = spec.extra.get("priorityClassName", "")
     for volume in spec.volumes:
         if claim := volume.get("persistentVolumeClaim"):
             found["PersistentVolumeClaim", volume["name"]] = claim.get("claimName", "")
     return found
 
 
-def _dangling_reference(cluster: Cluster, namespace: str, old: PodSpec, new: PodSpec) -> str:
+def _dangling_reference(upgrade: Upgrade, namespace: str, old: PodSpec, new: PodSpec) -> str:
     """Describe a reference that has left an object of the manifests for one that they lack.
 
     Other missing objects are assumed to exist. This one is probably misspelled, because the object
@@ -125,14 +109,14 @@ def _dangling_reference(cluster: Cluster, namespace: str, old: PodSpec, new: Pod
     """
 
     def exists(kind: str, name: str) -> bool:
-        return stored(cluster, ("v1", kind, namespace, name)) is not None
+        return upgrade.new.has((kind, namespace, name))
 
     previous = _dependencies(old)
     for use, name in _dependencies(new).items():
         kind, former = use[0], previous.get(use, "default")
         if "default" in (name, former) or exists(kind, name) or not exists(kind, former):
             continue
-        if not cluster.kubelets.config.problem(namespace, references(old)):
+        if not upgrade.cluster.kubelets.config.problem(namespace, references(old)):
             return (
                 f"now uses {kind}/{name}, which the manifests do not define, instead of {former}; "
                 "correct the name, or add the object to the input"
@@ -143,27 +127,43 @@ def _dangling_reference(cluster: Cluster, namespace: str, old: PodSpec, new: Pod
 # ---- disruption budgets
 
 
-def _blocking_budgets(cluster: Cluster) -> Found:
+def _blocking_budgets(upgrade: Upgrade) -> Found:
     """Yield the budgets that would block every node drain, even with all pods healthy."""
-    pods = filter(is_pod_active, cluster.objects(Pod, namespace=""))
-    samples = {owner_uid(pod) or pod.metadata.uid: pod for pod in pods}
-    groups = [tuple(map(_ref, budgets_of(cluster.server.registry, p))) for p in samples.values()]
-    in_use = {ref for group in groups for ref in group}  # a finished pod can always be evicted
+    cluster = upgrade.cluster
+    pods = filter(is_pod_active, cluster.objects(Pod, namespace=""))  # others can be evicted
+    guarded: dict[tuple[Ref, ...], list[Ref]] = {}  # the workloads under each group of budgets
+    for pod in {owner_uid(pod) or pod.metadata.uid: pod for pod in pods}.values():
+        group = tuple(map(ref_to, budgets_of(cluster.server.registry, pod)))
+        guarded.setdefault(group, []).append(upgrade.new.workload_of(pod))
+
+    def finding(ref: Ref, text: str, workloads: list[Ref]) -> Finding:
+        # What counts is whether the workloads were evictable. New ones leave only the budget.
+        keys = tuple(own for own in workloads if own in upgrade.old.objects)
+        return Finding("eviction", ref, text, keys or (ref,))
+
     for budget in cluster.objects(PodDisruptionBudget, namespace=""):
-        count = budget.status.expected_pods
-        if _ref(budget) in in_use and 0 < count <= budget.status.desired_healthy:
-            yield (
-                _ref(budget),
-                f"PodDisruptionBudget/{budget.metadata.name} allows no eviction of its "
-                f"{counted(count)}, so a node drain hangs; lower minAvailable, raise "
-                "maxUnavailable or add replicas",
-            )
-    for group in dict.fromkeys(group for group in groups if len(group) > 1):
-        yield (
-            group,
-            f"the PodDisruptionBudgets {first_names([ref[2] for ref in group])} select the same "
-            "pods, which therefore cannot be evicted; keep only one of them",
-        )
+        ref = ref_to(budget)
+        workloads = [own for group, found in guarded.items() if ref in group for own in found]
+        if workloads and (why := _why_no_eviction(budget)):
+            yield finding(ref, f"{subject_of(ref)} allows no eviction of its {why}", workloads)
+    for group in (group for group in guarded if len(group) > 1):
+        text = f"the PodDisruptionBudgets {first_names([ref[2] for ref in group])} select the same"
+        text += " pods, which therefore cannot be evicted; keep only one of them"
+        yield finding(group[-1], text, guarded[group])
+
+
+def _why_no_eviction(budget: PodDisruptionBudget) -> str:
+    """Describe the pods and the remedy if a budget needs all of its pods, or cannot count them."""
+    status, condition = budget.status, disruption_condition(budget.status)
+    hangs = "so a node drain hangs"
+    if condition and condition.reason == SYNC_FAILED:
+        return f"pods, {hangs}: {condition.message}; narrow its selector"
+    if status.expected_pods > status.desired_healthy:
+        return ""
+    if status.expected_pods:
+        remedy = "lower minAvailable, raise maxUnavailable or add replicas"
+        return f"{counted(status.expected_pods)}, {hangs}; {remedy}"
+    return f"pods, {hangs}; set maxUnavailable, or a number as minAvailable"
 
 
 # ---- autoscalers
@@ -172,39 +172,50 @@ def _blocking_budgets(cluster: Cluster) -> Found:
 def _broken_autoscalers(outcomes: Sequence[WorkloadOutcome]) -> Found:
     """Yield the autoscalers that cannot scale a built-in workload, unless it is scaled to zero."""
     for outcome in outcomes:
-        target = outcome.data.get("target", "")
+        target, namespace = outcome.data.get("target", ""), outcome.data["namespace"]
         broken = outcome.state == "stuck" and not outcome.reason.startswith("ScalingDisabled")
         if broken and target.startswith(("Deployment/", "StatefulSet/")):
-            yield (outcome.data["namespace"], target), outcome.line
+            yield Finding("autoscaler", outcome.ref, outcome.line, ((namespace, target),))
 
 
 def _contested_replicas(cluster: Cluster) -> Found:
     """Yield the autoscaled workloads whose replica count is reset when they are applied."""
-    results = {ref_of(r): r for a in noted(cluster.trace, AppliedRelease) for r in a.results}
+    applied = noted(cluster.trace, AppliedRelease)
+    results = {ref_of(r): r for a in applied for r in a.results}
+    plans = (a.release.helm for a in applied if a.release.helm)
+    manifests = {key[1:]: d.raw for plan in plans for key, d in plan.previous.items()}
+    manifests |= {ref: result.document.raw for ref, result in results.items()}
     for autoscaler in cluster.objects(HorizontalPodAutoscaler, namespace=""):
         spec, meta = autoscaler.spec, autoscaler.metadata
         kind, name = spec.scale_target_ref.kind, spec.scale_target_ref.name
-        target = stored(cluster, ("apps/v1", kind, meta.namespace, name))
+        target: Any = stored(cluster, ("apps/v1", kind, meta.namespace, name))
         if target is None:
             continue
-        replicas, lost = _applied_replicas(target), ""
-        result: Any = results.get(_ref(target))
+        ref = ref_to(target)
+        replicas = value_at(manifests.get(ref) or _last_applied(target), "spec.replicas")
+        result: Any = results.get(ref)
         if result and result.before and result.after:
             old, new = result.before.spec.replicas, result.after.spec.replicas
-            lost = f"deleted {old - new} of {counted(old)}" if new < old else ""
+        else:  # what applying it would do
+            old = target.spec.replicas
+            new = old if replicas is None else replicas
+        lost = f"deleted {old - new} of {counted(old)}" if new < old else ""
+        # The old version has the same problem only if it deletes each of these pods too.
+        keys = (ref, *((ref, number) for number in range(new, old)))
         subject = f"{kind}/{name}, which {autoscaler.KIND}/{meta.name} scales,"
         if replicas is not None and not replicas == spec.min_replicas == spec.max_replicas:
-            effect = f"applying it {lost}" if lost else "every apply resets the count"
+            effect = f"applying it {lost}" if lost and result else "every apply resets the count"
             text = f"{subject} has replicas: {replicas} in its manifest, so {effect}; remove it"
-            yield _ref(target), text
+            yield Finding("replicas", ref, text, keys)
         elif lost:
-            text = f"removing replicas from {subject} reset the count to 1 and {lost}"
-            yield _ref(target), f"{text}; this happens only once"
+            text = f"removing replicas from {subject} reset the count to {new} and {lost}"
+            text += "; this happens only once, so accept it if the pods can be spared"
+            yield Finding("replicas", ref, text, keys)
 
 
-def _applied_replicas(workload: Object) -> object:
-    """Return ``spec.replicas`` in the manifest that was last applied, or None."""
+def _last_applied(workload: Object) -> object:
+    """Return the manifest that kubectl last applied, or None."""
     try:
-        return value_at(json.loads(workload.metadata.annotations[LAST_APPLIED]), "spec.replicas")
+        return json.loads(workload.metadata.annotations[LAST_APPLIED])
     except (KeyError, ValueError):  # an export can lack the annotation, or have an invalid one
         return None

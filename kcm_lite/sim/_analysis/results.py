@@ -19,6 +19,7 @@ from kcm_lite.sim._analysis.assumptions import (
 )
 from kcm_lite.sim._analysis.blockers import (
     FinalState,
+    describe_pods,
     drain_lines,
     drain_reports,
     max_pods_warning,
@@ -28,7 +29,7 @@ from kcm_lite.sim._analysis.blockers import (
     upgrade_reports,
 )
 from kcm_lite.sim._analysis.changes import changes_of, unfinished_installation
-from kcm_lite.sim._analysis.checks import check, findings_of, is_upgrade, regressions
+from kcm_lite.sim._analysis.checks import check, findings_of, is_upgrade
 from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.services import service_warnings
 from kcm_lite.sim._analysis.volumes import attachment_lines
@@ -39,9 +40,11 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.releases import api_note
+from kcm_lite.sim.report._common.history import noted
 from kcm_lite.sim.report._common.wording import MAX_NAMES, counted, omitted
 from kcm_lite.sim.report.tables import Table
 from kcm_lite.sim.report.timeline import Line, around, timeline
+from kcm_lite.sim.scenario._actions.running import Invalid
 from kcm_lite.sim.scenario.expect import Outcome
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run
@@ -75,9 +78,11 @@ def diagnostics(cluster: Cluster, found: Iterable[WorkloadOutcome]) -> list[str]
     lines = [outage.line() for outage in service_outages(cluster)]
     lines += [upgrade["text"] for upgrade in upgrade_reports(cluster)]
     lines += [*drain_lines(cluster), *(line for group in groups for line in group.lines())]
-    lines += stuck_pods(FinalState(cluster), lambda pod: pod.name not in unplaced)
+    final = FinalState(cluster)
+    placed = (pod for pod in stuck_pods(final) if pod.metadata.name not in unplaced)
+    lines += describe_pods(final, placed, "standalone ")
     lines += attachment_lines(cluster)
-    lines += terminating_namespaces(cluster)
+    lines += terminating_namespaces(cluster).values()
     lines += unfinished_installation(cluster)
     lines += service_warnings(cluster)
     return truncate(lines, False) + multi_attach_warnings(cluster) + max_pods_warning(cluster)
@@ -85,7 +90,18 @@ def diagnostics(cluster: Cluster, found: Iterable[WorkloadOutcome]) -> list[str]
 
 def findings(run: Run, found: Iterable[WorkloadOutcome]) -> list[str]:
     """Return the lines that follow the outcomes: diagnostics, and warnings about the input."""
-    return [*diagnostics(run.cluster, found), *run.scenario._warnings]
+    return [*diagnostics(run.cluster, found), *input_warnings(run)]
+
+
+def input_warnings(run: Run) -> list[str]:
+    """Return the warnings about the input, including old objects that the API server rejected."""
+    rejected = (f"warning: {note.text}" for note in noted(run.cluster.trace, Invalid))
+    return [*run.scenario._warnings, *rejected]
+
+
+def how_to_accept(run: Run) -> str:
+    """Return the sentence that introduces the entries for the file of acceptances."""
+    return f"if a finding is intended, add its line with a reason to {run.scenario._accept_file}"
 
 
 def notes(run: Run, *, brief: bool = False) -> list[Sequence[str]]:
@@ -234,7 +250,7 @@ JSON_VERSION = 1
 def as_json(run: Run) -> dict[str, Any]:
     """Return a run's timeline, final objects and outcomes as JSON-compatible data."""
     cluster, found = run.cluster, verdicts(run)
-    failures = findings_of(run, found)
+    failures, result = [f for f in findings_of(run, found) if not f.reason], check(run, found)
     objects = [
         encode(obj)
         for resource in RESOURCES
@@ -246,7 +262,7 @@ def as_json(run: Run) -> dict[str, Any]:
         "scenario": run.scenario.id,
         **{name: getattr(run.scenario, name) for name in SCENARIO_FIELDS},
         "ok": run.ok,
-        "passed": check(run, found).passed if run.scenario._checks else run.ok,
+        "passed": result.passed if run.scenario._checks else run.ok,
         "verdicts": [
             {"subject": a.subject, "state": a.state, "text": a.lines(), **a.data} for a in found
         ],
@@ -255,8 +271,10 @@ def as_json(run: Run) -> dict[str, Any]:
         "nodeUpgrades": upgrade_reports(cluster),
         "failures": [failure.as_json() for failure in failures if failure.check != "damage"],
         "damage": [failure.message for failure in failures if failure.check == "damage"],
-        "regressions": [failure.as_json() for failure in regressions(run, failures)],
-        "warnings": [line.strip() for line in run.scenario._warnings],
+        "regressions": [f.as_json() for f in failures if is_upgrade(run) and not f.excuse],
+        "accepted": [f.as_json() | {"reason": f.reason} for f in result.accepted],
+        "unusedAcceptances": result.unused,
+        "warnings": [line.strip() for line in input_warnings(run)],
         "skipped": [{"path": item.path, "reason": item.reason} for item in run.scenario._skipped],
         "notes": [line.strip() for paragraph in notes(run) for line in paragraph],
         "unplaced": [

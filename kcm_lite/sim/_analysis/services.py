@@ -1,29 +1,25 @@
-"""Detect Services that have no endpoints because of a wrong selector or port name."""
+"""Detect Services whose selector or port name matches no pod, and routes to missing Services."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from typing import Any
+from collections.abc import Iterable, Iterator
 
-from kcm_lite.api._codec.fieldtable import kinds, normalize
+from kcm_lite.api._codec.fieldtable import kinds
 from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod, PodTemplateSpec
-from kcm_lite.api.meta import Object, replace
-from kcm_lite.api.services import Service, ServicePort
+from kcm_lite.api.meta import replace
+from kcm_lite.api.services import Service
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
 from kcm_lite.client.informer import Cache
-from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.reconcile.servicepods import find_port, pods_of
-from kcm_lite.sim._analysis.changes import LONG_RUNNING, Ref
-from kcm_lite.sim._manifests.kinds import resource_named
+from kcm_lite.sim._analysis.changes import LONG_RUNNING
+from kcm_lite.sim._manifests.reading import Inert, key_of
+from kcm_lite.sim._manifests.references import KNOWN_KINDS, Backend, backends_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.report._common.history import grouped, owner_uid
 from kcm_lite.sim.scenario._actions.newpods import pod_template
-
-Found = Iterator[tuple[tuple[object, ...], str]]
-"""Yields what identifies each finding across runs, and its message."""
+from kcm_lite.sim.scenario._actions.release import stored
 
 
 def service_warnings(cluster: Cluster) -> list[str]:
@@ -49,77 +45,43 @@ def service_warnings(cluster: Cluster) -> list[str]:
             out.append(
                 f"Service/{service.metadata.name} has no endpoints: no pod has {selected}{hint}"
             )
-    return out + [text for _, text in ingress_warnings(cluster)]
+    return out + [text for _, _, text in backend_problems(cluster)]
 
 
-def ingress_warnings(cluster: Cluster) -> Found:
-    """Yield each Ingress backend with an unknown port, or a deleted or misspelled Service."""
+def backend_problems(cluster: Cluster) -> Iterator[tuple[Inert, Backend, str]]:
+    """Yield each reference to an unknown port, or to a deleted or perhaps misspelled Service."""
     services = grouped(cluster.objects(Service, namespace=""), lambda s: s.metadata.namespace)
     by_namespace = {key: {s.metadata.name: s for s in group} for key, group in services.items()}
-    for obj in cluster.objects(resource_named("ingresses.networking.k8s.io").type, namespace=""):
-        ingress, namespace = f"Ingress/{obj.metadata.name}", obj.metadata.namespace
-        spec = normalize(encode(obj).get("spec"), "networking.v1.IngressSpec")
-        by_name = by_namespace.get(namespace, {})
-        for name, port in dict.fromkeys(_backends(spec)):
-            backend = namespace, name, port
+    for obj in _current_manifests(cluster):
+        for backend in dict.fromkeys(backends_of(obj)):
+            namespace, name, port = backend
+            by_name = by_namespace.get(namespace, {})
             if name not in by_name:  # unless it is deleted or misspelled, it is in other manifests
                 hint = nearest(name, by_name)
                 if hint or (Service.KIND, namespace, name) in cluster.kubelets.config.absent:
-                    yield backend, f"{ingress} routes to Service {name}, which does not exist{hint}"
-            elif by_name[name].spec.type == "ExternalName":  # it need not list its ports
-                continue
-            elif not any(port in (own.port, own.name) for own in by_name[name].spec.ports):
+                    text = f"{obj} routes to Service {name}, which does not exist{hint}"
+                    yield obj, backend, text
+            elif not has_port(by_name[name], port):
                 ports = by_name[name].spec.ports
                 has = ", ".join(f"{p.port} ({p.name})" if p.name else str(p.port) for p in ports)
-                text = f"{ingress} routes to unknown port {port} of Service {name}"
-                yield (*backend, "port"), f"{text} (ports: {has or 'none'})"
+                text = f"{obj} routes to unknown port {port} of Service {name}"
+                yield obj, backend, f"{text} (ports: {has or 'none'})"
 
 
-def abandoned_pods(cluster: Cluster, deleted: Iterable[object]) -> Found:
-    """Yield each deleted Service whose pods are still ready, unless an Ingress shows its loss."""
-    active = filter(is_pod_active, cluster.objects(Pod, namespace=""))
-    pods = index_pods(filter(is_ready, active))
-    skipped = {backend[:2] for backend, _ in ingress_warnings(cluster)}
-    for existing in cluster.objects(Service, namespace=""):  # a hook can create it again
-        skipped.add((existing.metadata.namespace, existing.metadata.name))
-    for service in (obj for obj in deleted if isinstance(obj, Service)):
-        key = service.metadata.namespace, service.metadata.name
-        if key not in skipped and pods_of(service, pods):
-            text = f"the upgrade deletes Service/{key[1]} although its pods still run, so any"
-            yield key, f"{text} clients of that name would fail; keep it until they have moved"
+def has_port(service: Service, port: int | str | None) -> bool:
+    """Return whether a Service has a port. One of the type ExternalName need not list any."""
+    spec = service.spec
+    anything = port is None or spec.type == "ExternalName"
+    return anything or any(port in (own.port, own.name) for own in spec.ports)
 
 
-def abandoned_ports(cluster: Cluster, before: Mapping[Ref, Object]) -> Found:
-    """Yield each Service port whose target was a container port before an upgrade, but is not now.
-
-    Such a port keeps its endpoints, because a container need not declare the ports that it opens.
-    """
-    old_pods = index_pods(o for o in before.values() if isinstance(o, Pod) and is_pod_active(o))
-    new_pods = index_pods(filter(is_pod_active, cluster.objects(Pod, namespace="")))
-    for service in cluster.objects(Service, namespace=""):
-        meta = service.metadata
-        if not isinstance(old := before.get((Service.KIND, meta.namespace, meta.name)), Service):
-            continue
-        previous, pods = pods_of(old, old_pods), pods_of(service, new_pods)
-        worked = {p.port for p in old.spec.ports if any(_declares(pod, p) for pod in previous)}
-        for port in service.spec.ports if pods else ():
-            target, declared = find_port(pods[0], port), _container_ports(pods[0])
-            if port.port in worked and target and not any(_declares(pod, port) for pod in pods):
-                yield (
-                    (meta.namespace, meta.name, port.port),
-                    f"Service/{meta.name} sends port {port.port} to {target}, which its pods do "
-                    f"not declare (ports: {', '.join(map(str, declared)) or 'none'}); correct "
-                    "targetPort, or add the containerPort",
-                )
-
-
-def _container_ports(pod: Pod) -> list[int]:
-    containers = (*pod.spec.containers, *pod.spec.init_containers)
-    return [port.container_port for container in containers for port in container.ports]
-
-
-def _declares(pod: Pod, port: ServicePort) -> bool:
-    return find_port(pod, port) in _container_ports(pod)
+def _current_manifests(cluster: Cluster) -> Iterator[Inert]:
+    """Yield the objects that can have backends as they are stored, or else as they were applied."""
+    for obj in (obj for obj in cluster.inert if obj.kind in KNOWN_KINDS):
+        if not cluster._serves(obj):
+            yield obj
+        elif (live := stored(cluster, key_of(obj))) is not None:
+            yield obj._replace(raw=encode(live))
 
 
 def index_pods(pods: Iterable[Pod]) -> Indexer[Pod]:
@@ -133,16 +95,6 @@ def index_pods(pods: Iterable[Pod]) -> Indexer[Pod]:
 def pod_from_template(template: PodTemplateSpec, namespace: str) -> Pod:
     """Return a pod like those that a workload in this namespace creates."""
     return Pod(metadata=replace(template.metadata, namespace=namespace), spec=template.spec)
-
-
-def _backends(spec: Mapping[str, Any]) -> Iterator[tuple[str, int | str]]:
-    """Yield the services of an Ingress, each with the port's number or name."""
-    rules = [rule.get("http") or {} for rule in spec.get("rules") or ()]
-    paths = [path for rule in rules for path in rule.get("paths") or ()]
-    for backend in [spec.get("defaultBackend"), *(path.get("backend") for path in paths)]:
-        if service := (backend or {}).get("service"):
-            port = service.get("port") or {}
-            yield service["name"], port.get("name") or port.get("number", 0)
 
 
 def _port_warnings(service: Service, pods: list[Pod]) -> Iterator[str]:

@@ -77,6 +77,12 @@ class WorkloadOutcome(msgspec.Struct, frozen=True):
     course: Course | None = None
     label: str = ""
 
+    @property
+    def ref(self) -> Ref:
+        """The workload's kind, namespace and name."""
+        kind, _, name = self.subject.partition("/")
+        return kind, self.data["namespace"], name
+
     def lines(self) -> list[str]:
         """Return the summary followed by the indented details."""
         return [self.line, *(f"  {fact}" for fact in self.facts)]

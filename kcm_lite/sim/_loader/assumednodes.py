@@ -1,4 +1,4 @@
-"""Give the generated nodes the labels that the running version of an upgrade needs.
+"""Give the generated nodes the labels and resources that the running version of an upgrade needs.
 
 That version runs today, so its cluster has such nodes. Workloads with conflicting requirements get
 separate pools of nodes.
@@ -6,25 +6,32 @@ separate pools of nodes.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+import math
+from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from kcm_lite.api._scheduling.interpodaffinity import pod_terms
 from kcm_lite.api._scheduling.nodeaffinity import label_demands, matches_node
+from kcm_lite.api._scheduling.resources import pod_limits, pod_requests
 from kcm_lite.api._scheduling.topologyspread import spreads
 from kcm_lite.api.apps import Deployment, StatefulSet
 from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
+from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.sim._analysis.services import pod_from_template
 from kcm_lite.sim._scheduler.scoring import HOSTNAME
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.nodes.machines import node_object, own_labels
+from kcm_lite.sim.nodes.shape import CAPACITY
 from kcm_lite.sim.report._common.wording import first_names
 from kcm_lite.sim.scenario._actions.newpods import pod_template
 from kcm_lite.sim.scenario.parse import MOST_NODES, Scenario
 
 MAX_POOL_SIZE = 100
+
+HEADROOM = 10
+"""A node with an assumed resource has this many times what the whole running version requests."""
 
 Labels = Mapping[str, tuple[str, ...]]
 """The values of each label, which a pool's nodes get round-robin."""
@@ -72,16 +79,37 @@ def with_assumed_nodes(scenario: Scenario, objects: Iterable[Object], *, fixed: 
     }
     values = {key: found for key, found in values.items() if [*found] != [default.get(key)]}
     count = scenario.nodes if fixed else min(size * len(pools), MOST_NODES)
-    if not values and count == scenario.nodes:
+    resources = _resources_needed(workloads, count, scenario.node.allocatable)
+    if not values and not resources and count == scenario.nodes:
         return scenario
     labels = {key: tuple(_values(pools, key, size)) for key in values}
     listed = ", ".join(f"{key}={first_names([*found], '|')}" for key, found in values.items())
+    features = [f"the labels {listed}"] * bool(values) + [f"enough {name}" for name in resources]
     note = (
-        f"assumed {count} nodes{listed and f' with the labels {listed}'}, which the running "
-        "version needs; to change this, use --nodes, --node-label or Node manifests"
+        f"assumed {count} nodes{' with ' * bool(features)}{' and '.join(features)}, which the "
+        "running version needs; to change this, use --nodes, --node-label or Node manifests"
     )
-    shape = changed(scenario.node, labels={**labels, **given})
+    allocatable = {**resources, **scenario.node.allocatable}
+    shape = changed(scenario.node, labels={**labels, **given}, allocatable=allocatable)
     return replace(scenario, nodes=count, node=shape, notes=(*scenario.notes, note))
+
+
+def _resources_needed(
+    workloads: Iterable[tuple[Pod, int]], nodes: int, given: Container[str]
+) -> dict[str, str]:
+    """Return an ample amount of each resource of which the default nodes have too little."""
+    requests: dict[str, list[tuple[int, int]]] = {}
+    for pod, replicas in workloads:
+        # An extended resource usually has only a limit, which its request defaults to.
+        extended = {k: v for k, v in pod_limits(pod.spec).items() if k not in CAPACITY}
+        for name, amount in {**extended, **pod_requests(pod.spec)}.items():
+            requests.setdefault(name, []).append((amount.milli_value(), replicas))
+    found = {}
+    for name, amounts in requests.items():
+        total, own = sum(a * n for a, n in amounts), parse_quantity(CAPACITY.get(name, 0))
+        if name not in given and max(total / (nodes or 1), max(amounts)[0]) > own.milli_value():
+            found[name] = str(HEADROOM * math.ceil(total / 1000))
+    return found
 
 
 def _values(pools: list[_Pool], key: str, size: int) -> Iterator[str | None]:

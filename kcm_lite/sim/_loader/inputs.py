@@ -19,7 +19,9 @@ from kcm_lite.sim._loader.upgrade import (
     is_rendered_hook,
     read_upgrade,
     release_namespace,
+    secret_warnings,
     tool_warnings,
+    valid_only,
     with_helm,
 )
 from kcm_lite.sim._loader.whatif import (
@@ -29,6 +31,7 @@ from kcm_lite.sim._loader.whatif import (
     apply_what_if,
     validate_what_if,
 )
+from kcm_lite.sim._manifests.acceptances import DEFAULT_FILE, read_acceptances
 from kcm_lite.sim._manifests.exported import adapted
 from kcm_lite.sim._manifests.files import read_files, skip_notes, without_test_hooks
 from kcm_lite.sim._manifests.kinds import custom_kinds
@@ -51,6 +54,11 @@ from kcm_lite.sim.scenario.parse import (
     parse_scenario,
 )
 
+FIRST_INSTALL = (
+    "warning: the old version has no manifests, so this is checked as a first install, "
+    "on nodes that suit the new version"
+)
+
 
 @dataclass(frozen=True)
 class Options:
@@ -66,8 +74,9 @@ class Options:
         node_pods: Maximum number of pods per node.
         node_label: Node label keys, each with values to assign round-robin.
         apply: The paths of the manifests to apply once those in ``paths`` have settled.
-        apply_with: The tool that applies them: ``kubectl``, which is the default, or ``helm``.
+        apply_with: The tool that applies them: ``kubectl`` (the default), ``helm`` or ``helm3``.
         fail_on: The checks that decide the exit code.
+        accept: The file that lists the accepted findings.
     """
 
     paths: tuple[str, ...]
@@ -86,6 +95,7 @@ class Options:
     apply: tuple[str, ...] = ()
     apply_with: str | None = None
     fail_on: tuple[str, ...] = ()
+    accept: str | None = None
 
 
 def _resolve_example(path: str) -> str:
@@ -105,13 +115,21 @@ def read_input(options: Options) -> Scenario:
     if options.apply.count("-") + ("-" in options.paths) > 1:
         text = "standard input (-) can be read only once; save one of the inputs to a file"
         raise BadInput([Problem("--apply", text)])
-    if options.apply_with and not options.apply:
-        raise BadInput([Problem("--apply-with", "this option requires --apply")])
+    for flag, value in (("--apply-with", options.apply_with), ("--accept", options.accept)):
+        if value is not None and not options.apply:
+            raise BadInput([Problem(flag, "this option requires --apply")])
     for name in () if options.apply else ("regression", "damage"):
         if name in options.fail_on:
             text = f"the check {name} compares two versions, so it requires --apply"
             raise BadInput([Problem("--fail-on", text)])
-    documents, unread = read_files(tuple(map(_resolve_example, options.paths)))
+    # A check must not block what kubectl and Helm accept, or the first version of an application.
+    repeats: list[str] = []
+    documents, unread = read_files(
+        tuple(map(_resolve_example, options.paths)),
+        repeats if options.apply else None,
+        may_be_empty=bool(options.apply),
+    )
+    warnings = [] if documents else [FIRST_INSTALL]
     skipped = skip_notes(unread)
     scenarios = [d for d in documents if is_scenario(d.raw)]
     if options.scenario is not None:
@@ -131,8 +149,9 @@ def read_input(options: Options) -> Scenario:
     if scenarios:
         with custom_kinds(d.raw for d in plain):
             scenario = parse_scenario(scenarios[0], release=options.release)
-    elif plain:
-        scenario = Scenario("default", qps=DEFAULT[0], burst=DEFAULT[1], source=plain[0].source)
+    elif plain or options.apply:
+        source = plain[0].source if plain else ", ".join(options.paths)
+        scenario = Scenario("default", qps=DEFAULT[0], burst=DEFAULT[1], source=source)
         plain, hooks = without_test_hooks(plain)
         skipped += hooks
     else:
@@ -146,18 +165,26 @@ def read_input(options: Options) -> Scenario:
     if late := expected_too_late(scenario.expect, scenario.until):
         raise BadInput(late)
     paths = tuple(map(_resolve_example, options.apply))
-    files, helm = read_files(paths), options.apply_with == "helm"
+    files, helm = read_files(paths, repeats), options.apply_with in ("helm", "helm3")
     namespace = (helm and release_namespace(plain, files[0])) or scenario.namespace
-    manifests = read_documents(plain, namespace, release=scenario.release)
-    running = [*zip(manifests, plain, strict=True)]
-    if helm:  # it creates each hook at its event, if at all
-        manifests = [obj for obj, d in running if not is_rendered_hook(d)]
-        plain = [d for d in plain if not is_rendered_hook(d)]
+    if options.apply:
+        running, invalid = valid_only(plain, namespace, scenario.release)
+        warnings += [*invalid, *(f"warning: {text}" for text in repeats)]
+    else:
+        running = [
+            *zip(read_documents(plain, namespace, release=scenario.release), plain, strict=True)
+        ]
+    # Helm creates each hook at its event, if at all.
+    installed = [(obj, d) for obj, d in running if not (helm and is_rendered_hook(d))]
+    manifests, plain = [obj for obj, _ in installed], [d for _, d in installed]
     typed = [obj for obj in manifests if isinstance(obj, Object)]
     described = [obj for obj in typed if isinstance(obj, Node)]
     named: list[Node] = []
     if options.apply and not described:
-        scenario = with_assumed_nodes(scenario, typed, fixed=options.nodes is not None)
+        # A first install says nothing about the nodes, so its own needs are assumed instead.
+        first = () if documents else valid_only(files[0], namespace, scenario.release)[0]
+        placed = [*typed, *(obj for obj, _ in first if isinstance(obj, Object))]
+        scenario = with_assumed_nodes(scenario, placed, fixed=options.nodes is not None)
         sizes = options.nodes, options.node_cpu, options.node_memory, options.node_pods
         scenario = replace(scenario, _nodes_assumed=all(size is None for size in sizes))
     if not scenarios and options.nodes is None:
@@ -176,7 +203,7 @@ def read_input(options: Options) -> Scenario:
         upgrade = read_upgrade(paths, files, manifests, scenario, namespace) if paths else None
         targets = [obj for obj in objects if isinstance(obj, Object)]
         if upgrade and helm:
-            upgrade = with_helm(upgrade, running)
+            upgrade = with_helm(upgrade, running, server_side=options.apply_with == "helm")
             targets += [o for o, d in running if is_rendered_hook(d) and isinstance(o, Object)]
             if any(isinstance(o, Pod) and is_hook(d) for o, d in (*running, *upgrade.items)):
                 overrides = (*scenario.profile.overrides, ONE_OFF_PODS_SUCCEED)
@@ -213,9 +240,13 @@ def read_input(options: Options) -> Scenario:
         _last_applied=tuple(previous.items()) if releases else (),
         _warnings=(
             *(() if options.apply else duplicate_warnings(manifests, plain)),
+            *warnings,
+            *secret_warnings([*plain, *(upgrade.documents if upgrade else ())]),
             *tool_warnings([d for _, d in running], upgrade),
         ),
         _checks=tuple(dict.fromkeys(options.fail_on)),
+        _accepted=read_acceptances(options.accept) if options.apply else (),
+        _accept_file=options.accept or DEFAULT_FILE,
         places=_locations(objects, manifests, plain),
         live=any(obj.metadata.uid for obj in typed),
     )

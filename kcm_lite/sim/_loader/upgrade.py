@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from kcm_lite.api._codec.redaction import valueless_keys
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api._objects.paths import value_at
@@ -12,14 +14,25 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.sim._manifests.exported import owners_of
 from kcm_lite.sim._manifests.files import HELM_HOOK
-from kcm_lite.sim._manifests.reading import Inert, Key, Loaded, key_of
+from kcm_lite.sim._manifests.reading import (
+    Inert,
+    Key,
+    Loaded,
+    crds_of_classes,
+    custom_kinds,
+    key_of,
+    read_documents,
+)
+from kcm_lite.sim._manifests.rejections import QUOTE
+from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario._actions.helm import (
-    RELEASE_NAME,
     annotations_of,
     install_rank,
     is_hook,
+    release_of,
     runs_at,
 )
+from kcm_lite.sim.scenario._actions.newpods import pod_template
 from kcm_lite.sim.scenario._actions.release import (
     Files,
     HelmPlan,
@@ -28,6 +41,8 @@ from kcm_lite.sim.scenario._actions.release import (
     is_export,
     read_release,
 )
+from kcm_lite.sim.scenario._actions.running import ABSENT
+from kcm_lite.sim.scenario._actions.serverside import why_not_on_server
 from kcm_lite.sim.scenario.parse import Scenario
 
 NOT_RELEASED = {"Node", "Event"}
@@ -53,6 +68,23 @@ def release_namespace(*versions: Sequence[Document]) -> str:
         if any(not own and str(rest) in there for own, *rest in rows):
             return ""
     return named.pop()
+
+
+def valid_only(
+    documents: Sequence[Document], namespace: str, release: str
+) -> tuple[list[Item], list[str]]:
+    """Return the valid manifests of the old version, and a warning for each of the others."""
+    items: list[Item] = []
+    warnings = []
+    with custom_kinds(crds_of_classes(document.raw for document in documents)):
+        for document in documents:
+            try:
+                items += (
+                    (o, document) for o in read_documents([document], namespace, release=release)
+                )
+            except BadInput as error:
+                warnings.append(f"warning: {ABSENT}: {error.lines()[0]}")
+    return items, warnings
 
 
 def read_upgrade(
@@ -82,32 +114,40 @@ def read_upgrade(
     return replace(release, notes=notes, omitted=tuple(omitted))
 
 
-def with_helm(release: Release, running: Sequence[Item]) -> Release:
+def with_helm(release: Release, running: Sequence[Item], *, server_side: bool) -> Release:
     """Return a release that Helm applies, given the old objects and hooks.
 
-    An export can contain other releases, and objects that Helm does not manage. Its objects belong
-    to this release if they have the only release name, or that of an object in the new manifests.
+    An export can contain other releases, and objects that Helm does not manage.
     """
     new = {_identity(obj): obj for obj, document in release.items if not is_hook(document)}
     old = {_identity(obj): (obj, d) for obj, d in running if not is_hook(d) and not owners_of(obj)}
-    names = {annotations_of(d).get(RELEASE_NAME) for key, (_, d) in old.items() if key in new}
-    everywhere = {annotations_of(d).get(RELEASE_NAME) for _, d in old.values()} - {None}
-    names = everywhere if len(everywhere) == 1 else names - {None}
+    owner = _upgraded_release(old, release)
     members = {
         key: obj
         for key, (obj, d) in old.items()
-        if not is_export(d.raw) or annotations_of(d).get(RELEASE_NAME) in names
+        if not is_export(d.raw) or (owner and release_of(annotations_of(d)) == owner)
     }
+    notes = release.notes
+    for obj, d in running if server_side else ():
+        if why := why_not_on_server(obj, d.raw):
+            server_side = False
+            notes += (
+                f"server-side apply rejects the old {key_of(obj)[1]}/{key_of(obj)[3]} ({why}), so "
+                "the release is assumed to use the three-way merge of Helm 3, which Helm 4 keeps",
+            )
+            break
     removed = [key for key in members if key not in new and key[3] and key[1] not in NOT_RELEASED]
     # An export such as that of "kubectl get all" says nothing about the kinds that it leaves out.
     exported = {d.raw["kind"] for _, d in running if is_export(d.raw)}
     plan = HelmPlan(
         install_hooks=tuple(item for item in running if is_rendered_hook(item[1])),
+        previous={key_of(obj): d for obj, d in old.values() if not is_export(d.raw)},
+        owner=owner,
+        server_side=server_side,
         added=tuple(key_of(obj) for key, obj in new.items() if key not in members),
         removed=tuple(map(key_of, sorted((members[key] for key in removed), key=install_rank))),
         absent=tuple(o for o in release.objects if not exported or key_of(o)[1] in exported),
     )
-    notes = release.notes
     if idle := [
         f"{key_of(obj)[1]}/{key_of(obj)[3]} ({annotations_of(d)[HELM_HOOK]})"
         for obj, d in release.items
@@ -121,6 +161,26 @@ def with_helm(release: Release, running: Sequence[Item]) -> Release:
         )
     others = tuple(key for key in release.omitted if key in old and key not in members)
     return replace(release, notes=notes, omitted=others, helm=plan)
+
+
+def _upgraded_release(old: Mapping[Key, Item], new: Release) -> tuple[str, str] | None:
+    """Return which release of an export the new manifests belong to, which they do not state.
+
+    It is the only one, or else the one that their labels name, or that shares the most workloads
+    and then the most objects with them.
+    """
+    owners = {key: r for key, (_, d) in old.items() if (r := release_of(annotations_of(d)))}
+    if len(releases := [*dict.fromkeys(owners.values())]) < 2:
+        return next(iter(releases), None)
+    labels = (d.raw["metadata"].get("labels") or {} for d in new.documents)
+    named = Counter(own.get("app.kubernetes.io/instance") for own in labels)
+    shared = [obj for obj in new.objects if _identity(obj) in owners]
+    objects = Counter(owners[_identity(obj)] for obj in shared)
+    workloads = Counter(
+        owners[_identity(obj)] for obj in shared if isinstance(obj, Object) and pod_template(obj)
+    )
+    best = max(releases, key=lambda own: (named[own[0]], workloads[own], objects[own]))
+    return best if named[best[0]] or objects[best] else ("", "")
 
 
 def is_rendered_hook(document: Document) -> bool:
@@ -143,6 +203,13 @@ def tool_warnings(documents: Sequence[Document], upgrade: Release | None) -> Ite
     ):
         more = f" and {len(names) - 1} more" if len(names) > 1 else ""
         yield f"warning: Argo CD's hooks and sync waves are ignored: {next(iter(names))}{more}"
+
+
+def secret_warnings(documents: Iterable[Document]) -> Iterator[str]:
+    """Warn about each Secret in which a comma may have split an unquoted value."""
+    for document in documents:
+        if valueless_keys(document.raw):
+            yield f"warning: {document.where}: a key of this Secret has no value; {QUOTE}"
 
 
 def _is_from_helm(document: Document) -> bool:

@@ -37,11 +37,17 @@ def skip_notes(skipped: Iterable[Skipped]) -> list[str]:
     return [f"skipped {item.path}: {item.reason}" for item in skipped if not item.routine]
 
 
-def read_files(paths: Iterable[str]) -> tuple[list[Document], list[Skipped]]:
+def read_files(
+    paths: Iterable[str], repeats: list[str] | None = None, *, may_be_empty: bool = False
+) -> tuple[list[Document], list[Skipped]]:
     """Read files, directories (recursively) and standard input (``-``).
 
     A file with a manifest is read whole or rejected. In a directory, other files are skipped, as
     are Helm charts and kustomizations. A directory that contains no manifests is an error.
+
+    Args:
+        repeats: If provided, collects a message for each repeated key, which is otherwise an error.
+        may_be_empty: Whether to accept a directory that has no YAML or JSON files.
 
     Returns:
         The documents, and what was skipped. Documents are sorted by file name, with a directory's
@@ -57,13 +63,14 @@ def read_files(paths: Iterable[str]) -> tuple[list[Document], list[Skipped]]:
         if not path:  # an unset shell variable, which would mean the current directory
             raise BadInput([Problem("", "a path is empty; name a file or directory")])
         if path == "-" or not Path(path).is_dir():
-            found, more = _read_file(path, named=True)
+            found, more = _read_file(path, repeats, named=True)
         else:
-            found, more = _read_directory(Path(path))
+            found, more = _read_directory(Path(path), repeats)
             if not found:
                 problems = [Problem(item.path, item.reason) for item in more if not item.routine]
                 nothing = Problem(path, f"no file named {_PATTERNS} in this directory")
-                raise BadInput(problems or [nothing])
+                if problems or not may_be_empty:
+                    raise BadInput(problems or [nothing])
         documents += found
         skipped += more
     return documents, skipped
@@ -72,10 +79,12 @@ def read_files(paths: Iterable[str]) -> tuple[list[Document], list[Skipped]]:
 _PATTERNS = f"*{', *'.join(SUFFIXES)}"
 
 
-def _read_file(path: str, *, named: bool) -> tuple[list[Document], list[Skipped]]:
+def _read_file(
+    path: str, repeats: list[str] | None, *, named: bool
+) -> tuple[list[Document], list[Skipped]]:
     """Read a file. Without any manifest, it is an error if the user named it, else skipped."""
     strays: list[NoMap] = []
-    found = load_documents(read_text(path), path, strays=strays)
+    found = load_documents(read_text(path), path, strays=strays, _repeats=repeats)
     # Helm prints these lines to standard output when it pulls a chart from an OCI registry.
     documents = [d for d in found if not (d.raw and d.raw.keys() <= {"Pulled", "Digest"})]
     reasons = ["" if is_scenario(d.raw) else foreign(d.raw, d.source) for d in documents]
@@ -90,7 +99,9 @@ def _read_file(path: str, *, named: bool) -> tuple[list[Document], list[Skipped]
     return [], [Skipped(path, text) for text in dict.fromkeys(reasons or ["it has no objects"])]
 
 
-def _read_directory(folder: Path) -> tuple[list[Document], list[Skipped]]:
+def _read_directory(
+    folder: Path, repeats: list[str] | None
+) -> tuple[list[Document], list[Skipped]]:
     if what := folder_to_render(folder):
         return [], [Skipped(str(folder), what)]
     documents: list[Document] = []
@@ -100,7 +111,7 @@ def _read_directory(folder: Path) -> tuple[list[Document], list[Skipped]]:
         if path.is_dir() and path.name.startswith("."):
             more = [Skipped(str(path), "a hidden directory", routine=True)]
         elif path.is_dir():
-            found, more = _read_directory(path)
+            found, more = _read_directory(path, repeats)
         elif path.is_file() and is_report(path):
             more = []  # so that a repeated run gives the same output
         elif path.suffix not in SUFFIXES:
@@ -108,7 +119,7 @@ def _read_directory(folder: Path) -> tuple[list[Document], list[Skipped]]:
         elif path.exists() and not path.is_file():
             more = [Skipped(str(path), "not a regular file")]
         else:
-            found, more = _read_file(str(path), named=False)
+            found, more = _read_file(str(path), repeats, named=False)
         documents += found
         skipped += more
     return documents, skipped

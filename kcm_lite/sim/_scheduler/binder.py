@@ -57,6 +57,7 @@ class Binder:
 
     Attributes:
         assumed: By UID, a copy of each pod that holds its place on a node until its PVCs are bound.
+        names: The values of ``schedulerName`` that this scheduler answers to.
     """
 
     def __init__(
@@ -83,6 +84,7 @@ class Binder:
         self.volumes = VolumeRules(self.storage, machines)
         self._for_storage = Waiting()
         self.assumed: dict[str, PodInfo] = {}
+        self.names = {"", COMPONENT}
         self.storage.on_change.append(self._for_storage.notify)
         machines.on_change = self.look_again
         server.subscribe(Namespace, self.occupancy.on_namespace)
@@ -99,7 +101,7 @@ class Binder:
             self._unscheduled.record(seen.pod, "the profile says neverSchedule")
         elif spec.scheduling_gates:
             return  # the API server reports gated pods itself
-        elif why := other_scheduler(seen.pod):
+        elif why := other_scheduler(seen.pod, self.names):
             self._unscheduled.record(seen.pod, why)
             self.plan(now + UNCLAIMED_TIMEOUT, seen)
         else:
@@ -189,7 +191,7 @@ class Binder:
         priority = seen.demands.priority
         planned = self._queued[priority].get(seen) if priority in self._queued else None
         if planned is None:
-            if why := other_scheduler(seen.pod):
+            if why := other_scheduler(seen.pod, self.names):
                 self._unscheduled.report_unclaimed(seen.pod, why)
             return
         if planned[0] > due + ROUNDING:
@@ -340,10 +342,10 @@ class Binder:
                 self.server.update(_nominated(other.pod, ""), subresource="status", agent=AGENT)
 
 
-def other_scheduler(pod: Pod) -> str:
+def other_scheduler(pod: Pod, names: set[str]) -> str:
     """Return an explanation if a pod is left to another scheduler, or else an empty string."""
     name = pod.spec.scheduler_name
-    if name in ("", COMPONENT):
+    if name in names:
         return ""
     return f'waiting for the scheduler "{name}" (spec.schedulerName); only {COMPONENT} is simulated'
 

@@ -13,7 +13,7 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._codec.redaction import redact
+from kcm_lite.api._codec.redaction import hide_empty_keys, redact
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api._objects.storage import (
@@ -329,7 +329,7 @@ NOISE = ("metadata.resourceVersion", "metadata.generation", "status.")
 
 def _changes(old: Object, new: Object) -> str:
     """Describe the changed fields, spec first, for example ``spec.replicas 3 -> 5``."""
-    before, after = _comparable(old), _comparable(new)
+    before, after = (hide_empty_keys(_comparable(obj)) for obj in (old, new))
     found = [d for d in _differences(before, after) if not d[0].startswith(NOISE)]
     secret = new.KIND == "Secret"
     if isinstance(new, OpenObject):  # a custom resource can contain a Secret, too

@@ -48,6 +48,7 @@ from kcm_lite.manager.flags import FlagError, flags_of, parse
 from kcm_lite.manager.options import new_options
 from kcm_lite.manager.validation import Names, find_problems
 from kcm_lite.reconcile._startup.flags import InvalidFlag
+from kcm_lite.sim._manifests.acceptances import DEFAULT_FILE, Acceptance
 from kcm_lite.sim._manifests.files import Skipped
 from kcm_lite.sim._manifests.files import is_scenario as is_scenario
 from kcm_lite.sim._manifests.kinds import custom_kinds
@@ -151,6 +152,8 @@ class Scenario:
     _skipped: tuple[Skipped, ...] = ()  # the files and folders that were not read
     _checks: tuple[str, ...] = ()  # the checks of --fail-on
     _nodes_assumed: bool = False  # whether the input of an upgrade leaves the nodes to the defaults
+    _accepted: tuple[Acceptance, ...] = ()  # the findings that do not fail a check
+    _accept_file: str = DEFAULT_FILE  # where those are listed
 
     @property
     def namespace(self) -> str:

@@ -12,27 +12,33 @@ from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.core import Namespace, ReplicationController
+from kcm_lite.api.errors import StatusError
+from kcm_lite.api.meta import Object
 from kcm_lite.apiserver._plugins.serviceaddresses import reserve
 from kcm_lite.controllers.deployment.status import DONE, PROGRESSING, find_condition
 from kcm_lite.controllers.tainteviction import min_toleration_seconds
 from kcm_lite.reconcile.loop import Sign
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim._kubelet.podstatus import PodState
-from kcm_lite.sim._manifests.reading import after_their_crds, key_of
+from kcm_lite.sim._manifests.reading import Loaded, after_their_crds, key_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
+from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.nodes.load import SCRAPE
 from kcm_lite.sim.report._common.history import is_owned_by, owner_uid
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario._actions import helm
-from kcm_lite.sim.scenario._actions.release import restore_last_applied
+from kcm_lite.sim.scenario._actions.newpods import pod_template
+from kcm_lite.sim.scenario._actions.release import HelmPlan, Release, restore_last_applied
+from kcm_lite.sim.scenario._actions.running import ABSENT, Invalid, assume_running
+from kcm_lite.sim.scenario._actions.serverside import apply_on_server
 from kcm_lite.sim.scenario._actions.steps import Step, attempt, objects_of
 from kcm_lite.sim.scenario._setup.arguments import cluster_arguments
 from kcm_lite.sim.scenario._setup.autoscalers import METRICS_DELAY, lacks_metrics
 from kcm_lite.sim.scenario._setup.restore import put_from, restore
 from kcm_lite.sim.scenario.expect import Outcome, evaluate
 from kcm_lite.sim.scenario.parse import Scenario
-from kcm_lite.trace import Refusal
+from kcm_lite.trace import Note, Refusal
 
 Progress = Callable[[float], None]
 """A callback that periodically receives the current simulated time, in seconds."""
@@ -149,30 +155,52 @@ def populate(cluster: Cluster, scenario: Scenario) -> None:
     cluster.kubelets.config.absent.update(key_of(obj)[1:] for obj in planned)
     cluster._storage.expect(planned)
     objects, order = scenario.objects, after_their_crds(scenario.objects)
-    plans = (step.args["release"].helm for step in scenario.actions if "release" in step.args)
-    if (plan := next(filter(None, plans), None)) is None:
-        _create(cluster, scenario, order)
+    upgrade = next((s.args["release"] for s in scenario.actions if s.where == "--apply"), None)
+    if upgrade:
+        templates = (pod_template(obj) for obj in objects if isinstance(obj, Object))
+        assume_running(cluster, (template.spec for template in templates if template))
+    if upgrade is None or (plan := upgrade.helm) is None:
+        _create(cluster, scenario, upgrade, order)
         return
     # An export, the nodes and the CRDs of a chart's crds directory precede the install hooks.
     early = {i for i in order if scenario.live or key_of(objects[i])[1] in _BEFORE_HOOKS}
     rest = sorted((i for i in order if i not in early), key=lambda i: helm.install_rank(objects[i]))
-    _create(cluster, scenario, [i for i in order if i in early])
-    create = partial(_create, cluster, replace(scenario, live=False), rest)
-    helm.install(cluster, plan.install_hooks, [objects[i] for i in rest], create)
+    _create(cluster, scenario, upgrade, [i for i in order if i in early])
+    if plan.server_side:
+        helm.own_exported(cluster, scenario._last_applied)
+    create = partial(_create, cluster, replace(scenario, live=False), upgrade, rest)
+    helm.install(cluster, plan, [objects[i] for i in rest], create)
 
 
 _BEFORE_HOOKS = ("Node", "CustomResourceDefinition")
 
 
-def _create(cluster: Cluster, scenario: Scenario, order: Sequence[int]) -> None:
+def _create(
+    cluster: Cluster, scenario: Scenario, upgrade: Release | None, order: Sequence[int]
+) -> None:
     """Create the scenario's objects that have the given indexes."""
     locations = {i: location for i, (_, location) in enumerate(scenario.places)}
     if scenario.live:
         restore(cluster, [scenario.objects[i] for i in order], [*map(locations.get, order)])
     else:
         for i in order:
-            put_from(cluster, scenario.objects[i], locations.get(i))
+            if upgrade:
+                _install(cluster, scenario.objects[i], upgrade.helm, locations.get(i, ""))
+            else:
+                put_from(cluster, scenario.objects[i], locations.get(i))
     restore_last_applied(cluster, scenario._last_applied)
+
+
+def _install(cluster: Cluster, obj: Loaded, plan: HelmPlan | None, location: str) -> None:
+    """Create an object of the old version. A rejection must not block the change that fixes it."""
+    try:
+        if plan and plan.server_side and (document := plan.previous.get(key_of(obj))):
+            apply_on_server(cluster, obj, document.raw)
+        else:
+            cluster.put(obj)
+    except (CommandError, StatusError) as error:
+        text = f"{ABSENT}: {location}: {error}"
+        cluster.trace.write(Note(cluster.now, "warning", text, Invalid(text)))
 
 
 def play(cluster: Cluster, scenario: Scenario, *, progress: Progress | None = None) -> None:

@@ -9,12 +9,14 @@ import json
 import re
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any
 from weakref import WeakSet
 
 from kcm_lite.api._codec.yaml import Document
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.batch import Job, is_condition_true, is_job_finished
 from kcm_lite.api.core import Pod
-from kcm_lite.api.errors import StatusError
+from kcm_lite.api.errors import Conflict, StatusError
 from kcm_lite.api.meta import DeleteOptions, Object
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._plugins.chain import enable
@@ -33,6 +35,7 @@ from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.sim.scenario._actions.newpods import describe_new_pods
 from kcm_lite.sim.scenario._actions.release import (
     AppliedRelease,
+    HelmPlan,
     Item,
     Release,
     Result,
@@ -40,9 +43,10 @@ from kcm_lite.sim.scenario._actions.release import (
     refusal_of,
     stored,
 )
+from kcm_lite.sim.scenario._actions.serverside import apply_on_server
 from kcm_lite.trace import Note
 
-RELEASE_NAME = "meta.helm.sh/release-name"
+RELEASE_NAME, RELEASE_NAMESPACE = "meta.helm.sh/release-name", "meta.helm.sh/release-namespace"
 TIMEOUT = 300.0  # the default of helm --timeout, which applies to each wait
 POLL_INTERVAL = 0.25
 
@@ -92,12 +96,14 @@ class Operation:
         ended: The end time, or None while the operation is in progress.
         error: Why the operation failed, if it did.
         kept: The removed objects that their resource policy protects.
+        forced: The objects with a field conflict that the old manifests have too.
     """
 
     verb: str
     hooks: list[Hook] = field(default_factory=list)
     deleted: list[Key] = field(default_factory=list)
     kept: list[Key] = field(default_factory=list)
+    forced: list[Key] = field(default_factory=list)
     error: str = ""
     ended: float | None = None
 
@@ -115,6 +121,12 @@ class Operation:
 def annotations_of(document: Document) -> Mapping[str, str]:
     """Return the annotations of a validated manifest."""
     return document.raw["metadata"].get("annotations") or {}
+
+
+def release_of(annotations: Mapping[str, str]) -> tuple[str, str] | None:
+    """Return the name and namespace of the release that owns an object, if one does."""
+    name = annotations.get(RELEASE_NAME)
+    return (name, annotations.get(RELEASE_NAMESPACE, "")) if name else None
 
 
 def is_hook(document: Document) -> bool:
@@ -180,13 +192,13 @@ _COMPLETED_BY_THE_CLUSTER = {"Job", "Namespace", "PersistentVolume", "Persistent
 
 
 def install(
-    cluster: Cluster, hooks: Sequence[Item], objects: Sequence[Loaded], create: Callable[[], None]
+    cluster: Cluster, plan: HelmPlan, objects: Sequence[Loaded], create: Callable[[], None]
 ) -> None:
     """Start to install the old release: call ``create`` between its install hooks.
 
     That release is known to be running, so a failed hook is recorded but does not stop it.
     """
-    helm = _Helm(cluster, Operation("install"))
+    helm, hooks = _Helm(cluster, plan, Operation("install")), plan.install_hooks
 
     def steps() -> Steps:
         before = yield from helm.run_hooks(hooks, "pre-install")
@@ -200,6 +212,17 @@ def install(
     helm.start(steps())
 
 
+def own_exported(cluster: Cluster, manifests: Iterable[tuple[Key, str | None]]) -> None:
+    """Make Helm the owner of the fields in the `previous_manifest` of each exported object."""
+    for key, text in manifests:
+        obj = stored(cluster, key)
+        if obj and release_of(obj.metadata.annotations) and (manifest := json.loads(text or "{}")):
+            meta, options = obj.metadata, {"field_manager": "helm", "force": True}
+            cluster.server.patch(
+                type(obj), meta.namespace, meta.name, manifest, patch_type="apply", **options
+            )
+
+
 def upgrade(
     cluster: Cluster, release: Release, overrides: Mapping[Key, Sequence[Override]]
 ) -> None:
@@ -211,7 +234,8 @@ def upgrade(
     if cluster in BUSY:  # --at is before the end of the installation
         cluster.clock.call_later(POLL_INTERVAL, upgrade, cluster, release, overrides)
         return
-    helm = _Helm(cluster, Operation("upgrade"), release.where, overrides)
+    assert release.helm is not None
+    helm = _Helm(cluster, release.helm, Operation("upgrade"), release.where, overrides)
     helm.start(helm.upgrade(release))
 
 
@@ -254,6 +278,7 @@ class _Helm:
     """Performs one operation. Rejections are recorded as such only if ``where`` is set."""
 
     cluster: Cluster
+    plan: HelmPlan
     operation: Operation
     where: str = ""
     overrides: Mapping[Key, Sequence[Override]] = field(default_factory=dict)
@@ -284,32 +309,59 @@ class _Helm:
         return done()
 
     def upgrade(self, release: Release) -> Steps:
-        assert release.helm is not None
         applied = AppliedRelease(release, self.cluster.now, [])
         self._note(f"read {release.source}", applied)
-        if conflicts := [*self._conflicts(release.helm.added)]:
-            text = "invalid ownership metadata: Helm does not adopt objects outside the release"
-            return self._reject(CommandError(f"{text}: {', '.join(conflicts)}"))
-        _expect(self.cluster, release.helm.absent)
+        if errors := [*self._ownership_errors()]:
+            return "; ".join(errors)
+        _expect(self.cluster, self.plan.absent)
         hooks = [item for item in release.items if is_hook(item[1])]
         return (
             (yield from self.run_hooks(hooks, "pre-upgrade"))
             or self._update(release, applied.results)
-            or self._prune(release.helm.removed)
+            or self._prune(self.plan.removed)
             or (yield from self.run_hooks(hooks, "post-upgrade"))
         )
 
-    def _conflicts(self, added: Iterable[Key]) -> Iterator[str]:
-        for key in added:
+    def _ownership_errors(self) -> Iterator[str]:
+        """Reject each new object of the release that exists, but does not belong to it."""
+        for key in self.plan.added:
+            if (obj := stored(self.cluster, key)) is None:
+                continue
+            text = "invalid ownership metadata: Helm does not adopt objects outside the release"
+            text += f": {_name(key)}"
+            if owner := release_of(obj.metadata.annotations):
+                if self.plan.owner not in (None, owner):
+                    where = f" in {owner[1]}" if owner[1] else ""
+                    text += f" belongs to the release {owner[0]}{where}"
+                    yield self._reject(CommandError(text), key)
             # A simulation creates namespaces on demand, and a CRD may come from the crds directory.
-            obj = None if key[1] in ("Namespace", DEFINITIONS.kind) else stored(self.cluster, key)
-            if obj and RELEASE_NAME not in obj.metadata.annotations:
-                yield _name(key)
+            elif key[1] not in ("Namespace", DEFINITIONS.kind):
+                yield self._reject(CommandError(text), key)
 
-    def _reject(self, error: Exception) -> str:
+    def _reject(self, error: Exception, key: Key) -> str:
         if self.where:
-            self.cluster.trace.write(refusal_of(error, self.cluster.now, self.where, "apply"))
+            self.cluster.trace.write(refusal_of(error, self.cluster.now, self.where, "apply", key))
         return complaint(error).removeprefix("error: ")
+
+    def _put(self, cluster: Cluster, obj: Loaded, manifest: Mapping[str, Any]) -> Object | None:
+        if not self.plan.server_side:
+            return cluster.put(obj, manifest)
+        try:
+            return apply_on_server(cluster, obj, manifest)
+        except Conflict as conflict:
+            if not self._had(conflict, key_of(obj)):
+                raise
+            # Every upgrade has this conflict, and giving up would leave the change unchecked.
+            self._reject(conflict, key_of(obj))
+            self.operation.forced.append(key_of(obj))
+            return apply_on_server(cluster, obj, manifest, force=True)
+
+    def _had(self, conflict: Conflict, key: Key) -> bool:
+        """Return whether the old manifest would change the contested fields too."""
+        if (old := self.plan.previous.get(key)) is None or not conflict.causes:
+            return False
+        live, fields = stored(self.cluster, key), (cause.field[1:] for cause in conflict.causes)
+        return all(value_at(old.raw, path) not in (None, value_at(live, path)) for path in fields)
 
     def _describe_pods(self, results: Sequence[Result]) -> None:
         own = {r.key: self.overrides[r.key] for r in results if r.key in self.overrides}
@@ -319,7 +371,7 @@ class _Helm:
         """Apply the release. Helm continues after a rejected update, but not after a creation."""
         for item in sorted(release.items, key=lambda item: install_rank(item[0])):
             if not is_hook(item[1]):
-                results.append(result := apply_item(self.cluster, item, self.where))
+                results.append(result := apply_item(self.cluster, item, self.where, self._put))
                 if result.error and result.before is None:
                     break
         self._describe_pods(results)
@@ -345,7 +397,7 @@ class _Helm:
             try:
                 cluster.server.delete(type(obj), meta.namespace, meta.name, options)
             except StatusError as error:
-                return self._reject(error)
+                return self._reject(error, key)
         cluster.kubelets.config.absent.add(key[1:])
         cluster.inert[:] = [inert for inert in cluster.inert if key_of(inert) != key]
         return ""
@@ -377,7 +429,7 @@ class _Helm:
         if error := (yield from self._clean_up(hook, item[1], "before-hook-creation")):
             hook.state = "rejected"
             return error
-        result = apply_item(self.cluster, item, self.where)
+        result = apply_item(self.cluster, item, self.where, self._put)
         hook.deleted = False
         if result.error:
             hook.state = "rejected"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
@@ -24,12 +24,15 @@ from kcm_lite.sim._manifests.reading import Key, Loaded, key_of, read_documents
 from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.kubectl import CommandError, complaint
+from kcm_lite.sim.scenario._actions.running import assume_bound
 from kcm_lite.trace import Note, Refusal
 
 FIRST_KINDS = ("Namespace", DEFINITIONS.kind)
 """The kinds that other objects depend on, in the order in which they are applied."""
 
 Item = tuple[Loaded, Document]
+Put = Callable[[Cluster, Loaded, Mapping[str, Any]], Object | None]
+"""Writes an object, given its manifest."""
 
 
 class HelmPlan(NamedTuple):
@@ -37,12 +40,18 @@ class HelmPlan(NamedTuple):
 
     Attributes:
         install_hooks: The hooks of the old manifests.
+        previous: The old release's other manifests, unless they are exported.
+        owner: The release's name and namespace, if an export shows them.
+        server_side: Whether Helm uses server-side apply instead of a three-way merge.
         added: The objects, other than hooks, that the old release does not contain.
         removed: The objects that only the old release contains.
         absent: The new objects and hooks that cannot exist unless the simulation has created them.
     """
 
     install_hooks: tuple[Item, ...]
+    previous: Mapping[Key, Document]
+    owner: tuple[str, str] | None
+    server_side: bool
     added: tuple[Key, ...]
     removed: tuple[Key, ...]
     absent: tuple[Loaded, ...]
@@ -205,24 +214,28 @@ def apply_release(cluster: Cluster, release: Release) -> list[Result]:
     return results
 
 
-def apply_item(cluster: Cluster, item: Item, where: str) -> Result:
+def apply_item(cluster: Cluster, item: Item, where: str, put: Put = Cluster.put) -> Result:
     """Apply one object. If ``where`` names an option or action, trace a rejection under it."""
     obj, document = item
     key, text = key_of(obj), ""
     before, after = stored(cluster, key), None
+    if where == "--apply":
+        assume_bound(cluster, before, obj)
     try:
-        after = cluster.put(obj, document.raw)
+        after = put(cluster, obj, document.raw)
     except (StatusError, CommandError) as error:
         text = complaint(error)
         if where:
-            cluster.trace.write(refusal_of(error, cluster.now, where, "apply"))
+            cluster.trace.write(refusal_of(error, cluster.now, where, "apply", key))
     return Result(key, document, before, after or stored(cluster, key), text)
 
 
-def refusal_of(error: Exception, t: float, where: str, action: str) -> Refusal:
+def refusal_of(
+    error: Exception, t: float, where: str, action: str, key: Key | None = None
+) -> Refusal:
     """Return the trace record for an action that the API server or kubectl rejected."""
     code, reason = (error.code, error.reason) if isinstance(error, StatusError) else (0, "")
-    return Refusal(t, where, action, code, reason, str(error.args[0]), complaint(error))
+    return Refusal(t, where, action, code, reason, str(error.args[0]), complaint(error), key)
 
 
 def stored(cluster: Cluster, key: Key) -> Object | None:

@@ -1,0 +1,90 @@
+"""Find the CronJobs that cannot run after an upgrade, even if the run ends before they are due."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+from kcm_lite.api._codec.serial import to_wire
+from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.meta import ObjectMeta
+from kcm_lite.sim._analysis.blockers import FinalState
+from kcm_lite.sim._analysis.changes import changed_objects
+from kcm_lite.sim._analysis.findings import Finding, Found, Ref, ref_to, subject_of
+from kcm_lite.sim._analysis.reruns import rerun
+from kcm_lite.sim._analysis.versions import Upgrade
+from kcm_lite.sim._analysis.workloads import next_runs, workload_outcomes
+from kcm_lite.sim.scenario._actions.steps import Step
+from kcm_lite.sim.scenario._setup.restore import PROGRAM
+from kcm_lite.sim.scenario.run import Run
+
+TRIAL_TIME = 30.0
+
+ADMISSION_KINDS = ("Namespace", "ResourceQuota", "LimitRange")
+"""The kinds that decide whether the pods of an unchanged CronJob are admitted."""
+
+
+def blocked_cron_jobs(
+    run: Run, upgrade: Upgrade, skip: Collection[Ref], suspects: Collection[Ref] | None
+) -> Found:
+    """Yield the CronJobs that are not suspended, but whose next Job would be blocked.
+
+    Args:
+        skip: The workloads that already have a finding.
+        suspects: The CronJobs to try out. By default, those that the change can affect.
+    """
+    cluster, changed = run.cluster, changed_objects(run.cluster)
+    stricter = {ref[1] or ref[2] for ref in changed if ref[0] in ADMISSION_KINDS}
+    problems, untried = {}, []
+    for cron_job in cluster.objects(CronJob, namespace=""):
+        ref = ref_to(cron_job)
+        old = upgrade.old.objects.get(ref)
+        affected = ref[1] in stricter or _demands(old) != _demands(cron_job)
+        if cron_job.spec.suspend or ref in skip:
+            continue
+        if cron_job.spec.starting_deadline_seconds == 0:
+            problems[ref] = "every run misses its startingDeadlineSeconds of 0; raise or remove it"
+        elif not next_runs(cron_job, cluster.clock.now(), 1):
+            # Such a schedule is a common way to define a Job that is only started by hand.
+            if isinstance(old, CronJob) and next_runs(old, cluster.clock.now(), 1):
+                problems[ref] = "its schedule names a date that never occurs; use suspend instead"
+        elif affected if suspects is None else ref in suspects:
+            untried.append(cron_job)
+    problems |= _try_out(run, untried) if untried else ()
+    for ref, why in problems.items():
+        yield Finding("stuck", ref, f"{subject_of(ref)} cannot run: {why}", (ref,))
+
+
+def _demands(obj: object) -> object:
+    """Return what decides whether a CronJob's pods get a node. Most changes touch none of it."""
+    if not isinstance(obj, CronJob) or obj.spec.suspend:
+        return None
+    spec = to_wire(obj.spec.job_template.spec)
+    pod = spec["template"]["spec"]
+    for field in ("initContainers", "containers"):
+        pod[field] = [{k: v for k, v in c.items() if k not in PROGRAM} for c in pod.get(field, ())]
+    return spec | {"template": pod}
+
+
+def _try_out(run: Run, cron_jobs: Sequence[CronJob]) -> Iterator[tuple[Ref, str]]:
+    """Repeat the run with a Job of each CronJob, and yield the cause for each that is blocked."""
+    steps, end = [*run.scenario.actions], run.scenario.until
+    trials = {}
+    for cron_job in cron_jobs:
+        meta, template = cron_job.metadata, cron_job.spec.job_template
+        own = ObjectMeta(name=f"{meta.name}-trial", namespace=meta.namespace)
+        job = Job(metadata=own, spec=template.spec)
+        trials[where := str(ref_to(job))] = ref_to(cron_job)
+        steps.append(Step(end, "apply", {"object": job}, where))
+        end += TRIAL_TIME  # so that the Jobs do not compete for a quota
+    with rerun(run, steps, until=end, settle=False, _limit=None) as trial:
+        final = FinalState(trial.cluster)
+        yield from ((trials[r.where], r.message) for r in trial.refused if r.where in trials)
+        for outcome in workload_outcomes(trial.cluster, end):
+            if (ref := trials.get(str(outcome.ref))) is None:
+                continue
+            if outcome.data["reason"] == "DeadlineExceeded":
+                yield ref, "its Jobs exceed their activeDeadlineSeconds"
+            elif outcome.state in ("Suspended", "unfinished"):
+                job = trial.cluster.server.get(Job, *outcome.ref[1:])
+                if not any(pod.spec.node_name for pod in final.pods.get(job.metadata.uid, ())):
+                    yield ref, outcome.reason or "its Jobs are suspended, or have no parallelism"

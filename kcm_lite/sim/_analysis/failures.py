@@ -1,0 +1,153 @@
+"""Find what fails the checks ``stuck``, ``rejected`` and ``outage``."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kcm_lite.api.core import Pod
+from kcm_lite.sim._analysis.blockers import (
+    FinalState,
+    describe_pods,
+    drain_reports,
+    stuck_pods,
+    terminating_namespaces,
+    upgrade_reports,
+)
+from kcm_lite.sim._analysis.changes import (
+    abridged,
+    changed_objects,
+    helm_status,
+    objects_before_upgrade,
+    upgrade_time,
+)
+from kcm_lite.sim._analysis.findings import OLD_TOO, Finding, Found, ref_of_key, ref_to
+from kcm_lite.sim._analysis.outages import service_outages
+from kcm_lite.sim._analysis.reruns import RESTART
+from kcm_lite.sim._analysis.workloads import WorkloadOutcome
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report._common.history import noted
+from kcm_lite.sim.report.timeline import bare
+from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.scenario._actions.helm import Operation
+from kcm_lite.sim.scenario.run import Run
+
+BAD_STATES = ("stuck", "unfinished", "progressing", "failing", "Failed")
+
+
+def failures_of(run: Run, found: Sequence[WorkloadOutcome]) -> list[Finding]:
+    """Return what fails ``--fail-on any``, given the outcomes of the run's workloads."""
+    cluster = run.cluster
+    since = upgrade_time(cluster) or 0.0
+    return [
+        *_stuck_hooks(run),
+        *_stuck(run, found),
+        *_rejections(run),
+        *_service_outages(cluster, since),
+        *filter(None, (_unavailable(outcome, since, cluster.now) for outcome in found)),
+    ]
+
+
+def _rejections(run: Run) -> Found:
+    forced = [key for helm in noted(run.cluster.trace, Operation) for key in helm.forced]
+    for r in run.refused:
+        ref = ref_of_key(r._key) if r._key else ("Action", "", r.action)
+        text = f"{r.action} at {stamp(r.t)}: {abridged(r.text)}"
+        inherited = r._key in forced and r.reason == "Conflict"
+        yield Finding("rejected", ref, text, excuse=OLD_TOO * inherited)
+
+
+def _service_outages(cluster: Cluster, since: float) -> Found:
+    """Yield the outages, except those of Services that never worked even before ``--apply``."""
+    for outage in service_outages(cluster):
+        earlier = outage.periods[0][0] < since
+        if outage.served or not earlier:
+            ref = "Service", outage.namespace, outage.name
+            comparable = earlier or outage.periods[-1][1] is not None
+            keys = ((ref, outage.port, outage.protocol),) if comparable else ()
+            yield Finding("outage", ref, outage.line(), keys)
+
+
+def _stuck_hooks(run: Run) -> Found:
+    """Yield why a Helm upgrade failed or did not end, unless the cause is a rejection."""
+    for operation in noted(run.cluster.trace, Operation):
+        rejected = any(r.where == "--apply" and r._key not in operation.forced for r in run.refused)
+        if operation.ended is None or (
+            operation.verb == "upgrade" and operation.error and not rejected
+        ):
+            yield Finding("stuck", ref_of_key(operation.hooks[-1].key), helm_status(operation))
+
+
+def _stuck(run: Run, found: Sequence[WorkloadOutcome]) -> Found:
+    """Yield what has not finished, unless it was unhealthy before ``--apply`` and is unchanged."""
+    cluster = run.cluster
+    before = objects_before_upgrade(cluster)
+    unhealthy = {ref for ref, obj in before.items() if verdict_of(obj) not in (None, "complete")}
+    restarted = any(step.where == RESTART for step in run.scenario.actions)
+    excused = unhealthy - changed_objects(cluster) if unhealthy and not restarted else set()
+    for outcome in found:
+        ref = outcome.ref
+        if (
+            ref[0] != "HorizontalPodAutoscaler"
+            and ref not in excused
+            and (text := _problem(outcome))
+        ):
+            comparable = ref in unhealthy or ref[0] == "CronJob"  # it may not have run yet
+            yield Finding(
+                "stuck", ref, text, (ref,) if comparable else _lack_of_nodes(run, outcome)
+            )
+    final = FinalState(cluster)
+    pods = (pod for pod in stuck_pods(final) if ref_to(pod) not in excused)
+    others = [(ref_to(pod), describe_pods(final, [pod], "standalone ")[0]) for pod in pods]
+    for drain in drain_reports(cluster):
+        if not drain["drained"]:
+            others.append((("Node", "", drain["node"]), f"{drain['node']} is not drained"))
+    for upgrade in upgrade_reports(cluster):
+        if upgrade["state"] != "finished":
+            others.append((("Action", "", "upgradeNodes"), upgrade["text"]))
+    others += ((("Namespace", "", n), text) for n, text in terminating_namespaces(cluster).items())
+    yield from (Finding("stuck", ref, text, (text,)) for ref, text in others)
+
+
+def _problem(outcome: WorkloadOutcome) -> str:
+    """Say how a workload has missed its desired state, if it has."""
+    data, course = outcome.data, outcome.course
+    if data.get("crashLoop"):
+        return f"{outcome.label} has pods in a crash loop"
+    if outcome.state in BAD_STATES:  # a Deployment's condition does not name the cause
+        named = bare(outcome.reason) in bare(outcome.line)
+        return outcome.line if named else f"{outcome.line.rstrip('.')}; {outcome.reason}"
+    if "shortage" in data and data["shortage"]["to"] is None and course is not None:
+        return "" if course.gone else f"{outcome.label} has not recovered all of its pods"
+    if data.get("heldUpBy") and outcome.subject.startswith("CronJob/"):
+        return f"{outcome.label} has a Job that cannot start"
+    if "failing" in data:
+        return f"{outcome.label} is failing: {data['failing']}"
+    return ""
+
+
+def _lack_of_nodes(run: Run, outcome: WorkloadOutcome) -> tuple[object, ...]:
+    """Identify a rollout that only waits for nodes, if the user has not described the nodes."""
+    cluster, namespace = run.cluster, outcome.data["namespace"]
+    pods = (cluster.server.get(Pod, namespace, n) for n in outcome.data.get("notAvailable", ()))
+    diagnoses = [cluster._scheduler.diagnoses.get(pod.metadata.uid) for pod in pods]
+    if not (run.scenario._nodes_assumed and diagnoses and all(diagnoses)):
+        return ()
+    return ((outcome.ref, frozenset(r for d in diagnoses if d for r in d.reasons)),)
+
+
+def _unavailable(outcome: WorkloadOutcome, since: float, end: float) -> Finding | None:
+    """Report the first time that a workload lost all of its available pods, if it did."""
+    course, was_available = outcome.course, False
+    if course is None:
+        return None
+    stop = end if course.gone is None else course.gone[0]
+    for point in course.points:
+        if was_available and point.wanted and not point.available and point.t < stop:
+            text = f"{outcome.label} had no available pod at {stamp(point.t)}"
+            ended = course.points[-1].available or course.gone
+            return Finding(
+                "outage", outcome.ref, text, (outcome.ref,) if ended or point.t < since else ()
+            )
+        was_available = bool(point.wanted and point.available)
+    return None

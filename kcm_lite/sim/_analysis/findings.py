@@ -1,0 +1,61 @@
+"""What the checks of ``--fail-on`` find."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from kcm_lite.api._kinds.catalog import BUILT_IN
+from kcm_lite.api.meta import Object
+from kcm_lite.sim._manifests.acceptances import DAMAGE
+from kcm_lite.sim._manifests.acceptances import Ref as Ref
+from kcm_lite.sim._manifests.reading import Key
+
+OLD_TOO = "the old version has it too"
+
+
+class Finding(NamedTuple):
+    """One problem of one object.
+
+    Attributes:
+        name: ``stuck``, ``rejected``, ``outage``, or one of the findings of the check ``damage``.
+        keys: Identify the parts of the problem across runs. It is no regression if the findings of
+            that name in a restart of the old version cover them all. Without keys, it is one.
+        excuse: Why the finding is no regression, if it is none.
+        reason: Why the user has accepted it, if they have.
+    """
+
+    name: str
+    ref: Ref
+    message: str
+    keys: tuple[object, ...] = ()
+    excuse: str = ""
+    reason: str = ""
+
+    @property
+    def check(self) -> str:
+        """The check that the finding fails."""
+        return "damage" if self.name in DAMAGE else self.name
+
+    def as_json(self) -> dict[str, str]:
+        """Return the finding as JSON-compatible data."""
+        return {"check": self.check, "message": self.message}
+
+
+Found = Iterator[Finding]
+
+
+def ref_to(obj: Object) -> Ref:
+    """Return an object's kind, namespace and name."""
+    return obj.KIND, obj.metadata.namespace, obj.metadata.name
+
+
+def ref_of_key(key: Key) -> Ref:
+    """Like `ref_to`. The key of a manifest can have a namespace although its kind has none."""
+    entry = BUILT_IN.get((key[0], key[1]))
+    return key[1], "" if entry and not entry.namespaced else key[2], key[3]
+
+
+def subject_of(ref: Ref) -> str:
+    """Return ``Kind/name``."""
+    return f"{ref[0]}/{ref[2]}"

@@ -1,0 +1,77 @@
+"""Variants of a run with ``--apply``, which the checks compare it with."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import Any
+
+from kcm_lite.api.services import Service
+from kcm_lite.sim._analysis.changes import objects_before_upgrade
+from kcm_lite.sim._manifests.reading import key_of
+from kcm_lite.sim.nodes.profile import Override
+from kcm_lite.sim.scenario._actions.newpods import ROLLING
+from kcm_lite.sim.scenario._actions.steps import Step
+from kcm_lite.sim.scenario.run import Run, run_scenario
+
+RESTART = "restart of the old version"
+"""Marks the actions that take the place of an upgrade when a run is checked for regressions."""
+
+DISRUPTIONS = {
+    *("delete", "deleteOwned", "deletePod", "evictPod", "failProbe", "setPodPhase", "setPodReady"),
+    *("cordonNode", "drain", "removeNode", "setNodeReady", "taintNode", "upgradeNodes"),
+}
+"""The actions that add failures, in addition to faults."""
+
+
+@contextmanager
+def rerun(run: Run, steps: Iterable[Step], **settings: Any) -> Iterator[Run]:
+    """Repeat a run with other actions, and other fields of its scenario."""
+    actions = tuple(replace(step, _waits=False) for step in steps)
+    repeated = run_scenario(replace(run.scenario, actions=actions, **settings), detail=False)
+    try:
+        yield repeated
+    finally:
+        repeated.cluster.close()
+
+
+def restart_steps(run: Run) -> Iterator[Step]:
+    """Yield the actions of a run, with a restart of the old workloads in place of the change.
+
+    New Services are still created, because they share the gaps of the pods that they select.
+    """
+    before = objects_before_upgrade(run.cluster)
+    for step in run.scenario.actions:
+        if step.where == "--apply":
+            # This release has the old one's hooks, and marks the time of the change.
+            release = step.args["release"]
+            plan = release.helm and release.helm._replace(added=(), removed=(), absent=())
+            services = (item for item in release.items if isinstance(item[0], Service))
+            added = tuple(item for item in services if key_of(item[0])[1:] not in before)
+            items = (*added, *(plan.install_hooks if plan else ()))
+            reduced = replace(release, items=items, helm=plan, omitted=())
+            yield Step(step.at, step.do, {"release": reduced, "overrides": {}}, step.where)
+            for (kind, namespace, name), obj in before.items():
+                if isinstance(obj, ROLLING):
+                    target = {"kind": kind, "namespace": namespace, "name": name}
+                    yield Step(step.at, "restart", target, RESTART)
+        elif step.where not in ("--set-image", "--scale"):
+            yield step
+
+
+def calm_steps(run: Run) -> Iterator[Step]:
+    """Yield the actions of a run without the failures that its options add."""
+    for step in run.scenario.actions:
+        if step.where == "--apply":
+            overrides = step.args["overrides"].items()
+            calm = {key: [o for o in own if not _adds_failures(o)] for key, own in overrides}
+            yield replace(step, args={**step.args, "overrides": calm})
+        elif "fault" not in step.args and step.do not in DISRUPTIONS:
+            yield step
+
+
+def _adds_failures(override: Override) -> bool:
+    changes = override.changes
+    fails = "exit" in changes and changes["exit"].code != 0
+    return fails or not changes.keys().isdisjoint(("never_ready", "never_pull", "exits"))
