@@ -2,7 +2,7 @@
 # kcm-lite is not on PyPI. This workflow expects a copy or a Git submodule in third_party/kcm-lite.
 name: Rollouts
 on:
-  pull_request: {paths: ["deploy/**"]}
+  pull_request: {paths: ["deploy/**", ".kcm-lite-accept.yaml"]}
 permissions: {contents: read}
 jobs:
   dip:
@@ -19,10 +19,21 @@ jobs:
         with: {python-version: "3.14"}
       - run: pip install ./third_party/kcm-lite pytest
       - name: The change breaks nothing
-        # For the output of helm template, add --apply-with helm.
+        # For a chart, render it with helm template, and add --apply-with helm.
         run: |
           git worktree add --detach "$RUNNER_TEMP/base" "$BASE"
-          kcm-lite simulate "$RUNNER_TEMP/base/$MANIFESTS" --apply "$MANIFESTS" \
+          old="$RUNNER_TEMP/base/$MANIFESTS" new="$MANIFESTS"
+          mkdir -p "$old" # the first pull request has no old version
+          is_kustomization() { ls "$1" | grep -qxE 'kustomization\.ya?ml|Kustomization'; }
+          if is_kustomization "$old"; then
+            kubectl kustomize "$old" > "$RUNNER_TEMP/old.yaml"
+            old="$RUNNER_TEMP/old.yaml"
+          fi
+          if is_kustomization "$new"; then
+            kubectl kustomize "$new" > "$RUNNER_TEMP/new.yaml"
+            new="$RUNNER_TEMP/new.yaml"
+          fi
+          kcm-lite simulate "$old" --apply "$new" \
             --fail-on regression --markdown "$GITHUB_STEP_SUMMARY"
       - name: Enough pods stay available # an example of a rule of your own
         run: pytest test_rollouts.py

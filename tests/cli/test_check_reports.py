@@ -126,19 +126,45 @@ def test_a_warning_is_not_folded_in_the_summary():
     assert "sync waves are ignored" in Path("out.md").read_text().partition("<details>")[0]
 
 
-@pytest.mark.parametrize(("image", "code"), [("app:2", 0), ("app:", 1)])
-def test_the_example_workflow_checks_a_pull_request(image, code, tmp_path):
-    workflow = yaml.safe_load((ROOT / "examples/rollout_check/rollouts.yml").read_text())
-    (step,) = (s for s in workflow["jobs"]["dip"]["steps"] if "simulate" in s.get("run", ""))
-    save("deploy/web.yaml", [deployment()])
+def kustomized(workload):
+    resources = {"kind": "Kustomization", "resources": ["../base"], "namePrefix": "shop-"}
+    base = {"kind": "Kustomization", "resources": ["web.yaml"]}
+    files = {"deploy/kustomization.yaml": resources, "base/kustomization.yaml": base}
+    return files | {"base/web.yaml": workload}
+
+
+WEB = "deploy/web.yaml"
+RECREATED = deployment(1, strategy={"type": "Recreate"})
+PULL_REQUESTS = {
+    "new image": ({WEB: deployment()}, {WEB: deployment(image="app:2")}, 0),
+    "bad image": ({WEB: deployment()}, {WEB: deployment(image="app:")}, 1),
+    "kustomization": (kustomized(deployment()), kustomized(deployment(image="app:2")), 0),
+    "first": ({"other.yaml": {}}, {WEB: deployment()}, 0),
+    "Recreate": ({WEB: RECREATED}, {WEB: container(RECREATED, image="app:2")}, 0),
+}
+
+
+@pytest.mark.parametrize("case", PULL_REQUESTS)
+def test_the_example_workflow_checks_a_pull_request(case, tmp_path):
+    old, new, code = PULL_REQUESTS[case]
+    example = ROOT / "examples/rollout_check"
+    steps = yaml.safe_load((example / "rollouts.yml").read_text())["jobs"]["dip"]["steps"]
+    if case == "kustomization":
+        require("kubectl")
+    for name, raw in old.items():
+        save(name, [raw])
     identity = "-c", "user.name=test", "-c", "user.email=test@example.com"
     for words in (["init"], ["add", "."], ["commit", "-m", "first"]):
         subprocess.run([require("git"), *identity, *words], check=True, capture_output=True)
-    save("deploy/web.yaml", [deployment(image=image)])
+    for name, raw in new.items():
+        save(name, [raw])
+    Path("test_rollouts.py").write_text((example / "test_rollouts.py").read_text())
     (summary := tmp_path / "summary").touch()
     env = {"BASE": "HEAD", "MANIFESTS": "deploy", "RUNNER_TEMP": str(tmp_path / "runner")}
     env |= {"GITHUB_STEP_SUMMARY": str(summary), "PYTHONPATH": str(ROOT)}
-    script = step["run"].replace("kcm-lite ", f'"{sys.executable}" -m kcm_lite ')
+    script = "\n".join(step["run"] for step in steps if "name" in step)
+    script = script.replace("kcm-lite ", f'"{sys.executable}" -m kcm_lite ')
+    script = script.replace("pytest ", f'"{sys.executable}" -m pytest ')
     done = subprocess.run(["sh", "-ec", script], env=os.environ | env, capture_output=True)
-    assert done.returncode == code, done.stderr
+    assert done.returncode == code, (done.stdout, done.stderr)
     assert ("FAILED" if code else "PASSED") in summary.read_text()
