@@ -12,12 +12,10 @@ from marshal import dumps
 from zipfile import ZIP_DEFLATED, ZipFile
 
 HEAD = MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8)  # by hash, which nobody checks
-# Large parts of the standard library that the book never imports. They still work, from source.
-UNUSED = ("encodings/cp", "encodings/iso", "encodings/mac", "http/", "multiprocessing/", "unittest/", "xml", "_pyrepl/")
 with ZipFile("/source.zip") as source, ZipFile("/target.zip", "w", ZIP_DEFLATED) as target:
     for name in source.namelist():
         content = source.read(name)
-        if name.endswith(".py") and not name.startswith(UNUSED):
+        if name.endswith(".py"):
             content = HEAD + dumps(compile(content, name, "exec", dont_inherit=True))
             name += "c"
         target.writestr(name, content)

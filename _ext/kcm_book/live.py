@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import json
 import posixpath
+import re
 import shutil
 import subprocess
 import sys
@@ -68,6 +69,27 @@ MSGSPEC = (
 """Its wheel for that Python."""
 TIMEOUT = 300  # seconds
 
+IN_BROWSER = ("in_cell.py", "in_chapter.py", "on_demand.py", "warm_up.py")
+RARE_IN_PACKAGE = re.compile(
+    r"""kcm_lite/(
+        cli/ | remote/ | serve/ | _compat/(?!__init__) | apiserver/_auth/(?!__init__|users)
+        | controllers/(_bootstrap|_certificates|_nodeipam|_volume|cronjob|disruption|endpoint)
+        | notebook/_exercises/(?!__init__|mini/) | sim/_analysis/ | sim/_loader/(?!__init__|example)
+        | testing/(_fixtures|_isolation|_server|plugin)
+    )""",
+    re.VERBOSE,
+)
+"""Matches the paths of modules that the first part does not import."""
+RARE_IN_STDLIB = re.compile(
+    r"""encodings/(cp(?!437)|iso|koi|mac) | (
+        _pydatetime | _pyio | _pyrepl | bdb | configparser | ctypes | doctest | ftplib
+        | http | imaplib | mailbox | multiprocessing | optparse | pdb | pickletools | plistlib
+        | pydoc | smtplib | sqlite3 | tarfile | tomllib | wsgiref | xml | xmlrpc
+    )[./]""",
+    re.VERBOSE,
+)
+"""Matches the paths of large modules that neither Pyodide nor the book imports."""
+
 PAGES = "kcm_live"
 """The key under which Sphinx remembers the scripts of a page that runs Python."""
 SCRIPTS = {"kcm-paste": ["kcm_paste.js"], "tag_live": ["kcm_editor.js", "kcm_cells.js"]}
@@ -102,6 +124,13 @@ def collect(build: Path, site: Path) -> bool:
         precompile(archive, runtime, build / ".compiled")
     pack_apart("tzdata", "*", target / "zones.zip")
     pack_apart("kcm_lite", "*.py", target / "sources.zip")
+    modules = {
+        "more_packages.zip": split(target / "packages.zip", RARE_IN_PACKAGE, "more_packages.zip"),
+        "more_stdlib.zip": split(target / "python_stdlib.zip", RARE_IN_STDLIB, "more_stdlib.zip"),
+    }
+    sizes = {path.name: path.stat().st_size for path in sorted(target.iterdir())}
+    contents = json.dumps({"sizes": sizes, "modules": modules})
+    (target / "contents.json").write_text(contents, encoding="utf-8")
     if prism := npm.fetch(PRISM, build):
         write_highlighter(prism, target / "prism.mjs")
     return True
@@ -147,7 +176,7 @@ def pack(wheel: Path, target: Path) -> None:
             *_files(reader, reader.glob("*.py")),
             (HERE / "in_page.py", "in_page.py"),
             # Without its __init__.py, which needs Sphinx, kcm_book is a namespace package.
-            *_files(HERE, [HERE / "in_cell.py", HERE / "in_chapter.py"]),
+            *_files(HERE, [HERE / name for name in IN_BROWSER]),
         ]:
             archive.write(path, name)
         changed = mirrors.PRECOMPUTED.relative_to(package.parent).as_posix()
@@ -164,6 +193,28 @@ def pack_apart(package: str, pattern: str, target: Path) -> None:
     with zipfile.ZipFile(target, "w", zipfile.ZIP_DEFLATED) as archive:
         for path, name in _files(folder, folder.rglob(pattern)):
             archive.write(path, name)
+
+
+def split(archive: Path, pattern: re.Pattern[str], name: str) -> list[str]:
+    """Move the matching modules to a new archive with this name, and return their names.
+
+    The browser downloads that archive when one of them is imported. Data files stay, because
+    reading one would not trigger the download.
+    """
+    with zipfile.ZipFile(archive) as whole:
+        entries = [(entry, whole.read(entry)) for entry in whole.infolist()]
+    modules = []
+    with (
+        zipfile.ZipFile(archive, "w") as common,
+        zipfile.ZipFile(archive.with_name(name), "w") as rare,
+    ):
+        for entry, content in entries:
+            path, suffix = posixpath.splitext(entry.filename)
+            is_rare = suffix in (".py", ".pyc") and pattern.match(entry.filename)
+            (rare if is_rare else common).writestr(entry, content)
+            if is_rare:
+                modules.append(path.removesuffix("/__init__").replace("/", "."))
+    return modules
 
 
 def write_highlighter(prism: Path, target: Path) -> None:

@@ -159,10 +159,9 @@ def test_files_load_on_demand_and_markup_stays_text(watched):
         "raise ValueError(text)"
     )
     cell.root.locator(".kcm-editor .s2", has_text=markup).wait_for()
-    assert loaded() == ["prism.mjs"]
     assert cell.run().count(markup) >= 3
     assert cell.lines() and not cell.root.locator("img").count()
-    assert "sources.zip" in loaded() and "zones.zip" not in loaded()
+    assert "sources.zip" in loaded() and {"zones.zip", "more_stdlib.zip"}.isdisjoint(loaded())
 
     # Byte 4 of a .pyc file is 1 if it was precompiled, and 0 if the browser compiled it.
     flags = "import kcm_lite.clock as m; open(m.__spec__.cached, 'rb').read()[4]"
@@ -171,11 +170,12 @@ def test_files_load_on_demand_and_markup_stays_text(watched):
 
 
 def test_python_restarts_after_a_failed_download_and_after_a_crash(context, address):
-    context.route("**/packages.zip", lambda route: route.fulfill(status=503), times=1)
+    context.route("**/packages.zip", lambda route: route.fulfill(status=503))
     cell = Cell(context.new_page(), tagged(CHAPTER, "exercise")[0])
     cell.page.goto(f"{address}book/{CHAPTER}.html")
     cell.run("6 * 7")
     assert "503" in cell.root.get_by_role("status").inner_text()
+    context.unroute("**/packages.zip")
     cell.run(
         "import sys; sys.setrecursionlimit(10**7)\n"
         "class A:\n    def __repr__(self): return repr(self)\n"

@@ -2,7 +2,7 @@
 // sets up those tagged "live", and kcm_chapter.js extends the class for the first part.
 (() => {
   "use strict";
-  const { ask, runner, make, makePlot, clear } = window.kcmLive;
+  const { ask, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
   const NOT_SAVED = "This browser cannot save your edits. Copy them before you leave the page.";
   const OUTDATED = "The book's version of this cell has changed since you edited it. "
     + "Reset shows the new version, and you can undo that.";
@@ -64,6 +64,7 @@
       this.runButton.addEventListener("click", () => this.runOrStop());
       this.resetButton.addEventListener("click", () => this.#resetOrUndo());
       field.addEventListener("input", () => this.#edited());
+      loadOnTouch(field.parentElement, this.toolbar, () => this.message());
       field.addEventListener("keydown", (event) => {
         if (event.key !== "Enter" || event.isComposing || !(event.ctrlKey || event.metaKey || event.shiftKey)) return;
         event.preventDefault();

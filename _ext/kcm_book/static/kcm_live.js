@@ -1,11 +1,36 @@
 // The page's side of the Python worker, shared by kcm_cells.js and kcm_paste.js.
-// Python loads on the first run. Its output is always inserted as text, never as HTML.
+// Python loads when the reader starts to edit, or on the first run.
+// Its output is always inserted as text, never as HTML.
 (() => {
   "use strict";
   const base = new URL(".", document.currentScript.src);
   let worker;
   let count = 0;
   const waiting = new Map();
+  // While Python loads, how much of it has been downloaded.
+  let percent;
+  let failed = false;
+  // The status of the run that is waiting for Python.
+  let firstStatus;
+  // Before a run, progress appears on top of the page, so that nothing moves under the pointer.
+  const badge = make("span", "", "kcm-loading", "d-print-none");
+  badge.setAttribute("role", "progressbar");
+  badge.setAttribute("aria-label", "Loading Python");
+
+  function showProgress(value) {
+    percent = value;
+    if (percent === undefined) return badge.remove();
+    const [phase, amount] = percent < 100 ? ["Loading Python …", ` ${percent}%`] : ["Starting Python …", ""];
+    badge.textContent = phase + amount;
+    badge.setAttribute("aria-valuenow", percent);
+    if (!firstStatus) return;
+    if (firstStatus.firstChild.textContent !== phase) {
+      const number = make("span");
+      number.setAttribute("aria-hidden", "true"); // or a screen reader would read out every change
+      firstStatus.replaceChildren(phase, number);
+    }
+    firstStatus.lastChild.textContent = amount;
+  }
 
   function settle(id, does, value) {
     waiting.get(id)?.[does](value);
@@ -14,20 +39,48 @@
 
   function start() {
     worker = new Worker(new URL("kcm_live_worker.mjs", base), { type: "module" });
+    failed = false;
+    showProgress(0);
     worker.onmessage = ({ data }) => {
       const { id } = data;
       if ("output" in data) waiting.get(id)?.output(data.output);
       else if ("started" in data) waiting.get(id)?.started();
-      else if ("error" in data) stop(data.error); // Python failed to load or crashed, so it cannot be reused
+      else if ("percent" in data) showProgress(percent === undefined ? undefined : data.percent); // it may be late
+      else if ("ready" in data) showProgress(undefined);
+      else if ("error" in data) fail(data.error);
       else settle(id, "resolve", data.result);
     };
-    worker.onerror = () => stop("Python could not be loaded.");
+    worker.onerror = () => fail("Python could not be loaded.");
+  }
+
+  // Python failed to load or crashed, so it cannot be reused. Only a run tries again and reports it.
+  function fail(reason) {
+    failed = true;
+    stop(reason);
+  }
+
+  const MOVES_ON = ["Tab", "Shift", "Control", "Alt", "Meta", "Escape"];
+
+  // Starts Python when the reader clicks or types in `area`, and shows the progress in `place`.
+  // Focus is not enough, because Tab passes through every editor. Nor is a press, which may be a swipe.
+  function loadOnTouch(area, place, message) {
+    function touched({ key }) {
+      if (MOVES_ON.includes(key) || failed || location.protocol === "file:") return;
+      if (!worker) {
+        start();
+        worker.postMessage(message());
+      }
+      if (percent !== undefined && !firstStatus && badge.parentNode !== place) place.append(badge);
+    }
+    for (const type of ["click", "keydown", "input"]) area.addEventListener(type, touched);
   }
 
   // Ends whatever runs; the next run starts a fresh Python, from the browser's cache.
   function stop(reason) {
     worker?.terminate();
     worker = undefined;
+    firstStatus = undefined;
+    showProgress(undefined);
     for (const id of [...waiting.keys()]) settle(id, "reject", new Error(reason));
   }
 
@@ -51,9 +104,13 @@
       }
       button.dataset.runs = "yes";
       button.textContent = "Stop";
-      status.textContent = waiting.size ? "Waiting for another cell …" : worker ? "Running …" : "Loading Python (about 20 MB) …";
+      status.textContent = waiting.size ? "Waiting for another cell …" : "Running …";
+      if (!waiting.size) firstStatus = status;
+      badge.remove();
+      showProgress(percent);
       let begun = performance.now();
       const started = () => {
+        firstStatus = undefined;
         begun = performance.now();
         status.textContent = "Running …";
       };
@@ -90,5 +147,5 @@
     node.replaceChildren();
   }
 
-  window.kcmLive = { ask, runner, make, makePlot, clear };
+  window.kcmLive = { ask, runner, loadOnTouch, make, makePlot, clear };
 })();

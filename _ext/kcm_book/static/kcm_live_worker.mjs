@@ -2,63 +2,103 @@
 import { loadPyodide } from "./live/pyodide.mjs";
 
 const files = new URL("live/", import.meta.url).href;
+const FOLDER = "/packages";
+const RUNTIME = ["pyodide.asm.wasm", "python_stdlib.zip"];
+// What each kind of request needs. A page makes only one kind.
+const ARCHIVES = {
+  chapter: ["packages.zip", "chapters.zip"],
+  cell: ["packages.zip", "more_packages.zip", "sources.zip"],
+  manifest: ["packages.zip", "more_packages.zip"],
+};
 
-async function archive(name) {
-  // Revalidate, so that the sources and the compiled modules come from the same build.
-  const answer = await fetch(`${files}${name}`, { cache: "no-cache" });
+function checked(answer) {
   if (!answer.ok) throw new Error(`${answer.url}: ${answer.status}`);
-  return answer.arrayBuffer();
+  return answer;
 }
 
-async function start() {
-  const packages = archive("packages.zip");
-  const python = await loadPyodide({ indexURL: files });
-  python.setStdin({ stdin: () => null }); // input() raises EOFError
-  python.unpackArchive(await packages, "zip", { extractDir: "/packages" });
-  python.runPython("import sys; sys.path.insert(0, '/packages')");
-  return python;
+// Revalidate, so that the sources and the compiled modules come from the same build.
+const download = async (name) => checked(await fetch(`${files}${name}`, { cache: "no-cache" }));
+const archive = async (name) => (await download(name)).arrayBuffer();
+
+// An import cannot wait for a promise.
+function archiveNow(name) {
+  const request = new XMLHttpRequest();
+  request.open("GET", `${files}${name}`, false);
+  request.setRequestHeader("Cache-Control", "no-cache");
+  request.responseType = "arraybuffer";
+  request.send();
+  if (request.status !== 200) throw new Error(`${request.responseURL}: ${request.status}`);
+  return request.response;
 }
 
-let hasZones = false;
-
-// Most readers name no time zone, so the zones are loaded when somebody does.
-async function zonesFor(python, text) {
-  if (hasZones || !/time_?zone|zoneinfo/i.test(text)) return;
-  python.unpackArchive(await archive("zones.zip"), "zip", { extractDir: "/packages" });
-  hasZones = true;
+// Reports how much of these files has arrived. Pyodide has no hook for that, so this wraps fetch.
+// The sizes come from the build, because Content-Length is the compressed size on most hosts.
+function reportDownloads(sizes) {
+  const total = Object.values(sizes).reduce((sum, size) => sum + size);
+  let received = 0;
+  let reported;
+  async function count(body) {
+    const reader = body.getReader();
+    for (let chunk; !(chunk = await reader.read()).done;) {
+      received += chunk.value.length;
+      const percent = Math.min(100, Math.floor((100 * received) / total));
+      if (percent !== reported) postMessage({ percent });
+      reported = percent;
+    }
+  }
+  const plainFetch = fetch;
+  self.fetch = (url, options) => {
+    const answer = plainFetch(url, options);
+    // Pyodide only logs it if it cannot get one of its files, and then never finishes loading.
+    if (String(url).split("/").pop() in sizes) answer.then((found) => count(checked(found).clone().body)).catch(fail);
+    return answer;
+  };
 }
 
-let hasSources = false;
+const unpacked = new Set();
+
+function unpack(python, name, content) {
+  python.unpackArchive(content, "zip", { extractDir: FOLDER });
+  unpacked.add(name);
+}
 
 // Edits and tracebacks need the package's source. Python ignores a .pyc file beside a .py file,
 // so the compiled modules move to __pycache__.
-async function loadSources(python) {
-  if (hasSources) return;
-  python.unpackArchive(await archive("sources.zip"), "zip", { extractDir: "/packages" });
-  python.runPython(`
+const USE_SOURCES = `
 import importlib.util, os, pathlib
-for compiled in list(pathlib.Path("/packages/kcm_lite").rglob("*.pyc")):
+for compiled in list(pathlib.Path("${FOLDER}/kcm_lite").rglob("*.pyc")):
     if (source := compiled.with_suffix(".py")).exists():
         os.renames(compiled, importlib.util.cache_from_source(source))
-importlib.invalidate_caches()
-`);
-  hasSources = true;
+`;
+
+async function start(names) {
+  const { sizes, modules } = await (await download("contents.json")).json();
+  reportDownloads(Object.fromEntries([...RUNTIME, ...names].filter((name) => name in sizes).map((name) => [name, sizes[name]])));
+  const [python, ...contents] = await Promise.all([loadPyodide({ indexURL: files }), ...names.map(archive)]);
+  python.setStdin({ stdin: () => null }); // input() raises EOFError
+  names.forEach((name, i) => unpack(python, name, contents[i]));
+  if (unpacked.has("sources.zip")) python.runPython(USE_SOURCES);
+  python.runPython(`import sys; sys.path.insert(0, "${FOLDER}")`);
+  for (const name of names) delete modules[name];
+  python.pyimport("kcm_book.on_demand").install(JSON.stringify(modules), FOLDER, (name) => unpack(python, name, archiveNow(name)));
+  return python;
 }
 
-let hasChapters = false;
+// Most readers name no time zone, so the zones are loaded when somebody does.
+async function zonesFor(python, text) {
+  if (unpacked.has("zones.zip") || !/time_?zone|zoneinfo/i.test(text)) return;
+  unpack(python, "zones.zip", await archive("zones.zip"));
+}
 
 const sendTo = (id) => (json) => postMessage({ id, output: JSON.parse(json) });
 
 const does = {
   async chapter(python, { id, request, needsLibrary }) {
-    if (!hasChapters) python.unpackArchive(await archive("chapters.zip"), "zip", { extractDir: "/packages" });
-    hasChapters = true;
-    if (needsLibrary) python.FS.writeFile("/packages/kcm_lite/library.zip", new Uint8Array(await archive("library.whl")));
+    if (needsLibrary) python.FS.writeFile(`${FOLDER}/kcm_lite/library.zip`, new Uint8Array(await archive("library.whl")));
     await zonesFor(python, request);
     return python.pyimport("kcm_book.in_chapter").run(request, sendTo(id));
   },
   async cell(python, { id, code, exported }) {
-    await loadSources(python);
     await zonesFor(python, exported + code);
     return python.pyimport("kcm_book.in_cell").run(code, exported, sendTo(id));
   },
@@ -68,17 +108,39 @@ const does = {
   },
 };
 
+let hasRequest = false;
+
+// The first step imports what every run needs. The others are left out once a run is waiting.
+async function warmUp(python, { does: kind, request }) {
+  const steps = python.pyimport("kcm_book.warm_up")[kind](...(request ? [request] : []));
+  for (const _ of steps) {
+    await new Promise((resolve) => setTimeout(resolve)); // lets a message in
+    if (hasRequest) break;
+  }
+}
+
 const fail = (error) => postMessage({ error: `Python failed and will restart on the next run: ${error.message}` });
 
 // If the interpreter crashes in a cell, for example from a stack overflow, the run never settles.
 addEventListener("unhandledrejection", ({ reason }) => reason?.pyodide_fatal_error && fail(reason));
 
-const ready = start();
-let last = ready.catch(() => {});
+async function load(message) {
+  const python = await start(ARCHIVES[message.does]);
+  await warmUp(python, message);
+  postMessage({ ready: true });
+  return python;
+}
+
+// The first message starts Python. A message without an ID does nothing else.
+let ready;
+let last = Promise.resolve();
 onmessage = ({ data }) => {
+  ready ??= load(data);
+  hasRequest ||= "id" in data;
   last = last.then(async () => {
     try {
       const python = await ready;
+      if (!("id" in data)) return;
       postMessage({ id: data.id, started: true });
       postMessage({ id: data.id, result: await does[data.does](python, data) });
     } catch (error) {

@@ -1,7 +1,7 @@
 // The form that simulates a pasted manifest.
 (() => {
   "use strict";
-  const { ask, runner, make, makePlot, clear } = window.kcmLive;
+  const { ask, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
   const ROLLED_OUT = /\bkind["']?\s*:\s*["']?(Deployment|StatefulSet|DaemonSet)\b/;
   const small = matchMedia("(max-width: 600px)");
 
@@ -64,6 +64,12 @@
       follow();
     });
     follow();
+    for (const field of form.querySelectorAll("textarea, input, select")) {
+      loadOnTouch(field, form.querySelector(".kcm-go"), () => {
+        document.dispatchEvent(new CustomEvent("kcm-draw")); // loads plotly
+        return { does: "manifest" };
+      });
+    }
     const run = runner(form.querySelector(".kcm-go button"), form.querySelector("[role=status]"), async (started) => {
       const { manifest, after, more, ...questions } = Object.fromEntries(new FormData(form));
       // The new image comes with the example; of a Job, say, it would be no question.

@@ -1,0 +1,123 @@
+"""Measure a reader's first Run on the site, with and without an earlier edit.
+
+    python -m benchmarks.first_run [--repeat 3] [--site _build/html] [--update]
+
+Each visit has an empty browser cache. The time is from the click until the run has finished, and
+the bytes are those of Python's files that the server sent. Requires Unix, the built book and
+Chromium. See book/reference/performance.md for results.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+import threading
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from statistics import median
+from typing import NamedTuple
+
+from playwright.sync_api import Browser, sync_playwright
+
+from tests.support.programs import chromium
+
+ROOT = Path(__file__).parent.parent
+RESULTS = ROOT / "book/reference/performance.md"
+PAGES = {
+    "Chapter 3, slow start": ("3_replicaset", "#cell-slow-start"),
+    "Chapter 5, a rollout": ("5_deployment", "#cell-deployment-rolling"),
+    "Second part, an experiment": ("kubernetes/09_replicaset_in_depth", ".tag_experiment"),
+    "Paste your Deployment": ("guides/paste_your_deployment", "form.kcm-paste"),
+}
+PAUSES = {"No edit": None, "Edit 3 s earlier": 3, "Edit 10 s earlier": 10}
+HEADER = f"| Page | {' | '.join(PAUSES)} | Second run |"
+RUN = """(root) => new Promise((resolve) => {
+  const button = root.querySelector(".kcm-toolbar button, .kcm-go button");
+  const begun = performance.now();
+  button.click();
+  new MutationObserver(() => button.dataset.runs || resolve((performance.now() - begun) / 1000))
+    .observe(button, { attributes: true });
+})"""
+
+sent: list[int] = []
+
+
+class Handler(SimpleHTTPRequestHandler):
+    def send_header(self, keyword: str, value: str) -> None:
+        if keyword == "Content-Length" and "/_static/live/" in self.path:
+            sent.append(int(value))
+        super().send_header(keyword, value)
+
+    def log_message(self, format: str, *args: object) -> None:
+        pass
+
+
+class Visit(NamedTuple):
+    first: float
+    second: float
+    megabytes: float
+    """Downloaded after the first click."""
+
+
+def visit(browser: Browser, url: str, selector: str, pause: float | None) -> Visit:
+    """Open a page, type in a cell unless ``pause`` is ``None``, and run the cell twice."""
+    with browser.new_context() as context:
+        page = context.new_page()
+        page.goto(url)
+        root = page.locator(selector).first
+        root.scroll_into_view_if_needed()
+        page.wait_for_load_state("networkidle")
+        if pause is not None:
+            root.locator("textarea").first.press("Control+End")
+            page.keyboard.type(" ")
+            page.wait_for_timeout(1000 * pause)
+        sent.clear()
+        first = root.evaluate(RUN)
+        status = root.get_by_role("status").first.inner_text()
+        if not status.startswith(("Done", "The package loads")):
+            raise SystemExit(f"{url}: {status}")
+        megabytes = sum(sent) / 1e6
+        return Visit(first, root.evaluate(RUN), megabytes)
+
+
+def row(browser: Browser, url: str, selector: str, repeat: int) -> list[str]:
+    """Return the medians for a page. The pauses alternate, so that they see the same load."""
+    rounds = [[visit(browser, url, selector, p) for p in PAUSES.values()] for _ in range(repeat)]
+    firsts = [
+        f"{median(v.first for v in visits):.1f} s, {median(v.megabytes for v in visits):.1f} MB"
+        for visits in zip(*rounds, strict=True)
+    ]
+    return [*firsts, f"{median(v.second for visits in rounds for v in visits):.1f} s"]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0])
+    parser.add_argument("--repeat", type=int, default=3, help="visits for each figure")
+    parser.add_argument("--site", default=str(ROOT / "_build/html"), help="the built book")
+    parser.add_argument("--update", action="store_true", help=f"write the table to {RESULTS.name}")
+    arguments = parser.parse_args()
+    lines = [HEADER, "| --- " * (len(PAUSES) + 2) + "|"]
+    print(*lines, sep="\n")
+    handler = partial(Handler, directory=arguments.site)
+    with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server, sync_playwright() as playwright:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        browser = playwright.chromium.launch(executable_path=chromium())
+        for name, (path, selector) in PAGES.items():
+            url = f"http://127.0.0.1:{server.server_port}/book/{path}.html"
+            lines.append(
+                f"| {name} | {' | '.join(row(browser, url, selector, arguments.repeat))} |"
+            )
+            print(lines[-1], flush=True)
+        server.shutdown()
+    lines += ["", f"Visits per figure: {arguments.repeat}. Load average: {os.getloadavg()[1]:.0f}."]
+    print(*lines[-2:], sep="\n")
+    if arguments.update:
+        table = re.compile(rf"{re.escape(HEADER)}(\n\|.*)*\n\nVisits per figure.*")
+        text = table.sub("\n".join(lines), RESULTS.read_text(encoding="utf-8"))
+        RESULTS.write_text(text, encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,218 @@
+"""When the site loads Python, what it loads, and what the reader sees meanwhile."""
+
+import json
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
+from tests.support.browser import run, says
+from tests.support.livecell import Cell
+
+pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
+
+CHAPTER = "book/3_replicaset.html"
+WASM = "pyodide.asm.wasm"
+PATIENCE = 120_000
+
+
+class Visit:
+    """A page, and the files that it has requested for Python."""
+
+    def __init__(self, watched):
+        self.page, self.origin, self.check = watched.page, watched.origin, watched.check
+        self.progress = self.page.get_by_role("progressbar", name="Loading Python")
+        self.cell = Cell(self.page, {"id": "replicaset-works"})
+        self.status = self.cell.root.get_by_role("status")
+        self.files = []
+        self.page.on("request", lambda request: self._record(request.url))
+
+    def _record(self, url):
+        if re.search(r"/live/(?!prism)|worker", url):
+            self.files.append(url.rpartition("/")[2])
+
+    def open(self, path=CHAPTER):
+        self.page.goto(self.origin + path)
+
+    def hold(self, name):
+        """Delay a file, and return a function that lets it through."""
+        routes = []
+        self.page.context.route(f"**/{name}", lambda route: routes.append(route), times=1)
+
+        def release():
+            while not routes:
+                self.page.wait_for_timeout(50)
+            routes[0].continue_()
+
+        return release
+
+    def wait_until_loaded(self):
+        self.progress.wait_for()
+        self.progress.wait_for(state="detached")
+
+
+@pytest.fixture
+def visit(watched):
+    return Visit(watched)
+
+
+def test_reading_does_not_load_python(visit):
+    page = visit.page
+    visit.open()
+    page.locator("article p:visible").first.click(click_count=3)
+    visit.cell.code.hover()
+    page.mouse.wheel(0, 2000)
+    visit.cell.code.focus()
+    for key in ["Tab"] * 12 + ["Shift+Tab"] * 14:
+        page.keyboard.press(key)
+    widget = Cell(page, {"id": "replicaset-widget"}).root
+    caption = widget.locator("figcaption").inner_text()
+    for key in ("Home", "ArrowRight"):
+        widget.get_by_role("slider").first.press(key)
+    expect(widget.locator("figcaption")).not_to_have_text(caption)
+    assert visit.progress.count() == 0 and visit.files == []
+    visit.check()
+
+
+def test_a_swipe_does_not_load_python_but_a_tap_does(browser, address):
+    with browser.new_context(has_touch=True, viewport={"width": 380, "height": 800}) as context:
+        page = context.new_page()
+        page.goto(address + CHAPTER)
+        code = page.locator("#cell-slow-start .kcm-editor")
+        code.scroll_into_view_if_needed()
+        box, top = code.bounding_box(), page.evaluate("scrollY")
+        touch = context.new_cdp_session(page)
+        for kind, distance in ("Start", 0), ("Move", 40), ("Move", 80), ("End", 80):
+            point = {"x": box["x"] + 100, "y": box["y"] + 100 - distance}
+            touch.send("Input.dispatchTouchEvent", {"type": f"touch{kind}", "touchPoints": [point]})
+        page.wait_for_function("(top) => scrollY > top", arg=top)
+        assert page.get_by_role("progressbar").count() == 0
+        code.tap()
+        page.get_by_role("progressbar").wait_for()
+
+
+def test_a_click_loads_all_that_the_run_needs_and_moves_nothing(visit):
+    release = visit.hold(WASM)
+    visit.open()
+    visit.cell.code.scroll_into_view_if_needed()
+    height = visit.cell.root.bounding_box()["height"]
+    visit.cell.code.click()
+    expect(visit.progress).to_have_attribute(
+        "aria-valuenow", re.compile(r"^[1-9]\d$"), timeout=PATIENCE
+    )
+    expect(visit.progress).to_be_in_viewport()
+    assert visit.cell.root.bounding_box()["height"] == height
+    release()
+    visit.wait_until_loaded()
+    assert visit.cell.root.bounding_box()["height"] == height and visit.status.inner_text() == ""
+
+    before = [*visit.files]
+    stored = visit.cell.root.locator(".cell_output pre").first.inner_text()
+    assert stored.strip() in visit.cell.run()
+    assert visit.files == before
+    visit.check()
+
+
+def test_loading_does_not_run_the_readers_code(visit):
+    visit.open()
+    Cell(visit.page, {"id": "slow-start"}).code.fill("while True: pass")
+    visit.wait_until_loaded()
+    assert Cell(visit.page, {"id": "replicaset-spec"}).run("6 * 7") == "42\n"
+    assert visit.files.count(WASM) == 1
+
+
+def test_a_run_takes_over_the_progress_and_can_be_stopped(visit):
+    visit.hold(WASM)
+    visit.open()
+    visit.cell.code.fill("6 * 7")
+    visit.cell.button("Run").click()
+    says(visit.status, re.compile(r"Loading Python … [1-9]\d%"))
+    assert "%" not in visit.status.aria_snapshot() and visit.progress.count() == 0
+    visit.cell.button("Stop").click()
+    says(visit.status, "Stopped.")
+
+    release = visit.hold(WASM)
+    visit.cell.code.fill("6 * 8")
+    visit.progress.wait_for()
+    visit.cell.button("Run").click()
+    other = Cell(visit.page, {"id": "replicaset-spec"})
+    other.code.fill("6 * 9")
+    other.button("Run").click()
+    says(other.root.get_by_role("status"), "Waiting for another cell")
+    release()
+    assert (visit.cell.output(), other.output()) == ("48\n", "54\n")
+    assert visit.status.inner_text().startswith("Done")
+
+
+@pytest.mark.parametrize("name", ["contents.json", "chapters.zip", WASM, "python_stdlib.zip"])
+def test_only_a_run_retries_a_failed_download_and_reports_it(visit, name):
+    visit.page.context.route(f"**/{name}", lambda route: route.fulfill(status=503))
+    visit.open()
+    visit.cell.code.fill("6")
+    visit.progress.wait_for(state="detached")
+    visit.cell.code.fill("6 * 7")
+    assert visit.progress.count() == 0 and visit.files.count(name) == 1
+    assert visit.status.inner_text().startswith("Edited")
+    visit.cell.run()
+    assert f"{name}: 503" in visit.status.inner_text()
+
+
+def test_a_page_from_the_file_system_loads_nothing(visit, site):
+    visit.page.goto((site / CHAPTER).as_uri())
+    visit.cell.run("6 * 7")
+    assert "make serve" in visit.status.inner_text()
+    assert visit.progress.count() == 0 and visit.files == []
+
+
+def test_other_modules_are_downloaded_when_a_cell_imports_them(visit, site):
+    visit.open()
+    code = "from kcm_lite.cli import main\ncallable(main)"
+    visit.page.context.route("**/more_*.zip", lambda route: route.fulfill(status=503), times=1)
+    assert "kcm_lite.cli could not be downloaded" in visit.cell.run(code)
+    assert visit.cell.run(code) == "True\n"
+    assert "more_stdlib.zip" not in visit.files
+    assert visit.cell.run("'€'.encode('cp1252')") == "b'\\x80'\n"
+    assert "ModuleNotFoundError" in visit.cell.run("import kcm_lite.nothing")
+
+    modules = json.loads((site / "_static/live/contents.json").read_bytes())["modules"]
+    names = [name for name in modules["more_packages.zip"] if not re.search("serve|remote", name)]
+    missing = f"[n for n in {names} if not importlib.util.find_spec(n).origin]"
+    assert visit.cell.run(f"import importlib.util, xml.dom\n{missing}") == "[]\n"
+    assert (visit.files.count("more_packages.zip"), visit.files.count("more_stdlib.zip")) == (2, 1)
+
+
+@pytest.mark.parametrize("chapter", range(1, len(NOTEBOOKS) + 1))
+def test_the_first_part_needs_no_other_modules(visit, chapter):
+    visit.open(f"book/{NOTEBOOKS[chapter - 1]}.html")
+    cells = [cell for cell in read_cells() if cell.chapter == chapter and not cell.module]
+    for source in cells:
+        cell = Cell(visit.page, {"id": source.id})
+        if cell.root.count():
+            cell.root.locator(".kcm-toolbar button").first.click()
+            cell.button("Stop").wait_for(state="detached")
+            assert "Failed" not in cell.root.get_by_role("status").first.inner_text(), source.id
+            assert not [name for name in visit.files if name.startswith("more_")], source.id
+    assert visit.files.count(WASM) == 1
+
+
+def test_the_second_part_loads_on_an_edit(visit):
+    visit.open("book/kubernetes/09_replicaset_in_depth.html")
+    cell_id = visit.page.locator(".tag_exercise [data-id]").first.get_attribute("data-id")
+    cell = Cell(visit.page, {"id": cell_id})
+    cell.code.fill("6 * 7")
+    visit.wait_until_loaded()
+    before = [*visit.files]
+    assert cell.run() == "42\n" and visit.files == before
+    visit.check()
+
+
+def test_the_form_loads_on_a_key(visit):
+    visit.open("book/guides/paste_your_deployment.html")
+    visit.page.get_by_label("Your manifest").press("ArrowDown")
+    visit.wait_until_loaded()
+    before = [*visit.files]
+    run(visit.page)
+    says(visit.page.locator(".kcm-verdict"), "finished")
+    assert visit.files == before and "more_stdlib.zip" not in before
+    visit.check()
