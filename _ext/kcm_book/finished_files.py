@@ -12,9 +12,7 @@ from kcm_lite._workbook.modules import assemble
 
 MARKER = "<!-- finished-files -->"
 """An HTML comment, so that JupyterLab shows nothing in its place."""
-INTRODUCTION = (
-    "Here are the finished files of this page, without your edits:"
-)
+INTRODUCTION = "Here are the finished files of this page, without your edits:"
 
 
 class ShowFinishedFiles(SphinxPostTransform):

@@ -43,7 +43,8 @@ def chapter(request: str) -> Iterator[None]:
         sandbox.run_for(1)
         sandbox.get("deployments")
     yield
-    import_module("kcm_lite.notebook._exercises.mini")
+    for module in ("_steps.recorder", "_steps.picture", "_exercises.mini"):
+        import_module(f"kcm_lite.notebook.{module}")
 
 
 def cell() -> Iterator[None]:

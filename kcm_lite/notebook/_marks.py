@@ -25,9 +25,10 @@ def annotate(
     layout, shapes, labels = figure["layout"], list[Json](), list[Json]()
     line = {"color": SETS[0], "width": 1.5, "dash": "dot"}
     # Each mark has its own row above the data, so that labels never overlap, even on a phone.
-    layout["height"] += ROW * len(marks)
+    rows = len(marks) + bool(shade)
+    layout["height"] += ROW * rows
     row = ROW / (layout["height"] - MARGINS)
-    top = 1 - row * len(marks)
+    top = 1 - row * rows
     middle = _middle(figure)
     # In this order, no label crosses the line of a mark that is in a higher row on its own side.
     ordered = sorted(marks, key=lambda mark: (mark[0] > middle, abs(mark[0] - middle)))
@@ -35,6 +36,8 @@ def annotate(
         y, side = min(top + row * number, 1), "right" if x > middle else "left"
         place = {"x0": x, "x1": x, "yref": "paper", "y0": 0, "y1": y}
         shapes.append({"type": "line", "line": line, **place})
+        # A label can reach another mark's line, so an arrow points to its own.
+        text = f"{text} →" if side == "right" else f"← {text}"
         labels.append(_label(text, x=x, xanchor=side, yref="paper", y=y, yanchor="top"))
     for text, y in (limits or {}).items():
         place = {"xref": "paper", "x0": 0, "x1": 1, "y0": y, "y1": y}
@@ -42,21 +45,23 @@ def annotate(
         labels.append(_label(text, xref="paper", x=1, xanchor="right", y=y, yanchor="bottom"))
     if shade:
         start, end, text = shade
-        place = {"x0": start, "x1": end, "yref": "paper", "y0": 0, "y1": top}
+        place = {"x0": start, "x1": end, "yref": "paper", "y0": 0, "y1": 1}
         fill = {"fillcolor": COLOURS["failed"], "opacity": 0.2, "line": {"width": 0}}
-        shapes.append({"type": "rect", **fill, **place})
-        labels.append(_label(text, x=(start + end) / 2, yref="paper", y=top / 2))
-    if marks:
+        shapes.append({"type": "rect", "layer": "below", **fill, **place})
+        labels.append(_label(text, x=(start + end) / 2, yref="paper", y=1, yanchor="top"))
+    if rows:
         layout["yaxis"]["domain"] = [0, top]
     if shapes:
         layout |= {"shapes": shapes, "annotations": labels}
 
 
-def label_spans(figure: Figure, spans: Sequence[tuple[str, float, float]]) -> None:
+def label_spans(figure: Figure, spans: Sequence[tuple[str, str, float, float]]) -> None:
     """Write the length of each span on it, or beside it if the span is too short for that."""
     width = 2 * _middle(figure)
-    for row, start, end in spans:
+    for row, state, start, end in spans:
+        text = f"{end - start:.0f} s {state}"  # beside a bar, it could be about a neighbor
         if end - start > width / 6:
+            text = f"{end - start:.0f} s"
             on_bar = {"size": 12, "color": "#0b1520"}  # every bar is light in both themes
             place: Json = {"x": (start + end) / 2, "font": on_bar}
         elif start > width / 2:
@@ -64,7 +69,7 @@ def label_spans(figure: Figure, spans: Sequence[tuple[str, float, float]]) -> No
         else:
             place = {"x": max(_ends(figure, escape(row))), "xanchor": "left"}
         if end > start:
-            label = _label(f"{end - start:.0f} s", y=escape(row), **place)
+            label = _label(text, y=escape(row), **place)
             figure["layout"].setdefault("annotations", []).append(label)
 
 

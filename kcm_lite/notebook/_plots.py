@@ -106,7 +106,7 @@ class Plot:
         y_axis = {"type": "category", "categoryarray": rows[::-1], "automargin": True}
         figure = _figure(data, barmode="overlay", xaxis=x_axis, yaxis=y_axis)
         annotate(figure, marks)
-        label_spans(figure, [(row, t, end) for row, kind, t, end in spans if kind in durations])
+        label_spans(figure, [span for span in spans if span[1] in durations])
         return cls(figure, caption)
 
     @classmethod

@@ -11,10 +11,10 @@ def test_each_mark_has_its_own_row_above_the_data_and_points_inward():
     marks = [(1, "<early>"), (1.1, "soon"), (9, "late")]
     plot = Plot.lines({"a": [(0, 0), (10, 5)]}, "", marks=marks)
     found = labels(plot)
-    assert found.keys() == {"&lt;early&gt;", "soon", "late"}
+    assert found.keys() == {"← &lt;early&gt;", "← soon", "late →"}
     assert len({label["y"] for label in found.values()}) == 3
     assert min(label["y"] for label in found.values()) > plot.figure["layout"]["yaxis"]["domain"][1]
-    assert [found[text]["xanchor"] for text in ("soon", "late")] == ["left", "right"]
+    assert [found[text]["xanchor"] for text in ("← soon", "late →")] == ["left", "right"]
 
 
 def test_limits_and_shading_are_drawn_where_they_apply():
@@ -32,7 +32,10 @@ def test_a_duration_is_on_its_bar_unless_the_bar_is_too_short():
         ("c", "wait", 5, 5),
     ]
     plot = Plot.timeline(spans, "", colors={"wait": "amber", "run": "red"}, durations=["wait"])
-    assert {text: label["x"] for text, label in labels(plot).items()} == {"10 s": 12, "320 s": 172}
+    assert {text: label["x"] for text, label in labels(plot).items()} == {
+        "10 s wait": 12,
+        "320 s": 172,
+    }
 
 
 def test_bars_are_stacked_and_show_their_values():

@@ -89,7 +89,7 @@ def test_each_step_shows_the_line_that_explains_it(steps, edited):
     assert steps.line("creates pod a") == "await create_pods(controller, new_pod(rs), missing)"
     texts = [text for _, text, _ in steps.chips("creates pod a")]
     assert "replicaset.py: worker > sync_replica_set > manage_replicas" in texts
-    assert {"missing = 2", "default/web", "a · not here yet"} <= set(texts)
+    assert {"# here, missing = 2", "default/web", "a · not here yet"} <= set(texts)
     assert steps.absent == set()
 
 

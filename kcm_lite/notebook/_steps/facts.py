@@ -52,14 +52,14 @@ def facts_of(obj: Json) -> dict[str, str]:
         facts["ready pods"] = f"{ready} ready"
     if obj["kind"] == "Job":
         recorded = sum(map(len, status.get("uncountedTerminatedPods", {}).values()))
-        facts["recorded UID"] = f"{recorded} UID recorded" * bool(recorded)
+        facts["uncounted pods"] = f"{recorded} finished but uncounted" * bool(recorded)
         facts |= {
             name: f"{status[name]} {name}" for name in ("succeeded", "failed") if name in status
         }
     if obj["kind"] == "Pod":
         facts["orphan"] = "orphan" * ("labels" in metadata and not controller_of(obj))
         if cost := metadata.get("annotations", {}).get(COST):
-            facts["deletion cost"] = f"cost {cost}"
+            facts["deletion cost"] = f"deletion cost {cost}"
     finalizers = [name for name in metadata.get("finalizers", ()) if name != "orphan"]
     facts["finalizer"] = "finalizer" * bool(finalizers)
     return {subject: text for subject, text in facts.items() if text}

@@ -100,6 +100,8 @@ def sentence(step: Moment, names: Names, has_tasks: bool) -> str:
         case "failure":
             method, path, reason = step.detail.split(" ", 2)
             return f"The request {method} {_target(path)} fails ({reason})."
+        case "enqueue" if set(step.keys) <= set(step.view.syncing):
+            return f"The queue marks {keys} as dirty, because a sync is still running."
         case "enqueue":
             return f"The key {keys} is queued." if not step.keys[1:] else f"{keys} are queued."
         case "expect":
@@ -111,10 +113,11 @@ def sentence(step: Moment, names: Names, has_tasks: bool) -> str:
             return f"A worker skips {keys}, because it still expects {pending}."
         case "idle":
             return f"A worker syncs {keys}, and finds nothing to do."
+        case "done" if set(step.keys) <= set(step.view.queued or ()):
+            end = "has failed" if step.detail else "ends"
+            return f"The sync of {keys} {end}, and the key is queued again because it is dirty."
         case "done" if step.detail:
             return f"The sync of {keys} has failed, so it will be retried."
-        case "done" if set(step.keys) <= set(step.view.queued or ()):
-            return f"The sync of {keys} ends, and the key is queued again because it is dirty."
         case "done":
             return f"The sync of {keys} ends."
         case "crash":
@@ -149,7 +152,7 @@ def _event(step: Moment, names: Names) -> str:
     text = {
         "create": f"The cache receives {objects}",
         "remove": f"The cache drops {objects}",
-        "delete": f"The cache receives the deletion of {objects}",
+        "delete": f"The cache receives a change to {objects} (terminating)",
         "update": f"The cache receives a change to {objects}{f' ({news})' if news else ''}",
     }[_verb(step.changes[0])]
     if step.then_idle:

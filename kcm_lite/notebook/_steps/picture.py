@@ -142,4 +142,4 @@ def _code(step: Moment | None, suffix: str) -> Iterator[Change]:
         tone = current if index == source.current else "line"
         yield put("code", f"code-{index}-{suffix}", line, tone)
     if source.values:
-        yield put("code", f"code-values-{suffix}", source.values, "values")
+        yield put("code", f"code-values-{suffix}", f"# here, {source.values}", "values")

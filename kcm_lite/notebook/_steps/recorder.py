@@ -147,7 +147,8 @@ class Recorder:
             return
         before, after = old.cached or {}, new.cached or {}
         changed = [key for key in before | after if before.get(key) is not after.get(key)]
-        if changed and new._replace(cached=old.cached) == old and self._is_within_a_part(frame):
+        is_only_cache = (new.queued, new.syncing) == (old.queued, old.syncing)
+        if changed and is_only_cache and self._is_within_a_part(frame):
             return  # an informer removes the old version before it adds the new one
         source = frames.explain(self._stack(actor), self._parts.ids, ())
         expecting = new.expecting or {}
