@@ -13,6 +13,7 @@ SLOW = (
     "cli/test_check_reports.py::test_the_example_workflow",
     "cli/test_upgrade_rules.py::test_accepting_every_finding",
     "cli/test_upgrade_rules.py::test_applying_a_version_to_itself",
+    "cli/test_manifest_mistakes.py::test_a_job_that_cannot_succeed",
     "cli/test_examples.py::test_an_example_and_the_commands",
     "manager/test_process.py",
     "remote/test_manager.py",

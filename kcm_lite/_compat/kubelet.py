@@ -20,7 +20,7 @@ def endings(spec: PodSpec, behaviour: Behaviour, start: float) -> list[Ending]:
     """Return the scheduled exits of a pod's containers, given their start time."""
     together: dict[Exit, list[str]] = {}
     for container in spec.containers:
-        if (end := exit_of(container, behaviour)) is not None:
+        if (end := exit_of(container, behaviour, spec, 1)) is not None:
             together.setdefault(end, []).append(container.name)
     return sorted(Ending(start + end.after, tuple(names), end) for end, names in together.items())
 

@@ -26,11 +26,13 @@ PROBES = [
 ]
 CONDITION = {"type": "DisruptionTarget", "status": "True"}
 CONTAINER = {
-    "command": [["true"], ["false"], ["sleep", "7"], ["./server"], ["./server"]],
+    "command": [["true"], ["false"], ["sleep", "7"], ["./server"], ["./server"]] * 2
+    + [["sleep 7"], ["sh"], ["sh", "-c", "./server & sleep 3"], ["tail", "-f", "/dev/null"]],
     "readinessProbe": PROBES,
     "livenessProbe": PROBES,
     "startupProbe": PROBES,
-    "lifecycle": [{"preStop": {"sleep": {"seconds": 4}}}] * 3 + [{"postStart": PROBES[-1]}],
+    "lifecycle": [{"preStop": {"sleep": {"seconds": 4}}}] * 3
+    + [{"postStart": PROBES[-1]}, {"postStart": {"sleep": {"seconds": 2}}}],
     "securityContext": [{"runAsUser": 0}, {"runAsUser": 1}],
 }
 PROFILE = {

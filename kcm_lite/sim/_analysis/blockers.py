@@ -25,6 +25,7 @@ from kcm_lite.api.selectors import Selector, SelectorError
 from kcm_lite.controllers.deployment.limits import by_creation, is_rolling_update, wanted
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
+from kcm_lite.sim._analysis.commands import command_problem, endless_command
 from kcm_lite.sim._analysis.containers import Restarts, container_problem, restarts_by_workload
 from kcm_lite.sim._analysis.volumes import (
     binding_problem,
@@ -32,8 +33,9 @@ from kcm_lite.sim._analysis.volumes import (
     node_problem,
     volume_hints,
 )
+from kcm_lite.sim._kubelet.nodefit import NODE_AFFINITY, OUT_OF
 from kcm_lite.sim._kubelet.probes import fatal_probe
-from kcm_lite.sim._kubelet.startchecks import HOOK_FAILED
+from kcm_lite.sim._kubelet.startchecks import HOOK_FAILED, START_ERROR
 from kcm_lite.sim._scheduler.binder import other_scheduler
 from kcm_lite.sim._scheduler.filters import (
     ANTI_AFFINITY_MISMATCH,
@@ -224,6 +226,10 @@ def _pod_state(final: FinalState, pod: Pod) -> str:
     state = final.cluster.kubelets.pods.get(pod.metadata.uid)
     if state is not None and (why := fatal_probe(pod.spec, state.behaviour.ready_after)):
         return f"restarting repeatedly: {why}"
+    if state is not None and is_owned_by(pod, Job):
+        version = final.cluster.kubelets.profile.version
+        if why := endless_command(pod.spec, state.behaviour, version):
+            return f"never finishing: {why}"
     if problem := container_problem(pod):
         return f"in {problem}"
     restarted = any(s.restart_count for s in pod.status.container_statuses)
@@ -239,20 +245,25 @@ def _start_problem(cluster: Cluster, pod: Pod) -> str:
     """Describe a mistake in a pod's spec that the statuses of its containers do not show."""
     state = cluster.kubelets.pods.get(pod.metadata.uid)
     if state is not None and state.rejection:
-        return f"rejected by the kubelet: {': '.join(state.rejection)}"
-    if state is None or state.runtime is None:
+        text = f"rejected by the kubelet: {': '.join(state.rejection)}"
+        if state.rejection[0].startswith((OUT_OF, NODE_AFFINITY)):
+            text += "; spec.nodeName bypasses the scheduler, so remove it or name a node that fits"
+        return text
+    if state is None:
         return ""
-    if error := state.runtime.error:
+    if error := state.runtime and state.runtime.error:
         # Without the name, the pods of a workload share one line.
         return f"not started: {error.replace(f'FQDN {pod.metadata.name}.', 'FQDN <pod>.')}"
-    for run in state.runtime.runs:
+    for run in state.runtime.runs if state.runtime else ():
+        if run.defect and run.has(START_ERROR) and (run.failures or run.done):
+            return f"failing with {START_ERROR}: {run.defect.cause}"
         if run.defect and run.has(HOOK_FAILED):
             return f"killed at startup: {run.defect.cause}"
         # A pod that runs to completion need not be ready, but its sidecars must start.
         matters = pod.spec.restart_policy == "Always" or (run.init and run.has("startup"))
         if run.defect and run.has("startup", "readiness") and matters:
             return f"never ready: {run.defect.cause}"
-    return ""
+    return command_problem(state, cluster.kubelets.profile.version)
 
 
 def _scheduler_message(cluster: Cluster, pod: Pod) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -36,13 +37,14 @@ from kcm_lite.sim._analysis.blockers import (
     unavailable_pods,
 )
 from kcm_lite.sim._analysis.changes import Ref, upgrade_time
+from kcm_lite.sim._analysis.commands import fatal_command
 from kcm_lite.sim._analysis.cronruns import CronRuns, cron_runs
 from kcm_lite.sim._analysis.services import pod_from_template
 from kcm_lite.sim._kubelet.containers import command_result, is_scripted, is_sidecar
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.nodes.profile import Profile, behaviour_of
+from kcm_lite.sim.nodes.profile import Behaviour, behaviour_of
 from kcm_lite.sim.report._common.history import is_owned_by
 from kcm_lite.sim.report._common.wording import counted, first_names
 from kcm_lite.sim.report.deployments import Course, courses
@@ -358,7 +360,11 @@ def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOu
         state = verdict.type
         line = f"{subject} is {state} after {_format_seconds(seconds)}, at {stamp(stop)}"
         line = ": ".join(filter(None, (line, verdict.reason, verdict.message)))
-        line = "; ".join((line, *start_failures(final, job)))
+        causes = start_failures(final, job)
+        if state == "Failed" and not causes:  # the controller may have deleted the pods
+            pod = pod_from_template(job.spec.template, job.metadata.namespace)
+            causes = [_template_mistake(final.cluster, pod, job.metadata.name)]
+        line = "; ".join(filter(None, (line, *causes)))
     elif course.gone is not None:
         state, line = "deleted", f"{subject} was deleted before it finished"
     elif job.spec.suspend:
@@ -390,6 +396,19 @@ def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOu
         "heldUpBy": why,
     }
     return WorkloadOutcome(subject, state, line, tuple(facts), data, why[0] if why else "")
+
+
+def _job_behavior(cluster: Cluster, pod: Pod, job: str = "") -> Behaviour:
+    """Return the kubelet settings for a pod that was made from a Job's template."""
+    owner = OwnerReference(kind=Job.KIND, name=job, controller=True)
+    pod = replace(pod, metadata=replace(pod.metadata, owner_references=(owner,)))
+    return behaviour_of(cluster.kubelets.profile, pod, 1, Chance(""))
+
+
+def _template_mistake(cluster: Cluster, pod: Pod, job: str = "") -> str:
+    has_key = partial(cluster.kubelets.config.has_keys, pod.metadata.namespace)
+    behavior, version = _job_behavior(cluster, pod, job), cluster.kubelets.profile.version
+    return fatal_command(pod.spec, behavior, version, has_key)
 
 
 # ---- CronJob
@@ -436,7 +455,7 @@ def _missed_runs(
     return [*facts, *(f"held up by: {text}" for text in blockers)], blockers
 
 
-def _why_failing(cron_job: CronJob, runs: CronRuns, profile: Profile) -> str:
+def _why_failing(cron_job: CronJob, runs: CronRuns, cluster: Cluster) -> str:
     """Return why the Jobs of a CronJob's current template do not succeed, if that is known.
 
     A run can end before such a Job is due or has used up its retries. With ``concurrencyPolicy:
@@ -446,9 +465,9 @@ def _why_failing(cron_job: CronJob, runs: CronRuns, profile: Profile) -> str:
     jobs = {uid: job for uid, job in runs.jobs.items() if job.spec.template.spec == pod.spec}
     if "Complete" in map(finished_condition, jobs.values()):
         return ""
-    owner = OwnerReference(kind=Job.KIND, controller=True)
-    pod = replace(pod, metadata=replace(pod.metadata, owner_references=(owner,)))
-    behavior = behaviour_of(profile, pod, 1, Chance(""))
+    if why := _template_mistake(cluster, pod):
+        return why
+    behavior = _job_behavior(cluster, pod)
     for container in (*pod.spec.init_containers, *pod.spec.containers):
         if is_scripted(container, behavior) or is_sidecar(container):
             continue
@@ -496,8 +515,7 @@ def _cron_job_outcome(
     data |= {"state": state, "jobs": len(results)} | {names[key]: counts[key] for key in names}
     data |= {"reason": reason, "skipped": runs.skipped, "neverStarted": runs.never_started}
     data["heldUpBy"] = blockers
-    profile = final.cluster.kubelets.profile
-    if following and state == "scheduled" and (why := _why_failing(cron_job, runs, profile)):
+    if following and state == "scheduled" and (why := _why_failing(cron_job, runs, final.cluster)):
         data["failing"] = reason = why
         facts.append(f"failing: {why}")
     return WorkloadOutcome(subject, state, line, tuple(facts), data, reason)

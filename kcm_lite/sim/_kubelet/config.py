@@ -28,6 +28,7 @@ class Reference(NamedTuple):
         required: Whether the pod cannot start without the object.
         keys: The keys that the object must have.
         volume: The volume that refers to the object, or empty for an environment variable.
+        paths: Where the volume puts each of the keys.
     """
 
     kind: str
@@ -35,6 +36,7 @@ class Reference(NamedTuple):
     required: bool
     keys: tuple[str, ...] = ()
     volume: str = ""
+    paths: tuple[str, ...] = ()
 
 
 def env_references(container: Container) -> Iterator[Reference]:
@@ -59,10 +61,11 @@ def volume_references(spec: PodSpec) -> Iterator[Reference]:
         for source in (volume, *((volume.get("projected") or {}).get("sources") or ())):
             for kind, field in FIELDS.items():
                 if ref := source.get(field):
-                    keys = tuple(item.get("key", "") for item in ref.get("items") or ())
+                    items = ref.get("items") or ()
+                    keys, paths = (tuple(i.get(f, "") for i in items) for f in ("key", "path"))
                     name = ref.get("name") or ref.get("secretName", "")
                     required = volume["name"] in mounted and not ref.get("optional")
-                    yield Reference(kind, name, required, keys, volume["name"])
+                    yield Reference(kind, name, required, keys, volume["name"], paths)
 
 
 @by_identity
@@ -113,6 +116,11 @@ class ConfigSources:
         """Return whether an object does not exist but is treated as if it did."""
         key = ref.kind, namespace, ref.name
         return not (self.strict or key in self._objects or key in self.absent)
+
+    def has_keys(self, namespace: str, ref: Reference) -> bool:
+        """Return whether an object exists and has the keys of a reference. Nothing is assumed."""
+        obj = self._objects.get((ref.kind, namespace, ref.name))
+        return obj is not None and all(_has_key(obj, ref, key) for key in ref.keys)
 
     def problem(self, namespace: str, refs: Iterable[Reference]) -> str:
         """Return the kubelet's message for the first unresolved reference, or an empty string."""

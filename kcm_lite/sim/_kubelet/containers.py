@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.meta import replace
 from kcm_lite.sim._kubelet.shell.commands import Result, interpret
 from kcm_lite.sim._kubelet.shell.expansion import expand_references, variables_of
+from kcm_lite.sim._kubelet.shell.mistakes import Verdict, is_command_line, verdict_of
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
 SIDECAR_NAME = re.compile(
@@ -29,6 +31,53 @@ def command_result(container: Container, job_index: str = "") -> Result | None:
         return None
     variables = variables_of(container, job_index)
     return interpret(expand_references(argv, variables) or (), variables)
+
+
+@by_identity
+def _command_verdict(container: Container, job_index: str) -> Verdict | None:
+    if not container.extra.get("command"):
+        return None
+    variables = variables_of(container, job_index)
+    argv = expand_references(_command_line(container), variables) or ()
+    has_input = bool(container.extra.get("stdin") or container.extra.get("tty"))
+    return verdict_of(argv, variables, has_input=has_input)
+
+
+def command_verdict(
+    container: Container, spec: PodSpec, version: int, job_index: str = ""
+) -> Verdict | None:
+    """Like `command_result`, but with the rules of a version of the scenario format."""
+    result = command_result(container, job_index)
+    if version == 1:
+        return result and Verdict(result)
+    verdict = Verdict(result) if result else _command_verdict(container, job_index)
+    shares = spec.extra.get("shareProcessNamespace") or spec.extra.get("hostPID")
+    if verdict and verdict.result.seconds == math.inf and shares and len(spec.containers) > 1:
+        return None if container in spec.containers else verdict  # another one can stop it
+    return verdict
+
+
+def unsplit_program(container: Container, argv: Sequence[str] | None) -> str:
+    """Return the program of a container's command, probe or hook if it is a whole command line."""
+    program = "".join(expand_references((argv or ())[:1], variables_of(container, "")) or ())
+    if not is_command_line(program):
+        return ""
+    # A volume on the PATH may well have a program with an unusual name.
+    env, mounts = (container.extra.get(field) or () for field in ("env", "volumeMounts"))
+    path = ":".join(entry.get("value") or "" for entry in env if entry.get("name") == "PATH")
+    is_mounted = any(f":{mount.get('mountPath')}" in f":{path}" for mount in mounts)
+    return "" if is_mounted and "/" not in program else program
+
+
+@by_identity
+def post_start_result(container: Container) -> Result | None:
+    """Return how a container's postStart hook ends, or None if that depends on the image."""
+    hook = value_at(container.extra, "lifecycle.postStart") or {}
+    if seconds := value_at(hook, "sleep.seconds"):
+        return Result(float(seconds), 0)
+    argv = value_at(hook, "exec.command") or ()
+    verdict = verdict_of(argv, {}, has_input=False)
+    return interpret(argv) or (verdict.result if verdict else None)
 
 
 def _command_line(container: Container) -> list[str]:
@@ -51,26 +100,36 @@ def is_scripted(container: Container, behaviour: Behaviour) -> bool:
     return behaviour.exit is not None or container.name in behaviour.exits
 
 
-def exit_of(container: Container, behaviour: Behaviour) -> Exit | None:
+def runs_own_command(container: Container, behaviour: Behaviour, spec: PodSpec) -> bool:
+    """Return whether a container's command decides how it ends, because the profile does not."""
+    if container in spec.init_containers:
+        return container.name not in behaviour.exits
+    return not is_scripted(container, behaviour)
+
+
+def exit_of(container: Container, behaviour: Behaviour, spec: PodSpec, version: int) -> Exit | None:
     """Return how a regular container exits, or None if it keeps running."""
     if is_scripted(container, behaviour):
         return behaviour.exits.get(container.name, behaviour.exit)
-    return _exit_of_command(container, behaviour, behaviour.default_exit)
+    return _exit_of_command(container, behaviour, spec, version, behaviour.default_exit)
 
 
-def init_exit_of(container: Container, behaviour: Behaviour) -> Exit | None:
+def init_exit_of(
+    container: Container, behaviour: Behaviour, spec: PodSpec, version: int
+) -> Exit | None:
     """Return how an init container exits. By default, it succeeds unless it is a sidecar."""
     if container.name in behaviour.exits:
         return behaviour.exits[container.name]
     default = None if is_sidecar(container) else Exit(after=0.0)
-    return _exit_of_command(container, behaviour, default)
+    return _exit_of_command(container, behaviour, spec, version, default)
 
 
 def _exit_of_command(
-    container: Container, behaviour: Behaviour, default: Exit | None
+    container: Container, behaviour: Behaviour, spec: PodSpec, version: int, default: Exit | None
 ) -> Exit | None:
-    if (result := command_result(container, behaviour._job_index)) is None:
+    if (verdict := command_verdict(container, spec, version, behaviour._job_index)) is None:
         return default
+    result = verdict.result
     return None if result.seconds == math.inf else Exit(after=result.seconds, code=result.code)
 
 

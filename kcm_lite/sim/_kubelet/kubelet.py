@@ -1,7 +1,7 @@
 """Simulate the kubelets of all nodes, which move pods through their lifecycle.
 
-The transitions are *bind*, *start*, *ready*, *exit*, *deadline* and *term*. Each is queued until
-the time that the kubelet profile specifies. A terminating pod skips every transition except *term*.
+The transitions are *bind*, *accept*, *start*, *ready*, *exit*, *deadline* and *term*. Each is
+queued until the time that the kubelet profile specifies. A terminating pod skips all but *term*.
 
 A `PodRuntime` defines how containers behave, and *sync* and *step* advance it. For speed, a pod
 whose containers always share one state does without a runtime: *ready* and *exit* move it as a
@@ -27,16 +27,18 @@ from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_ready, is_pod_terminal
 from kcm_lite.sim._kubelet.config import ConfigSources
 from kcm_lite.sim._kubelet.containers import KILLED, stop_of, with_job_index
+from kcm_lite.sim._kubelet.nodefit import misfit
 from kcm_lite.sim._kubelet.podevents import PodEvents
 from kcm_lite.sim._kubelet.podstatus import (
     HOST_IPS,
     PodState,
+    creating_status,
     finished_status,
     running_status,
     runtime_status,
     started_status,
 )
-from kcm_lite.sim._kubelet.probes import probe_of
+from kcm_lite.sim._kubelet.probes import probe_of, ready_time, startup_time
 from kcm_lite.sim._kubelet.runtime import SYNC_DELAY, Environment, PodRuntime
 from kcm_lite.sim._kubelet.startchecks import OS_LABEL, rejection, setup_error
 from kcm_lite.sim._kubelet.startplan import StartPlan
@@ -82,6 +84,7 @@ class Kubelets:
         enabled: Whether to run pods and register nodes. If not, only the bindings run.
 
     Attributes:
+        admitted: The namespace and name of exported pods. Their real nodes had room for them.
         allowed_sysctls: The unsafe sysctls that all kubelets allow.
         config: The ConfigMaps and Secrets that pods refer to.
         events: Records the pods' events.
@@ -120,10 +123,16 @@ class Kubelets:
         self._reporting: PodState | None = None  # the pod whose status is being written
         self.config = ConfigSources(server, self._on_config, strict=strict)
         self.events = PodEvents(
-            server, clock, machines, schedules=self.binder.enabled, runs_pods=enabled
+            server,
+            clock,
+            machines,
+            schedules=self.binder.enabled,
+            runs_pods=enabled,
+            fails_readiness=self._fails_readiness,
         )
         self.hints: dict[str, None] = {}
         self.allowed_sysctls: set[str] = set()
+        self.admitted: set[tuple[str, str]] = set()
         self._rejections = Counter[str]()  # by the uid of the controller
         storage = self.binder.storage
         self._mounts = Mounts(server, clock, machines, storage, self._on_volumes, reports=enabled)
@@ -170,8 +179,13 @@ class Kubelets:
             if pod.status.phase == "Pending":
                 if before is pod and state.demands.ports and _has_port_conflict(state):
                     self._plan(now, "reject", state)
-                elif not state.behaviour.never_start:
-                    self._plan(now + state.behaviour.start_after, "start", state)
+                elif before is pod and self._is_misplaced(state):
+                    self._plan(now, "start", state)  # which rejects it
+                else:
+                    if self.events.routine and self.profile.version > 1:
+                        self._plan(now, "accept", state)
+                    if not state.behaviour.never_start:
+                        self._plan(now + state.behaviour.start_after, "start", state)
             if (deadline := pod.spec.active_deadline_seconds) is not None:
                 self._plan(now + deadline, "deadline", state)
         elif spec is not before.spec and state.bound and not state.done and spec != before.spec:
@@ -187,6 +201,14 @@ class Kubelets:
                 seconds = 0.0 if is_pod_terminal(pod) else self._stop_of(state).after
                 if not again or seconds <= (meta.deletion_grace_period_seconds or 0):
                     self._plan(now + seconds, "term", state)
+
+    def _is_misplaced(self, state: PodState) -> bool:
+        """Check a pod that was created with a ``nodeName``, and note why it does not fit."""
+        meta, machine = state.pod.metadata, self.machines.by_name.get(state.pod.spec.node_name)
+        is_new = (meta.namespace, meta.name) not in self.admitted
+        if self.enabled and self.profile.version > 1 and machine and is_new:
+            state.rejection = misfit(state, machine)
+        return state.rejection is not None
 
     def _on_spec_change(self, state: PodState, before: Pod, now: float) -> None:
         """Apply a new deadline or image, and report the new generation."""
@@ -296,7 +318,7 @@ class Kubelets:
         """Return whether the kubelet admits a pod, and otherwise reject it."""
         pod = state.pod
         node = self.machines.by_name[pod.spec.node_name]
-        if self.profile.version > 1:
+        if self.profile.version > 1 and state.rejection is None:
             state.rejection = rejection(pod, node.labels, self.allowed_sysctls)
         if state.rejection is None:
             return True
@@ -307,6 +329,16 @@ class Kubelets:
         self._fail_admission(state, *state.rejection)
         return False
 
+    def _accept(self, state: PodState, due: float) -> None:
+        """Show ContainerCreating. Only a served cluster does, because it costs a write per pod."""
+        pod = state.pod
+        labels = self.machines.by_name[pod.spec.node_name].labels
+        waits = pod.status.phase == "Pending" and state.behaviour.start_after > 0
+        if waits and not pod.status.start_time and not rejection(pod, labels, self.allowed_sysctls):
+            now = self.clock.timestamp()
+            _update_readiness(state, False, now)
+            self._report(state, creating_status(state, now, self._host_ips(state)))
+
     def _start(self, state: PodState, due: float) -> None:
         behaviour, now, spec = state.behaviour, self.clock.timestamp(), state.pod.spec
         if state.done:
@@ -315,7 +347,8 @@ class Kubelets:
         if plan is None or not plan.is_for(spec, behaviour):
             plan = self._start_plan = StartPlan.of(spec, behaviour, self.profile.version)
         meta = state.pod.metadata
-        if (plan.needs_admission or OS_LABEL in meta.labels) and not self._admit(state):
+        doubtful = plan.needs_admission or state.rejection or OS_LABEL in meta.labels
+        if doubtful and not self._admit(state):
             return
         if (
             plan.needs_runtime
@@ -459,6 +492,16 @@ class Kubelets:
         self._plan(self.clock.time(), "sync", state)
         return True
 
+    def _fails_readiness(self, pod: Pod, container: Container) -> bool:
+        state = self.pods.get(pod.metadata.uid)
+        if state is None or self.profile.version == 1 or not probe_of(container, "readiness"):
+            return False
+        responds = state.behaviour.ready_after
+        if startup_time(container, responds) == math.inf:  # the readiness probe never runs
+            return False
+        never = state.behaviour.never_ready and container in pod.spec.containers
+        return never or ready_time(container, responds, 0.0) == math.inf
+
     def _runtimes(self) -> list[PodRuntime]:
         """Return the runtimes of the pods that are meant to keep running."""
         pods = (self.pods[uid] for uid in self._syncs)
@@ -561,6 +604,7 @@ def _has_port_conflict(state: PodState) -> bool:
 TRANSITIONS = {
     "bind": Kubelets._bind,
     "reject": Kubelets._reject,
+    "accept": Kubelets._accept,
     "start": Kubelets._start,
     "sync": Kubelets._sync,
     "step": Kubelets._sync,

@@ -9,6 +9,7 @@ Upstream: ``pkg/scheduler/schedule_one.go``,
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
 from datetime import datetime
 from typing import NamedTuple
@@ -31,6 +32,7 @@ from kcm_lite.client.events import (
 )
 from kcm_lite.clock import Clock
 from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET, backoff_message
+from kcm_lite.sim._kubelet.startchecks import START_ERROR
 from kcm_lite.sim.nodes.machines import Machines
 
 SCHEDULER, KUBELET = "default-scheduler", "kubelet"
@@ -79,6 +81,10 @@ class PodEvents:
         machines: The simulated nodes. An unresponsive kubelet does not stop containers.
         schedules: Whether the simulated scheduler is the default scheduler.
         runs_pods: Whether the simulated kubelets are the ones that write pod statuses.
+        fails_readiness: Returns whether a running container's readiness probe always fails.
+
+    Attributes:
+        routine: Whether routine events are recorded.
     """
 
     def __init__(
@@ -89,17 +95,20 @@ class PodEvents:
         *,
         schedules: bool = True,
         runs_pods: bool = True,
+        fails_readiness: Callable[[Pod, Container], bool] = lambda pod, container: False,
     ) -> None:
         self.server, self.clock, self.machines = server, clock, machines
         self._pods: dict[str, ObservedPod] = {}  # by uid
         self._correlator = Correlator(clock, EventNames(clock, KUBELET))
         self._waiting: deque[PendingEvent] = deque()
         self.schedules, self._runs_pods = schedules, runs_pods
-        self._writing = False
+        self._fails_readiness = fails_readiness
+        self._writing = self.routine = False
         self._stored: dict[tuple[str, str], None] = {}  # by namespace and name, oldest first
 
     def begin(self) -> None:
         """Start watching pods. Earlier changes do not produce events."""
+        self.routine = True
         self.server.subscribe(Pod, self.on_pod)
 
     def on_pod(self, event: WatchEvent) -> None:
@@ -135,6 +144,8 @@ class PodEvents:
             old, container = earlier.get(now.name), specs.get(now.name)
             if container is None or now.state.waiting is not None:
                 continue
+            if now.state.terminated and now.state.terminated.reason == START_ERROR:
+                continue
             if old is None or (old.state.waiting is not None and not old.last_state.terminated):
                 if status.phase != "Failed" or pod.metadata.deletion_timestamp is None:
                     self._start(pod, container)
@@ -152,6 +163,8 @@ class PodEvents:
         self.record(pod, "Pulled", f'Container image "{container.image}" {present}', container)
         self.record(pod, "Created", "Container created", container)
         self.record(pod, "Started", "Container started", container)
+        if self._fails_readiness(pod, container):
+            self.record(pod, "Unhealthy", "Readiness probe failed", container, "Warning")
 
     def _back_off(self, observed: ObservedPod, container: Container) -> None:
         """Report the backoff of a restart in place. The first failure does not cause one."""

@@ -22,7 +22,8 @@ from kcm_lite.api.core import (
 )
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.reconcile.podutil import TERMINAL
-from kcm_lite.sim._kubelet.runtime import ContainerRun, PodRuntime, terminated
+from kcm_lite.sim._kubelet.containers import is_sidecar
+from kcm_lite.sim._kubelet.runtime import ContainerRun, PodRuntime, creating, terminated
 from kcm_lite.sim._kubelet.startplan import StartPlan
 from kcm_lite.sim._scheduler.podinfo import NOTHING, Demands, NodeUsage
 from kcm_lite.sim.nodes.profile import Behaviour
@@ -73,6 +74,28 @@ def _pod_ip(state: PodState) -> str:
     return f"10.{1 + network // 250}.{network % 250}.{host + 1}"
 
 
+def creating_status(state: PodState, now: datetime, host_ips: tuple[PodIP, ...]) -> PodStatus:
+    """Return the status of a pod that its kubelet has accepted, but not started yet."""
+    pod, spec, waits = state.pod, state.pod.spec, creating(state.pod.spec)
+    serving = (*filter(is_sidecar, spec.init_containers), *spec.containers)
+    unready, incomplete = (" ".join(c.name for c in cs) for cs in (serving, spec.init_containers))
+    conditions = _conditions(pod.status.conditions, now, now, "Pending", unready, incomplete, False)
+    return replace(
+        pod.status,
+        observed_generation=pod.metadata.generation,
+        start_time=now,
+        host_ip=host_ips[0].ip,
+        host_ips=host_ips,
+        conditions=conditions,
+        init_container_statuses=tuple(
+            _status_of(ContainerRun(c, True, waits), 0) for c in spec.init_containers
+        ),
+        container_statuses=tuple(
+            _status_of(ContainerRun(c, False, waits), 0) for c in spec.containers
+        ),
+    )
+
+
 # ---- pods that run as a whole
 
 
@@ -84,7 +107,7 @@ def started_status(
     return replace(
         running_status(seen),
         phase="Running",
-        start_time=now,
+        start_time=seen.pod.status.start_time or now,
         host_ip=host_ips[0].ip,
         host_ips=host_ips,
         pod_ip=ip,

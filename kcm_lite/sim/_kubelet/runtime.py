@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from functools import lru_cache
+from functools import lru_cache, partial
 from math import inf
 from typing import NamedTuple
 
@@ -22,6 +22,7 @@ from kcm_lite.api.core import (
     ContainerStateTerminated,
     PersistentVolumeClaim,
     Pod,
+    PodSpec,
 )
 from kcm_lite.api.golang import format_duration
 from kcm_lite.api.meta import Condition, replace
@@ -34,6 +35,7 @@ from kcm_lite.sim._kubelet.containers import (
     init_exit_of,
     is_scripted,
     is_sidecar,
+    post_start_result,
     stop_of,
 )
 from kcm_lite.sim._kubelet.startchecks import (
@@ -41,9 +43,11 @@ from kcm_lite.sim._kubelet.startchecks import (
     HOOK_FAILED,
     INVALID_IMAGE,
     POD,
+    START_ERROR,
     Defect,
     defect_of,
     setup_error,
+    start_error,
 )
 from kcm_lite.sim._storage.mounts import Mounts
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
@@ -51,6 +55,9 @@ from kcm_lite.sim.nodes.profile import Behaviour, Exit
 INITIAL_BACKOFF, MAX_BACKOFF = 10.0, 300.0
 BACKOFF_RESET = 600.0
 """A container that runs for longer than this restarts without a delay."""
+
+RUN_ERROR = "RunContainerError"
+START_ERROR_CODE = 128
 
 SYNC_DELAY = 1.0
 """Seconds until the kubelet reacts to an exit, a failed pull or a new ConfigMap or Secret."""
@@ -92,6 +99,11 @@ def waiting(reason: str, message: str = "") -> ContainerState:
     return ContainerState(waiting={"reason": reason} | ({"message": message} if message else {}))
 
 
+def creating(spec: PodSpec) -> ContainerState:
+    """Return the state of a pod's containers before the first attempt to start them."""
+    return waiting("PodInitializing" if spec.init_containers else "ContainerCreating")
+
+
 @lru_cache(maxsize=64)  # many pods exit together
 def terminated(code: int, started: datetime | None, finished: datetime) -> ContainerState:
     """Return the state of a container that has exited."""
@@ -117,6 +129,7 @@ class ContainerRun:
         failures: The number of consecutive exits, which determines the restart backoff.
         exit: How the current run ends.
         defect: The mistake in its spec, as of the last attempt to start it.
+        in_hook: Whether its postStart hook is running, during which the kubelet reports nothing.
         killed_by: Why the kubelet kills the current run, if it does.
         pending: The time of each pending step.
     """
@@ -134,6 +147,7 @@ class ContainerRun:
     failed_pulls: int = 0
     exit: Exit | None = None
     defect: Defect | None = None
+    in_hook: bool = False
     killed_by: str = ""
     pending: dict[Step, float] = field(default_factory=dict)
 
@@ -167,7 +181,7 @@ class PodRuntime:
     def __init__(self, pod: Pod, behaviour: Behaviour, env: Environment) -> None:
         self.pod, self.behaviour, self.env = pod, behaviour, env
         spec = pod.spec
-        state = waiting("PodInitializing" if spec.init_containers else "ContainerCreating")
+        state = creating(spec)
         self.init = [ContainerRun(c, True, state) for c in spec.init_containers]
         self.main = [ContainerRun(c, False, state) for c in spec.containers]
         self.runs = [*self.init, *self.main]
@@ -276,7 +290,7 @@ class PodRuntime:
         for i, (run, spec) in enumerate(zip(self.runs, specs, strict=True)):
             changed, run.spec = run.spec.image != spec.image, spec
             if changed and i < self._launched and not run.done:
-                run.failures = run.failed_pulls = 0
+                run.failures, run.failed_pulls, run.in_hook = 0, 0, False
                 if run.state.running:
                     run.killed_by = "definition changed"
                     run.pending[PodRuntime._kill] = self._now
@@ -330,21 +344,23 @@ class PodRuntime:
     def _loops(self, run: ContainerRun, failures: int) -> bool:
         """Return whether a container has reached the maximum backoff and will never recover."""
         fails = self._exit_of(run) or self._startup_kill(run)
-        forever = run.has(HOOK_FAILED) or (fails is not None and self.behaviour.restarts <= 0)
+        forever = run.has(HOOK_FAILED, START_ERROR) or (
+            fails is not None and self.behaviour.restarts <= 0
+        )
         return forever and backoff(failures - 1) == MAX_BACKOFF
 
     def _launch(self) -> None:
         """Start each init container after the previous one, and then all the others."""
         while self._launched < len(self.runs):
             previous = self.runs[self._launched - 1] if self._launched else None
-            if previous is not None and previous.init and not previous.initialized:
+            if previous and (previous.in_hook or (previous.init and not previous.initialized)):
                 return
             run = self.runs[self._launched]
             self._launched += 1
             self._start(run)
 
     def _start(self, run: ContainerRun) -> None:
-        run.defect = defect_of(run.spec, self.pod.spec) if self.env.version > 1 else None
+        run.defect = self._defect_of(run) if self.env.version > 1 else None
         message = run.defect.message.replace(POD, _format_pod(self.pod)) if run.defect else ""
         if run.has(INVALID_IMAGE):
             self._wait(run, INVALID_IMAGE, message)
@@ -357,13 +373,56 @@ class PodRuntime:
         ) or (message if run.has(CONFIG_ERROR) else ""):
             self._wait(run, CONFIG_ERROR, problem)
             self._record(run, "Failed", f"Error: {problem}")
+        elif run.has(START_ERROR):
+            self._fail_start(run, message)
+        elif seconds := self._hook_seconds(run):
+            run.in_hook = True
+            self._wait(run, "PodInitializing" if self.init else "ContainerCreating", "")
+            if seconds < inf:
+                run.pending[PodRuntime._finish_start] = self._now + seconds
         else:
-            if run.state.terminated:
-                run.last_state = run.state
-            run.restarts += run.last_state.terminated is not None
-            self._run(run, self.env.clock.timestamp())
-            if message:
-                self._record(run, HOOK_FAILED if run.has(HOOK_FAILED) else "Unhealthy", message)
+            self._finish_start(run)
+
+    def _defect_of(self, run: ContainerRun) -> Defect | None:
+        defect = defect_of(run.spec, self.pod.spec)
+        if defect is not None and defect.kind in (INVALID_IMAGE, CONFIG_ERROR):
+            return defect
+        has_key = partial(self.env.config.has_keys, self.pod.metadata.namespace)
+        return start_error(run.spec, self.pod.spec, self.behaviour, has_key) or defect
+
+    def _hook_seconds(self, run: ContainerRun) -> float:
+        """Return how long a container's postStart hook runs. It cannot outlive the container."""
+        if self.env.version == 1 or (hook := post_start_result(run.spec)) is None:
+            return 0.0
+        end = self._exit_of(run)
+        return min(hook.seconds, end.after if end else inf)
+
+    def _finish_start(self, run: ContainerRun) -> None:
+        """Report a container as running, once its postStart hook has returned."""
+        elapsed, run.in_hook = self._hook_seconds(run), False
+        _count_start(run)
+        self._run(run, self.env.clock.timestamp())
+        if PodRuntime._exit in run.pending:
+            run.pending[PodRuntime._exit] -= elapsed
+        if run.defect:
+            reason = HOOK_FAILED if run.has(HOOK_FAILED) else "Unhealthy"
+            self._record(run, reason, run.defect.message)
+
+    def _fail_start(self, run: ContainerRun, message: str) -> None:
+        """Fail a container whose process never ran. The attempt counts as a crash."""
+        _count_start(run)
+        self._record(run, "Failed", f"Error: {message}")
+        ended = ContainerStateTerminated(
+            exit_code=START_ERROR_CODE,
+            reason=START_ERROR,
+            message=message,
+            finished_at=self.env.clock.timestamp(),
+        )
+        run.state, run.done = ContainerState(terminated=ended), self._policy(run) == "Never"
+        if not run.done:
+            self._wait(run, RUN_ERROR, message)
+            run.failures += 1
+            run.pending[PodRuntime._restart] = self._now + SYNC_DELAY
 
     def _startup_kill(self, run: ContainerRun) -> probes.ProbeKill | None:
         """Return the probe that kills a starting container. One that cannot run has no result."""
@@ -398,7 +457,9 @@ class PodRuntime:
     def _exit_of(self, run: ContainerRun) -> Exit | None:
         """Return how a container's next run ends, taking the ``restarts`` setting into account."""
         behaviour, policy = self.behaviour, self._exit_policy(run)
-        end = (init_exit_of if run.init else exit_of)(run.spec, behaviour)
+        end = (init_exit_of if run.init else exit_of)(
+            run.spec, behaviour, self.pod.spec, self.env.version
+        )
         limited = behaviour.restarts >= (0 if self._is_version_1(run) else 1)
         if end is None or policy == "Never" or not limited or run.restarts < behaviour.restarts:
             return end
@@ -536,6 +597,13 @@ class PodRuntime:
         self, run: ContainerRun | None, reason: str, message: str, type: str = "Warning"
     ) -> None:
         self.env.record(self.pod, reason, message, run.spec if run else None, type)
+
+
+def _count_start(run: ContainerRun) -> None:
+    """Count an attempt to start a container as a restart, unless it is the first."""
+    if run.state.terminated:
+        run.last_state = run.state
+    run.restarts += run.last_state.terminated is not None
 
 
 def _restarts(policy: str, code: int) -> bool:

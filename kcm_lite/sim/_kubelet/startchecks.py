@@ -9,8 +9,8 @@ See: upstream ``pkg/kubelet`` (images, kuberuntime, lifecycle, prober, sysctl, k
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Iterator, Mapping
 from collections.abc import Container as Names
-from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from kcm_lite.api._objects.memo import by_identity
@@ -19,13 +19,16 @@ from kcm_lite.api._objects.storage import pod_claims
 from kcm_lite.api.core import Container, PersistentVolumeClaim, Pod, PodSpec
 from kcm_lite.api.golang import quote
 from kcm_lite.apiserver._plugins.podsecuritystandards import SAFE_SYSCTLS
+from kcm_lite.sim._kubelet.config import Reference
+from kcm_lite.sim._kubelet.containers import post_start_result, runs_own_command, unsplit_program
+from kcm_lite.sim._kubelet.mountchecks import mount_error
 from kcm_lite.sim._kubelet.probes import probe_of
-from kcm_lite.sim._kubelet.shell.commands import interpret
 from kcm_lite.sim._kubelet.shell.expansion import REFERENCE, expand_references, variables_of
 from kcm_lite.sim._storage.mounts import used_volumes
+from kcm_lite.sim.nodes.profile import Behaviour
 
 INVALID_IMAGE, CONFIG_ERROR = "InvalidImageName", "CreateContainerConfigError"
-HOOK_FAILED = "FailedPostStartHook"
+HOOK_FAILED, START_ERROR = "FailedPostStartHook", "StartError"
 OS_LABEL = "kubernetes.io/os"
 POD = "{pod}"
 """Stands for the pod in a message that all pods of a template share."""
@@ -49,7 +52,8 @@ class Defect(NamedTuple):
     """A mistake in a container's spec.
 
     Attributes:
-        kind: `INVALID_IMAGE`, `CONFIG_ERROR`, `HOOK_FAILED`, or the kind of probe that cannot run.
+        kind: `INVALID_IMAGE`, `CONFIG_ERROR`, `START_ERROR`, `HOOK_FAILED`, or the kind of probe
+            that cannot run.
         message: The kubelet's message.
         cause: The explanation for a report, if the container's status has none.
     """
@@ -83,11 +87,44 @@ def _first_defect(
         cause = f"the postStart hook of {container.name} {why}"
         return Defect(HOOK_FAILED, "PostStartHook failed", cause)
     for kind in ("startup", "readiness", "liveness"):
-        if port := _unknown_port(probe_of(container, kind), container):
-            error = f"strconv.Atoi: parsing {quote(port)}: invalid syntax"
-            message = f"{kind.capitalize()} probe errored and resulted in unknown state: {error}"
-            return Defect(kind, message, f"the {kind} probe of {container.name} {_uses(port)}")
+        probe = probe_of(container, kind)
+        if port := _unknown_port(probe, container):
+            error, why = f"strconv.Atoi: parsing {quote(port)}: invalid syntax", _uses(port)
+        elif program := unsplit_program(container, value_at(probe, "exec.command")):
+            error, why = _not_found(program), _unsplit(program)
+        else:
+            continue
+        message = f"{kind.capitalize()} probe errored and resulted in unknown state: {error}"
+        return Defect(kind, message, f"the {kind} probe of {container.name} {why}")
     return None
+
+
+def start_error(
+    container: Container, spec: PodSpec, behaviour: Behaviour, has_key: Callable[[Reference], bool]
+) -> Defect | None:
+    """Return why the container runtime cannot start a container's process.
+
+    `mount_error` describes ``has_key``.
+    """
+    prefix, name = "failed to create containerd task: OCI runtime create failed", container.name
+    if why := mount_error(container, spec, has_key):
+        return Defect(
+            START_ERROR, f"{prefix}: {why.partition(';')[0]}", f"in container {name}, {why}"
+        )
+    program = unsplit_program(container, container.extra.get("command"))
+    if program and runs_own_command(container, behaviour, spec):
+        cause = f"container {name} {_unsplit(program)}"
+        return Defect(START_ERROR, f"{prefix}: {_not_found(program)}", cause)
+    return None
+
+
+def _not_found(program: str) -> str:
+    return f"exec: {quote(program)}: executable file not found"
+
+
+def _unsplit(program: str) -> str:
+    shown = quote(program if len(program) <= 60 else f"{program[:57]}...")
+    return f"looks for a program named {shown}; make each word of the command a separate list item"
 
 
 def run_as(container: Container, pod_context: Mapping[str, Any] | None) -> tuple[Any, ...]:
@@ -154,7 +191,9 @@ def _hook_error(container: Container) -> str:
         return "uses tcpSocket, which hooks do not support"
     if port := _unknown_port(hook, container):
         return _uses(port)
-    result = interpret(value_at(hook, "exec.command") or ())
+    if program := unsplit_program(container, value_at(hook, "exec.command")):
+        return _unsplit(program)
+    result = post_start_result(container)
     return "runs a command that always fails" if result and result.code else ""
 
 

@@ -8,8 +8,8 @@ from typing import NamedTuple
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.sim._kubelet import probes
 from kcm_lite.sim._kubelet.config import Reference, references
-from kcm_lite.sim._kubelet.containers import exit_of, is_scripted
-from kcm_lite.sim._kubelet.startchecks import defect_of, unsafe_sysctls
+from kcm_lite.sim._kubelet.containers import exit_of, is_scripted, post_start_result
+from kcm_lite.sim._kubelet.startchecks import defect_of, start_error, unsafe_sysctls
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
 
@@ -33,13 +33,14 @@ class StartPlan(NamedTuple):
     def of(cls, spec: PodSpec, behaviour: Behaviour, version: int) -> StartPlan:
         """Compute a pod's plan under a version of the scenario format."""
         first, *others = (
-            (_ready_time(c, behaviour), exit_of(c, behaviour)) for c in spec.containers
+            (_ready_time(c, behaviour), exit_of(c, behaviour, spec, version))
+            for c in spec.containers
         )
         needs_runtime = (
             bool(spec.init_containers or behaviour.never_pull)
             or any(other != first for other in others)
             or not all(_is_simple(c, spec, behaviour, version) for c in spec.containers)
-            or (version > 1 and _may_not_start(spec))
+            or (version > 1 and _may_not_start(spec, behaviour))
         )
         needs_admission = bool(spec.extra.get("os") or unsafe_sysctls(spec))
         return cls(spec, behaviour, needs_runtime, needs_admission, references(spec), *first)
@@ -58,8 +59,13 @@ class StartPlan(NamedTuple):
         )
 
 
-def _may_not_start(spec: PodSpec) -> bool:
-    has_defect = any(defect_of(container, spec) for container in spec.containers)
+def _may_not_start(spec: PodSpec, behaviour: Behaviour) -> bool:
+    has_defect = any(
+        defect_of(container, spec)
+        or start_error(container, spec, behaviour, lambda ref: True)
+        or post_start_result(container)
+        for container in spec.containers
+    )
     return has_defect or bool(spec.extra.get("setHostnameAsFQDN"))  # which depends on the name
 
 
@@ -78,7 +84,7 @@ def _is_simple(container: Container, spec: PodSpec, behaviour: Behaviour, versio
         or probes.startup_kill(container, responds)
     ):
         return False
-    end = exit_of(container, behaviour)
+    end = exit_of(container, behaviour, spec, version)
     if end is None or policy == "Never" or (policy == "OnFailure" and not end.code):
         return True
     if version > 1 or not is_scripted(container, behaviour):

@@ -21,7 +21,7 @@ from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod, PodTemplateSpec, ReplicationController
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.sim._analysis.workloads import next_runs
-from kcm_lite.sim._kubelet.containers import command_result, helpers
+from kcm_lite.sim._kubelet.containers import command_result, command_verdict, helpers
 from kcm_lite.sim._manifests.kinds import Unknown, resource_named
 from kcm_lite.sim._manifests.reading import Key, key_of
 from kcm_lite.sim.faults.types import PodChaos
@@ -190,7 +190,9 @@ def apply_what_if(
     overrides = [JOBS_SUCCEED] if jobs or cron_jobs else []
     notes: list[str] = []
     for job in jobs:
-        if serving := helpers(job.spec.template.spec):
+        spec = job.spec.template.spec
+        unknown = {c.name for c in spec.containers if not command_verdict(c, spec, VERSION)}
+        if serving := [name for name in helpers(spec) if name in unknown]:
             never = dict.fromkeys(serving)
             overrides.append(Override(match=_pods_of(job), changes={"exits": never}))
             notes.append(

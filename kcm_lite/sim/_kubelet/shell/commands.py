@@ -44,7 +44,7 @@ def interpret(argv: Sequence[str], variables: Variables | None = None) -> Result
     """Return the result of a command line, or None if it is not trivial."""
     if sum(map(len, argv)) + len(argv) > MAX_LENGTH:
         return None
-    if not argv or _program(argv) not in SHELLS:
+    if not argv or program_of(argv) not in SHELLS:
         result = _simple(argv, 0)
     else:
         options = ""
@@ -65,13 +65,14 @@ def _run(script: str, variables: tuple[tuple[str, str], ...], errexit: bool) -> 
     return _Shell(dict(variables), errexit=errexit).run(script)
 
 
-def _program(argv: Sequence[str]) -> str:
+def program_of(argv: Sequence[str]) -> str:
+    """Return the name of a command's program, without a standard directory."""
     return re.sub(r"^(/usr)?/bin/", "", argv[0])
 
 
 def _simple(argv: Sequence[str], status: int) -> Result | None:
     """Interpret one command. ``status`` is the exit code of the previous one."""
-    match [_program(argv), *argv[1:]] if argv else []:
+    match [program_of(argv), *argv[1:]] if argv else []:
         case ["true" | ":" | "echo", *_]:
             return Result(0.0, 0)
         case ["false", *_]:

@@ -62,6 +62,8 @@ def restore(
     cluster.manager.kill()
     manifests = list(objects)
     pods = [obj for obj in manifests if isinstance(obj, Pod)]
+    for meta in (pod.metadata for pod in pods):
+        cluster.kubelets.admitted.add((meta.namespace or cluster.namespace, meta.name))
     sets: dict[tuple[str, str], StatefulSet] = {}  # by namespace and name of their revision
     for obj, location in zip(manifests, chain(locations, repeat(None)), strict=False):
         if isinstance(obj, ControllerRevision):
