@@ -5,7 +5,7 @@
 # make test      run the unit tests on all cores, except those in tests/slow.py
 # make test-all  run the slow ones too
 # make differential
-#                compare kcm-lite with kube-controller-manager on real control planes
+#                compare kcm-lite with kube-controller-manager and the kubelet, on real clusters
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
 # make export    write kcm_lite/ from the notebooks, and set which cells JupyterLab collapses
 # make clean     remove what was built; make clean-all removes the environment too
@@ -55,6 +55,8 @@ test-all: test
 differential: $(VENV)/dev-ready
 	$(BIN)/python -m tests.differential
 	$(BIN)/python -m tests.differential.mini
+	$(BIN)/python -m tests.kubelet
+	$(BIN)/pytest -q tests/kubelet/small_manager.py
 
 lint: $(VENV)/dev-ready
 	$(BIN)/python tools/tangle.py --check
