@@ -55,7 +55,7 @@ def test_an_edit_to_manage_replicas_and_its_effect_are_in_the_steps(reader):
     cell = reader.cell("replicaset-steps")
     cell.run()
     film = cell.result.locator(".kcm-film")
-    go_to(film, "Your manager creates pods")
+    go_to(film, "Your manager creates pod e")  # one was deleted, and d has replaced it
     expect(film.locator(".kcm-current")).to_contain_text(line)
     assert film.locator("b").count() == 0
     assert cell.root.locator(".kcm-film:visible").count() == 1
