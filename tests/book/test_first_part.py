@@ -115,7 +115,7 @@ RESULTS = {
     "job-remembers": r"created=3 succeeded=3",
     "job-crashes": r"update pods: created=2",
     "job-survives": r"^(.*created=1 succeeded=1.*\n){4}$",
-    "job-three-writes-plot": r"finished but uncounted(?s:.*)no finalizer.*\n.*stops(?s:.*)1 succeeded",
+    "job-three-writes-plot": r"but uncounted(?s:.*)no finalizer.*\n.*stops(?s:.*)1 succeeded",
     "job-stuck": r"^2 pods",
     "job-unstuck": r"^0 pods",
     "job-forever": r"^created=5 .*\n$",
