@@ -16,7 +16,7 @@ import plotly.graph_objects as go
 import psutil
 import pytest
 from jupyter_cache import get_cache
-from playwright.sync_api import Browser, Locator, Page
+from playwright.sync_api import Browser, Locator, Page, expect
 
 from kcm_lite.viz._plotting.jupyter import HEIGHT
 from tests.notebook import support
@@ -304,6 +304,17 @@ def test_a_film_plays_in_a_notebook(page: Page, run_all: Callable[[str], None]) 
     run_all("film.ipynb")
     page.get_by_role("button", name="One step forward").click()
     page.locator('[data-place="dirty"]', has_text="a-key").wait_for()
+
+
+def test_the_steps_of_a_chapter_follow_the_keyboard(page, run_all):
+    run_all("2_options_to_config.ipynb")
+    film = page.locator(".kcm-film")
+    sentences = film.locator(".kcm-steps button").all_text_contents()
+    film.get_by_role("button", name="One step forward").click()
+    for key, number in ("ArrowRight", 1), ("ArrowRight", 2), ("ArrowLeft", 1):
+        page.keyboard.press(key)
+        expect(film.locator(".kcm-say")).to_have_text(sentences[number])
+    expect(film.locator(".kcm-current")).to_be_visible()
 
 
 @pytest.mark.parametrize("name", NOTEBOOKS)
