@@ -358,7 +358,12 @@ CELLS = """
   await cell.ready;
   const { model, node } = cell;
   const markdown = model.type === "markdown" ? model.sharedModel.source : "";
-  while (markdown.trim() && !cell.renderer.node.innerHTML) await new Promise(requestAnimationFrame);
+  const visible = markdown.replace(/<!--.*?-->/gs, "").trim(); // a comment renders as nothing
+  const deadline = Date.now() + 120_000; // evaluate has no timeout of its own
+  while (visible && !cell.renderer.node.innerHTML) {
+    if (Date.now() > deadline) throw new Error(`cell ${model.id} was not rendered`);
+    await new Promise(requestAnimationFrame);
+  }
   return {
     id: model.id,
     tags: model.getMetadata("tags") ?? [],
