@@ -47,7 +47,11 @@ if (typeof Search !== "undefined") {
       if (!results.has(page)) results.set(page, [page, titles[file], "", null, 0, filenames[file]]);
       results.get(page)[4] += 15 * words;
     }
-    for (const result of results.values()) result[4] += 10 * stems(result[1]).filter((word) => terms.has(word)).length;
+    for (const result of results.values()) {
+      const matches = stems(result[1]).filter((word) => terms.has(word)).length;
+      // A title with the whole phrase beats the page that explains only one of its words.
+      result[4] += 10 * matches + (terms.size > 1 && matches >= terms.size ? 10 : 0);
+    }
     return [...results.values()];
   };
 }
