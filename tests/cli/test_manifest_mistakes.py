@@ -6,12 +6,9 @@ from tests.kubelet.pods import LOOP, dependencies, manifest_of, sh
 from tests.support.manifests import cron_job, deployment, job
 from tests.support.simulate import container, pod_spec, simulate, upgrade
 
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
+
 CONFIG_MAPS = [obj for obj in dependencies() if obj["kind"] == "ConfigMap"]
-
-
-@pytest.fixture(autouse=True)
-def in_a_new_directory(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
 
 
 def running(workload, name):

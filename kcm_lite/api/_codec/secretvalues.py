@@ -1,4 +1,4 @@
-"""Hide the values of known Secrets wherever they appear in a text."""
+"""Hide the values of known Secrets wherever they appear in a string."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def secret_data(secret: Object) -> dict[str, str]:
 
 
 def redact(text: str, secrets: Iterable[str]) -> str:
-    """Hide the values of Secrets, plain, in base64 or escaped as in a JSON log, in any text."""
+    """Hide the values of Secrets, plain, in base64 or escaped as in a JSON log, in a string."""
     for value in sorted((s for s in secrets if len(s) >= _SHORTEST_SECRET), key=len, reverse=True):
         for form in (b64encode(value.encode()).decode(), json.dumps(value)[1:-1], value):
             text = text.replace(form, REDACTED)
