@@ -19,11 +19,13 @@ class Runner:
 
     Attributes:
         suspended: The requests whose calls `start_calls` has yet to start.
+        failed_calls: How many calls have not been answered.
     """
 
     def __init__(self, webhooks: Webhooks, resume: Callable[[Callable[[], None]], None]) -> None:
         self._webhooks, self._resume = webhooks, resume
         self.suspended: list[tuple[Suspended, Callable[[], None]]] = []
+        self.failed_calls = 0
         self._tasks: set[asyncio.Task[None]] = set()
 
     @property
@@ -64,7 +66,8 @@ class Runner:
         self.suspended.clear()
 
     async def _call(self, suspended: Suspended, retry: Callable[[], None]) -> None:
-        await suspended.send()
+        errors = await suspended.send()
+        self.failed_calls += len(errors)
         self._resume(retry)
 
     async def close(self) -> None:

@@ -6,11 +6,12 @@ import math
 import sys
 import time
 import warnings
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import ExitStack
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
 from datetime import timedelta
 from pathlib import Path
-from textwrap import indent
+from threading import Event
 from typing import Any
 
 from kcm_lite._extras import install_hint
@@ -18,9 +19,11 @@ from kcm_lite._progress import ProgressLine
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.nodes.profile import parse_profile
+from kcm_lite.testing._search import report
+from kcm_lite.testing._search.faults import Fault, alternate
+from kcm_lite.testing._search.fields import Ignored
 from kcm_lite.testing._search.runs import Run, VirtualRun
-from kcm_lite.testing._search.search import Inconclusive, Outcome, Search
-from kcm_lite.testing._search.states import step_name
+from kcm_lite.testing._search.search import Inconclusive, Map, Outcome, Search
 from kcm_lite.testing._search.workload import Limits, OutOfTime, Step
 
 Operator = Sequence[str | Path] | str | Callable[..., Awaitable[object]]
@@ -35,18 +38,19 @@ def assert_fault_tolerant(
     *,
     setup: Step | Sequence[Step] = (),
     ignore: str | Sequence[str] = (),
-    replay: str | None = None,
+    replay: str | Sequence[str] | None = None,
     budget: float = 1800.0,
     quiet: float | None = None,
     timeout: float | None = None,
     controllers: Sequence[str] | None = None,
     profile: Mapping[str, Any] | None = None,
+    parallel: int = 1,
 ) -> str:
     """Search for a crash or a watch fault that changes the outcome of an operator's work.
 
     The workload runs twice without faults, and then once for each fault: a crash after each of the
-    operator's writes, and each of its watches dropped or lagging. Every run has a new cluster, and
-    must reach the same state after each step.
+    operator's writes, an outage during each step, and each of its watches dropped, expired, lagging
+    or stale. Every run has a new cluster, and must reach the same state after each step.
 
     Args:
         operator: A command as a list, which runs in real time with ``KUBECONFIG`` set. Or, in
@@ -57,7 +61,8 @@ def assert_fault_tolerant(
         setup: Steps to perform before the operator starts, such as applying its CRDs.
         ignore: Objects and fields not to compare, such as ``ConfigMap/audit-*`` or
             ``status.attempts``.
-        replay: The only fault to inject, as a finding names it, such as ``crash:3``.
+        replay: The only faults to inject, as a report names them, such as ``crash:3,down:2``. A
+            list works too.
         budget: The time limit for the whole search, in real seconds.
         quiet: The seconds without a change after which the operator has settled. Defaults to 3 in
             real time, and to 30 in virtual time.
@@ -66,9 +71,11 @@ def assert_fault_tolerant(
         controllers: The other controllers to run. Defaults to those of a `Cluster`, or of a
             `Sandbox` if the operator is a function.
         profile: Pod behavior, as for `Cluster`.
+        parallel: How many runs of a command to perform concurrently. The command must not need a
+            fixed port or file, and the steps are called from several threads.
 
     Returns:
-        A summary of the faults that were injected, and of the fields that were not compared.
+        A summary of the faults that were injected, and of what was not compared.
 
     Raises:
         AssertionError: A fault changed the outcome, or the search could not be completed.
@@ -82,35 +89,88 @@ def assert_fault_tolerant(
     for name, seconds in {"budget": budget, "quiet": quiet, "timeout": timeout}.items():
         if not isinstance(seconds, int | float) or not 0 < seconds < math.inf:
             raise ValueError(f"{name}: got {seconds!r}, want a positive number of seconds")
+    if not isinstance(parallel, int) or parallel < 1:
+        raise ValueError(f"parallel: got {parallel!r}, want a positive whole number")
+    if virtual and parallel > 1:
+        raise ValueError(
+            f"parallel: got {parallel}, but only the runs of a command can be concurrent, because"
+            " a run in virtual time never waits; remove parallel"
+        )
     new_run = _run_factory(operator, controllers=controllers, profile=parse_profile(profile))
     steps = _steps("setup", setup), _steps("workload", workload)
-    patterns = [ignore] if isinstance(ignore, str) else ignore
-    faults: list[str] = []
-    outcomes: dict[str, Outcome] = {}
+    ignored = Ignored([ignore] if isinstance(ignore, str) else ignore)
+    names = None if replay is None else _fault_names(replay)
+    limits = Limits(quiet, timeout, time.monotonic() + budget, Event())
+    search: Search | None = None
+    outcomes: dict[Fault, Outcome] = {}
     progress, unfinished = _Progress(), ""
     try:
-        progress.show("recording two runs without faults")
-        limits = Limits(quiet, timeout, time.monotonic() + budget)
-        search = Search(new_run, *steps, patterns, limits)
-        if replay is not None and replay not in search.faults:
-            raise ValueError(f"replay: got {replay!r}, want one of {', '.join(search.faults)}")
-        faults = search.faults if replay is None else [replay]
-        for number, fault in enumerate(faults, 1):
-            failed = sum(bool(outcome.problem) for outcome in outcomes.values())
-            progress.show(f"fault {number} of {len(faults)} ({fault}), {failed} failed so far")
-            outcomes[fault] = search.run(fault)
+        with _workers(parallel, limits.cancelled) as run_all:
+            progress.show("recording two runs without faults")
+            search = Search(new_run, *steps, ignored, limits, run_all)
+            outcomes = {fault: Outcome() for fault in _selected(search.faults, names)}
+            _test_all(search, outcomes, run_all, progress)
     except Inconclusive as error:
         unfinished = str(error)
     except OutOfTime:
-        when = f"after {len(outcomes)} of {len(faults)} faults" if faults else "before any fault"
+        done = sum(outcome.is_complete for outcome in outcomes.values())
+        when = f"after {done} of {len(outcomes)} faults" if outcomes else "before any fault"
         unfinished = f"its budget of {budget:g} s ran out {when}; increase budget"
     finally:
         progress.clear()
-    if report := _failures(outcomes, unfinished):
-        raise AssertionError(report)
-    if replay is not None:
-        warnings.warn(f"kcm-lite: only {replay} was tested; remove replay", stacklevel=2)
-    return _summary(search, faults)
+    failures, gaps = report.failures(outcomes), report.gaps(outcomes, unfinished)
+    unconfirmed = report.unconfirmed(search, outcomes)
+    if failures or gaps or search is None:
+        raise AssertionError("\n\n".join(failures + unconfirmed + report.skipped(outcomes) + gaps))
+    if unconfirmed:  # a passing test does not show the summary
+        warnings.warn("kcm-lite: " + "\n\n".join(unconfirmed), stacklevel=2)
+    if names is not None:
+        tested = f"{', '.join(names)} {'were' if names[1:] else 'was'} tested"
+        warnings.warn(f"kcm-lite: only {tested}; remove replay", stacklevel=2)
+    return "\n\n".join([report.summary(search, outcomes), *unconfirmed])
+
+
+def _test_all(
+    search: Search, outcomes: Mapping[Fault, Outcome], run_all: Map, progress: _Progress
+) -> None:
+    faults = alternate(outcomes)
+
+    def test(index: int) -> None:
+        fault, failed = faults[index], sum(bool(each.failure) for each in outcomes.values())
+        progress.show(f"fault {index + 1} of {len(faults)} ({fault}), {failed} failed so far")
+        search.test(fault, outcomes[fault])
+
+    for _ in run_all(test, range(len(faults))):
+        pass
+
+
+@contextmanager
+def _workers(count: int, cancelled: Event) -> Iterator[Map]:
+    """Yield a `map` with this many threads. An error or Ctrl-C ends the runs in all of them."""
+    if count == 1:
+        yield map
+        return
+    with ThreadPoolExecutor(count) as pool:
+        try:
+            yield pool.map
+        finally:
+            cancelled.set()
+
+
+def _fault_names(replay: str | Sequence[str]) -> list[str]:
+    given = [replay] if isinstance(replay, str) else replay
+    are_strings = isinstance(given, list | tuple) and all(isinstance(text, str) for text in given)
+    if are_strings and (names := " ".join(given).replace(",", " ").split()):
+        return list(dict.fromkeys(names))
+    raise ValueError(f'replay: got {replay!r}, want the names of faults, such as "crash:1,down:2"')
+
+
+def _selected(faults: Sequence[Fault], names: Sequence[str] | None) -> list[Fault]:
+    known = [str(fault) for fault in faults]
+    for name in names or ():
+        if name not in known:
+            raise ValueError(f"replay: got {name!r}, want one of {', '.join(known)}")
+    return [fault for fault in faults if names is None or str(fault) in names]
 
 
 def _steps(argument: str, given: Step | Sequence[Step]) -> list[Step]:
@@ -162,40 +222,3 @@ class _Progress:
         elif time.monotonic() >= self._due:
             self._due = time.monotonic() + _LOG_INTERVAL
             sys.stderr.write(f"kcm-lite: {text}\n")
-
-
-def _failures(outcomes: Mapping[str, Outcome], unfinished: str) -> str:
-    """Describe the findings and the gaps in the search. Equal findings are shown together."""
-    findings: dict[tuple[int, str], list[str]] = {}
-    for fault, outcome in outcomes.items():
-        if outcome.problem:
-            findings.setdefault((outcome.step, outcome.problem), []).append(fault)
-    paragraphs = []
-    if findings:
-        failed = sum(map(len, findings.values()))
-        paragraphs.append(f"{failed} of {len(outcomes)} faults changed the outcome.")
-    for (step, problem), (fault, *others) in findings.items():
-        outcome = outcomes[fault]
-        same = f"\nThe same result: {', '.join(others)}" if others else ""
-        paragraphs.append(
-            f"With {outcome.fault or f'{fault}, which had not fired yet'}, after {step_name(step)}:"
-            f"\n{indent(problem, '  ')}{outcome.output}{same}"
-            f'\nTo run only this fault, add replay="{fault}"'
-        )
-    if unfired := [fault for fault, o in outcomes.items() if not (o.fault or o.problem)]:
-        why = "the operator's writes or watches vary between runs"
-        paragraphs.append(f"The search is incomplete: {', '.join(unfired)} never fired; {why}.")
-    if unfinished:
-        paragraphs.append(f"The search is incomplete: {unfinished}")
-    return "\n\n".join(paragraphs)
-
-
-def _summary(search: Search, faults: Sequence[str]) -> str:
-    crashes = sum(fault.startswith("crash:") for fault in faults)
-    counts = f"crashes: {crashes}, watch faults: {len(faults) - crashes}"
-    lines = [f"No fault changed the outcome ({counts})."]
-    if search.idle_watches:
-        lines.append(f"Watches without events, not tested: {', '.join(search.idle_watches)}")
-    if generated := search.baseline.generated_fields(search.kinds):
-        lines += ["Values that differ between runs without faults:", *map("  {}".format, generated)]
-    return "\n".join(lines)

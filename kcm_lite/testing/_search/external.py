@@ -123,6 +123,10 @@ class ExternalRun(Run):
 
         return patch.object(server, "handle", intercept)
 
+    def failed_webhook_calls(self) -> int:
+        """Return the count of the served cluster."""
+        return self._live.runner.failed_calls
+
     def tick(self) -> float:
         """Serve requests briefly. Time that a busy machine adds to the tick does not count."""
 

@@ -8,65 +8,12 @@ from copy import copy
 from functools import partial
 from typing import Any
 
-from kcm_lite.api.errors import InternalError
-from kcm_lite.api.meta import Object
-from kcm_lite.api.request import Request
-from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver.transport import Latency, Watch
+from kcm_lite.apiserver.transport import Latency
 from kcm_lite.sim._manifests.kinds import controllers_named
 from kcm_lite.sim._sandbox import Sandbox
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import ManagerProcess
-from kcm_lite.sim.faults.wire import Answer, FaultyWire
-
-ROUTINE = ("Event", "Lease")
-"""The kinds that operators write without making progress. The search ignores them."""
-
-
-class OperatorWire(FaultyWire):
-    """The operator's own connection, which records its writes and can crash it after one.
-
-    Attributes:
-        written: A description of each write that changed an object.
-        kinds: The kinds of those objects, and of the workload's. Only these are compared.
-        watched: The resources that the current process has watched.
-        process: Identifies the current process. It is None while the operator is down.
-        crash_after: The number of the write after which `crash` is called.
-    """
-
-    def __init__(self, cluster: Cluster, latency: Latency, crash: Callable[[], None]) -> None:
-        super().__init__(cluster.server, cluster.clock, latency=latency)
-        self.written: list[str] = []
-        self.kinds: set[str] = set()
-        self.watched: set[str] = set()
-        self.process: int | None = None
-        self.crash_after, self._crash = 0, crash
-
-    async def call(self, request: Request, answer: Answer | None = None) -> Any:
-        """Send a request of the current process."""
-        handler = partial(self._record_write, self.process, answer or self.server.handle)
-        return await super().call(request, handler)
-
-    def _record_write(self, sender: int | None, answer: Answer, request: Request) -> Any:
-        if sender is None or sender != self.process:
-            raise InternalError("the request was lost, because the operator has crashed")
-        before, kind = self.server.store.revision, request.type.KIND
-        response = answer(request)
-        if self.server.store.revision != before and kind not in ROUTINE:
-            name = request.name
-            if isinstance(request.body, Object):
-                name = name or request.body.metadata.name or request.body.metadata.generate_name
-            target = "/".join(filter(None, (kind, name, request.subresource)))
-            self.written.append(f"{request.verb} {target}")
-            self.kinds.add(kind)
-            if len(self.written) == self.crash_after:
-                self._crash()
-        return response
-
-    def watch(self, type: type[Object], *, client: str = "", **more: Any) -> Watch:
-        """Start a watch of the current process."""
-        self.watched.add(resource_of(type).name)
-        return super().watch(type, client=client, **more)
+from kcm_lite.testing._search.wire import OperatorWire
 
 
 class Run:
@@ -94,6 +41,10 @@ class Run:
     def calling_webhooks(self, wait: Callable[[str, float], None]) -> AbstractContextManager[Any]:
         """Pass direct writes to webhooks. ``wait`` gets each failed call and the seconds so far."""
         return nullcontext()
+
+    def failed_webhook_calls(self) -> int:
+        """Return how many calls have failed for the writes of the operator and the controllers."""
+        return 0
 
     def tick(self) -> float:
         """Let a short time pass, and return its length in seconds."""

@@ -1,56 +1,70 @@
-"""Record two runs without faults, derive the faults from them, and run the workload with each."""
+"""Record two runs without faults, and decide for each fault whether it changes the outcome."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Iterator, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from textwrap import indent
-from typing import NamedTuple
+from dataclasses import dataclass, field
+from threading import Lock
+from typing import Any, cast
 
-from kcm_lite.api._codec.secretvalues import redact
-from kcm_lite.sim._manifests.kinds import CustomKind
-from kcm_lite.sim.faults.types import DropWatch, WatchLag
+from kcm_lite.testing._search.attempt import (
+    Attempt,
+    NeedsOperator,
+    Result,
+    describe,
+    finding_of,
+    output_of,
+)
+from kcm_lite.testing._search.differences import Difference
+from kcm_lite.testing._search.faults import Fault, find_faults
+from kcm_lite.testing._search.fields import Ignored
+from kcm_lite.testing._search.generated import step_name
 from kcm_lite.testing._search.runs import Run
-from kcm_lite.testing._search.states import Baseline, Snapshot, step_name
+from kcm_lite.testing._search.states import SETUP, Baseline, Snapshots
 from kcm_lite.testing._search.workload import Limits, Player, RunFailed, Step
 
-_ATTEMPTS = 3
-"""The runs in which a fault can fire. In real time, the number of writes can vary."""
+Map = Callable[[Callable[[int], Any], Iterable[int]], Iterable[Any]]
+"""`map`, or an equivalent that makes the calls concurrently."""
 
-_SHOWN_LINES, _SHOWN_COLUMNS = 8, 300
-_GO_STACK_FRAME = re.compile(r"^.*\n\t.*\.(go|s):\d+.*\n", re.MULTILINE)
+_ATTEMPTS = 3
+"""The runs in which a fault can fire, and a failure can recur. In real time, runs vary."""
 
 
 class Inconclusive(Exception):
     """The runs without faults provide nothing to compare with."""
 
 
-class Outcome(NamedTuple):
-    """The result of a run with a fault.
+@dataclass
+class Outcome:
+    """What is known about a fault. It is filled in run by run, because the budget can run out.
 
     Attributes:
-        fault: What happened to the operator, or an empty string if the fault never fired.
-        step: The last step that was performed.
-        problem: The differences or the error, or an empty string if the run passed.
-        output: The end of the operator's output.
+        failure: The findings that occurred in more than one run.
+        unconfirmed: The findings that occurred only once.
+        skipped: Why the fault is not possible with this workload.
     """
 
-    fault: str
-    step: int
-    problem: str
-    output: str
+    failure: Result | None = None
+    unconfirmed: list[Result] = field(default_factory=list)
+    skipped: str = ""
+    has_fired: bool = False
+    is_complete: bool = False
 
 
 class Search:
-    """The runs of one operator with one workload.
+    """The runs of one operator with one workload. `test` can be called from several threads.
 
     Args:
         new_run: Creates a run from a random seed, and the stack that will clean it up.
 
     Attributes:
-        faults: The name of each fault, which is also the value of ``replay`` that selects it.
         idle_watches: The watched resources that never changed, so that no fault can affect them.
+        other_kinds: The kinds that changed, but that neither the operator nor the workload wrote.
+        heartbeats: The writes that changed only timestamps, or what is ignored.
+        varying: The fields and objects that a third run without faults has shown to vary.
+        failed_once: The runs without faults that failed, but passed when they were repeated.
     """
 
     def __init__(
@@ -58,22 +72,33 @@ class Search:
         new_run: Callable[[int, ExitStack], Run],
         setup: Sequence[Step],
         steps: Sequence[Step],
-        ignore: Sequence[str],
+        ignored: Ignored,
         limits: Limits,
+        run_all: Map,
     ) -> None:
         self._new_run, self._setup, self._steps, self._limits = new_run, setup, steps, limits
-        first, second = self._run_without_faults(0), self._run_without_faults(1)
-        self._writes = min(len(player.run.wire.written) for player in (first, second))
+        self.ignored = ignored
+        self.varying: set[tuple[str, str]] = set()
+        self.failed_once: list[Result] = []
+        # These runs follow each other, so that they differ in every value that depends on the time.
+        # A second copy shows whether concurrent runs would disturb each other.
+        first = self._without_faults(0)
+        second = self._without_faults(1, copies=1 if run_all is map else 2, run_all=run_all)
         self.kinds = first.kinds | second.kinds
-        self.baseline = Baseline(first.snapshots, second.snapshots, ignore)
+        self.baseline = Baseline(first.snapshots, second.snapshots, ignored)
         for step in range(len(steps) + 1):
-            self._require_expected(second, step)
+            self._require_expected(step, self._compare(second, _until(second.snapshots, step)))
+        self.faults = find_faults(first, second)
+        self._staged_steps = {step for step, each in first.activity.items() if each.has_stages}
+        self._writes = len(first.run.wire.written)
+        self.idle_watches = sorted(
+            first.run.wire.watched & second.run.wire.watched - {*first.changed}
+        )
+        self.other_kinds = sorted({*first.changed.values()} - self.kinds - {"Node"})
+        self.heartbeats = sorted(first.run.wire.heartbeats)
         self._confirmed_steps: set[int] = set()
-        watched = first.run.wire.watched & second.run.wire.watched
-        self.idle_watches = sorted(watched - first.changed)
-        self.faults = [f"crash:{n}" for n in range(1, self._writes + 1)]
-        for resource in sorted(watched & first.changed):
-            self.faults += [f"drop:{resource}", f"lag:{resource}"]
+        self._skipping: dict[int, set[Difference] | None] = {}
+        self._locks = [Lock() for _ in range(len(steps) + 1)]
 
     @contextmanager
     def _player(self, seed: int, limits: Limits, *, restarts: bool) -> Iterator[Player]:
@@ -81,100 +106,168 @@ class Search:
             run = self._new_run(seed, cleanup)
             # An operator may copy a resourceVersion, so those must differ between runs too.
             run.cluster.server.store.revision += 1000 * seed
+            run.wire.ignored = self.ignored
             yield Player(run, limits, restarts=restarts)
 
-    def _run_without_faults(self, seed: int, last_step: int | None = None) -> Player:
-        """Play the workload. If ``last_step`` is given, stop there and wait until the timeout."""
-        with self._player(seed, self._limits, restarts=False) as player:
-            try:
-                player.set_up(self._setup)
-                for step in [None, *self._steps[:last_step]]:
-                    if step is not None:
-                        player.perform(step)
-                    player.settle(lambda snapshots: len(snapshots) - 1 != last_step)
-            except Exception as error:
-                where = step_name(len(player.snapshots)) if player.run.starts else "setup"
-                if isinstance(error, RunFailed):
-                    message = f"without any fault, in {where}, {error}{_output(player)}"
-                    raise Inconclusive(message) from None
-                error.add_note(f"This happened in {where} of a run without faults.")
-                raise
-            if last_step is None and not player.run.wire.written:
-                hint = "check that the workload creates objects that it reconciles"
-                raise Inconclusive(f"the operator wrote nothing; {hint}{_output(player)}")
-            return player
-
-    def _differences(self, player: Player, snapshots: Sequence[Snapshot]) -> str:
+    def _compare(self, player: Player, snapshots: Snapshots) -> list[Difference]:
         found = self.baseline.differences(snapshots, self.kinds | player.kinds, player.secrets)
-        lines = [_clipped(line.removesuffix(": ")) for line in found[:_SHOWN_LINES]]
-        if more := found[_SHOWN_LINES:]:
-            lines.append(f"and {len(more)} more")
-        return "\n".join(lines)
+        return [each for each in found if (each.label, each.subject) not in self.varying]
 
-    def _require_expected(self, player: Player, step: int) -> None:
-        if found := self._differences(player, player.snapshots[: step + 1]):
+    # ---- runs without faults
+
+    def _without_faults(
+        self, seed: int, last_step: int | None = None, copies: int = 1, run_all: Map = map
+    ) -> Player:
+        """Play the workload, and once more if that fails. Several copies can run concurrently."""
+
+        def play(_: int) -> Player | tuple[Exception, Result]:
+            with self._player(seed, self._limits, restarts=False) as player:
+                try:
+                    self._play(player, last_step)
+                except Exception as error:
+                    failure = Result("", [finding_of(error, player)], output_of(player))
+                    return _explained(error, player, copies), failure
+                return player
+
+        failures: list[tuple[Exception, Result]] = []
+        for _ in range(2):
+            results = list(run_all(play, range(copies)))
+            if all(isinstance(result, Player) for result in results):
+                self.failed_once += [failure for _, failure in failures]
+                return cast(Player, results[0])
+            failures.append(next(each for each in results if not isinstance(each, Player)))
+        raise failures[0][0]
+
+    def _play(self, player: Player, last_step: int | None) -> None:
+        """Play the workload. If ``last_step`` is given, stop there and wait until the timeout."""
+        player.set_up(self._setup)
+        for step in [None, *self._steps[:last_step]]:
+            player.begin(step)
+            player.settle(lambda _: player.step != last_step)
+        if last_step is None and not (player.run.wire.written or player.run.wire.heartbeats):
+            hint = "check that the workload creates objects that it reconciles"
+            raise Inconclusive(f"the operator wrote nothing; {hint}{output_of(player)}")
+
+    def _require_expected(self, step: int, found: Sequence[Difference]) -> None:
+        if found:
             raise Inconclusive(
-                f"runs without any fault differ after {step_name(step)}:\n{indent(found, '  ')}\n"
+                f"runs without any fault differ after {step_name(step)}:\n{describe(found)}\n"
                 "If the operator had not finished, increase quiet. If the difference is harmless,"
                 " add the object or the field to ignore."
             )
 
-    def run(self, fault: str) -> Outcome:
-        """Run the workload with a fault.
+    def _confirm_expected_state(self, step: int) -> None:
+        """Wait as long without a fault as a run with a difference has waited."""
+        with self._locks[step]:
+            if step not in self._confirmed_steps:
+                player = self._without_faults(0, step)
+                found = self._compare(player, player.snapshots)
+                self._require_expected(step, [each for each in found if not each.may_vary])
+                self.varying |= {(each.label, each.subject) for each in found}
+                self._confirmed_steps.add(step)
+
+    # ---- runs with faults
+
+    def test(self, fault: Fault, outcome: Outcome) -> None:
+        """Run the workload with a fault, and repeat it until each finding has recurred.
 
         Raises:
-            Inconclusive: The run differs from the expected state, but so does one without a fault.
+            Inconclusive: A run differs from the expected state, but so does one without a fault.
         """
+        results: list[Result] = []
+        try:
+            if fault.step is not None and fault.step in self._staged_steps:
+                # A correct operator may behave differently if it misses the first change.
+                raise NeedsOperator(fault.step, "changes an object several times; split that step")
+            for _ in range(_ATTEMPTS):
+                results.append(self._until_fired(fault))
+                outcome.has_fired |= bool(results[-1].fault)
+                outcome.failure, outcome.unconfirmed = _recurring(results)
+                if not outcome.unconfirmed:
+                    break
+        except NeedsOperator as error:
+            outcome.skipped = str(error)
+        outcome.is_complete = True
+
+    def _until_fired(self, fault: Fault) -> Result:
         for _ in range(_ATTEMPTS):
-            if (outcome := self._attempt(fault)).fault:
+            result = self._with_stale_cache(fault) if fault.family == "stale" else self._run(fault)
+            if result.fault or result.findings:
                 break
-        if outcome.problem and outcome.step not in self._confirmed_steps:
-            # This run waited for longer than those that recorded the expected state.
-            self._require_expected(self._run_without_faults(0, outcome.step), outcome.step)
-            self._confirmed_steps.add(outcome.step)
-        return outcome
+        return result
 
-    def _attempt(self, fault: str) -> Outcome:
-        kind, _, target = fault.partition(":")
-        limits, seconds, watch = self._limits, self._limits.quiet / 2, CustomKind(target)
-        if kind != "crash":  # each write may have to wait for a delayed event
-            timeout = limits.timeout + seconds * self._writes
-            limits = limits._replace(quiet=limits.quiet + seconds, timeout=timeout)
-        with self._player(0, limits, restarts=True) as player:
-            cluster, wire, step, problem = player.run.cluster, player.run.wire, 0, ""
-            wire.crash_after = int(target) if kind == "crash" else 0
+    def _with_stale_cache(self, fault: Fault) -> Result:
+        """Keep the cache stale during the next step too, if that step allows it."""
+        step = fault.number or 0
+        if step == len(self._steps):
+            return self._run(fault)
+        try:
+            result = self._run(fault, next_step_too=True)
+        except NeedsOperator as error:
+            if error.step == step:
+                raise
+            return self._run(fault)
+        if not result.findings:
+            return result
+        if (harmless := self._differences_from_skipping(step)) is not None:
+            return result._replace(findings=[f for f in result.findings if f[1] not in harmless])
+        certain = [f for f in result.findings if f.difference.is_duplicate]
+        return result._replace(findings=certain) if certain else self._run(fault)
+
+    def _differences_from_skipping(self, step: int) -> set[Difference] | None:
+        """Return what changes if the operator sees only the result of a step and the next one.
+
+        A correct operator can leave other objects then, such as one ReplicaSet instead of two.
+        The result is None if the steps cannot be performed without the operator.
+        """
+        if step not in self._skipping:
             try:
-                player.set_up(self._setup)
-                if kind == "lag":
-                    cluster.inject(WatchLag(resource=watch, seconds=seconds))
-                while True:
-                    player.settle(lambda snapshots: not self._differences(player, snapshots))
-                    problem = self._differences(player, player.snapshots)
-                    if problem or step == len(self._steps):
-                        break
-                    if kind == "drop":
-                        cluster.inject(DropWatch(resource=watch, expired=True, lasts=seconds))
-                    step += 1
-                    player.perform(self._steps[step - 1])
-            except Exception as error:  # including an assertion in a step, or a controller's bug
-                text = error if isinstance(error, RunFailed) else f"{type(error).__name__}: {error}"
-                problem = redact(str(text), player.secrets)
-            what = ""
-            if 0 < wire.crash_after <= len(wire.written):
-                what = f"a crash after write {target} ({wire.written[wire.crash_after - 1]})"
-            elif kind != "crash" and any(active.fired for active in cluster.faults.added):
-                what = f"a {'dropped' if kind == 'drop' else 'lagging'} watch of {target}"
-            return Outcome(what, step, problem, _output(player))
+                findings = self._run(Fault("down", number=step), next_step_too=True).findings
+                errors = [each for _, each in findings if not each.label]
+                self._skipping[step] = None if errors else {each for _, each in findings}
+            except NeedsOperator:
+                self._skipping[step] = None
+        return self._skipping[step]
+
+    def _run(self, fault: Fault, *, next_step_too: bool = False) -> Result:
+        limits, lag = self._limits, self._limits.quiet / 2
+        if fault.kind in ("drop", "lag"):  # each write may have to wait for a delayed event
+            timeout = limits.timeout + lag * self._writes
+            limits = limits._replace(quiet=limits.quiet + lag, timeout=timeout)
+        with self._player(0, limits, restarts=True) as player:
+            attempt = Attempt(
+                player, self._compare, fault, (fault.number or 0) + next_step_too, lag
+            )
+            result = attempt.play(self._setup, self._steps)
+        for step in sorted({step for step, each in result.findings if each.label}):
+            self._confirm_expected_state(step)
+        findings = [f for f in result.findings if (f[1].label, f[1].subject) not in self.varying]
+        return result._replace(findings=findings)
 
 
-def _clipped(line: str) -> str:
-    """Omit the middle of a long line, because a structured log has the error at the end."""
-    line, half = line.replace("\n", "\\n"), _SHOWN_COLUMNS // 2  # a value can have several lines
-    return line if len(line) <= _SHOWN_COLUMNS else f"{line[:half]}...{line[-half:]}"
+def _until(snapshots: Snapshots, last_step: int) -> Snapshots:
+    return {step: snapshot for step, snapshot in snapshots.items() if step <= last_step}
 
 
-def _output(player: Player) -> str:
-    """Return the end of the operator's output, as a paragraph to append to a message."""
-    lines = _GO_STACK_FRAME.sub("", redact(player.run.output(), player.secrets)).splitlines()
-    shown = [f"  | {_clipped(line)}" for line in lines[-_SHOWN_LINES:]]
-    return "\n".join(["", "The operator's last output:", *shown]) if lines else ""
+def _explained(error: Exception, player: Player, copies: int) -> Exception:
+    """Say where a run without faults failed."""
+    where = "setup" if player.step == SETUP else step_name(player.step)
+    hint = "\nThe operator failed only beside a copy of itself; remove parallel." * (copies > 1)
+    if isinstance(error, RunFailed):
+        return Inconclusive(f"without any fault, in {where}, {error}{output_of(player)}{hint}")
+    error.add_note(f"This happened in {where} of a run without faults.{hint}")
+    return error
+
+
+def _recurring(results: Sequence[Result]) -> tuple[Result | None, list[Result]]:
+    """Separate the findings that several runs with one fault have from those that only one has."""
+    runs = Counter(s for result in results for s in {each.symptom for _, each in result.findings})
+    recurring, single = (
+        [
+            result._replace(findings=findings)
+            for result in results
+            if (findings := [f for f in result.findings if (runs[f[1].symptom] > 1) == recurs])
+        ]
+        for recurs in (True, False)
+    )
+    return max(recurring, key=lambda result: len(result.findings), default=None), single

@@ -8,37 +8,57 @@ from __future__ import annotations
 
 import os
 import re
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping, Sequence
 from functools import partial
-from typing import Any
+from typing import NamedTuple
 
-from kcm_lite.api._codec.secretvalues import redact, secret_data
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.api.services import Service
-from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
-from kcm_lite.sim.checks.endstate import EndState, differences
+from kcm_lite.testing._search.differences import Difference, Objects, compare
+from kcm_lite.testing._search.fields import TIME, Ignored, compared_fields, object_name
+from kcm_lite.testing._search.generated import Generated, Place
 
-Snapshot = Sequence[Object]
-"""The objects of a cluster after one step of the workload. Step 0 is the operator's startup."""
+SETUP = -1
+"""The number of the snapshot from before the operator's startup, which is step 0."""
 
-State = list[tuple[str, dict[str, str]]]
+_NODE = "<node>"
+
+
+class Snapshot(NamedTuple):
+    """The objects of a cluster after one step of the workload.
+
+    Attributes:
+        created: The position of each UID's creation in the run's trace.
+        deleted: The position at which each UID's deletion began.
+    """
+
+    objects: Sequence[Object]
+    created: Mapping[str, int]
+    deleted: Mapping[str, int]
+
+
+Snapshots = Mapping[int, Snapshot]
+"""A run's snapshots by step. A step that ends while a cache is still stale has none."""
+
+
+class _Field(NamedTuple):
+    """A field, with aliases in place of generated identities.
+
+    Attributes:
+        entry: If a key in the path has an alias, the path up to that key, without the alias.
+        group: The same with the alias, which the other entries of that map can share.
+    """
+
+    path: str
+    value: str
+    entry: str
+    group: str
+
+
+State = list[tuple[str, list[_Field]]]
 """The label and the fields of each object. Objects with generated names can share a label."""
-
-Place = tuple[int, str, str]
-"""The index of a step, an object's label and a field's path."""
-
-_TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)?")
-_NUMBER = re.compile(r"[\d.]+")
-_ALWAYS_IGNORED = (
-    "status.conditions[*].message",
-    "spec.ports[*].nodePort",
-    f"metadata.annotations.{LAST_APPLIED}",
-)
-_METADATA = ("labels", "annotations", "ownerReferences", "deletionTimestamp")
 
 
 class Baseline:
@@ -47,16 +67,14 @@ class Baseline:
     Args:
         first: The snapshots of a run without faults.
         second: Those of another one, with a different random seed.
-        ignore: Patterns for the objects and fields that are not compared.
     """
 
-    def __init__(
-        self, first: Sequence[Snapshot], second: Sequence[Snapshot], ignore: Iterable[str]
-    ) -> None:
-        patterns = (re.escape(p).replace(r"\*", ".*") for p in (*_ALWAYS_IGNORED, *ignore))
-        self._ignored = re.compile(rf"({'|'.join(patterns)})($|[./\[])").match
-        self._first = first
-        names = [{_name(obj) for objects in run for obj in objects} for run in (first, second)]
+    def __init__(self, first: Snapshots, second: Snapshots, ignored: Ignored) -> None:
+        self._runs, self._ignored = (first, second), ignored
+        names = [
+            {object_name(obj) for snapshot in run.values() for obj in snapshot.objects}
+            for run in self._runs
+        ]
         self._stable_names = names[0] & names[1]
         generated = defaultdict[str, list[str]](list)
         for name in names[0] ^ names[1]:
@@ -66,54 +84,101 @@ class Baseline:
             kind: re.sub(r"[^-./]*$", "", os.path.commonprefix(found))  # noqa: RUF071
             for kind, found in generated.items()
         }
-        ours, theirs = (_values([self._state(s) for s in run]) for run in (first, second))
-        self._generated = {place[1:] for place in ours if ours[place] != theirs.get(place)}
-        # A generated value must still equal its copies, such as the same password a step later.
-        originals: dict[tuple[str, ...], Place] = {}
-        self._copies: dict[Place, Place] = {}
-        for place, values in sorted(ours.items()):
-            if values != theirs.get(place, values) and not _NUMBER.fullmatch(values[0]):
-                self._copies[place] = originals.setdefault((*values, *theirs[place]), place)
+        self._expected = self._states(first)
+        self._generated = Generated(_values(self._expected), _values(self._states(second)))
 
     def generated_fields(self, kinds: Collection[str]) -> list[str]:
         """List the fields whose values differ between the two runs."""
-        return sorted(" ".join(key) for key in self._generated if key[0].split("/")[0] in kinds)
+        fields = self._generated.fields
+        return sorted(
+            f"{label} {path}{' (in part)' * self._generated.is_partly_compared(label, path)}"
+            for label, path in fields
+            if _kind(label) in kinds
+        )
 
     def differences(
-        self, run: Sequence[Snapshot], kinds: Collection[str], secrets: Collection[str]
-    ) -> list[str]:
-        """Describe how the last snapshot of a run differs from the expected state."""
-        numbers: dict[str, int] = {}
+        self, run: Snapshots, kinds: Collection[str], secrets: set[str]
+    ) -> list[Difference]:
+        """Describe how the last snapshot of a run differs from the expected state.
 
-        def comparable(snapshots: Sequence[Snapshot]) -> EndState:
-            states = [self._state(objects, kinds) for objects in snapshots]
-            values, step = _values(states), len(states) - 1
+        Args:
+            secrets: The values to hide. The generated parts of Secrets are added to them.
+        """
+        step = max(run)
+        first = self._runs[0][step]
+        moved = self._has_another_placement(first, run[step])
 
-            def shown(label: str, path: str, value: str) -> str:
-                if (label, path) in self._generated:
-                    original = self._copies.get((step, label, path))
-                    if original is None or value in values.get(original, [value]):
-                        return "<generated>"
-                    return f"<differs from {' '.join(original[1:])} after {step_name(original[0])}>"
-                in_secret = path.startswith(("data", "stringData", "metadata.annotations"))
-                if (in_secret and label.startswith("Secret/")) or redact(value, secrets) != value:
-                    return f"<redacted value {numbers.setdefault(value, len(numbers) + 1)}>"
-                return value
+        def comparable(states: Mapping[int, State]) -> Objects:
+            texts, passwords = self._generated.describe(_values(states))
+            secrets.update(passwords)
+            objects = []
+            for label, fields in states[step]:
+                if _kind(label) in kinds:
+                    described = [
+                        f._replace(value=texts.get((Place(step, label, f.path), f.value), f.value))
+                        for f in fields
+                        if not (moved and _NODE in f.path)
+                    ]
+                    objects.append((label, _numbered(described)))
+            return objects
 
-            objects = [
-                (label, tuple(f"{p}={shown(label, p, v)}" for p, v in sorted(fields.items())))
-                for label, fields in states[-1]
-            ]
-            return EndState(tuple(sorted(objects)))
+        expected, actual = comparable(self._expected), comparable(self._states(run, kinds))
+        found = compare(expected, actual, self._generated.fields, secrets)
+        return self._replacements(run, kinds) + found
 
-        return differences(comparable(self._first[: len(run)]), comparable(run))
+    def _replacements(self, run: Snapshots, kinds: Collection[str]) -> list[Difference]:
+        """Find the objects that keep their UIDs across the last step only without faults."""
+        *_, previous, step = sorted(run)
+        first, second = (self._survivors(each[previous], each[step]) for each in self._runs)
+        before, after = run[previous], run[step]
+        lost = (first & second) - self._survivors(before, after)
+        # An operator that creates a duplicate may choose to delete the original instead.
+        last_created = {
+            self._label(obj): after.created.get(obj.metadata.uid, -1)
+            for obj in sorted(after.objects, key=lambda o: after.created.get(o.metadata.uid, -1))
+        }
+        replaced = {
+            label
+            for obj in before.objects
+            if lost[label := self._label(obj)] and obj.metadata.uid in after.deleted
+            if after.deleted[obj.metadata.uid] < last_created.get(label, -1)
+        }
+        return [
+            Difference(label, "was deleted and created again")
+            for label in sorted(replaced)
+            if _kind(label) in kinds and label not in self._ignored
+        ]
+
+    def _survivors(self, before: Snapshot, after: Snapshot) -> Counter[str]:
+        uids = {obj.metadata.uid for obj in after.objects}
+        return Counter(self._label(obj) for obj in before.objects if obj.metadata.uid in uids)
+
+    def _has_another_placement(self, expected: Snapshot, actual: Snapshot) -> bool:
+        """Return whether the same pods share nodes in a way that no renaming of nodes explains."""
+
+        def groups(snapshot: Snapshot) -> list[list[str]]:
+            by_node = defaultdict[str, list[str]](list)
+            for pod in snapshot.objects:
+                if isinstance(pod, Pod):
+                    by_node[pod.spec.node_name].append(self._label(pod))
+            return sorted(map(sorted, by_node.values()))
+
+        both = groups(expected), groups(actual)
+        pods = [sorted(label for group in each for label in group) for each in both]
+        return pods[0] == pods[1] and both[0] != both[1]
 
     def _label(self, obj: Object) -> str:
-        name, prefix = _name(obj), self._prefixes.get(obj.KIND)
+        name, prefix = object_name(obj), self._prefixes.get(obj.KIND)
         generated = name not in self._stable_names and prefix and name.startswith(prefix)
         return f"{prefix}*" if generated else name
 
-    def _state(self, objects: Snapshot, kinds: Collection[str] | None = None) -> State:
+    def _states(self, run: Snapshots, kinds: Collection[str] | None = None) -> dict[int, State]:
+        # A password can come from an object that is not compared.
+        sources = set() if kinds is None else {_kind(label) for label, _ in self._generated.fields}
+        needed = None if kinds is None else {*kinds, *sources}
+        return {step: self._state(run[step].objects, needed) for step in run if step != SETUP}
+
+    def _state(self, objects: Sequence[Object], kinds: Collection[str] | None) -> State:
         """Flatten objects, and replace times and references to generated identities."""
         aliases: dict[str, str] = {}
         for obj in objects:
@@ -122,34 +187,38 @@ class Baseline:
             if label.endswith("*"):
                 aliases[obj.metadata.name] = label.rpartition("/")[2]
             if isinstance(obj, Node):  # placement depends on the order of creation
-                aliases[obj.metadata.name] = "<node>"
+                aliases[obj.metadata.name] = _NODE
             if address := _address(obj):
                 aliases[address] = f"<IP of {label}>"
         known = "|".join(map(re.escape, sorted(aliases, key=len, reverse=True)))
         reference = re.compile(rf"(?<![a-z0-9])({known})(?![a-z0-9])")
         resolve = partial(reference.sub, lambda match: aliases[match[0]])
-        state: State = []
-        for obj in objects:
-            label = self._label(obj)
-            if (kinds is None or obj.KIND in kinds) and not self._ignored(label):
-                fields = {
-                    resolve(path): _TIME.sub("<time>", resolve(value))
-                    for path, value in _flatten(_content(obj), "", obj.metadata.generation)
-                    if not self._ignored(path)
-                }
-                state.append((label, fields))
-        return state
+
+        def fields(obj: Object) -> list[_Field]:
+            found, empty = [], set()
+            for path, value in compared_fields(obj):
+                if path in self._ignored:
+                    continue
+                entry = path[: key.end()] if (key := reference.search(path)) else ""
+                if value:
+                    value = TIME.sub("<time>", resolve(value))
+                    found.append(_Field(resolve(path), value, entry, resolve(entry)))
+                elif entry:
+                    empty.add(entry)
+            # An empty field equals a missing one, but a map can be a set of names.
+            empty -= {field.entry for field in found}
+            return found + [_Field(resolve(e), "<empty>", e, resolve(e)) for e in sorted(empty)]
+
+        return [
+            (label, fields(obj))
+            for obj in objects
+            if kinds is None or obj.KIND in kinds
+            if (label := self._label(obj)) not in self._ignored
+        ]
 
 
-def step_name(step: int) -> str:
-    """Return how reports refer to a step."""
-    return f"step {step}" if step else "startup"
-
-
-def _name(obj: Object) -> str:
-    meta = obj.metadata
-    namespace = "" if meta.namespace in ("", "default") else f"{meta.namespace}/"
-    return f"{obj.KIND}/{namespace}{f'{meta.generate_name}*' if meta.generate_name else meta.name}"
+def _kind(label: str) -> str:
+    return label.partition("/")[0]
 
 
 def _address(obj: Object) -> str:
@@ -160,39 +229,30 @@ def _address(obj: Object) -> str:
     return "" if address == "None" else address
 
 
-def _content(obj: Object) -> dict[str, Any]:
-    content = {k: v for k, v in encode(obj).items() if k not in ("apiVersion", "kind")}
-    meta = content["metadata"]
-    content["metadata"] = {key: meta.get(key) for key in _METADATA}
-    content["metadata"]["finalizers"] = ",".join(sorted(obj.metadata.finalizers))
-    if isinstance(obj, Pod):
-        content["status"] = {"phase": obj.status.phase, "ready": is_ready(obj)}
-    elif obj.KIND == "Secret":
-        content["data"] = secret_data(obj)
-    return content
+def _numbered(fields: Sequence[_Field]) -> dict[str, str]:
+    """Give each field its own path, by numbering the entries of a map that share an alias.
+
+    The numbers follow the entries' contents, so it does not matter which node has which entry.
+    """
+    entries = defaultdict[tuple[str, str], list[tuple[str, str]]](list)
+    for field in fields:
+        entries[field.group, field.entry].append((field.path, field.value))
+    numbers, numbered = Counter[str](), dict[str, str]()
+    for group, content in sorted((group, sorted(found)) for (group, _), found in entries.items()):
+        numbers[group] += 1
+        suffix = f"#{numbers[group]}" if numbers[group] > 1 else ""
+        repeats = Counter[str]()  # the entry can contain another such map
+        for path, value in content:
+            repeats[path] += 1
+            inner = f"#{repeats[path]}" if repeats[path] > 1 else ""
+            numbered[f"{group}{suffix}{path.removeprefix(group)}{inner}"] = value
+    return numbered
 
 
-def _flatten(value: Any, path: str, generation: int) -> Iterator[tuple[str, str]]:
-    """Yield the path and value of each field that is not empty, zero or false."""
-    if isinstance(value, Mapping):
-        for key, inner in value.items():
-            if key == "observedGeneration":
-                inner = "current" if inner == generation else "outdated"
-            yield from _flatten(inner, f"{path}.{key}" if path else key, generation)
-    elif isinstance(value, list | tuple):
-        # The order of conditions depends on which one was set first.
-        types = [item.get("type") if isinstance(item, Mapping) else None for item in value]
-        by_type = all(isinstance(t, str) for t in types) and len(set(types)) == len(types)
-        for key, item in zip(types if by_type else range(len(value)), value, strict=True):
-            yield from _flatten(item, f"{path}[{key}]", generation)
-    elif value:
-        yield path, "true" if value is True else str(value)
-
-
-def _values(states: Sequence[State]) -> dict[Place, list[str]]:
+def _values(states: Mapping[int, State]) -> dict[Place, list[str]]:
     values = defaultdict[Place, list[str]](list)
-    for step, state in enumerate(states):
+    for step, state in states.items():
         for label, fields in state:
-            for path, value in fields.items():
-                values[step, label, path].append(value)
-    return {place: sorted(found) for place, found in values.items()}
+            for field in fields:
+                values[Place(step, label, field.path)].append(field.value)
+    return dict(values)

@@ -1,0 +1,192 @@
+"""Play the whole workload once with a fault, and collect the differences that appear."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from traceback import walk_tb
+from typing import NamedTuple
+
+from kcm_lite.api._codec.secretvalues import redact
+from kcm_lite.eventloop import spin
+from kcm_lite.sim._manifests.kinds import CustomKind
+from kcm_lite.sim.faults.types import DropWatch, WatchLag
+from kcm_lite.testing._search.differences import Difference
+from kcm_lite.testing._search.faults import Fault
+from kcm_lite.testing._search.generated import step_name
+from kcm_lite.testing._search.states import Snapshots
+from kcm_lite.testing._search.workload import NeedsWebhook, Player, RunFailed, Step
+
+_SHOWN_LINES, _SHOWN_COLUMNS = 8, 300
+_GO_STACK_FRAME = re.compile(r"^.*\n\t.*\.(go|s):\d+.*\n", re.MULTILINE)
+
+
+class Finding(NamedTuple):
+    """A difference or an error, and the step after which it first appeared."""
+
+    step: int
+    difference: Difference
+
+
+class Result(NamedTuple):
+    """What one run has shown.
+
+    Attributes:
+        fault: What happened to the operator, or an empty string if the fault never fired.
+        output: The end of the operator's output.
+    """
+
+    fault: str
+    findings: Sequence[Finding]
+    output: str
+
+
+class NeedsOperator(Exception):
+    """A step cannot be performed while the operator is down or has a stale cache."""
+
+    def __init__(self, step: int, reason: str) -> None:
+        super().__init__(f"{step_name(step)} {reason}")
+        self.step = step
+
+
+class Attempt:
+    """One run with a fault.
+
+    Args:
+        compare: Returns the differences of the last snapshot.
+        fault: The fault.
+        last_step: The last step that a fault with a step affects.
+        lag: The duration of a lag or a drop, in seconds.
+    """
+
+    def __init__(
+        self,
+        player: Player,
+        compare: Callable[[Player, Snapshots], list[Difference]],
+        fault: Fault,
+        last_step: int,
+        lag: float,
+    ) -> None:
+        self._player, self._compare, self._fault, self._lag = player, compare, fault, lag
+        self._affected = range(0) if fault.step is None else range(fault.step, last_step + 1)
+        self._findings: list[Finding] = []
+
+    def play(self, setup: Sequence[Step], steps: Sequence[Step]) -> Result:
+        """Play the workload to its end, unless an error prevents that.
+
+        Raises:
+            NeedsOperator: The fault is not possible with this workload.
+        """
+        player = self._player
+        try:
+            player.set_up(setup)
+            for number, step in enumerate([None, *steps]):
+                self._inject(number)
+                self._begin(step)
+                if number in self._affected[:-1]:
+                    player.pause(1)
+                    continue
+                if number in self._affected:
+                    self._end_fault()
+                player.settle(lambda snapshots: not self._new_differences(snapshots))
+                new = self._new_differences(player.snapshots)
+                self._findings += [Finding(number, difference) for difference in new]
+        except NeedsWebhook:
+            raise NeedsOperator(player.step, "needs the operator's webhooks") from None
+        except NeedsOperator:
+            raise
+        except Exception as error:  # including a controller's bug
+            self._findings.append(finding_of(error, player))
+        wire = player.run.wire
+        fired = wire.crashed_at or wire.has_held or self._fault.kind == "down"
+        if fired or any(active.fired for active in player.run.cluster.faults.added):
+            return Result(self._fault.describe(wire.crashed_at), self._findings, output_of(player))
+        return Result("", self._findings, output_of(player))
+
+    def _inject(self, step: int) -> None:
+        """Start the fault if it is due before this step."""
+        player, (kind, resource, number) = self._player, self._fault
+        wire, inject = player.run.wire, player.run.cluster.inject
+        match kind:
+            case "crash" | "crash-before" if step == 0:
+                wire.crash_point, wire.crash_before = number or 0, kind == "crash-before"
+            case "lag" if step == 0:
+                inject(WatchLag(resource=CustomKind(resource), seconds=self._lag))
+            case "drop" if step > 0:
+                inject(DropWatch(resource=CustomKind(resource), expired=True, lasts=self._lag))
+            case "down" if step == number:
+                player.stop_operator()
+            case "expire" | "stale" if step == number:
+                wire.hold_events(resource)
+            case "stale-writes" if step == number:
+                wire.hold_after_write = resource
+
+    def _begin(self, step: Step | None) -> None:
+        player = self._player
+        try:
+            player.begin(step)
+        except (RunFailed, NeedsWebhook):
+            raise
+        except Exception as error:
+            if step is None or _is_from_a_controller(error):
+                raise
+            finding = finding_of(error, player)
+            if player.step in self._affected:
+                reason = f"fails until the operator has caught up ({finding.difference})"
+                raise NeedsOperator(player.step, reason) from None
+            if not isinstance(error, AssertionError):
+                raise
+            self._findings.append(finding)  # the next step does not depend on a check
+
+    def _end_fault(self) -> None:
+        player, wire = self._player, self._player.run.wire
+        if self._fault.family == "stale":
+            player.pause(2)  # the second sync can come from a slow timer
+            wire.release_events()
+            return
+        player.pause(1)
+        if self._fault.kind == "down":
+            player.resume_operator()
+        else:
+            wire.discard_events()
+
+    def _new_differences(self, snapshots: Snapshots) -> list[Difference]:
+        known = {finding.difference for finding in self._findings}
+        return [each for each in self._compare(self._player, snapshots) if each not in known]
+
+
+def _is_from_a_controller(error: Exception) -> bool:
+    """Return whether a step raised this error only because it advanced the clock."""
+    return any(frame.f_code is spin.__code__ for frame, _ in walk_tb(error.__traceback__))
+
+
+def finding_of(error: Exception, player: Player) -> Finding:
+    """Describe an error in a run."""
+    name = type(error).__name__
+    text = redact(
+        str(error) if isinstance(error, RunFailed) else f"{name}: {error}", player.secrets
+    )
+    return Finding(max(player.step, 0), Difference("", name, text=text.removesuffix(": ")))
+
+
+def clipped(line: str) -> str:
+    """Omit the middle of a long line, because a structured log has the error at the end."""
+    line, half = line.replace("\n", "\\n"), _SHOWN_COLUMNS // 2  # a value can have several lines
+    return line if len(line) <= _SHOWN_COLUMNS else f"{line[:half]}...{line[-half:]}"
+
+
+def describe(differences: Sequence[Difference]) -> str:
+    """Return the first few differences as indented lines. An error is always shown in full."""
+    changes = [each for each in differences if each.label]
+    lines = [clipped(str(each)) for each in changes[:_SHOWN_LINES]]
+    if more := changes[_SHOWN_LINES:]:
+        lines.append(f"and {len(more)} more")
+    errors = [line for each in differences if not each.label for line in str(each).splitlines()]
+    return "\n".join(f"  {line}" for line in errors + lines)
+
+
+def output_of(player: Player) -> str:
+    """Return the end of the operator's output, as a paragraph to append to a message."""
+    lines = _GO_STACK_FRAME.sub("", redact(player.run.output(), player.secrets)).splitlines()
+    shown = [f"  | {clipped(line)}" for line in lines[-_SHOWN_LINES:]]
+    return "\n".join(["", "The operator's last output:", *shown]) if lines else ""

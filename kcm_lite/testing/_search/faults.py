@@ -1,0 +1,87 @@
+"""The faults that two runs without faults suggest, and their names."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from itertools import zip_longest
+from typing import NamedTuple
+
+from kcm_lite.testing._search.generated import step_name
+from kcm_lite.testing._search.workload import Player
+
+
+class Fault(NamedTuple):
+    """A fault.
+
+    Attributes:
+        kind: One of the keys of `_DESCRIPTIONS`.
+        number: The write of a crash, or else the step. A drop or a lag affects every step.
+    """
+
+    kind: str
+    resource: str = ""
+    number: int | None = None
+
+    def __str__(self) -> str:
+        """Return the value of ``replay`` that selects this fault."""
+        return ":".join(str(part) for part in self if part not in ("", None))
+
+    @property
+    def family(self) -> str:
+        """The kind, without the suffix of a variant."""
+        return self.kind.partition("-")[0]
+
+    @property
+    def step(self) -> int | None:
+        """The step in which the operator is down or misses events."""
+        return self.number if self.family in ("down", "expire", "stale") else None
+
+    def describe(self, write: str) -> str:
+        """Describe the fault for a report. ``write`` is the last write before a crash."""
+        step = step_name(self.number or 0)
+        return _DESCRIPTIONS[self.kind].format(**self._asdict(), step=step, write=write)
+
+
+_DESCRIPTIONS = {
+    "crash": "a crash after write {number} ({write})",
+    "crash-before": "a crash before write {number} (after {write})",
+    "drop": "a dropped watch of {resource}",
+    "lag": "a lagging watch of {resource}",
+    "down": "the operator down during {step}",
+    "expire": "a watch of {resource} that misses {step}, ends normally and then gets 410 Gone",
+    "stale": "a cache of {resource} that is stale from {step}",
+    "stale-writes": "a cache of {resource} that misses the operator's own writes from {step}",
+}
+
+
+def find_faults(first: Player, second: Player) -> list[Fault]:
+    """List the faults that would have fired in both of two runs, grouped by kind."""
+    ours, theirs = first.run.wire, second.run.wire
+    writes = min(len(ours.written), len(theirs.written))
+    faults = [Fault("crash", number=n) for n in range(1, writes + 1)]
+    # A timestamp can record that work is done, like any other field.
+    for n in sorted(ours.after_heartbeat & theirs.after_heartbeat):
+        faults.append(Fault("crash-before", number=n))
+    for resource in sorted(ours.watched & theirs.watched & {*first.changed}):
+        faults.append(Fault("drop", resource))
+        if any(resource in activity.changed for activity in first.activity.values()):
+            faults.append(Fault("lag", resource))
+    for step, activity in first.activity.items():
+        if step:
+            faults.append(Fault("down", number=step))
+        for resource in sorted(activity.changed & second.activity[step].changed):
+            if step:
+                faults += [Fault("expire", resource, step), Fault("stale", resource, step)]
+            # A cache that is stale from the start would hide the object that the operator updates.
+            hides_input = step == 0 or resource in activity.submitted
+            if hides_input and resource in activity.own & second.activity[step].own:
+                faults.append(Fault("stale-writes", resource, step))
+    return sorted(faults, key=lambda fault: list(_DESCRIPTIONS).index(fault.kind))
+
+
+def alternate(faults: Iterable[Fault]) -> list[Fault]:
+    """Take one fault of each kind in turn, so that a short budget tries all kinds."""
+    families: dict[str, list[Fault]] = {}
+    for fault in faults:
+        families.setdefault(fault.family, []).append(fault)
+    return [fault for turn in zip_longest(*families.values()) for fault in turn if fault]

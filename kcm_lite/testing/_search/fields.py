@@ -1,0 +1,133 @@
+"""An object as a flat list of fields, and the changes to it that show no progress."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, NamedTuple
+
+from kcm_lite.api._codec.secretvalues import secret_data
+from kcm_lite.api._codec.serial import encode
+from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api.core import Pod
+from kcm_lite.api.meta import Object
+from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
+from kcm_lite.trace import ApiWrite
+
+ROUTINE = ("Event", "Lease")
+"""The kinds that operators write without making progress. The search ignores them."""
+
+TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)?")
+_CLOCK_TIME = re.compile(r"\b\d\d:\d\d:\d\d(\.\d+)?")
+_UNIX_TIME = re.compile(r"(?<![\w.])(\d{10})(\d{3}){0,3}(\.\d+)?(?!\w)")
+_MONTH = 30 * 86400
+
+_ALWAYS_IGNORED = (
+    "status.conditions[*].message",
+    "spec.ports[*].nodePort",
+    f"metadata.annotations.{LAST_APPLIED}",
+)
+_COMPARED_METADATA = ("labels", "annotations", "ownerReferences", "deletionTimestamp")
+_UPDATED_BY_THE_SERVER = ("resourceVersion", "generation", "managedFields")
+
+
+class Ignored:
+    """The objects and fields that are not compared."""
+
+    def __init__(self, patterns: Iterable[str]) -> None:
+        self.patterns = list(patterns)
+        escaped = (re.escape(p).replace(r"\*", ".*") for p in (*_ALWAYS_IGNORED, *self.patterns))
+        self._match = re.compile(rf"({'|'.join(escaped)})($|[./\[])").match
+
+    def __contains__(self, name_or_path: str) -> bool:
+        return bool(self._match(name_or_path))
+
+
+def object_name(obj: Object) -> str:
+    """Return how reports and ``ignore`` refer to an object."""
+    meta = obj.metadata
+    namespace = "" if meta.namespace in ("", "default") else f"{meta.namespace}/"
+    return f"{obj.KIND}/{namespace}{f'{meta.generate_name}*' if meta.generate_name else meta.name}"
+
+
+def compared_fields(obj: Object) -> Iterator[tuple[str, str]]:
+    """Yield the path and value of each field that is compared. Zero counts as empty."""
+    content = _content(obj)
+    content["metadata"] = {key: content["metadata"].get(key) for key in _COMPARED_METADATA}
+    content["metadata"]["finalizers"] = ",".join(sorted(obj.metadata.finalizers))
+    if isinstance(obj, Pod):
+        content["status"] = {"phase": obj.status.phase, "ready": is_ready(obj)}
+    for path, value in _flatten(content):
+        if path.endswith(".observedGeneration"):
+            yield path, "current" if value == obj.metadata.generation else "outdated"
+        else:
+            yield path, "true" if value is True else str(value or "")
+
+
+class Change(NamedTuple):
+    """The paths of the fields that a write changed, apart from ignored ones.
+
+    Attributes:
+        progress: Those in which more than a timestamp changed. An empty path is the whole object.
+        timestamps: The others.
+    """
+
+    progress: list[str]
+    timestamps: list[str]
+
+
+def classify(write: ApiWrite, ignored: Ignored, now: float) -> Change:
+    """Find out what a write changed. ``now`` is the cluster's Unix time."""
+    old, new, change = write.old, write.new, Change([], [])
+    obj = new or old
+    if obj is None or old is new or object_name(obj) in ignored:
+        return change
+    if old is None or new is None:
+        return Change([""], [])
+    before, after = _all_fields(old), _all_fields(new)
+    if before == after:  # only the owners of fields have changed
+        return Change([""], [])
+    for path in before | after:
+        if before.get(path) != after.get(path) and path not in ignored:
+            same = _without_times(before.get(path), now) == _without_times(after.get(path), now)
+            (change.timestamps if same else change.progress).append(path)
+    return change
+
+
+def _without_times(value: object, now: float) -> str:
+    """Mask the timestamps in a value. An operator in virtual time may read the real clock."""
+
+    def mask(match: re.Match[str]) -> str:
+        recent = any(abs(int(match[1]) - clock) < _MONTH for clock in (now, time.time()))
+        return "<time>" if recent else match[0]
+
+    return _UNIX_TIME.sub(mask, _CLOCK_TIME.sub("<time>", TIME.sub("<time>", repr(value))))
+
+
+def _content(obj: Object) -> dict[str, Any]:
+    content = {k: v for k, v in encode(obj).items() if k not in ("apiVersion", "kind")}
+    return content | {"data": secret_data(obj)} if obj.KIND == "Secret" else content
+
+
+def _all_fields(obj: Object) -> dict[str, object]:
+    content = _content(obj)
+    metadata = content["metadata"]
+    content["metadata"] = {k: v for k, v in metadata.items() if k not in _UPDATED_BY_THE_SERVER}
+    return dict(_flatten(content))
+
+
+def _flatten(value: Any, path: str = "") -> Iterator[tuple[str, object]]:
+    if not value:
+        yield path, value
+    elif isinstance(value, Mapping):
+        for key, inner in value.items():
+            yield from _flatten(inner, f"{path}.{key}" if path else key)
+    elif isinstance(value, list | tuple):
+        # The order of conditions depends on which one was set first.
+        types = [item.get("type") if isinstance(item, Mapping) else None for item in value]
+        by_type = all(isinstance(t, str) for t in types) and len(set(types)) == len(types)
+        for key, item in zip(types if by_type else range(len(value)), value, strict=True):
+            yield from _flatten(item, f"{path}[{key}]")
+    else:
+        yield path, value

@@ -1,0 +1,162 @@
+"""The operator's connection, which records what the operator does and injects its faults."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from kcm_lite.api.errors import Expired, InternalError
+from kcm_lite.api.meta import Object
+from kcm_lite.api.request import Request, WatchClosed, WatchEvent
+from kcm_lite.api.scheme import resource_of
+from kcm_lite.apiserver.transport import Latency, Watch, end, hand_over
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.faults.wire import Answer, FaultyWire
+from kcm_lite.testing._search.fields import ROUTINE, Ignored, classify
+from kcm_lite.trace import ApiWrite
+
+_SAME_SYNC = 1.0
+"""The seconds within which two writes probably belong to one sync."""
+
+
+class OperatorWire(FaultyWire):
+    """The operator's own connection.
+
+    Attributes:
+        written: A description of each write that made progress. These are the crash points.
+        heartbeats: The other writes that changed an object, apart from Events and Leases.
+        after_heartbeat: The numbers of the writes that directly followed one of those.
+        kinds: The kinds that the operator or the workload has written. Only these are compared.
+        watched: The resources that the current process has watched.
+        own_writes: The resources in which the operator has made progress during this step.
+        observed: The resources whose events have been sent to the operator during this step.
+        process: Identifies the current process. It is None while the operator is down.
+        crash_point: The number of the write at which `crash` is called.
+        crash_before: Whether that write is lost, instead of its response.
+        crashed_at: The description of that write, once it has been sent.
+        hold_after_write: The resource whose events are held back once the operator writes to it.
+        has_held: Whether any event has been held back.
+    """
+
+    def __init__(self, cluster: Cluster, latency: Latency, crash: Callable[[], None]) -> None:
+        super().__init__(cluster.server, cluster.clock, latency=latency)
+        self.ignored = Ignored(())
+        self.written: list[str] = []
+        self.heartbeats: set[str] = set()
+        self.after_heartbeat: set[int] = set()
+        self.kinds: set[str] = set()
+        self.watched: set[str] = set()
+        self.own_writes: set[str] = set()
+        self.observed: set[str] = set()
+        self.process: int | None = None
+        self.crash_point, self.crash_before, self.crashed_at = 0, False, ""
+        self.hold_after_write, self.has_held = "", False
+        self._crash, self._records = crash, cluster.trace.records
+        self._last_heartbeat: float | None = None
+        self._holding = ""
+        self._backlog: list[tuple[Watch, list[WatchEvent]]] = []
+        self._compacted: dict[str, int] = {}
+
+    def begin_step(self) -> None:
+        """Forget what the operator did during the previous step."""
+        self.own_writes, self.observed, self._last_heartbeat = set(), set(), None
+
+    # ---- writes
+
+    async def call(self, request: Request, answer: Answer | None = None) -> Any:
+        """Send a request of the current process."""
+        handler = partial(self._record_write, self.process, answer or self.server.handle)
+        return await super().call(request, handler)
+
+    def _record_write(self, sender: int | None, answer: Answer, request: Request) -> Any:
+        if sender is None or sender != self.process:
+            raise InternalError("the request was lost, because the operator has crashed")
+        revision, position = self.server.store.revision, len(self._records)
+        response = answer(request)
+        if self.server.store.revision == revision or request.type.KIND in ROUTINE:
+            return response
+        self.kinds.add(request.type.KIND)
+        resource, description = resource_of(request.type).name, _describe(request)
+        if self._is_heartbeat(resource, position):
+            self.heartbeats.add(description)
+            self._last_heartbeat = self.clock.time()
+            is_crash_point = self.crash_before and len(self.written) + 1 == self.crash_point
+        else:
+            self._record_progress(resource, description)
+            is_crash_point = not self.crash_before and len(self.written) == self.crash_point
+        if is_crash_point and not self.crashed_at:
+            self.crashed_at = description
+            self._crash()
+        return response
+
+    def _is_heartbeat(self, resource: str, position: int) -> bool:
+        records, now = self._records[position:], self.clock.now().timestamp()
+        writes = [w for w in records if isinstance(w, ApiWrite) and w.resource == resource]
+        return bool(writes) and not any(classify(w, self.ignored, now).progress for w in writes)
+
+    def _record_progress(self, resource: str, description: str) -> None:
+        self.written.append(description)
+        self.own_writes.add(resource)
+        heartbeat, self._last_heartbeat = self._last_heartbeat, None
+        if heartbeat is not None and self.clock.time() - heartbeat < _SAME_SYNC:
+            self.after_heartbeat.add(len(self.written))
+        if resource == self.hold_after_write:
+            self.hold_events(resource)
+
+    # ---- watches
+
+    def watch(self, type: type[Object], *, client: str = "", **more: Any) -> Watch:
+        """Start a watch of the current process, unless it asks for discarded events."""
+        resource, version = resource_of(type).name, more.get("resource_version", "")
+        self.watched.add(resource)
+        oldest = self._compacted.get(resource, 0)
+        if (
+            version.isdecimal()
+            and 0 < int(version) < oldest
+            and not more.get("send_initial_events")
+        ):
+            return self.refused(client, Expired(f"too old resource version: {version} ({oldest})"))
+        return super().watch(type, client=client, **more)
+
+    def deliver(self, watch: Watch, batch: list[WatchEvent]) -> None:
+        """Deliver a batch of events, or hold it back."""
+        resource = resource_of(self._open[watch]).name
+        if any(event.type != "BOOKMARK" for event in batch):
+            self.observed.add(resource)
+            self.has_held |= resource == self._holding
+        if resource == self._holding:
+            self._backlog.append((watch, batch))
+        else:
+            super().deliver(watch, batch)
+
+    def hold_events(self, resource: str) -> None:
+        """Hold back the events of a resource, in open watches and in new ones."""
+        self._holding = resource
+
+    def release_events(self) -> None:
+        """Deliver the events that were held back."""
+        for watch, batch in self._stop_holding():
+            hand_over(watch, batch)
+
+    def discard_events(self) -> None:
+        """End the affected watches normally, and forget the history that they have not sent."""
+        resource = self._holding
+        self._stop_holding()
+        self._compacted[resource] = self.server.store.revision
+        for watch, kind in self._open.items():
+            if resource_of(kind).name == resource:
+                end(watch, WatchClosed())
+
+    def _stop_holding(self) -> list[tuple[Watch, list[WatchEvent]]]:
+        backlog, self._backlog = self._backlog, []
+        self._holding = self.hold_after_write = ""
+        return backlog
+
+
+def _describe(request: Request) -> str:
+    name = request.name
+    if isinstance(request.body, Object):
+        name = name or request.body.metadata.name or request.body.metadata.generate_name
+    target = "/".join(filter(None, (request.type.KIND, name, request.subresource)))
+    return f"{request.verb} {target}"
