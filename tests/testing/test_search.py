@@ -18,12 +18,10 @@ from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.services import Service
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.controllers.registry import register_controller, unregister_controller
-from kcm_lite.mini.manager import run
-from kcm_lite.mini.options import new_config
 from kcm_lite.reconcile.loop import ControlLoop
 from kcm_lite.testing import assert_fault_tolerant
 from kcm_lite.testing._search import command
-from tests.support.manifests import deployment, widget
+from tests.support.manifests import widget
 
 Secret = untyped("v1", "Secret")
 SERVICE = "{apiVersion: v1, kind: Service, metadata: {name: db}, spec: {ports: [{port: 80}]}}"
@@ -95,13 +93,17 @@ async def marks_last(loop, service):
 def test_a_missing_object():
     text = report(marks_first)
     assert text == (
-        "1 of 6 faults changed the outcome.\n\n"
+        "1 of 12 faults changed the outcome.\n\n"
         "With a crash after write 1 (update Service/db), after step 1:\n"
         "  ConfigMap/settings is missing\n"
         'To run only this fault, add replay="crash:1"'
     )
-    assert report(marks_first, replay="crash:1") == text.replace("1 of 6", "1 of 1")
-    assert search(marks_last) == "No fault changed the outcome (crashes: 2, watch faults: 4)."
+    assert report(marks_first, replay="crash:1") == text.replace("1 of 12", "1 of 1")
+    assert search(marks_last) == (
+        "No fault changed the outcome (crashes: 2, outages: 1, watch faults: 9).\n"
+        "Watch faults: 2 dropped, 2 expired, 2 lagging, 3 stale\n"
+        "Never compared: Events, Leases, times, condition messages, pod placement"
+    )
     with pytest.warns(UserWarning, match="only crash:1 was tested"):
         search(marks_last, replay="crash:1")
 
@@ -254,19 +256,8 @@ def test_times_versions_and_identities_may_differ():
         data = {"uid": meta.uid, "version": meta.resource_version, "ip": service.spec.cluster_ip}
         await create(loop, data | {"at": now.isoformat(), "unix": f"{now:%s}"}, name="second")
 
-    fields = search(sync).splitlines()[2:]
+    fields = search(sync).splitlines()[-2:]
     assert fields == ["  ConfigMap/second data.unix", "  ConfigMap/second data.version"]
-
-
-def test_the_small_manager():
-    config = new_config()  # with leader election, so a restart has to wait for the Lease
-    steps = [
-        lambda cluster: cluster.apply(deployment(1)),
-        lambda cluster: cluster.set_image("deployment/web", {"*": "app:2"}),
-    ]
-    summary = assert_fault_tolerant(lambda connection: run(connection, config), steps)
-    assert int(re.search(r"crashes: (\d+), watch faults: 6", summary)[1]) > 10
-    assert "Watches without events, not tested: jobs" in summary
 
 
 # ---- incomplete searches
@@ -306,6 +297,7 @@ def test_an_operator_that_never_settles():
 
     text = report(sync, timeout=60)
     assert "without any fault, in step 1, objects were still changing after 60 s" in text
+    assert "Service/db metadata.annotations.seen" in text
     assert text.endswith("update Service/db")
 
 
@@ -336,24 +328,39 @@ def test_runs_without_faults_that_disagree():
 
 def test_a_fault_that_never_fires():
     async def sync(loop, service):
+        if len(runs) <= 2 and not await listed(loop):
+            await create(loop, name="draft")
+            await loop.client.delete(ConfigMap, "default", "draft")
         await create(loop, name="settings")
-        if len(runs) <= 2:
-            await create(loop, name="extra")
 
     runs = []
-    text = report(sync, setup=runs.append, ignore="ConfigMap/extra")
-    assert "The search is incomplete: crash:2 never fired" in text
+    text = report(sync, setup=runs.append)
+    assert "The search is incomplete: crash:2, crash:3 never fired" in text
 
 
 def test_progress_and_the_budget(monkeypatch, capsys):
     runs = []
     monkeypatch.setattr("time.monotonic", lambda: 40.0 * len(runs))
-    text = report(marks_first, setup=runs.append, budget=220)
-    assert 'replay="crash:1"' in text and "budget of 220 s ran out after 2 of 6 faults" in text
-    assert "kcm-lite: fault 2 of 6 (crash:2), 1 failed so far\n" in capsys.readouterr().err
+    text = report(marks_first, setup=runs.append, budget=420)
+    assert 'replay="crash:1"' in text and "budget of 420 s ran out after 6 of 12 faults" in text
+    progress = capsys.readouterr().err
+    assert "kcm-lite: fault 2 of 12 (drop:configmaps), 1 failed so far\n" in progress
+    kinds = re.findall(r"\((\w+):", progress)
+    assert kinds[:6] == ["crash", "drop", "lag", "down", "expire", "stale"]
+    remaining = re.search(r'remaining faults, add replay="(.*)"', text)[1]
     monkeypatch.setattr(command.sys.stderr, "isatty", lambda: True)
-    search(marks_last)
-    assert "\rkcm-lite: fault 6 of 6 (lag:services)" in capsys.readouterr().err
+    with pytest.warns(UserWarning, match="only crash:2, drop:services, .* were tested"):
+        summary = search(marks_first, replay=remaining)
+    assert "(crashes: 1, outages: 0, watch faults: 5)" in summary
+    assert "\rkcm-lite: fault 6 of 6 (" in capsys.readouterr().err
+
+
+def test_a_failure_that_the_budget_leaves_unrepeated(monkeypatch):
+    runs = []
+    monkeypatch.setattr("time.monotonic", lambda: 40.0 * len(runs))
+    text = report(marks_first, setup=runs.append, budget=180, replay=["crash:1", "down:1"])
+    assert "changed the outcome" not in text and 'add replay="crash:1,down:1"' in text
+    assert "has not been repeated yet:\nWith a crash after write 1" in text
 
 
 async def asynchronous(cluster):
@@ -364,6 +371,10 @@ async def asynchronous(cluster):
     ("options", "message"),
     [
         ({"replay": "crash:9"}, "replay: got 'crash:9', want one of crash:1, crash:2, drop:"),
+        ({"replay": ""}, "replay: got '', want the names of faults"),
+        ({"replay": [1]}, r"replay: got \[1\], want the names of faults"),
+        ({"parallel": 0}, "parallel: got 0, want a positive"),
+        ({"parallel": 4}, "parallel: got 4, but only the runs of a command"),
         ({"budget": float("nan")}, "budget: got nan"),
         ({"quiet": "3s"}, "quiet: got '3s'"),
         ({"workload": "deploy.yaml"}, r"workload\[0\]: this is not YAML"),

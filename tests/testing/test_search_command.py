@@ -3,10 +3,12 @@
 import asyncio
 import json
 import os
+import socket
 import subprocess
 import sys
+import threading
 import time
-from concurrent.futures import ProcessPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import suppress
 from multiprocessing import get_context
 from pathlib import Path
@@ -66,6 +68,72 @@ def test_a_kopf_operator_without_a_finalizer(kopf_searches):
     (passed, text), corrected = (search.result() for search in kopf_searches["no-finalizer"])
     assert not passed and "after step 2:\n  ConfigMap/a is unexpected" in text, text
     assert corrected[0], corrected
+
+
+# ---- faults over HTTP
+
+PLANTED = KOPF.with_name("planted_operators.py")
+FAULTS = {
+    "SkipsTheList": ("down:1", "ConfigMap/a is missing"),
+    "WatchesFromNow": ("expire:widgets:2", "ConfigMap/a is unexpected"),
+    "TrustsItsCache": ("stale:secrets:1", "Secret/worker-* is unexpected"),
+}
+
+
+def search_planted(name, version):
+    command = [sys.executable, PLANTED, name, version, "1"]
+    workload = [CREATE, delete] if name == "WatchesFromNow" else [CREATE]
+    options = {"replay": FAULTS[name][0], "quiet": 2, "timeout": 30 if version == "correct" else 5}
+    try:
+        return assert_fault_tolerant(command, workload, setup=CRD, **options)
+    except AssertionError as error:
+        return str(error)
+
+
+@pytest.fixture(scope="module")
+def planted_searches():
+    with ThreadPoolExecutor(6) as pool:
+        yield {
+            name: [pool.submit(search_planted, name, version) for version in ("buggy", "correct")]
+            for name in FAULTS
+        }
+
+
+@pytest.mark.parametrize("name", FAULTS)
+def test_a_fault_of_a_step(planted_searches, name):
+    buggy, correct = (search.result() for search in planted_searches[name])
+    assert buggy.startswith("1 of 1 faults changed") and FAULTS[name][1] in buggy, buggy
+    assert "Connection" not in buggy and "payload" not in buggy  # the client saw no network error
+    assert correct.startswith("No fault changed the outcome"), correct
+
+
+def test_runs_are_concurrent_if_asked():
+    def wait_for_the_others(cluster):
+        runs.append(cluster)
+        if len(runs) > 3:  # after those without faults
+            barrier.wait(120)
+
+    runs, barrier = [], threading.Barrier(3)
+    summary = assert_fault_tolerant(
+        [sys.executable, PLANTED, "SkipsTheList", "correct", "1"],
+        CREATE,
+        setup=[CRD, wait_for_the_others],
+        replay="crash:1, down:1, drop:widgets",
+        quiet=2,
+        parallel=3,
+    )
+    assert summary.startswith(
+        "No fault changed the outcome (crashes: 1, outages: 1, watch faults: 1"
+    )
+
+
+def test_an_operator_with_a_fixed_port_cannot_run_in_parallel(tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    listen = f"import socket; server = socket.create_server(('127.0.0.1', {port}))"
+    command = [sys.executable, "-c", f"{listen}\n{WRITER}", tmp_path / "pids"]
+    with pytest.raises(AssertionError, match=r"(?s)already in use.*remove parallel"):
+        assert_fault_tolerant(command, [], quiet=2, parallel=2)
 
 
 # ---- processes
@@ -188,6 +256,22 @@ def test_a_step_waits_for_the_webhook_of_a_restarted_operator(tmp_path):
     setup = [lambda cluster: ready.unlink(missing_ok=True)]
     summary = search_with_webhook(answer, workload, ready, setup, replay="crash:1")
     assert "crashes: 1" in summary
+
+
+@pytest.mark.parametrize("writer", ["the step", "a controller"])
+def test_an_outage_is_skipped_if_a_step_needs_the_operators_webhook(tmp_path, writer):
+    def answer(request):
+        return webhooks.Raw(404) if len(runs) > 2 else DEFAULTED  # as if the operator served it
+
+    namespace = json.dumps({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "new"}})
+    runs, labelled = [], json.loads(config_map("a"))
+    labelled["metadata"]["labels"] = {"defaulted": "yes"}
+    # A new namespace gets a ConfigMap with the root CA.
+    step = config_map("b") if writer == "the step" else namespace
+    with pytest.warns(UserWarning, match="did not call the webhook|only"):
+        setup = [runs.append, json.dumps(labelled)]
+        summary = search_with_webhook(answer, step, tmp_path / "ready", setup, replay="down:1")
+    assert "Skipped down:1, because step 1 needs the operator's webhooks" in summary
 
 
 def test_a_webhook_that_never_answers_and_one_that_denies(tmp_path):

@@ -36,6 +36,9 @@ from kcm_lite.testing._search.runs import Run
 
 _TICK = 0.05
 
+_, _ROOT_CA = certificate()
+"""The same in all runs, because every namespace has it. Concurrent runs must not each create one."""
+
 _GUARD = ("/bin/sh", "-c", "read line; kill -s KILL 0")
 """Leads the operator's process group, and kills the group if this process dies without cleanup."""
 
@@ -47,11 +50,10 @@ class ExternalRun(Run):
         self._command, self._token = [*map(str, command)], token_urlsafe()
         controllers, skipped = options.pop("controllers"), SkippedChecks()
         cleanup.callback(_warn_of, skipped)
-        _, self._root_ca = certificate()  # the same in all runs, because every namespace has it
         cluster = begin(
             Scenario("default", qps=DEFAULT[0], burst=DEFAULT[1], **options),
             controllers,
-            root_ca=self._root_ca,
+            root_ca=_ROOT_CA,
             _token_signer=partial(sign, self._token),
             _skipped=skipped,
         )
@@ -80,7 +82,7 @@ class ExternalRun(Run):
         server, path = AsyncExitStack(), self._folder / f"kubeconfig-{self.starts}"
         url = self._wait_for(server.enter_async_context(listening(handler, 0, grace_period=0.01)))
         cleanup.callback(lambda: self._wait_for(server.aclose()))
-        write_private(path, kubeconfig(url, self._root_ca, self._token))
+        write_private(path, kubeconfig(url, _ROOT_CA, self._token))
         variables = {k: v for k, v in os.environ.items() if k not in cluster_variables()}
         guard = subprocess.Popen(_GUARD, stdin=subprocess.PIPE, process_group=0)
         self._group = cleanup.enter_context(guard).pid

@@ -207,7 +207,7 @@ class Player:
         Raises:
             RunFailed: The operator keeps exiting, or objects keep changing.
         """
-        run, limits = self.run, self.limits
+        run, limits, busy_at = self.run, self.limits, -1
         waited, self._quiet, checked = 0.0, 0.0, False
         while waited < limits.timeout + limits.quiet:
             waited += self._tick()
@@ -215,9 +215,10 @@ class Player:
                 waited, self._quiet, checked = 0.0, 0.0, False
             elif self._quiet < limits.quiet:
                 checked = False
-            elif not checked and _is_idle(run.cluster):
-                checked = True
-                if is_expected(self.snapshots | {self.step: self._snapshot()}):
+            elif not checked and busy_at != (revision := run.cluster.server.store.revision):
+                if not (checked := _is_idle(run.cluster)):
+                    busy_at = revision
+                elif is_expected(self.snapshots | {self.step: self._snapshot()}):
                     break
         if self._quiet < limits.quiet:
             writes = ", ".join(dict.fromkeys(run.wire.written[-5:])) or "none"
