@@ -1,35 +1,66 @@
-"""What programs may rely on: public names with their arguments, recorded from a released state.
+"""The released API: every public name with its arguments, on which programs may rely.
 
-python -m tests.released tests/data/released/api-COMMIT.json.gz  # of the package that is imported
+python -m tests.released COMMIT  # adds the API of the imported package, which is that of COMMIT
+
+A line of the record has a module, a name, its kind, and its signature or type. ``x=`` is an
+argument with a default, and ``(...)`` an unknown signature. A name has a line for each signature
+that it has been released with.
 """
 
 from __future__ import annotations
 
+import argparse
 import ast
-import gzip
 import importlib
 import inspect
-import json
-import sys
 from enum import EnumType
 from pathlib import Path
 from types import ModuleType
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
 import kcm_lite
 
-Parameter = list[Any]  # name, kind, whether it is required
 RELEASED = Path(__file__).parent / "data/released"
+RECORD = RELEASED / "api.txt"
+UNKNOWN = "(...)"
 
 
-def released_records() -> dict[str, dict[str, dict[str, Any]]]:
-    """Return the recorded public names, by commit and module."""
-    return {
-        path.name[4:].partition(".")[0]: json.loads(gzip.decompress(path.read_bytes()))
-        for path in RELEASED.glob("api-*.json.gz")
-    }
+class Entry(NamedTuple):
+    """A class, function, method or value. The signature of a value is the name of its type."""
+
+    name: str
+    kind: str
+    signature: str
+
+
+class Parameter(NamedTuple):
+    name: str
+    kind: str  # as in inspect.Parameter
+    required: bool
+
+
+Api = dict[str, set[Entry]]  # by module
+
+
+def released_api(path: Path = RECORD) -> Api:
+    """Return the recorded entries."""
+    api: Api = {}
+    for line in path.read_text(encoding="utf-8").splitlines()[1:]:
+        module, *entry = line.split(" ", 3)
+        api.setdefault(module, set()).update([Entry(*entry)] if entry else ())
+    return api
+
+
+def add_release(commit: str, api: Api, path: Path = RECORD) -> None:
+    """Add a commit to the first line of the record, and its entries to the others."""
+    header, *lines = path.read_text(encoding="utf-8").splitlines()
+    if commit not in header.split():
+        header += f" {commit}"
+    added = {" ".join([module, *entry]) for module in api for entry in api[module]}
+    text = "\n".join([header, *sorted({*lines, *api, *added}), ""])
+    path.write_text(text, encoding="utf-8", newline="\n")
 
 
 def notebook_imports() -> dict[str, list[str]]:
@@ -38,36 +69,55 @@ def notebook_imports() -> dict[str, list[str]]:
     return {module: names for module, *names in map(str.split, lines[1:])}
 
 
-def parameters_of(thing: Any) -> list[Parameter] | None:
-    """Return what a function or class takes; None for what Python itself defines."""
+def signature_of(thing: Any) -> str:
+    """Return what a function or class takes, without annotations and default values."""
     if isinstance(thing, EnumType):  # its signature differs between Python versions
-        return None
+        return UNKNOWN
     try:
-        signature = inspect.signature(thing)
+        parameters = inspect.signature(thing).parameters.values()
     except Exception:  # a struct's signature needs types that only type checkers import
         if not (isinstance(thing, type) and issubclass(thing, msgspec.Struct)):
-            return None
-        names, defaults = thing.__struct_fields__, thing.__struct_defaults__
-        needed = len(names) - len(defaults)
-        return [[name, "POSITIONAL_OR_KEYWORD", i < needed] for i, name in enumerate(names)]
-    return [
-        [p.name, p.kind.name, p.default is p.empty and not p.kind.name.startswith("VAR")]
-        for p in signature.parameters.values()
+            return UNKNOWN
+        names = thing.__struct_fields__
+        required = len(names) - len(thing.__struct_defaults__)
+        return f"({', '.join([*names[:required], *(f'{name}=' for name in names[required:])])})"
+    bare = [
+        p.replace(annotation=p.empty, default=p.empty if p.default is p.empty else ...)
+        for p in parameters
     ]
+    return str(inspect.Signature(bare)).replace("=Ellipsis", "=")
 
 
-def describe(thing: Any) -> dict[str, Any]:
-    """Return what a program can know of a name."""
+def parameters_of(signature: str) -> list[Parameter]:
+    """Parse a result of `signature_of`. An unknown signature has no parameters."""
+    words = [] if signature == UNKNOWN else signature[1:-1].replace(",", "").split()
+    kind = "POSITIONAL_ONLY" if "/" in words else "POSITIONAL_OR_KEYWORD"
+    parameters = []
+    for word in words:
+        name = word.strip("*=")
+        if word == "/":
+            kind = "POSITIONAL_OR_KEYWORD"
+        elif word.startswith("**"):
+            parameters.append(Parameter(name, "VAR_KEYWORD", False))
+        elif word.startswith("*"):
+            kind = "KEYWORD_ONLY"
+            parameters += [Parameter(name, "VAR_POSITIONAL", False)] if name else []
+        else:
+            parameters.append(Parameter(name, kind, not word.endswith("=")))
+    return parameters
+
+
+def describe(name: str, thing: Any) -> list[Entry]:
+    """Return the entry of a name, followed by those of its methods."""
     if isinstance(thing, type):
-        methods = {
-            name: parameters_of(getattr(thing, name))
-            for name, value in vars(thing).items()
-            if not name.startswith("_") and (callable(value) or isinstance(value, classmethod))
-        }
-        return {"class": parameters_of(thing), "methods": methods}
+        return [Entry(name, "class", signature_of(thing))] + [
+            Entry(f"{name}.{method}", "method", signature_of(getattr(thing, method)))
+            for method, value in vars(thing).items()
+            if not method.startswith("_") and (callable(value) or isinstance(value, classmethod))
+        ]
     if inspect.isroutine(thing) or callable(thing):
-        return {"function": parameters_of(thing)}
-    return {"value": type(thing).__name__}
+        return [Entry(name, "function", signature_of(thing))]
+    return [Entry(name, "value", type(thing).__name__)]
 
 
 def names_of(module: ModuleType) -> list[str]:
@@ -97,17 +147,22 @@ def source_modules() -> list[str]:
     return sorted(".".join(path.parts).removesuffix(".__init__") for path in paths)
 
 
-def record() -> dict[str, dict[str, Any]]:
-    """Return the public names of all modules that can be imported."""
-    found = {}
+def current_api() -> Api:
+    """Return the entries of all public modules."""
+    api = {}
     for path in source_modules():
         if "._" not in path:
             module = importlib.import_module(path)
             names = {*names_of(module), *vars(module).get("__all__", ())} - {"__version__"}
-            found[path] = {name: describe(getattr(module, name)) for name in names}
-    return found
+            api[path] = {entry for name in names for entry in describe(name, getattr(module, name))}
+    return api
 
 
 if __name__ == "__main__":
-    text = json.dumps(record(), separators=(",", ":"), sort_keys=True)
-    Path(sys.argv[1]).write_bytes(gzip.compress(text.encode(), mtime=0))
+    parser = argparse.ArgumentParser(
+        prog="python -m tests.released",
+        description=__doc__,
+        formatter_class=argparse.RawTextHelpFormatter,
+    )
+    parser.add_argument("commit", help="the released commit that is checked out")
+    add_release(parser.parse_args().commit, current_api())

@@ -14,7 +14,7 @@ from unittest import mock
 import pytest
 
 from kcm_lite._compat import MOVED
-from tests.released import notebook_imports, released_records, source_modules
+from tests.released import notebook_imports, released_api, source_modules
 from tests.support.tools import ROOT
 
 CURRENT = set(source_modules())
@@ -95,9 +95,9 @@ def test_the_private_imports_of_stored_notebooks_work(module, names):
 
 
 def test_every_row_leads_directly_from_a_released_module_to_a_current_name():
-    released = {module for record in released_records().values() for module in record}
+    released = {*released_api(), *notebook_imports(), "kcm_lite"}
     for old, moved in MOVED.items():
-        assert old in {*released, *notebook_imports(), "kcm_lite"}
+        assert old in released
         assert set(moved.modules) <= CURRENT, old
         for name, (new, current) in moved.names.items():
             assert new in CURRENT, old

@@ -9,7 +9,7 @@ import pytest
 
 import kcm_lite
 from kcm_lite._compat import MOVED
-from tests.released import record, released_records, source_modules
+from tests.released import current_api, parameters_of, released_api, source_modules
 from tests.support.tools import ROOT
 
 PAGES = "".join(p.read_text(encoding="utf-8") for p in sorted(ROOT.glob("book/reference/api/*.md")))
@@ -25,42 +25,43 @@ def value_of(module, name):
     return getattr(import_module(module), name)
 
 
-def parts_of(description):
-    """Return the methods of a name, and the public arguments of the name and of its methods."""
-    methods = {f".{name}": own for name, own in description.get("methods", {}).items()}
-    signatures = {"": description.get("class") or description.get("function"), **methods}
-    return {*methods} | {
-        f"{method}({name}=)"
-        for method, parameters in signatures.items()
-        for name, kind, _ in parameters or ()
-        if "KEYWORD" in kind and not name.startswith("_")
-    }
+def parts_of(entries):
+    """Return by name its methods, and the public arguments of the name and of its methods."""
+    parts = {}
+    for entry in entries:
+        name = entry.name.partition(".")[0]
+        method = entry.name.removeprefix(name)
+        parts.setdefault(name, set()).update([method] if method else ())
+        if entry.kind != "value":
+            parts[name] |= {
+                f"{method}({parameter.name}=)"
+                for parameter in parameters_of(entry.signature)
+                if "KEYWORD" in parameter.kind and not parameter.name.startswith("_")
+            }
+    return parts
 
 
 def accidental_names():
     """Return the modules, names, methods and arguments that are neither released nor documented."""
-    known_modules, known = {"kcm_lite"}, {}
-    for released in released_records().values():
-        known_modules |= set(released)
-        for module, names in released.items():
-            for name, description in names.items():
-                known.setdefault((module, name), set()).update(parts_of(description))
+    released = released_api()
     documented = [(name, value_of(module, name)) for module, name in DOCUMENTED]
-    known_modules |= {getattr(value, "__module__", "") for _, value in documented}
+    known_modules = {*released, *(getattr(value, "__module__", "") for _, value in documented)}
     found = []
-    for module, names in record().items():
+    for module, entries in current_api().items():
         if module.split(".")[1:2] == ["mini"]:  # the first part of the book documents all of it
             continue
         if module not in known_modules:
             found.append(module)
-        for name, description in names.items():
+        recorded = released.get(module, set())
+        known = parts_of(recorded)
+        for name, parts in parts_of(entries - recorded).items():
             value = value_of(module, name)
             if any(n == name and v is value for n, v in documented):
                 continue
-            if (module, name) not in known:
+            if name not in known:
                 found.append(f"{module}.{name}")
                 continue
-            added = parts_of(description) - known[module, name]
+            added = parts - known[name]
             if module.startswith("kcm_lite.api.") and hasattr(value, "__struct_fields__"):
                 added = {part for part in added if part[0] == "."}  # Kubernetes names the fields
             found += [f"{module}.{name}{part}" for part in added]

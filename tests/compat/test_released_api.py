@@ -1,15 +1,23 @@
-"""Programs written against a released state find every name and argument that they know."""
+"""Programs written against a release find every name and argument that they know."""
 
 from __future__ import annotations
 
-import importlib
-from typing import Any
+from importlib import import_module
 
 import pytest
 
-from tests.released import Parameter, describe, parameters_of, released_records
+from tests.released import (
+    RECORD,
+    UNKNOWN,
+    Entry,
+    add_release,
+    describe,
+    parameters_of,
+    released_api,
+    signature_of,
+)
 
-RECORDS = released_records()
+API = released_api()
 
 VARIABLE = ("VAR_POSITIONAL", "VAR_KEYWORD")
 READ_ALIKE = {
@@ -22,10 +30,11 @@ READ_ALIKE = {
 """Types of constants, then and now, that programs read in the same way."""
 
 
-def changed(then: list[Parameter] | None, now: list[Parameter] | None) -> list[str]:
-    """Return which calls that were right then are wrong today."""
-    if then is None or now is None:
+def changed(old_signature: str, new_signature: str) -> list[str]:
+    """Return the reasons why a call that was valid is invalid today."""
+    if UNKNOWN in (old_signature, new_signature):
         return []
+    then, now = parameters_of(old_signature), parameters_of(new_signature)
     kinds = {kind for _, kind, _ in now}
     names = {name for name, kind, _ in now if kind not in (*VARIABLE, "POSITIONAL_ONLY")}
     out = [f"{name} took any number" for name, kind, _ in then if kind in {*VARIABLE} - kinds]
@@ -38,58 +47,96 @@ def changed(then: list[Parameter] | None, now: list[Parameter] | None) -> list[s
         [n for n, kind, _ in which if kind[:10] == "POSITIONAL"] for which in (then, now)
     )
     if before != today[: len(before)] and "VAR_POSITIONAL" not in kinds:
-        out.append(f"by place were {before}, are {today}")
+        out.append(f"positional arguments were {before}, are {today}")
     needed = {name for name, _, required in then if required}
     return out + [
         f"{name} is required now" for name, _, required in now if required and name not in needed
     ]
 
 
-def compare(where: str, then: dict[str, Any], now: dict[str, Any]) -> list[str]:
-    """Return what has changed for those who use a name."""
-    if "value" in then or now.keys() != then.keys():
-        same = now == then or (then.get("value"), now.get("value")) in READ_ALIKE
-        return [] if same else [f"{where}: was {then}, is {now}"]
-    pairs = [
-        (where, then.get("class", then.get("function")), now.get("class", now.get("function")))
+def incompatibilities(path: str) -> list[str]:
+    """Return what has changed for the programs that use a module."""
+    module = import_module(path)
+    current = {
+        entry.name: entry
+        for name in {entry.name for entry in API[path] if entry.kind != "method"}
+        if hasattr(module, name)
+        for entry in describe(name, getattr(module, name))
+    }
+    found = set()
+    for then in API[path] - {*current.values()}:
+        if (now := current.get(then.name)) is None:
+            found.add(f"{then.name} is gone")
+        elif then.kind == now.kind != "value":
+            found |= {f"{then.name}: {text}" for text in changed(then.signature, now.signature)}
+        elif (then.signature, now.signature) not in READ_ALIKE:
+            found.add(f"{then.name}: was {' '.join(then[1:])}, is {' '.join(now[1:])}")
+    return sorted(found)
+
+
+@pytest.mark.parametrize("module", API)
+def test_every_name_and_argument_of_a_module_still_works(module):
+    assert incompatibilities(module) == []
+
+
+def test_a_removed_name_or_a_changed_argument_or_type_is_noticed(monkeypatch):
+    monkeypatch.delattr("kcm_lite.client.cache.Indexer.add")
+    monkeypatch.setattr("kcm_lite.client.cache.Lister.list", lambda self, *, stale, **more: [])
+    monkeypatch.delattr("kcm_lite.client.cache.key_of")
+    monkeypatch.setattr("kcm_lite.client.cache.NAMESPACE_INDEX", 1)
+    assert incompatibilities("kcm_lite.client.cache") == [
+        "Indexer.add is gone",
+        "Lister.list: positional arguments were ['self', 'namespace', 'selector'], are ['self']",
+        "Lister.list: stale is required now",
+        "NAMESPACE_INDEX: was value str, is value int",
+        "key_of is gone",
     ]
-    out = []
-    for name, parameters in then.get("methods", {}).items():
-        if name in now["methods"]:
-            pairs.append((f"{where}.{name}", parameters, now["methods"][name]))
-        else:
-            out.append(f"{where}.{name} is gone")
-    return out + [f"{name}: {text}" for name, a, b in pairs for text in changed(a, b)]
 
 
-@pytest.mark.parametrize(
-    ("commit", "module"),
-    [(commit, module) for commit in sorted(RECORDS) for module in RECORDS[commit]],
-)
-def test_every_name_and_argument_of_a_module_still_works(commit: str, module: str) -> None:
-    found = importlib.import_module(module)
-    problems = []
-    for name, then in RECORDS[commit][module].items():
-        if not hasattr(found, name):
-            problems.append(f"{name} is gone")
-        else:
-            problems += compare(name, then, describe(getattr(found, name)))
-    assert not problems
-
-
-def test_the_comparison_sees_what_breaks_a_program() -> None:
-    def then(a: int, *, b: int, c: int = 0, d: int = 0) -> None: ...
-    def same(a: int, e: int = 0, *, b: int = 0, c: int = 0, d: int = 0) -> None: ...
-    def other(e: int, a: int, *, b: int, c: int) -> None: ...
-    def open_to_all(*args: int, **more: int) -> None: ...
-
-    def said(now: Any) -> list[str]:
-        return changed(parameters_of(then), parameters_of(now))
-
-    assert said(then) == said(same) == said(open_to_all) == []
-    assert said(other) == [
+def test_the_comparison_sees_what_breaks_a_program():
+    then = "(a, *, b, c=, d=)"
+    for compatible in then, "(a, e=, *, b=, c=, d=)", "(*args, **more)", UNKNOWN:
+        assert changed(then, compatible) == []
+    assert changed(then, "(e, a, *, b, c)") == [
         "d is gone",
-        "by place were ['a'], are ['e', 'a']",
+        "positional arguments were ['a'], are ['e', 'a']",
         "e is required now",
         "c is required now",
     ]
+    assert changed("(a, *more)", "(a, /)") == ["more took any number", "a is gone"]
+
+
+def test_a_signature_keeps_the_kind_of_each_parameter():
+    def function(a: int, /, b="x, y", *c, d, e=None, **f) -> None: ...
+
+    assert signature_of(function) == "(a, /, b=, *c, d, e=, **f)"
+    assert parameters_of(signature_of(function)) == [
+        ("a", "POSITIONAL_ONLY", True),
+        ("b", "POSITIONAL_OR_KEYWORD", False),
+        ("c", "VAR_POSITIONAL", False),
+        ("d", "KEYWORD_ONLY", True),
+        ("e", "KEYWORD_ONLY", False),
+        ("f", "VAR_KEYWORD", False),
+    ]
+
+
+def test_a_release_adds_its_new_lines_and_removes_none(tmp_path):
+    path = tmp_path / "api.txt"
+    path.write_text("# Commits: 111\nb\nb f function (x)\nb g function ()\n")
+    api = {"b": {Entry("f", "function", "(x, y=)"), Entry("g", "function", "()")}, "a": set()}
+    for _ in range(2):
+        add_release("222", api, path)
+        assert path.read_text().splitlines() == [
+            "# Commits: 111 222",
+            "a",
+            "b",
+            "b f function (x)",
+            "b f function (x, y=)",
+            "b g function ()",
+        ]
+    assert released_api(path) == {"a": set(), "b": {*api["b"], ("f", "function", "(x)")}}
+
+
+def test_the_record_is_sorted_and_has_no_duplicates():
+    lines = RECORD.read_text(encoding="utf-8").splitlines()[1:]
+    assert lines == sorted(set(lines))
