@@ -24,9 +24,24 @@ def is_enabled(gate: str) -> bool:
 
 
 class GatedCause(Cause, frozen=True, kw_only=True):
-    """A validation error about a value that a disabled feature gate would allow."""
+    """A validation error about a value that a disabled feature gate would allow.
+
+    Public validation functions return it, so it compares and hashes like the plain `Cause`.
+    """
 
     gate: str
+
+    def _plain(self) -> Cause:
+        return Cause(reason=self.reason, message=self.message, field=self.field)
+
+    def __eq__(self, other: object) -> bool:
+        return self._plain() == other
+
+    def __ne__(self, other: object) -> bool:  # a struct does not derive it from __eq__
+        return self._plain() != other
+
+    def __hash__(self) -> int:
+        return hash(self._plain())
 
 
 def gated(cause: Cause, gate: str) -> Cause:
