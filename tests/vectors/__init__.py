@@ -165,5 +165,6 @@ def _replay(score: Score, data: Any, known: dict[str, Adapter], most: int) -> No
 
 def score_document(scores: Iterable[Score]) -> str:
     """Return the scores as the book's page on fidelity reads them."""
-    rows = {s.name: {"passed": s.passed, "failed": s.failed} for s in scores}
+    # No rule skips a case any more, but readers' stored copies of the page read the key.
+    rows = {s.name: {"passed": s.passed, "failed": s.failed, "skipped": {}} for s in scores}
     return json.dumps(rows, indent=1, sort_keys=True) + "\n"
