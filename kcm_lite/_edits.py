@@ -5,3 +5,6 @@ Lower layers use this to detect that a new process would import different code f
 
 EDITED_MODULES: set[str] = set()
 """Names of the modules that live cells have changed. `kcm_lite.notebook` maintains it."""
+
+MODULES_WITH_EDITED_CODE: set[str] = set()
+"""Those of `EDITED_MODULES` in which more than docstrings has changed."""

@@ -8,7 +8,8 @@ import sys
 
 import pytest
 
-from kcm_lite.reconcile._incremental.mirrors import RECORD, digest
+from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
+from kcm_lite.reconcile._incremental.mirrors import RECORD
 from tests.support.tools import ROOT
 
 CLAIMING = "reconcile/refmanager reconcile/podutil"
@@ -24,17 +25,25 @@ MIRRORED = {
 """For each tracker, the modules with code that it skips or repeats."""
 
 
-def current_record():
-    record = {}
-    for tracker, patterns in MIRRORED.items():
-        paths = [p for pattern in patterns.split() for p in ROOT.glob(f"kcm_lite/{pattern}.py")]
-        modules = sorted(".".join(p.relative_to(ROOT).with_suffix("").parts) for p in paths)
-        record[tracker] = {module: digest(module) for module in modules if "__" not in module}
-    return record
+def mirrored_files(tracker):
+    """Return the files of the modules that a tracker mirrors, by module name."""
+    patterns = MIRRORED[tracker].split()
+    paths = [path for pattern in patterns for path in ROOT.glob(f"kcm_lite/{pattern}.py")]
+    files = {".".join(path.relative_to(ROOT).with_suffix("").parts): path for path in paths}
+    return {module: files[module] for module in sorted(files) if "__" not in module}
+
+
+def digests_of(path):
+    source = path.read_bytes()
+    return f"{code_digest(source)} {file_digest(source)}"
 
 
 def write_record():
-    RECORD.write_text(json.dumps(current_record(), indent=1) + "\n", encoding="utf-8", newline="\n")
+    record = {
+        tracker: {module: digests_of(path) for module, path in mirrored_files(tracker).items()}
+        for tracker in MIRRORED
+    }
+    RECORD.write_text(json.dumps(record, indent=1) + "\n", encoding="utf-8", newline="\n")
 
 
 if __name__ == "__main__":

@@ -14,11 +14,12 @@ from kcm_lite.api.core import Event, Pod, PodSpec
 from kcm_lite.controllers.daemonset import placement
 from kcm_lite.notebook import export_package
 from kcm_lite.notebook._live import SESSION
-from kcm_lite.reconcile._incremental import mirrors
+from kcm_lite.reconcile._incremental import mirrors, should_track
+from kcm_lite.reconcile.refmanager import classify
 from kcm_lite.sim.cluster import Cluster
 from tests.notebook.support import copy_repository, exported_cell, read
 from tests.support.tools import ROOT
-from tests.trackers import current_record
+from tests.trackers import MIRRORED, digests_of, mirrored_files
 
 EDITS = [
     (
@@ -112,10 +113,36 @@ def edited(tmp_path):
 
 
 def test_the_trackers_were_tested_against_the_current_code():
-    assert current_record() == mirrors.MIRRORED, (
+    recorded = {tracker: [*modules] for tracker, modules in mirrors.MIRRORED.items()}
+    current = {tracker: [*mirrored_files(tracker)] for tracker in MIRRORED}
+    assert (recorded, mirrors.changed_modules()) == (current, set()), (
         "A tracker is disabled because code that it mirrors has changed. Make the same change to"
         " the tracker, if it needs one, and run: python -m tests.trackers"
     )
+
+
+@pytest.fixture
+def module_file(tmp_path, monkeypatch):
+    """The file of a module named ``controller``, in the folder where `mirrors` searches."""
+    monkeypatch.setattr(mirrors, "RECORD", tmp_path / "a/b/c/mirrors.json")
+    (path := tmp_path / "controller.py").write_text("def sync():\n    return 1\n")
+    return path
+
+
+def test_only_an_edit_to_the_code_of_a_file_disables_a_tracker(module_file):
+    tested = digests_of(module_file)
+    module_file.write_text('def sync():\n    """Sync."""\n\n    return 1  # one\n')
+    assert not mirrors.has_changed("controller", tested)
+    module_file.write_text("def sync():\n    return 2\n")
+    assert mirrors.has_changed("controller", tested)
+    module_file.unlink()
+    assert mirrors.has_changed("controller", tested)
+
+
+def test_an_unchanged_file_is_not_parsed(module_file, monkeypatch):
+    tested = digests_of(module_file)
+    monkeypatch.setattr(mirrors, "code_digest", lambda source: pytest.fail("parsed"))
+    assert not mirrors.has_changed("controller", tested)
 
 
 def test_an_exported_edit_applies_to_a_large_cluster_and_in_the_browser(edited, tmp_path):
@@ -140,6 +167,20 @@ def edit_live():
 
     yield edit
     SESSION.restore()
+
+
+def test_a_docstring_in_a_live_cell_disables_no_tracker(edit_live):
+    def edit(old, new):
+        edit_live("18_owner_references", "reconcile.refmanager", old, new)
+        return should_track("replicaset", 100), mirrors.is_as_tested("replicaset")
+
+    docstring = classify.__doc__.partition("\n")[0]
+    assert edit("return Claim.MINE", "return Claim.NOT_MINE") == (False, False)
+    assert edit(docstring, "Reworded.") == (True, True)
+    assert classify.__doc__.startswith("Reworded.")
+    assert edit("return Claim.MINE", "return Claim.NOT_MINE") == (False, False)
+    SESSION.restore()
+    assert should_track("replicaset", 100)
 
 
 def test_the_pod_tally_does_not_hide_an_edit_to_claim_pods(edit_live):

@@ -19,7 +19,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from kcm_lite._edits import EDITED_MODULES
+from kcm_lite._edits import EDITED_MODULES, MODULES_WITH_EDITED_CODE
 from kcm_lite.notebook._live.modules import (
     Change,
     LoadedPackage,
@@ -30,6 +30,7 @@ from kcm_lite.notebook._live.modules import (
     shipped_statements,
 )
 from kcm_lite.notebook._live.source import Statement, parse, undefined_globals
+from kcm_lite.reconcile._incremental.digests import canonical
 from kcm_lite.viz.show import WIDTH
 
 DIRECTIVE = re.compile(
@@ -90,8 +91,12 @@ class Session:
             raise
         self._cells.append((source, filename))
         EDITED_MODULES.discard(module.__name__)
-        if self.edits(module):
+        MODULES_WITH_EDITED_CODE.discard(module.__name__)
+        if edits := self.edits(module):
             EDITED_MODULES.add(module.__name__)
+            shipped = {canonical(statement.node) for statement in shipped_statements(module)}
+            if any(canonical(statement.node) not in shipped for statement in edits):
+                MODULES_WITH_EDITED_CODE.add(module.__name__)
         return module, messages
 
     def edits(self, module: ModuleType) -> list[Statement]:
@@ -110,6 +115,7 @@ class Session:
             self._clear_notebook_caches()
         self._cells, self._changes = [], []
         EDITED_MODULES.clear()
+        MODULES_WITH_EDITED_CODE.clear()
 
     @contextmanager
     def shipped_code(self) -> Iterator[None]:

@@ -39,9 +39,9 @@ LARGE_SCALE_UP = 5000
 def should_track(tracker: str, size: int) -> bool:
     """Whether to use the named tracker for this many pods or nodes.
 
-    Any edit in a running kernel disables it, because its results may predate the edit.
+    Any edit to code in a running kernel disables it, because its results may predate the edit.
     """
-    return size >= MIN_TRACKED and not _edits.EDITED_MODULES and is_as_tested(tracker)
+    return size >= MIN_TRACKED and not _edits.MODULES_WITH_EDITED_CODE and is_as_tested(tracker)
 
 
 def should_track_selector(tracker: str, pods: Indexer[Pod], namespace: str, labels: Labels) -> bool:

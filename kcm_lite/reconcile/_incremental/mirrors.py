@@ -2,16 +2,19 @@
 
 ``mirrors.json`` has, for each tracker, the digests of the modules that it was tested against.
 Exporting a notebook does not update that file, so an exported edit disables the tracker.
+
+The first digest of a module covers its code, and decides. The second covers the whole file, and
+only saves the time to parse a file that has not changed at all.
 """
 
 from __future__ import annotations
 
 import json
 from functools import cache
-from hashlib import sha256
 from pathlib import Path
 
 from kcm_lite import _edits
+from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
 
 RECORD = Path(__file__).with_suffix(".json")
 PRECOMPUTED = RECORD.with_name("changed.txt")
@@ -20,26 +23,26 @@ PRECOMPUTED = RECORD.with_name("changed.txt")
 MIRRORED: dict[str, dict[str, str]] = json.loads(RECORD.read_bytes())
 
 
-def digest(module: str) -> str | None:
-    """Return the digest of a module's source file, or None if there is no such file."""
-    path = RECORD.parents[3].joinpath(*module.split(".")).with_suffix(".py")
+def has_changed(module: str, digests: str) -> bool:
+    """Whether a module's file is missing, or has other code than the recorded digests describe."""
     try:
-        source = path.read_bytes()
+        source = RECORD.parents[3].joinpath(*module.split(".")).with_suffix(".py").read_bytes()
     except OSError:
-        return None
-    return sha256(source.replace(b"\r\n", b"\n")).hexdigest()[:16]
+        return True
+    code, file = digests.split()
+    return file_digest(source) != file and code_digest(source) != code
 
 
 @cache
 def changed_modules() -> frozenset[str]:
-    """Return the mirrored modules whose files differ from the tested ones."""
+    """Return the mirrored modules whose code on disk differs from the tested code."""
     if PRECOMPUTED.exists():
         return frozenset(PRECOMPUTED.read_text(encoding="utf-8").split())
     recorded = {entry for modules in MIRRORED.values() for entry in modules.items()}
-    return frozenset(module for module, tested in recorded if digest(module) != tested)
+    return frozenset(module for module, tested in recorded if has_changed(module, tested))
 
 
 def is_as_tested(tracker: str) -> bool:
-    """Whether no module that a tracker mirrors has been edited, on disk or in memory."""
-    edited = changed_modules() | _edits.EDITED_MODULES
+    """Whether no code that a tracker mirrors has been edited, on disk or in memory."""
+    edited = changed_modules() | _edits.MODULES_WITH_EDITED_CODE
     return not edited or edited.isdisjoint(MIRRORED[tracker])
