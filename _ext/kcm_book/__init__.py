@@ -1,6 +1,7 @@
 """The book's Sphinx extension: pages that need neither a kernel nor another site.
 
 - ``execute``, ``kernels``, ``kernel_template``, ``in_kernel``: parallel notebook execution
+- ``cache``: which notebooks run again after a change
 - ``progress``: progress messages
 - ``cells``: the badge of exported cells; plotly figures and Explorers as HTML
 - ``folding``: which code is folded, and the labels of the folds
@@ -24,9 +25,7 @@ from __future__ import annotations
 
 import atexit
 import gc
-import hashlib
 import os
-import shutil
 from pathlib import Path
 from typing import Any
 
@@ -36,6 +35,7 @@ from sphinx.config import Config
 
 import kcm_lite
 from kcm_book import (
+    cache,
     cells,
     execute,
     finished_files,
@@ -54,38 +54,8 @@ from kcm_book import (
     search,
     source_pages,
 )
-from kcm_lite.sim._loader import examples
 
 HERE = Path(__file__).parent
-PACKAGE = Path(kcm_lite.__file__).parent
-
-
-def digest_of(*folders: Path) -> str:
-    """A hash of every file of some folders, names included."""
-    digest = hashlib.sha256()
-    for folder in folders:
-        for path in sorted(folder.rglob("*")):
-            if path.is_file() and "__pycache__" not in path.parts:
-                digest.update(f"{path.relative_to(folder).as_posix()}\0".encode())
-                digest.update(hashlib.sha256(path.read_bytes()).digest())
-    return digest.hexdigest()[:12]
-
-
-def cache_by_package(app: Sphinx, config: Config) -> None:
-    """Run the notebooks anew when the package or what they read changes.
-
-    jupyter-cache looks at their own cells only, but a chapter also runs those of earlier chapters.
-
-    The path is part of Sphinx's environment, so pages that Sphinx would keep are built anew too.
-    """
-    build = Path(app.outdir).parent
-    book = Path(app.srcdir) / "book"
-    read = digest_of(PACKAGE, examples.FOLDER, book / "data", book / "cases")
-    current = build / f".jupyter_cache-{read}-{part_one.digest(Path(app.srcdir))}"
-    for old in build.glob(".jupyter_cache-*"):
-        if old != current:
-            shutil.rmtree(old)
-    config.nb_execution_cache_path = str(current)
 
 
 def show_version(app: Sphinx, config: Config) -> None:
@@ -143,7 +113,8 @@ def setup(app: Sphinx) -> dict[str, Any]:
     for script in ("kcm_book.js", "kcm_code.js", "kcm_lines.js", "kcm_link.js", "kcm_names.js"):
         app.add_js_file(script, loading_method="defer")
     app.add_css_file("kcm_book.css")
-    for listener in (cache_by_package, show_version, add_static_files, repository.configure):
+    cache.setup(app)
+    for listener in (show_version, add_static_files, repository.configure):
         app.connect("config-inited", listener)
     app.connect("html-page-context", drop_thebe, priority=900)
     app.connect("html-page-context", navigation.share_navigation({}))

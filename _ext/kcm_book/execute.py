@@ -25,6 +25,7 @@ from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernel
 from sphinx.application import Sphinx
 from sphinx.environment import BuildEnvironment
 
+from kcm_book.cache import shown_sources
 from kcm_book.kernels import kernel_managers
 from kcm_book.progress import report
 from kcm_lite.viz.sweep import cores
@@ -104,7 +105,8 @@ def fill_cache(app: Sphinx, env: BuildEnvironment, docnames: list[str]) -> None:
                 except (CellExecutionError, CellTimeoutError, DeadKernelError) as error:
                     # Jupyter Book would bury an ordinary exception under its own tracebacks.
                     sys.exit(f"\n{name}: ERROR: {ANSI_COLOR.sub('', str(error))}")
-                bundle = CacheBundleIn(execution.notebook, str(execution.path))
+                data = {"shown_sources": shown_sources(execution.path, execution.notebook)}
+                bundle = CacheBundleIn(execution.notebook, str(execution.path), data=data)
                 cache.cache_notebook_bundle(bundle, check_validity=False, overwrite=True)
                 report(f"  [{count:2}/{len(pending)}] {name} ({seconds:.0f} s)")
         finally:
