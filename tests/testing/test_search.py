@@ -165,8 +165,9 @@ def test_a_missed_deletion():
     buggy = True
     text = report(sync, [SERVICE, delete], prepare=prepare)
     assert "With a dropped watch of services, after step 2:\n  ConfigMap/db is unexpected" in text
-    buggy = False
-    search(sync, [SERVICE, delete], prepare=prepare)
+    buggy = False  # only a finalizer would also cover a deletion during an outage
+    text = report(sync, [SERVICE, delete], prepare=prepare)
+    assert text.startswith("1 of 16 faults") and text.endswith('replay="down:2"')
 
 
 def test_a_finalizer_that_is_removed_too_early():

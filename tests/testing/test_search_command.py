@@ -258,19 +258,23 @@ def test_a_step_waits_for_the_webhook_of_a_restarted_operator(tmp_path):
     assert "crashes: 1" in summary
 
 
-@pytest.mark.parametrize("writer", ["the step", "a controller"])
-def test_an_outage_is_skipped_if_a_step_needs_the_operators_webhook(tmp_path, writer):
-    def answer(request):
-        return webhooks.Raw(404) if len(runs) > 2 else DEFAULTED  # as if the operator served it
+NAMESPACE = json.dumps({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "new"}})
 
-    namespace = json.dumps({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "new"}})
-    runs, labelled = [], json.loads(config_map("a"))
-    labelled["metadata"]["labels"] = {"defaulted": "yes"}
-    # A new namespace gets a ConfigMap with the root CA.
-    step = config_map("b") if writer == "the step" else namespace
-    with pytest.warns(UserWarning, match="did not call the webhook|only"):
-        setup = [runs.append, json.dumps(labelled)]
-        summary = search_with_webhook(answer, step, tmp_path / "ready", setup, replay="down:1")
+
+# In a new namespace, a built-in controller creates a ConfigMap with the root CA.
+@pytest.mark.parametrize("step", [config_map("new"), NAMESPACE], ids=["step", "controller"])
+def test_an_outage_is_skipped_if_a_step_needs_the_operators_webhook(tmp_path, step):
+    def answer(request):  # fails in the run with the outage, as if the operator served it
+        is_down = len(runs) > 2 and "new" in (request.get("name"), request["namespace"])
+        return webhooks.Raw(404) if is_down else DEFAULTED
+
+    runs, command = [], [sys.executable, "-c", WRITER, tmp_path / "pids"]
+    with webhooks.webhook_server() as server:
+        hook = server.hook("default", answer, webhooks.rule("configmaps"), failurePolicy="Ignore")
+        setup = [runs.append, json.dumps(webhooks.configuration("default", "Mutating", hook))]
+        summary = assert_fault_tolerant(
+            command, step, setup=setup, replay="down:1", quiet=1, ignore="metadata.labels"
+        )
     assert "Skipped down:1, because step 1 needs the operator's webhooks" in summary
 
 

@@ -12,7 +12,7 @@ from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
-from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
+from kcm_lite.controllers.deployment.revisions import LAST_APPLIED, REVISION_HISTORY
 from kcm_lite.trace import ApiWrite
 
 ROUTINE = ("Event", "Lease")
@@ -27,6 +27,8 @@ _ALWAYS_IGNORED = (
     "status.conditions[*].message",
     "spec.ports[*].nodePort",
     f"metadata.annotations.{LAST_APPLIED}",
+    # The Deployment controller renumbers a ReplicaSet that it created with a stale cache.
+    f"metadata.annotations.{REVISION_HISTORY}",
 )
 _COMPARED_METADATA = ("labels", "annotations", "ownerReferences", "deletionTimestamp")
 _UPDATED_BY_THE_SERVER = ("resourceVersion", "generation", "managedFields")
