@@ -341,7 +341,8 @@ def test_a_fault_that_never_fires():
 
 def test_progress_and_the_budget(monkeypatch, capsys):
     runs = []
-    monkeypatch.setattr("time.monotonic", lambda: 40.0 * len(runs))
+    for clock in ("time.monotonic", "time.process_time"):
+        monkeypatch.setattr(clock, lambda: 40.0 * len(runs))
     text = report(marks_first, setup=runs.append, budget=420)
     assert 'replay="crash:1"' in text and "budget of 420 s ran out after 6 of 12 faults" in text
     progress = capsys.readouterr().err

@@ -103,7 +103,8 @@ def assert_fault_tolerant(
     limits = Limits(quiet, timeout, time.monotonic() + budget, Event())
     search: Search | None = None
     outcomes: dict[Fault, Outcome] = {}
-    progress, unfinished = _Progress(), ""
+    # On a busy machine, a short search in virtual time must not add lines to a notebook's output.
+    progress, unfinished = _Progress(time.process_time if virtual else time.monotonic), ""
     try:
         with _workers(parallel, limits.cancelled) as run_all:
             progress.show("recording two runs without faults")
@@ -212,13 +213,14 @@ def _run_factory(operator: Operator, **options: Any) -> Callable[[int, ExitStack
 class _Progress:
     """Rewrites one line on a terminal, and otherwise prints a line occasionally."""
 
-    def __init__(self) -> None:
-        self._line, self._due = ProgressLine(sys.stderr), time.monotonic() + _LOG_INTERVAL
+    def __init__(self, clock: Callable[[], float]) -> None:
+        self._clock = clock
+        self._line, self._due = ProgressLine(sys.stderr), clock() + _LOG_INTERVAL
         self.clear = self._line.clear
 
     def show(self, text: str) -> None:
         if sys.stderr.isatty():
             self._line.show(f"kcm-lite: {text}\x1b[K")
-        elif time.monotonic() >= self._due:
-            self._due = time.monotonic() + _LOG_INTERVAL
+        elif self._clock() >= self._due:
+            self._due = self._clock() + _LOG_INTERVAL
             sys.stderr.write(f"kcm-lite: {text}\n")
