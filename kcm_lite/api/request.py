@@ -5,6 +5,7 @@ The client and server subpackages share these types so that neither has to impor
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from typing import Any, Generic, TypeVar
 
 import msgspec
@@ -64,6 +65,8 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     resource_version: str = ""
     resource_version_match: str = ""
     api_version: str = ""
+    # Calls the conversion webhook of the kind's CRD. `serve` sets it if there is one.
+    _convert: Callable[[Sequence[Object], str], Sequence[Object]] | None = None
 
 
 class ObjectList(msgspec.Struct, Generic[T], frozen=True, gc=False):

@@ -20,6 +20,7 @@ from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, Pre
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Strategy
 from kcm_lite.api.validation.field import not_supported
+from kcm_lite.apiserver._requests.conversion import round_trip
 from kcm_lite.apiserver._requests.strategies import CRD_FINALIZER
 from kcm_lite.apiserver.registry import Registry, conflict, find, key_of, kind_name, record
 from kcm_lite.apiserver.store import Table, commit, listing
@@ -39,6 +40,7 @@ def delete(reg: Registry, table: Table, request: Request) -> Object:
     options = request.options or DeleteOptions()
     old = find(table, request.namespace, request.name)
     check_options(options)
+    round_trip(request, old)  # a custom resource stays if its conversion webhook fails
     if isinstance(old, Namespace):
         return delete_namespace(reg, table, request, old, options)
     check_preconditions(old, options.preconditions)
@@ -63,7 +65,7 @@ def mark_or_remove(
         meta = mark(reg, meta)
     new = old
     if finalizers or graceful:
-        new = replace(old, metadata=replace(meta, finalizers=finalizers))
+        new = round_trip(request, replace(old, metadata=replace(meta, finalizers=finalizers)))
         new = old if new == old else commit(reg.store, table, key, old, new)
     if finalizers or (graceful and meta.deletion_grace_period_seconds):
         record(reg, request, name, old, new)

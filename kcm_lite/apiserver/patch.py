@@ -18,6 +18,7 @@ from kcm_lite.api.request import Request
 from kcm_lite.api.validation.field import aggregate, invalid
 from kcm_lite.apiserver._apply.check import reject_nulls
 from kcm_lite.apiserver._apply.fieldmanager import FieldManager
+from kcm_lite.apiserver._requests.conversion import as_requested
 from kcm_lite.apiserver._requests.jsonpatch import JSONPatchError, edit_wire_form, json_patch
 from kcm_lite.apiserver.registry import (
     Registry,
@@ -216,7 +217,7 @@ def patch(reg: Registry, table: Table, request: Request) -> Object:
     """
     if request.patch_type == "apply":
         return _server_side_apply(reg, table, request)
-    old = find(table, request.namespace, request.name)
+    old = as_requested(request, find(table, request.namespace, request.name))
     new = in_namespace(
         table.resource, request.namespace, patched(old, request.patch_type, request.body)
     )
@@ -226,8 +227,9 @@ def patch(reg: Registry, table: Table, request: Request) -> Object:
 
 def _server_side_apply(reg: Registry, table: Table, request: Request) -> Object:
     """Merge a manifest into an object, or create the object. A subresource cannot create it."""
-    exists = key_of(request.namespace, request.name) in table.objects
-    old = find(table, request.namespace, request.name) if exists or request.subresource else None
+    old = None
+    if request.subresource or key_of(request.namespace, request.name) in table.objects:
+        old = as_requested(request, find(table, request.namespace, request.name))
     new = FieldManager(request, reg.clock.timestamp()).apply(old)
     if old is None and (uid := new.metadata.uid):
         why = f"the provided object specified uid {uid}, and no existing object was found"

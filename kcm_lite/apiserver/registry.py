@@ -14,7 +14,6 @@ import random
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
-from kcm_lite.api._custom.versions import as_stored
 from kcm_lite.api._kinds.gates import is_enabled
 from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api._objects.equality import json_equal
@@ -36,6 +35,7 @@ from kcm_lite.api.scheme import BY_TYPE, Resource
 from kcm_lite.api.validation import field as fields
 from kcm_lite.api.validation.field import aggregate
 from kcm_lite.apiserver._apply.fieldmanager import FieldManager
+from kcm_lite.apiserver._requests.conversion import as_requested, to_storage, unconverted
 from kcm_lite.apiserver._requests.strategies import kind_strategy, strategy_for
 from kcm_lite.apiserver.store import Store, Table, commit
 from kcm_lite.clock import Clock
@@ -211,8 +211,7 @@ def create(reg: Registry, table: Table, request: Request) -> Object:
     for verify in check:
         verify(reg, request, obj, None)
     obj = strategy.default(obj)  # prepare_for_create may have left fields that need defaults
-    if request.api_version:
-        obj = as_stored(resource, obj)
+    obj = to_storage(request, obj)
     key = key_of(meta.namespace, meta.name)
     if (taken := table.objects.get(key)) is not None:
         raise already_exists(resource, taken, generated=bool(meta.generate_name))
@@ -342,7 +341,8 @@ def update(reg: Registry, table: Table, request: Request) -> Object:
         check_uid(table.resource, replace(meta, uid=""), meta.uid)
         fresh = replace(new, metadata=replace(meta, resource_version=""))
         return create(reg, table, replace(request, body=fresh))
-    return write(reg, table, request, find(table, namespace, request.name), new)
+    old = as_requested(request, find(table, namespace, request.name))
+    return write(reg, table, request, old, new)
 
 
 def check_name(new: Object, name: str, namespace: str) -> None:
@@ -361,6 +361,7 @@ def check_name(new: Object, name: str, namespace: str) -> None:
 def write(reg: Registry, table: Table, request: Request, old: Object, new: Object) -> Object:
     """Replace ``old`` with ``new``. Update, patch and scale requests all use this function.
 
+    Both objects are in the API version of the request, which may not be the one that is stored.
     Removing the last finalizer from a terminating object removes the object. The response is then
     the updated object with its previous resource version.
     """
@@ -370,17 +371,18 @@ def write(reg: Registry, table: Table, request: Request, old: Object, new: Objec
     new, causes = before_update(reg, request, old, new)
     if causes:
         raise invalid(kind, was.name, causes)
-    if request.api_version:
-        new = as_stored(table.resource, new)
     key = key_of(was.namespace, was.name)
+    before = table.objects[key] if request._convert else old
     if was.deletion_timestamp and should_delete_during_update(was, new):
-        commit(reg.store, table, key, old, None)
-        record(reg, request, was.name, old, None)
-        return new
-    unchanged = json_equal(new, old)
-    new = old if unchanged else commit(reg.store, table, key, old, new)
-    record(reg, request, was.name, old, new)
-    return new
+        commit(reg.store, table, key, before, None)
+        record(reg, request, was.name, before, None)
+        return unconverted(request, new)
+    after = to_storage(request, new)
+    after = before if json_equal(after, before) else commit(reg.store, table, key, before, after)
+    record(reg, request, was.name, before, after)
+    if request._convert and request.subresource == "scale":  # its paths depend on the version
+        return replace(new, metadata=after.metadata)
+    return after
 
 
 # %% book/kubernetes/05_api_server.ipynb#86ff1400

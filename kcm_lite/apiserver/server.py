@@ -30,12 +30,12 @@ from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, obj
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import BY_TYPE, ON_LEAVING, Resource
 from kcm_lite.apiserver._apply.check import check_manifest
-from kcm_lite.apiserver._requests.fieldvalidation import validate_fields
+from kcm_lite.apiserver._requests.fieldvalidation import current_object, validate_fields
 from kcm_lite.apiserver._requests.paging import check_resource_version, list_page
 from kcm_lite.apiserver.admission import ADMISSION
 from kcm_lite.apiserver.deletion import delete, delete_collection
 from kcm_lite.apiserver.patch import patch
-from kcm_lite.apiserver.registry import Plugin, Registry, create, find, key_of, update
+from kcm_lite.apiserver.registry import Plugin, Registry, create, find, update
 from kcm_lite.apiserver.store import Sink, Store, Table, new_store, send_bookmarks, subscribe
 from kcm_lite.apiserver.subresources import SUBRESOURCES
 from kcm_lite.clock import Clock
@@ -139,7 +139,7 @@ def serve(reg: Registry, request: Request) -> Any:
         if request.patch_type == "apply":
             check_manifest(request)
         if request.field_validation == "Strict":
-            validate_fields(request, table.objects.get(key_of(request.namespace, request.name)))
+            validate_fields(request, current_object(table, request))
         return verb(reg, table, request)
     except StatusError as error:
         if reg.trace is not None and request.verb not in ("get", "list"):

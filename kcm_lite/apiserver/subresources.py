@@ -33,6 +33,7 @@ from kcm_lite.api.selectors import label_selector_as_selector, selector_from_set
 from kcm_lite.api.validation.field import aggregate, not_supported, required
 from kcm_lite.api.validation.field import invalid as invalid_value
 from kcm_lite.apiserver._apply.fieldmanager import POD_SUBRESOURCES, nested, record_scaling
+from kcm_lite.apiserver._requests.conversion import as_requested
 from kcm_lite.apiserver.budgets import charge_budget
 from kcm_lite.apiserver.deletion import check_preconditions, delete
 from kcm_lite.apiserver.patch import merge_patch, patch, patched
@@ -52,7 +53,7 @@ from kcm_lite.apiserver.store import Table, commit
 
 def get_scale(reg: Registry, table: Table, request: Request) -> Scale:
     """Handle a GET request for the scale subresource."""
-    obj = find(table, request.namespace, request.name)
+    obj = as_requested(request, find(table, request.namespace, request.name))
     if isinstance(obj, OpenObject):
         path = _scale_paths(obj, request.api_version).wanted
         if value_at(obj, path) is None:
@@ -104,7 +105,7 @@ def _scale_paths(obj: OpenObject, api_version: str) -> Scaling:
 
 def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
     """Set an object's replica count by updating or patching its scale subresource."""
-    old: Any = find(table, request.namespace, request.name)
+    old: Any = as_requested(request, find(table, request.namespace, request.name))
     if request.verb == "patch":
         patch_type = "merge" if request.patch_type == "apply" else request.patch_type
         scale = patched(scale_of(old, request.api_version), patch_type, request.body)

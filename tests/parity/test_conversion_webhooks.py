@@ -14,6 +14,7 @@ from tests.support.webhooks import (
     convert,
     converted_crd,
     patch,
+    refuse,
     rule,
     webhook_server,
 )
@@ -109,6 +110,41 @@ def test_a_watch_and_deletions(widgets):
     assert events == [("ADDED", 2), ("MODIFIED", 2), ("DELETED", 2), ("DELETED", 1)]
 
 
+def test_nothing_is_deleted_if_conversion_fails(widgets):
+    before = [
+        widgets.create("v1", "a", 1),
+        widgets.create("v1", "b", 2, finalizers=["example.com/keep"]),
+    ]
+
+    def delete(rest, body=None):
+        return widgets.api.request("DELETE", widgets.path("v2", rest), body).status
+
+    widgets.hooks.functions["convert"] = refuse
+    for rest in ("/a", "/b", "/a?dryRun=All", "", "?labelSelector=a=b"):
+        assert delete(rest) == 500, rest
+    assert delete("/a", {"preconditions": {"uid": "other"}}) == 500
+    assert (delete("/absent"), delete("/a?propagationPolicy=Odd")) == (404, 422)
+    widgets.hooks.functions["convert"] = lambda request: (
+        refuse if request["desiredAPIVersion"].endswith("v1") else convert
+    )(request)
+    assert (delete("/b"), delete("/a?propagationPolicy=Foreground")) == (500, 500)
+    assert widgets.send("GET", "v1")["items"] == before
+    widgets.hooks.functions["convert"] = refuse
+    assert widgets.send("DELETE", "v1", "/a")["status"] == "Success"
+    assert "deletionTimestamp" in widgets.send("DELETE", "v1", "/b")["metadata"]
+    widgets.send("PATCH", "v1", "/b", {"metadata": {"finalizers": None}}, MERGE)
+
+
+def test_a_converted_create_is_charged_once(widgets):
+    hard = {f"count/widgets.{widgets.group}": "5"}
+    quota = manifest("v1", "ResourceQuota", spec={"hard": hard})
+    path = widgets.api.create(quota, widgets.namespace)
+    status = {"status": {"hard": hard, "used": dict.fromkeys(hard, "0")}}
+    widgets.api.request("PATCH", f"{path}/status", status, MERGE)
+    widgets.create("v2", "a", 1)
+    assert widgets.api.request("GET", path).json()["status"]["used"] == dict.fromkeys(hard, "1")
+
+
 def test_objects_keep_their_version_when_the_storage_version_changes(widgets):
     old = widgets.create("v1", "a", 1)
     flip = [add(f"/spec/versions/{i}/storage", bool(i)) for i in range(2)]
@@ -161,7 +197,7 @@ def test_invalid_conversions(widgets):
 
     source = f"conversion webhook for {widgets.group}/v1, Kind=Widget"
     for answer, text in [
-        (lambda _: {"result": {"status": "Failure", "message": "no"}}, "failed: no"),
+        (refuse, "failed: no"),
         (lambda _: {}, "failed: response.result.status was '', not 'Success'"),
         (lambda _: {"result": {"status": "Success"}}, "returned 0 objects, expected 1"),
         (with_metadata(name="b"), "returned invalid object: must have the same name: a != b"),

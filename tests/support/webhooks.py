@@ -167,6 +167,11 @@ def converted_crd(group, client_config):
     return manifest(*kind, f"widgets.{group}", spec=spec)
 
 
+def refuse(request):
+    """Answer a ConversionReview with a failure."""
+    return {"result": {"status": "Failure", "message": "no"}}
+
+
 def convert(request):
     """Answer a ConversionReview for `converted_crd`, with fields that v1 and v2 must prune."""
     target, objects = request["desiredAPIVersion"], []

@@ -124,6 +124,7 @@ def resource_of_definition(spec: JSON) -> Resource:
         _in_version(base, storage, unconditional_update=True),
         _served=tuple(_api_resource(base, names, version) for version in served),
         _versions=versions,
+        _storage_version=base.api_version,
         _list_kind=names.get("listKind") or "",
         _conversion_webhook=(spec.get("conversion") or {}).get("strategy") == "Webhook",
     )

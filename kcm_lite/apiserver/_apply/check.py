@@ -28,9 +28,9 @@ from kcm_lite.apiserver._apply.fieldmanager import (
     item_type,
     root_of,
 )
+from kcm_lite.apiserver._apply.versions import UNDECLARED
 from kcm_lite.apiserver.registry import invalid
 
-_UNDECLARED = "field not declared in schema"
 _DUPLICATE = "duplicate entries for key"
 
 
@@ -55,7 +55,7 @@ def check_manifest(request: Request) -> None:
     if body.get("kind", kind.KIND) != kind.KIND:
         return  # decoding has the better message
     unknown = sorted(undeclared(body, schema)) if schema else []
-    errors = [f".{path}: {_UNDECLARED}" for path in unknown]
+    errors = [f".{path}: {UNDECLARED}" for path in unknown]
     errors += _errors(body, root_of(kind, version), "")
     if errors:
         name = f"{request.namespace}/{request.name}"
@@ -79,7 +79,7 @@ def _errors(value: Any, part: FieldType, at: str) -> Iterator[str]:
         declared = field_types(name) if isinstance(name, str) and is_struct(name) else value
         for key, item in value.items():
             if key not in declared:
-                yield f"{at}.{key}: {_UNDECLARED}"
+                yield f"{at}.{key}: {UNDECLARED}"
             else:
                 yield from _errors(item, field_type(part.type, key), f"{at}.{key}")
     elif isinstance(value, list | tuple):

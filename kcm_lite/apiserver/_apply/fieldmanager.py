@@ -4,6 +4,9 @@ Each manager owns a set of paths. A path is a tuple of steps: ``f:spec`` for a f
 ``k:{"name":"app"}`` for a list item, and ``v:"x"`` for a set member. The keys that identify list
 items come from the field table, or from the schema of a custom resource.
 
+Paths are in the API version that their manager used. If that can differ from the request's, objects
+are converted to the manager's version before they are compared.
+
 See: k8s.io/apimachinery ``pkg/util/managedfields`` and ``sigs.k8s.io/structured-merge-diff``.
 """
 
@@ -27,7 +30,9 @@ from kcm_lite.api.errors import Cause, Conflict
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
-from kcm_lite.api.scheme import resource_of
+from kcm_lite.api.scheme import Resource, resource_of
+from kcm_lite.apiserver._apply.versions import ConversionError, convert, needs_conversion
+from kcm_lite.apiserver._requests.conversion import requested_version
 
 JSON = Mapping[str, Any]
 Path = tuple[str, ...]
@@ -39,6 +44,7 @@ ATOMIC = ("atomic",)
 _ROOT = "x-kcm-lite-root"  # marks the schema of a whole custom resource
 POD_SUBRESOURCES = ("ephemeralcontainers", "resize")  # those that change a part of the spec
 _WRITE_SPEC = ("", "scale", *POD_SUBRESOURCES)
+_REPLICAS = "spec.replicas"
 KEY_DEFAULTS = {"protocol": "TCP"}
 NOT_OWNED = frozenset(
     {("f:apiVersion",), ("f:kind",)}
@@ -76,17 +82,18 @@ class Manager(NamedTuple):
 
 
 Owners = dict[Manager, frozenset[Path]]
+Conflicts = list[tuple[Manager, Path]]
 
 
 class FieldManager:
     """Attributes the changes of one request to the request's ``field_manager``."""
 
     def __init__(self, request: Request, now: datetime) -> None:
-        self.request, self.now = request, format_time(now)
+        self.request, self.now, self.force = request, format_time(now), bool(request.force)
         self.root, stored = root_of(request.type, request.api_version), resource_of(request.type)
         self.resource = in_version(stored, request.api_version)
         operation = "Apply" if request.patch_type == "apply" else "Update"
-        version = stored.api_version if self.resource is stored else request.api_version
+        version = requested_version(request) if stored._versions else stored.api_version
         self.manager = Manager(request.field_manager, operation, version, request.subresource)
 
     def update(self, old: Object | None, new: Object) -> Object:
@@ -96,9 +103,15 @@ class FieldManager:
         if old is not None and self.request.subresource:
             entries = old.metadata.managed_fields
         previous = owners_of(entry for entry in entries if entry)
-        before = ABSENT if old is None else self._writable(old)
-        owners = owners_after_update(previous, self.manager, before, self._writable(new), self.root)
-        entries = entries_of(self._with_unwritable(owners, previous), entries, self.now)
+        before, after = ABSENT if old is None else self._writable(old), self._writable(new)
+        same, others = self._by_version(previous)
+        owners = owners_after_update(same, self.manager, before, after, self.root)
+        try:
+            owners |= self._compare(others, old, after)[0]
+        except ConversionError:  # as upstream, the write succeeds, and nobody owns anything
+            entries = ()
+        else:
+            entries = entries_of(self._with_unwritable(owners, previous), entries, self.now)
         return replace(new, metadata=replace(new.metadata, managed_fields=entries))
 
     def apply(self, live: Object | None) -> Object:
@@ -107,30 +120,98 @@ class FieldManager:
         Raises:
             BadRequest: The manifest cannot be decoded.
             Conflict: It changes fields of other managers, and the request does not set ``force``.
+            StatusError: The object cannot be converted to the version of one of its managers.
         """
         request = self.request
         manifest, _ = read_object(request.body, request.type, "Ignore")
         if keep := not self.root.type:  # a registered class, which may lack fields of its CRD
             manifest = decode(request.body, request.type, keep=True)
         config = specified_fields(self._writable(manifest), request.body)
-        before = None if live is None else self._writable(live)
         entries = () if live is None else live.metadata.managed_fields
-        manager = self.manager  # an applier keeps its fields when it switches API versions
-        previous = {
-            manager if who._replace(api_version=manager.api_version) == manager else who: paths
-            for who, paths in owners_of(entries).items()
-        }
-        merged, owners = apply(
-            before, config, previous, manager, self.root, force=bool(request.force)
-        )
-        if live is not None and before is not None:
-            merged = {**{k: v for k, v in encode(live).items() if k not in before}, **merged}
+        previous = owners_of(entries)
+        if live is None:
+            merged, owners = apply(None, config, {}, self.manager, self.root, force=False)
+        else:
+            merged, owners = self._merge(live, config, previous)
         new = decode(merged, request.type, keep=keep)
-        owners = self._with_unwritable(owners, previous)
+        owners = self._with_unwritable(owners, _as_one_applier(previous, self.manager))
         if owners != owners_of(entries):
             entries = entries_of(owners, entries, self.now)
         name = new.metadata.name or request.name
         return replace(new, metadata=replace(new.metadata, name=name, managed_fields=entries))
+
+    def _merge(self, live: Object, config: JSON, previous: Owners) -> tuple[JSON, Owners]:
+        """Return the whole object after an apply, and its owners."""
+        who, root, before = self.manager, self.root, self._writable(live)
+        same, others = self._by_version(previous)
+        if not others:
+            owners = _as_one_applier(previous, who)
+            merged, owners = apply(before, config, owners, who, root, force=self.force)
+            return self._whole(merged, live), owners
+        for version in _versions(others):  # upstream reports a failure here, without more context
+            self._to(version, encode(live))
+        applied = ownable(applied_paths(config, root))
+        merged = self._whole(merge(before, config, root), live)
+        if last := next((other for other in previous if _is_same_applier(other, who)), None):
+            remaining = {**previous, last: frozenset(), who: applied}
+            merged = self._prune(merged, last.api_version, previous[last], remaining)
+        merged = _with_nulls(merged, config)
+        rivals = {other: paths for other, paths in (same | others).items() if other != last}
+        owners, conflicts = self._compare(rivals, live, merged)
+        if conflicts and not self.force:
+            raise _conflict(conflicts)
+        return merged, owners | {who: applied}
+
+    def _prune(self, merged: JSON, version: str, last: frozenset[Path], owners: Owners) -> JSON:
+        """Remove what the last apply, in ``version``, had, unless it is owned in any version."""
+
+        def needed(version: str) -> set[Path]:
+            return _with_parents(*(owners[who] for who in owners if who.api_version == version))
+
+        whole, root = self._to(version, merged), root_of(self.request.type, version)
+        pruned = _without_released(whole, last, needed(version), root)
+        for other in _versions(owners):
+            if other != version and pruned != whole:
+                full, rest = (convert(self.request, x, version, other) for x in (whole, pruned))
+                part = root_of(self.request.type, other)
+                rest = without(full, _missing(full, rest, part) - needed(other), part)
+                gone = _missing(whole, convert(self.request, rest, other, version), root)
+                pruned = without(whole, gone & _with_parents(last), root)
+        return convert(self.request, pruned, version, self.manager.api_version)
+
+    def _compare(self, owners: Owners, old: Object | None, new: JSON) -> tuple[Owners, Conflicts]:
+        """Return what each owner keeps, and its paths that changed, judged in its own version."""
+        kept: Owners = {}
+        conflicts: Conflicts = []
+        for version in _versions(owners):
+            root = root_of(self.request.type, version)
+            before = {} if old is None else self._to(version, encode(old))
+            after = self._to(version, new if old is None else self._whole(new, old))
+            changed = frozenset(changed_paths(before, after, root))
+            lost = changed | _missing(before, after, root)
+            for who, paths in owners.items():
+                if who.api_version == version:
+                    kept[who] = paths - lost
+                    conflicts += [(who, path) for path in sorted(paths & changed)]
+        return kept, conflicts
+
+    def _by_version(self, owners: Owners) -> tuple[Owners, Owners]:
+        """Separate the owners whose paths are valid in the request's version from the others."""
+        others = {
+            who: paths
+            for who, paths in owners.items()
+            if who.api_version != self.manager.api_version
+            and needs_conversion(self.request, who.api_version)
+        }
+        return {who: paths for who, paths in owners.items() if who not in others}, others
+
+    def _to(self, version: str, document: JSON) -> JSON:
+        return convert(self.request, document, self.manager.api_version, version)
+
+    def _whole(self, writable: JSON, live: Object) -> JSON:
+        """Add the part of an object that the request's endpoint cannot change."""
+        known = self._writable(live)
+        return {**{k: v for k, v in encode(live).items() if k not in known}, **writable}
 
     def _writable(self, obj: Object) -> JSON:
         """Return the part of an object that the request's endpoint can change."""
@@ -164,18 +245,43 @@ def record_scaling(request: Request, old: Object, new: Object, now: datetime) ->
     # The built-in HPA controller names no manager, but a later apply must conflict with it.
     default = "kubectl" if request.agent == "user" else "kube-controller-manager"
     writer = FieldManager(replace(request, field_manager=request.field_manager or default), now)
-    if request.patch_type != "apply":
-        return writer.update(old, new)
-    scaling = writer.resource.scaling
-    config: Any = {}
-    if (replicas := value_at(request.body, "spec.replicas")) is not None:
-        config = nested(scaling.wanted if scaling else "spec.replicas", replicas)
-    entries, force = old.metadata.managed_fields, bool(request.force)
-    _, owners = apply(
-        encode(old), config, owners_of(entries), writer.manager, writer.root, force=force
-    )
+    who, resource = writer.manager, resource_of(request.type)
+    entries, versions = old.metadata.managed_fields, resource._versions
+    # Each version declares where the count is, so ownership needs no conversion webhook.
+    owners = {
+        other: paths
+        for other, paths in _as_one_applier(owners_of(entries), who).items()
+        if not versions or other.api_version in versions
+    }
+    counts = {other: _count_in(resource, other.api_version) for other in (*owners, who)}
+    in_scale = frozenset[Path]({("f:spec", "f:replicas")})
+    holders = {other: in_scale for other, paths in owners.items() if paths & counts[other]}
+    before, after = (_scale_document(obj, writer.resource) for obj in (old, new))
+    if request.patch_type == "apply":
+        config = {} if value_at(request.body, _REPLICAS) is None else after
+        _, holders = apply(before, config, holders, who, FieldType({}), force=writer.force)
+    else:
+        holders = owners_after_update(holders, who, before, after, FieldType({}))
+    for other, count in counts.items():
+        paths = owners.get(other, frozenset())
+        owners[other] = paths | count if holders.get(other) else paths - count
     entries = entries_of(owners, entries, writer.now)
     return replace(new, metadata=replace(new.metadata, managed_fields=entries))
+
+
+def _count_in(resource: Resource, api_version: str) -> frozenset[Path]:
+    """Return the path of the desired replica count, or nothing if the version has no scale."""
+    version = in_version(resource, api_version)
+    path = tuple(f"f:{name}" for name in _count_field(version).split("."))
+    return frozenset([path] if version.has_scale else [])
+
+
+def _count_field(resource: Resource) -> str:
+    return resource.scaling.wanted if resource.scaling else _REPLICAS
+
+
+def _scale_document(obj: Object, resource: Resource) -> Any:
+    return nested(_REPLICAS, value_at(obj, _count_field(resource)))
 
 
 def nested(path: str, value: Any) -> Any:
@@ -232,13 +338,41 @@ def apply(
     ]
     if conflicts and not force:
         raise _conflict(conflicts)
-    kept = frozenset[Path]().union(*others.values())
-    needed = {path[:depth] for path in applied | kept for depth in range(1, len(path) + 1)}
-    removed = frozenset(_with_its_struct(path, needed, root) for path in before - needed)
-    merged = _with_nulls(without(merged, removed, root), config)
+    needed = _with_parents(applied, *others.values())
+    merged = _with_nulls(_without_released(merged, before, needed, root), config)
     existing = frozenset(paths_in(merged, root))
     out = {other: (paths - differing) & existing for other, paths in others.items()}
     return merged, out | {who: applied}
+
+
+def _is_same_applier(owner: Manager, who: Manager) -> bool:
+    """Unlike an updater, an applier keeps its fields when it switches API versions."""
+    return who.operation == "Apply" and owner._replace(api_version=who.api_version) == who
+
+
+def _as_one_applier(owners: Owners, who: Manager) -> Owners:
+    return {who if _is_same_applier(other, who) else other: owners[other] for other in owners}
+
+
+def _versions(owners: Owners) -> list[str]:
+    return sorted({who.api_version for who in owners})
+
+
+def _with_parents(*sets: frozenset[Path]) -> set[Path]:
+    return {path[:depth] for paths in sets for path in paths for depth in range(1, len(path) + 1)}
+
+
+def _missing(old: JSON, new: JSON, root: FieldType) -> frozenset[Path]:
+    return frozenset(paths_in(old, root)).difference(paths_in(new, root))
+
+
+def _without_released(
+    merged: JSON, last: frozenset[Path], needed: set[Path], root: FieldType
+) -> JSON:
+    """Remove the fields of a manager's last apply that nobody needs anymore."""
+    released = frozenset(_with_its_struct(path, needed, root) for path in last - needed)
+    pruned: JSON = without(merged, released, root)
+    return pruned
 
 
 def _with_its_struct(path: Path, needed: set[Path], part: FieldType) -> Path:
@@ -313,7 +447,7 @@ def without(value: Any, gone: frozenset[Path], part: FieldType) -> Any:
     return list(out.values())
 
 
-def _conflict(conflicts: list[tuple[Manager, Path]]) -> Conflict:
+def _conflict(conflicts: Conflicts) -> Conflict:
     reason = "FieldManagerConflict"
     causes = tuple(
         Cause(reason=reason, message=f"conflict with {manager}", field=format_path(path))

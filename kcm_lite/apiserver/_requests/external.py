@@ -17,8 +17,12 @@ from kcm_lite.api.errors import Forbidden, Invalid, NotFound
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request, WatchEvent
 from kcm_lite.apiserver._plugins.chain import CREATE, PODS, WRITE, enable
-from kcm_lite.apiserver._requests.fieldvalidation import patch_error, validate_fields
-from kcm_lite.apiserver.registry import Plugin, Registry, invalid, key_of
+from kcm_lite.apiserver._requests.fieldvalidation import (
+    current_object,
+    patch_error,
+    validate_fields,
+)
+from kcm_lite.apiserver.registry import Plugin, Registry, invalid
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import Sink
 
@@ -51,8 +55,7 @@ def respond(server: APIServer, request: Request) -> Response:
 
 
 def _write(server: APIServer, request: Request) -> Response:
-    table = server.store.tables[request.type]
-    old = table.objects.get(key_of(request.namespace, request.name))
+    old = current_object(server.store.tables[request.type], request)
     try:
         result = server.handle(request)
     except Invalid as error:

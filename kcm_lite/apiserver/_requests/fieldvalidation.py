@@ -19,11 +19,20 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.validation.field import aggregate, invalid
+from kcm_lite.apiserver._requests.conversion import as_requested
 from kcm_lite.apiserver.patch import PATCHES, plain, well_formed
+from kcm_lite.apiserver.registry import key_of
+from kcm_lite.apiserver.store import Table
 
 GO_TYPES = {str: "string", bool: "bool", int: "int64", float: "float64", list: "slice"}
 CONVERTS = frozenset({"int64 string", "float64 string", "float64 int32", "float64 int64"})
 """Type conversions that Go allows but JSON does not."""
+
+
+def current_object(table: Table, request: Request) -> Object | None:
+    """Return the object that a write names, if any. A patch needs it in the request's version."""
+    old = table.objects.get(key_of(request.namespace, request.name))
+    return as_requested(request, old) if old is not None and request.verb == "patch" else old
 
 
 def validate_fields(request: Request, old: Object | None) -> list[str]:

@@ -174,7 +174,7 @@ class ApiHandler:
     def _conversion_warnings(self, call: Call) -> list[str]:
         """Announce what a request needs of a conversion webhook, but does not get."""
         converter = self.live.skipped.webhooks.converter(call.place.resource.type)
-        if converter is None or call.place.api_version == converter.storage_version:
+        if converter is None or call.place.api_version == converter.resource._storage_version:
             return []
         if converter.endpoint is None:
             return self.live.skipped.announce([converter.skipped()])

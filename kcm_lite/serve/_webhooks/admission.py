@@ -33,12 +33,12 @@ from kcm_lite.apiserver._plugins.matching import (
     selects,
     unless_conditions,
 )
+from kcm_lite.apiserver._requests.conversion import as_requested, to_version
 from kcm_lite.apiserver._requests.jsonpatch import JSONPatchError, edit_wire_form, json_patch
 from kcm_lite.apiserver._requests.strategies import kind_strategy
 from kcm_lite.apiserver.registry import in_namespace
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.serve._webhooks.client import CallError, Services, endpoint_of
-from kcm_lite.serve._webhooks.conversion import Converter
 from kcm_lite.serve._webhooks.exchange import Call, Progress, internal_error, review_version
 from kcm_lite.serve._webhooks.review import Verdict, admission_request
 
@@ -65,7 +65,6 @@ class Admission:
     server: APIServer
     services: Services
     request: Request
-    converter: Converter | None
     exchange: Progress | None
     report: Callable[[str], None]
     log: Callable[[str], None]
@@ -144,8 +143,8 @@ class Admission:
             self._skip(f"{description}{cause}{unless_conditions(webhook)}")
             return None
         request = admission_request(write, version, self.exchange.dry_run)
-        request["object"] = new and self._document(new, version, operation)
-        request["oldObject"] = old and self._document(old, version, operation)
+        request["object"] = new and self._document(new, version)
+        request["oldObject"] = old and self._document(old, version)
         if not self._conditions_hold(description, webhook, write, request):
             return None
         # If the stored object changes while the request waits, the webhook is called again.
@@ -198,14 +197,12 @@ class Admission:
         self.log(problem)
         return []
 
-    def _document(self, obj: Object, version: str, operation: str) -> dict[str, Any]:
+    def _document(self, obj: Object, version: str) -> dict[str, Any]:
         """Return an object as a webhook for an API version receives it."""
         if type(obj) is not self.request.type:
             return wire_form(obj)
-        if self.converter and self.exchange:
-            requested = self.converter.version_for(self.request)
-            source = obj if operation == "DELETE" else marked(obj, requested)
-            obj = self.converter.convert(self.exchange, [source], version)[0]
+        if self.request._convert:
+            obj = marked(to_version(self.request, obj, version), obj.API_VERSION)
         return from_storage_version(resource_of(obj), version, wire_form(obj))
 
     def _patched(self, invocation: _Invocation, obj: Object | None, patch: list[JSON]) -> Object:
@@ -215,14 +212,14 @@ class Admission:
             what = "attempted to modify the object, which is not supported for this operation"
             raise internal_error(f"admission webhook {name} {what}")
         resource, version = resource_of(self.request.type), invocation.api_version
-        sent = self._document(obj, version, "UPDATE")
+        sent = self._document(obj, version)
         try:
             if not isinstance(document := json_patch(sent, patch), Mapping):
                 raise JSONPatchError("the patched document is not an object")
             if type(obj) is not resource.type:
                 return decode(document, type(obj))
             before, after = (to_storage_version(resource, version, x) for x in (sent, document))
-            if not self.converter:  # an older version may lack some fields of an unchanged part
+            if not self.request._convert:  # an older version may lack fields of an unchanged part
                 after = edit_wire_form(obj, lambda wire: _keep_unchanged(wire, before, after))
             new = read_object(after, type(obj), "Ignore", version)[0]
             crd = definition_of(type(obj), self.server.kinds.own)
@@ -230,9 +227,8 @@ class Admission:
                 new = decode(pruned(after, crd.schema), type(obj), keep=True)
         except (JSONPatchError, BadRequest) as error:
             raise internal_error(str(error)) from None
-        if self.converter and self.exchange:
-            target = self.converter.version_for(self.request)
-            new = self.converter.convert(self.exchange, [marked(new, version)], target)[0]
+        if self.request._convert:
+            new = as_requested(self.request, marked(new, version))
         new = in_namespace(resource, obj.metadata.namespace, new)
         # These were checked before admission, so a webhook must not change them.
         kept = {field: getattr(obj.metadata, field) for field in _SYSTEM_FIELDS}

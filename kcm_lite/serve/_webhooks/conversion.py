@@ -1,37 +1,25 @@
-"""Convert custom resources between API versions with the webhook of their CRD.
+"""Call the conversion webhook of a CRD. The API server decides what to convert, and when.
 
-All versions of a kind share one class, so a stored object that is not in the class's version has
-``apiVersion`` among its fields. The rest of the server sees objects without that mark, in the
-version of the request. See: k8s.io/apiextensions-apiserver ``pkg/apiserver/conversion``.
+See: k8s.io/apiextensions-apiserver ``pkg/apiserver/conversion``.
 """
 
 from __future__ import annotations
 
-import copy
-from collections import ChainMap, deque
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple
 
 import msgspec
 
 from kcm_lite.api._codec.serial import DecodeError, decode, encode
-from kcm_lite.api._custom.definition import storage_name
-from kcm_lite.api._custom.schemas import pruned
-from kcm_lite.api._custom.versions import as_stored, in_version, marked, version_of
-from kcm_lite.api._objects.equality import json_equal
-from kcm_lite.api.core import ResourceQuota
+from kcm_lite.api._custom.versions import marked, version_of
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.golang import quote
-from kcm_lite.api.meta import Object, OpenObject, object_key, replace
-from kcm_lite.api.request import Request
+from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.scheme import BY_TYPE, Resource
 from kcm_lite.api.validation.field import aggregate
 from kcm_lite.api.validation.meta import validate_annotations, validate_labels
-from kcm_lite.apiserver.admission import quotas
 from kcm_lite.apiserver.extensions import DEFINITIONS
-from kcm_lite.apiserver.registry import Registry, key_of, record
-from kcm_lite.apiserver.server import serve
-from kcm_lite.apiserver.store import Store, Table, commit
+from kcm_lite.apiserver.store import Store
 from kcm_lite.serve._webhooks.client import CallError, Endpoint, Services, endpoint_of
 from kcm_lite.serve._webhooks.exchange import Call, Exchange, Response, review_version
 
@@ -54,26 +42,23 @@ class Converter(NamedTuple):
     resource: Resource
     endpoint: Endpoint | None
     review_version: str
-    storage_version: str
 
     def skipped(self) -> str:
         """Return the message that the webhook was not called."""
         name = quote(self.resource.group_resource)
         return f"kcm-lite did not call the conversion webhook of the CRD {name}"
 
-    def version_for(self, request: Request) -> str:
-        """Return the API version in which a request sees objects."""
-        return request.api_version or self.storage_version
-
-    def convert(self, exchange: Exchange, objects: Sequence[Object], target: str) -> list[Object]:
-        """Return marked objects in another version, without marks.
+    def convert(
+        self, exchange: Exchange | None, objects: Sequence[Object], target: str
+    ) -> list[Object]:
+        """Convert `marked` objects. They keep their versions if the webhook cannot be called.
 
         Raises:
             StatusError: The webhook failed.
         """
-        converted = [marked(obj, obj.API_VERSION) for obj in objects]
+        converted = list(objects)
         positions = [i for i, obj in enumerate(objects) if version_of(obj) != target]
-        if not positions or self.endpoint is None:
+        if not positions or self.endpoint is None or exchange is None:
             return converted
         documents = [encode(objects[i]) for i in positions]
         request = {"desiredAPIVersion": target, "objects": documents}
@@ -103,8 +88,7 @@ class Converter(NamedTuple):
         for field, expected in (("apiVersion", target), ("kind", original.KIND)):
             if (received := document.get(field)) != expected:
                 raise CallError(f"invalid {field} (expected {expected}, received {received})")
-        fields = pruned(document, in_version(self.resource, target).schema)
-        obj = decode({**fields, "apiVersion": original.API_VERSION}, type(original))
+        obj = decode({**document, "apiVersion": original.API_VERSION}, type(original))
         before, after = original.metadata, obj.metadata
         for field in ("name", "namespace", "UID"):
             if (old := getattr(before, field.lower())) != (new := getattr(after, field.lower())):
@@ -113,12 +97,12 @@ class Converter(NamedTuple):
         if causes := causes + validate_annotations(after.annotations, "metadata.annotations"):
             raise CallError(aggregate(causes))
         metadata = replace(before, labels=after.labels, annotations=after.annotations)
-        return replace(obj, metadata=metadata)
+        return marked(replace(obj, metadata=metadata), target)
 
 
 def _without_timestamps(document: dict[str, Any]) -> dict[str, Any]:
-    metadata = {**document.get("metadata", {}), "creationTimestamp": None, "managedFields": None}
-    return {**document, "metadata": metadata}
+    times = dict.fromkeys(("creationTimestamp", "deletionTimestamp", "managedFields"))
+    return {**document, "metadata": document.get("metadata", {}) | times}
 
 
 def converter_of(store: Store, services: Services, kind: type[Object]) -> Converter | None:
@@ -133,68 +117,4 @@ def converter_of(store: Store, services: Services, kind: type[Object]) -> Conver
         store.tables[kind].resource,
         endpoint_of(conversion["webhook"]["clientConfig"], services),
         review_version(conversion["webhook"]["conversionReviewVersions"]),
-        f"{resource.group}/{storage_name(spec)[0]}",
     )
-
-
-def serve_converted(
-    reg: Registry, converter: Converter, exchange: Exchange | None, request: Request
-) -> Any:
-    """Handle a create, update, patch or scale request in its version, and store the result.
-
-    The request runs on a copy of the table that has the object in that version. Without an
-    exchange, a new object is stored as it is, and is converted when a client reads it.
-    """
-    resource, table = converter.resource, reg.store.tables[request.type]
-    version, key = converter.version_for(request), key_of(request.namespace, request.name)
-    scratch = _scratch(reg, table)
-    copied = scratch.store.tables[request.type]
-    if (old := table.objects.get(key) if request.verb != "create" else None) is not None:
-        seen = converter.convert(exchange, [old], version)[0] if exchange else old
-        copied.objects[key] = marked(seen, old.API_VERSION)
-    result = serve(scratch, replace(request, dry_run=False))
-    if request.verb == "get":
-        return result
-    new = copied.objects.get(key) if old else result
-    if new is None:  # its last finalizer was removed
-        result = marked(result, version)
-    else:
-        if exchange:
-            new = converter.convert(exchange, [marked(new, version)], converter.storage_version)[0]
-        new = as_stored(resource, marked(new, converter.storage_version if exchange else version))
-        new = _with_resource_version(new, old.metadata.resource_version if old else "")
-    if not request.dry_run:
-        new = _store(reg, table, request, old, new)
-    if new is not None and request.subresource == "scale":
-        return _with_resource_version(result, new.metadata.resource_version)
-    return new or result
-
-
-def _scratch(reg: Registry, table: Table) -> Registry:
-    """Return a registry in which a write changes neither its table nor a quota."""
-    copies = {
-        source.resource.type: Table(
-            replace(source.resource, _versions={}), deque(maxlen=1), dict(source.objects)
-        )
-        for source in (table, reg.store.tables[ResourceQuota])
-    }
-    scratch = copy.copy(reg)
-    scratch.store = Store(cast(Any, ChainMap(copies, reg.store.tables)), reg.store.revision)
-    scratch.trace = None
-    return scratch
-
-
-def _store(
-    reg: Registry, table: Table, request: Request, old: Object | None, new: Object | None
-) -> Object | None:
-    obj = new or old
-    assert obj is not None
-    if old is None:
-        quotas(reg, request, obj, None)
-    stored = old if json_equal(new, old) else commit(reg.store, table, object_key(obj), old, new)
-    record(reg, request, obj.metadata.name, old, new and stored)
-    return new and stored
-
-
-def _with_resource_version(obj: Object, version: str) -> Object:
-    return replace(obj, metadata=replace(obj.metadata, resource_version=version))

@@ -15,14 +15,22 @@ from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, obj
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._plugins.chain import WRITE, enable
 from kcm_lite.apiserver._plugins.matching import PHASES, TYPES
-from kcm_lite.apiserver.deletion import begin, check_preconditions
+from kcm_lite.apiserver._requests.conversion import (
+    all_as_requested,
+    as_requested,
+    requested_version,
+    to_storage,
+)
+from kcm_lite.apiserver._requests.strategies import kind_strategy
+from kcm_lite.apiserver.deletion import begin, check_options, check_preconditions
 from kcm_lite.apiserver.extensions import AGENT, DEFINITIONS
 from kcm_lite.apiserver.registry import Plugin, Registry, chain, key_of
 from kcm_lite.apiserver.server import APIServer, route
+from kcm_lite.apiserver.store import listing
 from kcm_lite.apiserver.subresources import scale_of, with_replicas
 from kcm_lite.serve._webhooks.admission import Admission
 from kcm_lite.serve._webhooks.client import Services, WebhookClient
-from kcm_lite.serve._webhooks.conversion import converter_of, serve_converted
+from kcm_lite.serve._webhooks.conversion import converter_of
 from kcm_lite.serve._webhooks.exchange import Exchange, Progress, Suspended
 from kcm_lite.sim.faults.wire import Answer
 
@@ -97,7 +105,7 @@ class Webhooks:
         def attempt(request: Request) -> Any:
             self._progress = progress
             try:
-                return handler(request)
+                return handler(self._converting(request, progress))
             finally:
                 self._progress = None
 
@@ -109,26 +117,30 @@ class Webhooks:
         """Convert stored objects for a response, if their kind has a conversion webhook."""
         if (converter := self.converter(kind)) is None:
             return objects
-        exchange = Exchange(self.client)
+        call = partial(converter.convert, Exchange(self.client))
+        request = Request(verb="list", type=kind, api_version=api_version, _convert=call)
         try:
-            return converter.convert(exchange, objects, api_version)
+            return all_as_requested(request, objects)
         except Suspended as suspended:
             await suspended.send()
-        return converter.convert(exchange, objects, api_version)
+        return all_as_requested(request, objects)
+
+    def _converting(self, request: Request, progress: Progress | None) -> Request:
+        """Give a request the conversion webhook of its kind, if there is one to call."""
+        converter = self.converter(request.type)
+        if converter is None or converter.endpoint is None:
+            return request
+        return replace(request, _convert=partial(converter.convert, progress))
 
     def _handle(self, request: Request) -> Any:
         progress, outer = self._progress, self._admission
         if outer is None and progress is None and not self.may_apply(request):
             return self._next(request)
-        reg, converter = self._server.registry, self.converter(request.type)
-        if converter and not converter.endpoint:
-            converter = None
+        reg, request = self._server.registry, self._converting(request, progress)
         namespace = reg.store.tables[Namespace].objects.get(request.namespace or request.name)
         is_cleanup = namespace and namespace.metadata.uid in self.finished_namespaces
         report = (lambda message: None) if is_cleanup else self._report
-        admission = Admission(
-            self._server, self._services, request, converter, progress, report, self._log
-        )
+        admission = Admission(self._server, self._services, request, progress, report, self._log)
         # A watcher's nested request cannot wait, because the outer one has been stored.
         self._progress, self._admission, rng = None, admission, reg.rng
         if progress and request.verb != "deletecollection":
@@ -140,7 +152,7 @@ class Webhooks:
 
     def _serve(self, admission: Admission) -> Any:
         """Admit the requests that admission plugins do not see, and handle the request."""
-        request, converter, progress = admission.request, admission.converter, admission.exchange
+        request = admission.request
         route(request.type, request.verb, request.subresource)
         if request.verb == "deletecollection":
             return self._delete_collection(admission)
@@ -154,15 +166,19 @@ class Webhooks:
             request = replace(request, body=admission.admit(request.body, None))
         elif request.subresource == "eviction":
             request = replace(request, options=_admit_eviction(admission))
-        elif converter and request.verb != "delete" and self.may_apply(request):
-            if progress is None and old and version_of(old) != converter.version_for(request):
-                self._report(converter.skipped())
-            return serve_converted(self._server.registry, converter, progress, request)
+        elif request._convert and admission.exchange is None and old is not None:
+            self._report_unconverted(request, old)
         return self._next(request)
+
+    def _report_unconverted(self, request: Request, old: Object) -> None:
+        converter = self.converter(request.type)
+        if converter and self.may_apply(request) and version_of(old) != requested_version(request):
+            self._report(converter.skipped())
 
     def _admit_delete(self, admission: Admission, old: Object) -> None:
         request = admission.request
-        options = request.options or DeleteOptions()
+        check_options(options := request.options or DeleteOptions())
+        old = as_requested(request, old)
         if request.type is not Namespace:
             check_preconditions(old, options.preconditions)
         _, _, is_pending = begin(self._server.registry, STRATEGIES[request.type], old, options)
@@ -174,6 +190,8 @@ class Webhooks:
         request, table = admission.request, self._server.store.tables[admission.request.type]
         deletions = admission.exchange.deletions if admission.exchange else {}
         if request.dry_run not in deletions:
+            if request._convert:  # upstream reads every object before it applies the selectors
+                all_as_requested(request, listing(table, request.namespace))
             listed = self._next(replace(request, verb="list")).items
             if not listed:
                 return tuple(self._next(request))
@@ -212,6 +230,9 @@ class Webhooks:
         if request.subresource == "scale":
             new, old = (scale_of(obj, request.api_version) for obj in (new, old))
         self._admission.validate(new, old)
+        if old is None and request._convert:
+            # Wait for the conversion now, because a quota would be charged for every attempt.
+            to_storage(request, kind_strategy(request).default(new))
 
 
 def _admit_eviction(admission: Admission) -> DeleteOptions:
