@@ -65,6 +65,7 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     resource_version: str = ""
     resource_version_match: str = ""
     api_version: str = ""
+    _manifest: Any = None  # what the client sent, if ``body`` was decoded or merged from it
     # Calls the conversion webhook of the kind's CRD. `serve` sets it if there is one.
     _convert: Callable[[Sequence[Object], str], Sequence[Object]] | None = None
 

@@ -237,7 +237,7 @@ def _server_side_apply(reg: Registry, table: Table, request: Request) -> Object:
     new = in_namespace(table.resource, request.namespace, new)
     check_name(new, request.name, request.namespace)
     reject_nulls(request, new)
-    request = replace(request, field_manager="")  # ownership is already recorded
+    request = replace(request, field_manager="", _manifest=request.body)  # ownership is recorded
     if old is not None:
         return write(reg, table, replace(request, verb="update", body=new), old, new)
     new = replace(new, metadata=replace(new.metadata, resource_version=""))

@@ -395,7 +395,7 @@ def before_update(
         return strategy.default(replace(new, status=old.status)), ()
     of_status = request.subresource in ("status", "approval")
     admit, check = chain(reg, "update", request.type, request.subresource if of_status else "")
-    if not of_status:
+    if not of_status or BY_TYPE[request.type].schema:  # a CRD also prunes and defaults the status
         new = strategy.default(new)
     if request.field_manager and not request.subresource:
         new = FieldManager(request, reg.clock.timestamp()).update(old, new)

@@ -10,7 +10,9 @@ import pytest
 
 from kcm_lite.testing.served import served
 from tests.parity.client import Client, Pair
-from tests.support.manifests import manifest
+from tests.support.manifests import manifest, secret
+from tests.support.serve import collection_of
+from tests.support.webhooks import configuration, deny, rule, webhook_server
 
 NUMBERS = itertools.count()
 
@@ -43,3 +45,31 @@ def api(request, namespace):
 @pytest.fixture
 def both(control_plane, simulated_server, namespace):
     return Pair(prepared(simulated_server, namespace), prepared(control_plane, namespace))
+
+
+@pytest.fixture
+def hooks():
+    with webhook_server() as server:
+        yield server
+
+
+@pytest.fixture
+def install(api, hooks, namespace):
+    """Register webhooks for the test's namespace, and wait until the server calls them."""
+    paths = []
+
+    def create(phase, *entries, suffix=""):
+        name = f"{namespace}-{phase.lower()}{suffix}"
+        selector = {"objectSelector": {"matchLabels": {"probe": name}}}
+        probe = hooks.hook("probe", lambda _: deny(), rule("secrets"), **selector)
+        scope = {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}}}
+        entries = [scope | entry for entry in (probe, *entries)]
+        paths.append(api.create(configuration(name, phase, *entries)))
+        body = secret() | {"metadata": {"name": "probe", "labels": {"probe": name}}}
+        url = f"{collection_of(body, namespace)}?dryRun=All"
+        api.wait_for("/version", lambda _: api.request("POST", url, body).status == 400)
+        hooks.calls.clear()
+
+    yield create
+    for path in paths:
+        api.request("DELETE", path)

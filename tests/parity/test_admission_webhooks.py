@@ -7,13 +7,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.support.manifests import config_map, manifest, secret
+from tests.support.manifests import config_map, manifest
 from tests.support.serve import MERGE, collection_of
 from tests.support.webhooks import (
     Raw,
     add,
     allow,
-    configuration,
     converted_crd,
     deny,
     patch,
@@ -31,36 +30,8 @@ POD_SPEC = {"containers": [{"name": "a", "image": "a"}]}
 
 
 @pytest.fixture
-def hooks():
-    with webhook_server() as server:
-        yield server
-
-
-@pytest.fixture
 def maps(namespace):
     return collection_of(config_map(), namespace)
-
-
-@pytest.fixture
-def install(api, hooks, namespace):
-    """Register webhooks for the test's namespace, and wait until the server calls them."""
-    paths = []
-
-    def create(phase, *entries, suffix=""):
-        name = f"{namespace}-{phase.lower()}{suffix}"
-        selector = {"objectSelector": {"matchLabels": {"probe": name}}}
-        probe = hooks.hook("probe", lambda _: deny(), rule("secrets"), **selector)
-        scope = {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}}}
-        entries = [scope | entry for entry in (probe, *entries)]
-        paths.append(api.create(configuration(name, phase, *entries)))
-        body = secret() | {"metadata": {"name": "probe", "labels": {"probe": name}}}
-        url = f"{collection_of(body, namespace)}?dryRun=All"
-        api.wait_for("/version", lambda _: api.request("POST", url, body).status == 400)
-        hooks.calls.clear()
-
-    yield create
-    for path in paths:
-        api.request("DELETE", path)
 
 
 def append(letter):

@@ -43,6 +43,7 @@ ORDER = (
     "CertificateSigning",
     "MutatingAdmissionPolicy",
     "MutatingAdmissionWebhook",
+    "CRDValidation",  # not a plugin upstream, which validates between the two phases
     "ValidatingAdmissionPolicy",
     "ValidatingAdmissionWebhook",
     # These need the object as the mutating plugins left it, or exist only in kcm-lite.

@@ -9,21 +9,20 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.serial import decode
+from kcm_lite.api._codec.serial import convert, decode
 from kcm_lite.api._codec.wire import read_object, wire_form
-from kcm_lite.api._custom.schemas import pruned
 from kcm_lite.api._custom.versions import marked
 from kcm_lite.api._kinds.conversion import from_storage_version, to_storage_version
 from kcm_lite.api._kinds.notices import skip, warn
 from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.errors import BadRequest, StatusError
 from kcm_lite.api.golang import aggregate, quote
-from kcm_lite.api.meta import Object, OpenObject, replace
+from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver._auth.users import UserRequest
 from kcm_lite.apiserver._plugins.chain import forbidden
-from kcm_lite.apiserver._plugins.crdschema import definition_of
+from kcm_lite.apiserver._plugins.crdschema import as_document, crd_of
 from kcm_lite.apiserver._plugins.matching import (
     JSON,
     Write,
@@ -212,7 +211,7 @@ class Admission:
             what = "attempted to modify the object, which is not supported for this operation"
             raise internal_error(f"admission webhook {name} {what}")
         resource, version = resource_of(self.request.type), invocation.api_version
-        sent = self._document(obj, version)
+        crd, sent = crd_of(self.server, obj), invocation.call.request["object"]
         try:
             if not isinstance(document := json_patch(sent, patch), Mapping):
                 raise JSONPatchError("the patched document is not an object")
@@ -221,10 +220,10 @@ class Admission:
             before, after = (to_storage_version(resource, version, x) for x in (sent, document))
             if not self.request._convert:  # an older version may lack fields of an unchanged part
                 after = edit_wire_form(obj, lambda wire: _keep_unchanged(wire, before, after))
-            new = read_object(after, type(obj), "Ignore", version)[0]
-            crd = definition_of(type(obj), self.server.kinds.own)
-            if crd and not isinstance(obj, OpenObject):  # a registered class may lack some fields
-                new = decode(pruned(after, crd.schema), type(obj), keep=True)
+            if crd:  # a registered class, which is decoded after validation
+                new = convert(after, crd.type)
+            else:
+                new = read_object(after, type(obj), "Ignore", version)[0]
         except (JSONPatchError, BadRequest) as error:
             raise internal_error(str(error)) from None
         if self.request._convert:
@@ -233,6 +232,8 @@ class Admission:
         # These were checked before admission, so a webhook must not change them.
         kept = {field: getattr(obj.metadata, field) for field in _SYSTEM_FIELDS}
         new = replace(new, metadata=replace(new.metadata, **kept))
+        if crd:
+            return as_document(type(obj), crd, new)
         defaulted: Object = kind_strategy(self.request).default(new)
         return defaulted
 

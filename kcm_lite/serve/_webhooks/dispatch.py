@@ -219,7 +219,8 @@ class Webhooks:
             part = request.subresource if request.subresource in _WITH_PLUGINS else ""
             plugins = chain(reg, "update" if old else "create", request.type, part)[0]
             earlier = plugins[: plugins.index(self._admit)]
-            return reduce(lambda obj, plugin: plugin(reg, request, obj, old), earlier, obj)
+            again = replace(request, patch_type="")  # applying it again would undo the webhooks
+            return reduce(lambda obj, plugin: plugin(reg, again, obj, old), earlier, obj)
 
         mutated: Object = admission.mutate(new, old, readmit)
         return mutated
