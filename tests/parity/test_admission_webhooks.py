@@ -23,6 +23,7 @@ from tests.support.webhooks import (
 
 MAPS = rule("configmaps")
 APPLY = {"Content-Type": "application/apply-patch+yaml"}
+JSON_PATCH = {"Content-Type": "application/json-patch+json"}
 PHASES = pytest.mark.parametrize("phase", ["Mutating", "Validating"])
 DENIED = 'admission webhook "a.example.com" denied the request'
 FAILED = 'Internal error occurred: failed calling webhook "a.example.com": '
@@ -435,3 +436,45 @@ def test_waiting_requests_block_nothing_and_share_no_address_or_quota(
     items = api.request("GET", services).json()["items"]
     assert len({item["spec"]["clusterIP"] for item in items}) == 3
     assert api.request("GET", quota).json()["status"]["used"] == {"services": "3"}
+
+
+def test_a_submitted_list_stays_empty_until_it_is_stored(api, hooks, install, namespace):
+    read = {"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}
+    first, last = [], []
+    kinds = rule("roles endpointslices limitranges", "CREATE UPDATE", "*")
+    install(
+        "Mutating",
+        hooks.hook("a", lambda _: patch(*first), kinds),
+        hooks.hook("b", lambda _: patch(*last), kinds),
+    )
+    install("Validating", hooks.hook("c", allow, kinds))
+
+    def role(name, **fields):
+        return manifest("rbac.authorization.k8s.io/v1", "Role", name, **fields)
+
+    def create(obj):
+        return api.request("POST", collection_of(obj, namespace), obj)
+
+    roles = collection_of(role("a"), namespace)
+    assert create(role("empty", rules=[])).json()["rules"] is None
+    assert hooks.requests("c")[-1]["object"]["rules"] == []
+    last[:] = [add("/rules/-", read)]
+    for method, rest, body, headers in [
+        ("POST", "", role("a", rules=[]), None),
+        ("PUT", "/a", role("a", rules=[]), None),
+        ("PATCH", "/a", {"rules": []}, MERGE),
+        ("PATCH", "/a", [{"op": "remove", "path": "/rules/0"}], JSON_PATCH),
+        ("PATCH", "/b?fieldManager=me", role("b", rules=[]), APPLY),
+    ]:
+        assert api.request(method, roles + rest, body, headers).json()["rules"] == [read], body
+    assert create(role("omitted")).status == 500
+    assert api.request("PATCH", f"{roles}/empty", {}, MERGE).status == 500
+    assert api.request("PATCH", f"{roles}/empty", last, JSON_PATCH).status == 422
+    first[:] = [add("/rules", [])]
+    assert create(role("added")).json()["rules"] == [read]
+
+    first[:], last[:] = [], [add("/ports/-", {"port": 80})]
+    endpoints = manifest("discovery.k8s.io/v1", "EndpointSlice", addressType="IPv4", ports=[])
+    assert create(endpoints).json()["ports"][0]["port"] == 80
+    last[:] = [add("/spec/limits/-", {"type": "Pod"})]
+    assert create(manifest("v1", "LimitRange", spec={"limits": []})).status == 201

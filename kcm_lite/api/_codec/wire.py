@@ -45,6 +45,16 @@ def wire_form(obj: Object) -> dict[str, Any]:
     return {"kind": obj.KIND, "apiVersion": obj.API_VERSION, **found}
 
 
+def with_empty_lists(document: Any, submitted: Any) -> Any:
+    """Restore the empty lists of a submitted object where its `wire_form` has null."""
+    if isinstance(document, Mapping) and isinstance(submitted, Mapping):
+        return {key: with_empty_lists(item, submitted.get(key)) for key, item in document.items()}
+    if isinstance(document, list) and isinstance(submitted, list):
+        both = zip(document, submitted, strict=False)  # admission plugins can append items
+        return [*(with_empty_lists(*pair) for pair in both), *document[len(submitted) :]]
+    return [] if document is None and submitted == [] else document
+
+
 def check_type_meta(raw: Any, kind: type[Object], api_version: str) -> None:
     """Check that a custom resource names its kind, and the API version that is in the URL.
 

@@ -77,7 +77,7 @@ def unknown_fields_in_patch(
     schema = in_version(resource_of(old), api_version).schema
     if how != "json" and not field_errors({**plain(body), **head}, schema)[1]:
         return []  # the common case, which avoids encoding the whole object
-    if (result := _preview(old, how, body)) is None:
+    if (result := preview(old, how, body)) is None:
         return []
     unknown = field_errors({**result, **head}, schema)[1]
     if schema:  # the stored object can have fields that only another version declares
@@ -88,7 +88,7 @@ def unknown_fields_in_patch(
     return unknown
 
 
-def _preview(old: Object, patch_type: str, body: Any) -> Mapping[str, Any] | None:
+def preview(old: Object, patch_type: str, body: Any) -> Mapping[str, Any] | None:
     """Return the result of a patch, or None if it has none; the server then reports why."""
     try:
         result = PATCHES[patch_type](wire_form(old), body, type_of(old.API_VERSION, old.KIND))
@@ -100,7 +100,7 @@ def _preview(old: Object, patch_type: str, body: Any) -> Mapping[str, Any] | Non
 def patch_error(old: Object, how: str, body: Any, refusal: Invalid) -> Invalid:
     """Return upstream's error for a patch whose result cannot be decoded."""
     undecodable = [cause.field for cause in refusal.causes] == ["patch"]
-    if not undecodable or (result := _preview(old, how, body)) is None:
+    if not undecodable or (result := preview(old, how, body)) is None:
         return refusal
     try:
         decode(result, type(old))

@@ -191,7 +191,7 @@ def _parse_object(request: Request, call: Call, served: Kinds) -> tuple[Request,
         raise MethodNotSupported(NOT_ALLOWED)
     if not isinstance(obj, OpenObject) and definition_of(kind, served.own):
         obj = as_written(obj, raw)  # a registered class may lack fields of its CRD
-    return replace(request, body=obj, field_validation=""), warnings
+    return replace(request, body=obj, field_validation="", _manifest=raw), warnings
 
 
 def _duplicates(request: Request, call: Call) -> list[str]:

@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.serial import convert, decode
-from kcm_lite.api._codec.wire import read_object, wire_form
+from kcm_lite.api._codec.serial import convert, decode, encode
+from kcm_lite.api._codec.wire import read_object, wire_form, with_empty_lists
 from kcm_lite.api._custom.versions import marked
 from kcm_lite.api._kinds.conversion import from_storage_version, to_storage_version
 from kcm_lite.api._kinds.notices import skip, warn
@@ -33,6 +33,7 @@ from kcm_lite.apiserver._plugins.matching import (
     unless_conditions,
 )
 from kcm_lite.apiserver._requests.conversion import as_requested, to_version
+from kcm_lite.apiserver._requests.fieldvalidation import preview
 from kcm_lite.apiserver._requests.jsonpatch import JSONPatchError, edit_wire_form, json_patch
 from kcm_lite.apiserver._requests.strategies import kind_strategy
 from kcm_lite.apiserver.registry import in_namespace
@@ -50,7 +51,7 @@ class _Invocation(NamedTuple):
     call: Call
 
 
-@dataclass(frozen=True)
+@dataclass
 class Admission:
     """The webhook admission of one request. ``new`` is None for a delete, ``old`` for a create.
 
@@ -59,6 +60,7 @@ class Admission:
         exchange: The answers so far, or None if the request cannot wait for webhooks.
         report: Logs a webhook that is not called.
         log: Logs a failed call that the failure policy ignores.
+        submitted: The new object as the client or the last webhook wrote it, once that is known.
     """
 
     server: APIServer
@@ -67,6 +69,7 @@ class Admission:
     exchange: Progress | None
     report: Callable[[str], None]
     log: Callable[[str], None]
+    submitted: Any = None
 
     def mutate(
         self, new: Any, old: Object | None, readmit: Callable[[Any], Object] | None = None
@@ -142,7 +145,7 @@ class Admission:
             self._skip(f"{description}{cause}{unless_conditions(webhook)}")
             return None
         request = admission_request(write, version, self.exchange.dry_run)
-        request["object"] = new and self._document(new, version)
+        request["object"] = new and self._new_document(new, old, version)
         request["oldObject"] = old and self._document(old, version)
         if not self._conditions_hold(description, webhook, write, request):
             return None
@@ -204,6 +207,19 @@ class Admission:
             obj = marked(to_version(self.request, obj, version), obj.API_VERSION)
         return from_storage_version(resource_of(obj), version, wire_form(obj))
 
+    def _new_document(self, new: Object, old: Object | None, version: str) -> JSON:
+        """Return the new object, which keeps its empty lists until it is stored."""
+        request = self.request
+        if self.submitted is None:
+            if request.patch_type == "apply":
+                self.submitted = request.body
+            elif request.patch_type and old is not None:
+                self.submitted = preview(old, request.patch_type, request.body)
+            else:
+                self.submitted = request._manifest or encode(new)
+        document: JSON = with_empty_lists(self._document(new, version), self.submitted)
+        return document
+
     def _patched(self, invocation: _Invocation, obj: Object | None, patch: list[JSON]) -> Object:
         """Apply a webhook's patch, and set the defaults of any fields that it added."""
         if obj is None:
@@ -215,6 +231,7 @@ class Admission:
         try:
             if not isinstance(document := json_patch(sent, patch), Mapping):
                 raise JSONPatchError("the patched document is not an object")
+            self.submitted = document
             if type(obj) is not resource.type:
                 return decode(document, type(obj))
             before, after = (to_storage_version(resource, version, x) for x in (sent, document))
