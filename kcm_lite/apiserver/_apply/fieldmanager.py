@@ -210,16 +210,19 @@ class FieldManager:
 
     def _whole(self, writable: JSON, live: Object) -> JSON:
         """Add the part of an object that the request's endpoint cannot change."""
-        known = self._writable(live)
-        return {**{k: v for k, v in encode(live).items() if k not in known}, **writable}
+        wire = encode(live)
+        known = self._writable_part(wire)
+        return {**{k: v for k, v in wire.items() if k not in known}, **writable}
 
     def _writable(self, obj: Object) -> JSON:
         """Return the part of an object that the request's endpoint can change."""
-        wire = encode(obj)
+        return self._writable_part(encode(obj))
+
+    def _writable_part(self, wire: JSON) -> JSON:
         if self.request.subresource not in _WRITE_SPEC:
             return {k: wire[k] for k in ("apiVersion", "kind", "metadata", "status") if k in wire}
         if self.resource.has_status:
-            wire.pop("status", None)
+            return {k: v for k, v in wire.items() if k != "status"}
         return wire
 
     def _with_unwritable(self, owners: Owners, before: Owners) -> Owners:
