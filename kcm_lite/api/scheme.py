@@ -109,8 +109,8 @@ class Resource(msgspec.Struct, frozen=True):
     _served: tuple[APIResource, ...] | None = None  # the versions that a CRD serves
     _versions: Mapping[str, Resource] = {}  # the schema and rules of each, by API version
     _conversion_webhook: bool = False  # whether a webhook should convert between them
-    _storage_version: str = ""  # of a CRD; its class keeps the first one
     _list_kind: str = ""  # from a CRD's names
+    _storage_version: str = ""  # of a CRD; its class keeps the first one
 
     @property
     def kind(self) -> str:
