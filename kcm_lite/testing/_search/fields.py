@@ -27,7 +27,8 @@ _ALWAYS_IGNORED = (
     "status.conditions[*].message",
     "spec.ports[*].nodePort",
     f"metadata.annotations.{LAST_APPLIED}",
-    # The Deployment controller renumbers a ReplicaSet that it created with a stale cache.
+    # Upstream's controllers set these differently after a stale cache.
+    "metadata.annotations.endpoints.kubernetes.io/last-change-trigger-time",
     f"metadata.annotations.{REVISION_HISTORY}",
 )
 _COMPARED_METADATA = ("labels", "annotations", "ownerReferences", "deletionTimestamp")
