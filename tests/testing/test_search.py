@@ -236,6 +236,20 @@ def test_a_finding_never_shows_the_value_of_a_secret():
     assert "after step 2:\n  AssertionError: cannot log in with <redacted>" in text
 
 
+def test_many_differences_do_not_hide_an_object():
+    async def sync(loop, service):
+        crashed = "done" in service.metadata.annotations and not await listed(loop)
+        await update(loop, service, annotations={"done": "yes"})
+        await create(loop, dict.fromkeys("abcdefghi" * crashed, "yes"), name="a")
+        for name in "" if crashed else "bcdefghij":
+            await create(loop, name=name)
+        await loop.clock.sleep(10_000)
+
+    text = report(sync, replay="crash:1")
+    assert "  ConfigMap/a: and 5 more\n  ConfigMap/b is missing\n" in text
+    assert "  and differences in ConfigMap/i, ConfigMap/j\n" in text
+
+
 def test_an_exception_after_a_restart_is_a_finding():
     def prepare(loop):
         starts.append(loop)

@@ -17,7 +17,7 @@ from kcm_lite.testing._search.generated import step_name
 from kcm_lite.testing._search.states import Snapshots
 from kcm_lite.testing._search.workload import NeedsWebhook, Player, RunFailed, Step
 
-_SHOWN_LINES, _SHOWN_COLUMNS = 8, 300
+_SHOWN_LINES, _SHOWN_PER_OBJECT, _SHOWN_COLUMNS = 8, 4, 300
 _GO_STACK_FRAME = re.compile(r"^.*\n\t.*\.(go|s):\d+.*\n", re.MULTILINE)
 
 
@@ -169,24 +169,32 @@ def finding_of(error: Exception, player: Player) -> Finding:
     return Finding(max(player.step, 0), Difference("", name, text=text.removesuffix(": ")))
 
 
-def clipped(line: str) -> str:
+def _clipped(line: str) -> str:
     """Omit the middle of a long line, because a structured log has the error at the end."""
     line, half = line.replace("\n", "\\n"), _SHOWN_COLUMNS // 2  # a value can have several lines
     return line if len(line) <= _SHOWN_COLUMNS else f"{line[:half]}...{line[-half:]}"
 
 
 def describe(differences: Sequence[Difference]) -> str:
-    """Return the first few differences as indented lines. An error is always shown in full."""
-    changes = [each for each in differences if each.label]
-    lines = [clipped(str(each)) for each in changes[:_SHOWN_LINES]]
-    if more := changes[_SHOWN_LINES:]:
-        lines.append(f"and {len(more)} more")
-    errors = [line for each in differences if not each.label for line in str(each).splitlines()]
-    return "\n".join(f"  {line}" for line in errors + lines)
+    """Return each error, and the first few differences of the first few objects, indented."""
+    lines: list[str] = []
+    objects: dict[str, list[str]] = {}
+    for each in differences:
+        if each.label:
+            objects.setdefault(each.label, []).append(_clipped(str(each)))
+        else:
+            lines += str(each).splitlines()
+    for label, found in list(objects.items())[:_SHOWN_LINES]:
+        lines += found[:_SHOWN_PER_OBJECT]
+        if more := found[_SHOWN_PER_OBJECT:]:
+            lines.append(f"{label}: and {len(more)} more")
+    if others := list(objects)[_SHOWN_LINES:]:
+        lines.append(_clipped(f"and differences in {', '.join(others)}"))
+    return "\n".join(f"  {line}" for line in lines)
 
 
 def output_of(player: Player) -> str:
     """Return the end of the operator's output, as a paragraph to append to a message."""
     lines = _GO_STACK_FRAME.sub("", redact(player.run.output(), player.secrets)).splitlines()
-    shown = [f"  | {clipped(line)}" for line in lines[-_SHOWN_LINES:]]
+    shown = [f"  | {_clipped(line)}" for line in lines[-_SHOWN_LINES:]]
     return "\n".join(["", "The operator's last output:", *shown]) if lines else ""
