@@ -1,6 +1,7 @@
-"""Operators with one bug each, and their correct twins. They run in virtual time or as a command.
+"""Operators with one bug each, and their correct twins.
 
-``python planted_operators.py NAME buggy|correct PERIOD`` runs one against ``KUBECONFIG``.
+``python planted_operators.py NAME buggy|correct PERIOD`` runs one against ``KUBECONFIG``. Those
+that send a patch need virtual time, because the small manager's HTTP connection cannot send one.
 """
 
 import asyncio
