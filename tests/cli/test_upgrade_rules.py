@@ -23,6 +23,7 @@ from tests.support.manifests import (
     stateful_set,
 )
 from tests.support.simulate import container, edited, pod_spec, save, upgrade
+from tests.support.trials import trials
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
@@ -300,7 +301,7 @@ VERSIONS = st.tuples(*(st.sampled_from([*part, None]) for part in PARTS)).map(
 )
 TOOLS = st.sampled_from([(), HELM, HELM3])
 FEW = settings(
-    max_examples=20,
+    max_examples=trials(8, full=20),
     deadline=None,
     derandomize=True,
     database=None,

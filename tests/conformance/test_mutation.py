@@ -5,6 +5,7 @@ import pytest
 from kcm_lite.sim._kubelet import kubelet
 from tests.mutation.drivers import WRITES, serve, simulate
 from tests.mutation.mutants import REMOVE, TIMES, Mutant, groups, mutant, mutate
+from tests.support.trials import trials
 
 # Inputs that a longer search has found: the kind, the field and its value.
 REGRESSIONS = [
@@ -31,7 +32,7 @@ def check(changed, write):
     assert simulate(changed) in (0, 2)
 
 
-@pytest.mark.parametrize("seed", range(200))
+@pytest.mark.parametrize("seed", range(trials(50, full=200)))
 def test_seeded_mutants(seed):
     check(mutant(seed), WRITES[seed % len(WRITES)])
 

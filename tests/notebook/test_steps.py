@@ -16,6 +16,7 @@ from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._steps import narration, show
 from kcm_lite.sim import Sandbox
 from kcm_lite.viz.film.page import Film
+from tests.support.trials import trials
 
 PASSWORD = "hunter2-do-not-show"
 
@@ -192,7 +193,7 @@ def test_outside_a_notebook_the_steps_are_printed_and_tracing_is_restored(capsys
     assert "no steps" in empty and lines == ["A title", "  1.000 s  You create ReplicaSet web."]
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", range(trials(5, full=12)))
 def test_recording_does_not_change_the_requests(steps, seed):
     def play(recorded):
         rng = random.Random(seed)

@@ -15,6 +15,7 @@ from kcm_lite.api.core import Container
 from kcm_lite.sim._kubelet.containers import command_result
 from kcm_lite.sim._kubelet.shell.commands import interpret
 from tests.support.manifests import CONTAINER, manifest
+from tests.support.trials import trials
 
 
 @pytest.mark.parametrize(
@@ -118,7 +119,7 @@ def conditionals(scripts):
     return joined(st.builds(str.format, forms, *[scripts] * 4) | COMMANDS)
 
 
-@settings(max_examples=400)
+@settings(max_examples=trials(100, full=400))
 @given(st.recursive(joined(COMMANDS), conditionals, max_leaves=12))
 def test_a_real_shell_agrees(script):
     no_waiting = 'sleep() { echo "$1" >&2; }\n'

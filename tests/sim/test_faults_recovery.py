@@ -29,6 +29,7 @@ from kcm_lite.sim.input.chance import Range
 from kcm_lite.sim.scenario.run import run_scenario
 from tests.support.manifests import deployment, job, replica_set
 from tests.support.sim import scenario
+from tests.support.trials import trials
 
 CALM = 20.0
 """When everything that was wrong is over."""
@@ -80,7 +81,7 @@ FAULTS = st.one_of(
     of(PodChaos, window, every=st.just(4.0), effect=st.sampled_from(["fail", "delete", "evict"])),
 )
 PLANS = st.lists(FAULTS, min_size=1, max_size=4)
-quietly = settings(max_examples=60)
+quietly = settings(max_examples=trials(25, full=60))
 
 
 def after(faults: list[Fault], **raw: Any) -> Cluster:

@@ -14,6 +14,7 @@ from kcm_lite.sim._kubelet.startplan import StartPlan
 from kcm_lite.sim.nodes.profile import Exit
 from kcm_lite.trace import ApiWrite
 from tests.support.manifests import manifest, pod_with
+from tests.support.trials import trials
 
 HTTP = {"httpGet": {"port": 80}}
 PROBES = [
@@ -130,7 +131,7 @@ def history(seed):
     return statuses, state.plan is not None
 
 
-@pytest.mark.parametrize("batch", range(4))
+@pytest.mark.parametrize("batch", range(trials(1, full=4)))
 def test_both_paths_report_the_same_statuses(batch, monkeypatch):
     plan_of, whole = StartPlan.of, Counter()
     for seed in range(batch * 200, batch * 200 + 200):

@@ -31,6 +31,7 @@ from tests.support.manifests import (
     stateful_set,
 )
 from tests.support.sim import scenario
+from tests.support.trials import trials
 
 Raw = dict[str, Any]
 few = st.integers(0, 6)
@@ -226,7 +227,7 @@ def scenarios(draw: st.DrawFn) -> Raw:
 
 
 @given(scenarios())
-@settings(max_examples=200)
+@settings(max_examples=trials(70, full=200))
 def test_controllers_keep_their_promises_whatever_a_user_does(raw: Raw) -> None:
     parsed = scenario(**raw)
     cluster = cluster_of(parsed, detail=False)
@@ -271,7 +272,7 @@ around_services = st.one_of(
     st.integers(1, 4),
     st.integers(3, 9),
 )
-@settings(max_examples=40)
+@settings(max_examples=trials(15, full=40))
 def test_a_namespace_keeps_its_books_and_ends_empty(
     changes: list[Raw], troubles: list[Raw], faults: list[Raw], size: int, room: int
 ) -> None:
@@ -332,7 +333,7 @@ autoscalers = some(
     st.integers(0, 12),
     failing | st.just(None),
 )
-@settings(max_examples=40)
+@settings(max_examples=trials(15, full=40))
 def test_autoscalers_keep_their_bounds_whatever_there_is_to_do(
     spec: Raw, total: Raw, replicas: int, fault: Raw | None
 ) -> None:

@@ -12,6 +12,7 @@ from kcm_lite.reconcile import is_pod_ready
 from kcm_lite.sim import BadInput
 from kcm_lite.trace import ApiWrite
 from tests.support.manifests import config_map, job, pod_with, secret
+from tests.support.trials import trials
 
 V2 = {"version": 2}
 HTTP = {"httpGet": {"port": 80}}
@@ -421,7 +422,7 @@ CHANGES = {
 }
 
 
-@settings(max_examples=150)
+@settings(max_examples=trials(50, full=150))
 @given(
     CONTAINERS,
     PROBES,

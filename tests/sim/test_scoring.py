@@ -43,6 +43,7 @@ from tests.support.placement import (
     spread,
     term,
 )
+from tests.support.trials import trials
 
 NODES = [node("a", "1"), node("b", "1"), node("x", "2"), node("y", "2", disk="ssd")]
 NAMED = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": [n]}]} for n in "ax"]
@@ -156,7 +157,7 @@ def plain_pick(cluster, new, demands, turn):
     return min(best, key=lambda c: (c.positions[0] - turn) % len(nodes)).node
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", range(trials(12, full=40)))
 def test_the_incremental_choice_equals_the_plain_computation(seed, monkeypatch):
     rng = random.Random(seed)
     if seed % 4 == 0:
