@@ -192,7 +192,8 @@ def test_a_shorter_timeout_has_the_benefit_and_the_cost_that_the_text_describes(
     notebook = read("6_expectations")
     for cell in notebook.cells:
         cell.source = cell.source.replace("TIMEOUT = 300", "TIMEOUT = 10")
-    (cell,) = [cell for cell in execute(notebook).cells if cell.id == "expectations-timeout"]
+    del notebook.cells[[cell.id for cell in notebook.cells].index("expectations-timeout") + 1 :]
+    cell = execute(notebook).cells[-1]
     assert re.search(r"at 11 s\n.* 1[23] created", printed(cell)), printed(cell)
 
 
