@@ -2,8 +2,9 @@
 # make serve     build it and serve it on this machine
 # make lab       open the notebooks in JupyterLab
 #                (PORT=8889 chooses another port, for both)
-# make test      run the unit tests on all cores, except those in tests/slow.py
-# make test-all  run the slow ones too
+# make test      run the quick tests, and report those that have become slow
+# make test-all  run the slow ones too, which tests/slow.py lists
+#                (SLOWEST=20 prints the 20 slowest tests, for both)
 # make differential
 #                compare kcm-lite with kube-controller-manager and the kubelet, on real clusters
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
@@ -44,13 +45,17 @@ lab: $(VENV)/dev-ready
 	  --LabApp.app_settings_dir=binder
 
 # The tests of a file share fixtures such as servers, so each file stays in one process.
-PYTEST := $(BIN)/pytest -q -n logical --dist loadfile
+PYTEST := $(BIN)/python -m pytest -q -n logical --dist loadfile $(if $(SLOWEST),--durations=$(SLOWEST))
+# If pytest finds a plugin by itself, it compiles the plugin's whole package again.
+PYTEST += --disable-plugin-autoload -p xdist -p kcm-lite
 
+# Every process collects all the tests, so more than four would mostly add CPU time.
 test: $(VENV)/dev-ready
-	$(PYTEST) -m "not book and not slow"
+	$(PYTEST) -m "not book and not slow" -p tests.quick --maxprocesses 4
 
+# By default, the files with the fewest tests run last, but those wait longest for real servers.
 test-all: test
-	$(PYTEST) -m "not book and slow"
+	$(PYTEST) -m "not book and slow" -p hypothesispytest --no-loadscope-reorder
 
 differential: $(VENV)/dev-ready
 	$(BIN)/python -m tests.differential
@@ -91,6 +96,7 @@ $(VENV)/book-ready: requirements.txt pyproject.toml setup.py | $(VENV)/pyvenv.cf
 	$(BIN)/python -m pip install -q --disable-pip-version-check --no-deps -e .
 	@touch $@
 
+# Most modules of the development tools are never imported, so pip need not compile them.
 $(VENV)/dev-ready: requirements-dev.txt $(VENV)/book-ready
-	$(BIN)/python -m pip install -q --disable-pip-version-check -r requirements-dev.txt
+	$(BIN)/python -m pip install -q --disable-pip-version-check --no-compile -r requirements-dev.txt
 	@touch $@

@@ -13,7 +13,6 @@ from packaging.specifiers import SpecifierSet
 from packaging.utils import canonicalize_name
 
 from tests.notebook.support import NOTEBOOKS, read
-from tests.slow import SLOW
 from tests.support.tools import ROOT
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
@@ -163,11 +162,3 @@ def test_no_test_imports_another_test_file():
         if (module := re.match(r"from tests\S*\.(test_\w+)", line)) and module[1] != path.stem
     ]
     assert found == []
-
-
-@pytest.mark.parametrize("prefix", SLOW)
-def test_every_slow_test_exists(prefix):
-    """After a rename, the test would silently return to make test."""
-    path, _, name = prefix.partition("::")
-    assert (ROOT / "tests" / path).exists()
-    assert not name or f"def {name}" in (ROOT / "tests" / path).read_text(encoding="utf-8")
