@@ -37,7 +37,7 @@ from kcm_lite.testing._search.runs import Run
 _TICK = 0.05
 
 _, _ROOT_CA = certificate()
-"""The same in all runs, because every namespace has it. Concurrent runs must not each create one."""
+"""The same in all runs, because every namespace has it. It is created before any thread starts."""
 
 _GUARD = ("/bin/sh", "-c", "read line; kill -s KILL 0")
 """Leads the operator's process group, and kills the group if this process dies without cleanup."""
