@@ -263,6 +263,15 @@ def test_a_heartbeat_adds_no_crash_point():
     assert "crashes: 3," in summary and "not used as crash points: patch ConfigMap/probe" in summary
 
 
+def test_a_watch_with_only_ignored_events_can_still_lag():
+    class WatchesItsSettings(planted.Operator):
+        async def start(self):
+            await self.inform("ConfigMap")
+            await super().start()
+
+    assert "1 lagging" in search(WatchesItsSettings, ignore="ConfigMap", replay="lag:configmaps")
+
+
 @pytest.mark.parametrize("ignore", ["ConfigMap/probe", "data.count"])
 def test_a_counter_must_be_ignored(ignore):
     class Counts(planted.HasAHeartbeat):

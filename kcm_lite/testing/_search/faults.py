@@ -64,7 +64,7 @@ def find_faults(first: Player, second: Player) -> list[Fault]:
         faults.append(Fault("crash-before", number=n))
     for resource in sorted(ours.watched & theirs.watched & {*first.changed}):
         faults.append(Fault("drop", resource))
-        if any(resource in activity.changed for activity in first.activity.values()):
+        if any(resource in activity.observed for activity in first.activity.values()):
             faults.append(Fault("lag", resource))
     for step, activity in first.activity.items():
         if step:

@@ -62,14 +62,17 @@ class Limits(NamedTuple):
 
 
 class Activity(NamedTuple):
-    """The resources that changed during a step, as far as the operator was sent their events.
+    """The resources whose events were sent to the operator during a step.
 
     Attributes:
+        observed: All of them.
+        changed: Those in which more than a heartbeat changed.
         own: Those that the operator wrote.
         submitted: Those that the workload wrote.
         has_stages: Whether the step let time pass between two changes to one object.
     """
 
+    observed: frozenset[str]
     changed: frozenset[str]
     own: frozenset[str]
     submitted: frozenset[str]
@@ -229,13 +232,14 @@ class Player:
                 f" The operator's last writes: {writes}"
             )
         self.snapshots[self.step] = self._snapshot()
-        observed = frozenset(run.wire.observed & self._progressed)
-        changes = {(w.resource, w.namespace, w.name, w.t) for w in self._submitted}
+        changed = frozenset(run.wire.observed & self._progressed)
+        writes = {(w.resource, w.namespace, w.name, w.t) for w in self._submitted}
         self.activity[self.step] = Activity(
-            observed,
-            own=observed & run.wire.own_writes,
-            submitted=observed & {write.resource for write in self._submitted},
-            has_stages=len({change[:3] for change in changes}) < len(changes),
+            frozenset(run.wire.observed),
+            changed,
+            own=changed & run.wire.own_writes,
+            submitted=changed & {write.resource for write in self._submitted},
+            has_stages=len({write[:3] for write in writes}) < len(writes),
         )
 
     def _tick(self) -> float:
