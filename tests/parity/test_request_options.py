@@ -165,7 +165,7 @@ def test_rejected_options(server, namespace, options, error, message):
 
 
 # Over HTTP, the API version is part of the URL, and always that of the object's class.
-FIELDS = [field for field in Request.__struct_fields__ if field != "api_version"]
+FIELDS = [name for name in Request.__struct_fields__ if name != "api_version" and name[0] != "_"]
 
 
 @pytest.mark.parametrize("option", FIELDS[FIELDS.index("agent") + 1 :])
