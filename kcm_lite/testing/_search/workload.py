@@ -233,13 +233,13 @@ class Player:
             )
         self.snapshots[self.step] = self._snapshot()
         changed = frozenset(run.wire.observed & self._progressed)
-        writes = {(w.resource, w.namespace, w.name, w.t) for w in self._submitted}
+        edits = {(w.resource, w.namespace, w.name, w.t) for w in self._submitted}
         self.activity[self.step] = Activity(
             frozenset(run.wire.observed),
             changed,
             own=changed & run.wire.own_writes,
             submitted=changed & {write.resource for write in self._submitted},
-            has_stages=len({write[:3] for write in writes}) < len(writes),
+            has_stages=len({edit[:3] for edit in edits}) < len(edits),
         )
 
     def _tick(self) -> float:
