@@ -14,24 +14,10 @@ import time
 from pathlib import Path
 
 from kcm_lite.testing import assert_fault_tolerant
+from tests.support.manifests import crd, widget
 
 OPERATOR = Path(__file__).parents[1] / "tests/support/kopf_operator.py"
-CRD = """
-apiVersion: apiextensions.k8s.io/v1
-kind: CustomResourceDefinition
-metadata: {name: widgets.example.com}
-spec:
-  group: example.com
-  scope: Namespaced
-  names: {kind: Widget, plural: widgets}
-  versions:
-  - name: v1
-    served: true
-    storage: true
-    schema:
-      openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}
-"""
-WIDGET = {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "a"}}
+CRD = json.dumps(crd("a", {"x-kubernetes-preserve-unknown-fields": True}))
 
 
 def elapsed(parallel: int, quiet: float) -> float:
@@ -39,7 +25,7 @@ def elapsed(parallel: int, quiet: float) -> float:
     start = time.monotonic()
     summary = assert_fault_tolerant(
         [sys.executable, OPERATOR, "none"],
-        [json.dumps(WIDGET), lambda cluster: cluster.delete("widget/a")],
+        [json.dumps(widget("a")), lambda cluster: cluster.delete("widget/a")],
         setup=CRD,
         quiet=quiet,
         parallel=parallel,

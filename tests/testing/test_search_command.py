@@ -80,10 +80,14 @@ FAULTS = {
 }
 
 
-def search_planted(name, version):
+def search_planted(name, version, fault=None):
     command = [sys.executable, PLANTED, name, version, "1"]
     workload = [CREATE, delete] if name == "WatchesFromNow" else [CREATE]
-    options = {"replay": FAULTS[name][0], "quiet": 2, "timeout": 30 if version == "correct" else 5}
+    options = {
+        "replay": fault or FAULTS[name][0],
+        "quiet": 2,
+        "timeout": 30 if version == "correct" else 5,
+    }
     try:
         return assert_fault_tolerant(command, workload, setup=CRD, **options)
     except AssertionError as error:
@@ -92,8 +96,9 @@ def search_planted(name, version):
 
 @pytest.fixture(scope="module")
 def planted_searches():
-    with ThreadPoolExecutor(6) as pool:
-        yield {
+    with ThreadPoolExecutor(7) as pool:
+        expired = pool.submit(search_planted, "TrustsItsCache", "buggy", "expire:secrets:1")
+        yield {"expired": expired} | {
             name: [pool.submit(search_planted, name, version) for version in ("buggy", "correct")]
             for name in FAULTS
         }
@@ -103,8 +108,13 @@ def planted_searches():
 def test_a_fault_of_a_step(planted_searches, name):
     buggy, correct = (search.result() for search in planted_searches[name])
     assert buggy.startswith("1 of 1 faults changed") and FAULTS[name][1] in buggy, buggy
-    assert "Connection" not in buggy and "payload" not in buggy  # the client saw no network error
+    assert "last output" not in buggy, buggy  # these operators print every network error
     assert correct.startswith("No fault changed the outcome"), correct
+
+
+def test_a_watch_that_resumes_gets_410_gone(planted_searches):
+    text = planted_searches["expired"].result()
+    assert "Watching Secrets failed: too old resource version" in text, text
 
 
 def test_runs_are_concurrent_if_asked():

@@ -10,7 +10,7 @@ from kcm_lite.controllers.registry import unregister_controller
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.testing import assert_fault_tolerant
-from tests.support.manifests import deployment, job, replica_set
+from tests.support.manifests import deployment, job, replica_set, service
 
 FLEET = Path(__file__).parents[2] / "examples/fleet"
 WORKLOADS = {
@@ -22,6 +22,7 @@ WORKLOADS = {
         lambda cluster: cluster.apply(replica_set(2)),
         lambda cluster: cluster.scale("replicaset/web", 1),
     ],
+    "endpoints": [lambda cluster: cluster.apply([deployment(1), service()])],
     "job": [lambda cluster: cluster.apply(job(completions=2))],
 }
 PROFILE = {"exit": {"after": 5, "code": 0}}

@@ -146,6 +146,11 @@ def test_the_whole_search_accepts_only_the_correct_twin(operator):
     assert summary.startswith("No fault changed the outcome") and "Skipped" not in summary
 
 
+def test_a_watch_that_resumes_gets_410_gone():
+    text = report(planted.TrustsItsCache, replay="expire:secrets:1")
+    assert "Watching Secrets failed: too old resource version" in text
+
+
 # ---- replaced objects, and entries for nodes
 
 
@@ -312,7 +317,7 @@ def test_a_failure_that_does_not_recur(run, cause):
             await super().start()
 
     runs = []
-    with pytest.warns(UserWarning, match="did not recur|only"):
+    with pytest.warns(UserWarning, match="only"), pytest.warns(UserWarning, match="did not recur"):
         summary = search(OpensAPort, setup=[runs.append], replay="crash:1")
     passed, heading, details = summary.split("\n\n")
     assert passed.startswith("No fault changed") and "did not recur" in heading

@@ -20,9 +20,14 @@ def secret_data(secret: Object) -> dict[str, str]:
     return {k: b64decode(v or "").decode(errors="backslashreplace") for k, v in data.items()}
 
 
+def encodings(value: str) -> tuple[str, ...]:
+    """Return a value in base64, escaped as in a JSON log, and plain."""
+    return b64encode(value.encode()).decode(), json.dumps(value)[1:-1], value
+
+
 def redact(text: str, secrets: Iterable[str]) -> str:
-    """Hide the values of Secrets, plain, in base64 or escaped as in a JSON log, in a string."""
+    """Hide the values of Secrets in a string, in each of their `encodings`."""
     for value in sorted((s for s in secrets if len(s) >= _SHORTEST_SECRET), key=len, reverse=True):
-        for form in (b64encode(value.encode()).decode(), json.dumps(value)[1:-1], value):
+        for form in encodings(value):
             text = text.replace(form, REDACTED)
     return text

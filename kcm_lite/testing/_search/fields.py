@@ -13,6 +13,7 @@ from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED, REVISION_HISTORY
+from kcm_lite.reconcile.servicepods import TRIGGER_TIME
 from kcm_lite.trace import ApiWrite
 
 ROUTINE = ("Event", "Lease")
@@ -28,7 +29,7 @@ _ALWAYS_IGNORED = (
     "spec.ports[*].nodePort",
     f"metadata.annotations.{LAST_APPLIED}",
     # Upstream's controllers set these differently after a stale cache.
-    "metadata.annotations.endpoints.kubernetes.io/last-change-trigger-time",
+    f"metadata.annotations.{TRIGGER_TIME}",
     f"metadata.annotations.{REVISION_HISTORY}",
 )
 _COMPARED_METADATA = ("labels", "annotations", "ownerReferences", "deletionTimestamp")

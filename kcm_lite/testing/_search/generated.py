@@ -7,13 +7,13 @@ be equal within every other run too.
 
 from __future__ import annotations
 
-import json
 import re
-from base64 import b64encode
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 from typing import NamedTuple
 from urllib.parse import quote, quote_plus
+
+from kcm_lite.api._codec.secretvalues import encodings
 
 GENERATED = "<generated>"
 
@@ -77,8 +77,12 @@ class Generated:
 
     def is_partly_compared(self, label: str, path: str) -> bool:
         """Return whether a field has constant text besides its generated parts."""
+        return any("".join(each.split(_MARK)[::2]) for each in self._templates_of(label, path))
+
+    def _templates_of(self, label: str, path: str) -> list[str]:
+        """Return a field's templates after all steps."""
         same = (found for place, found in self._templates.items() if place[1:] == (label, path))
-        return any("".join(template.split(_MARK)[::2]) for found in same for template in found)
+        return [template for found in same for template in found]
 
     def _learn(self, first: Sequence[str], second: Sequence[str]) -> list[str]:
         whole = _Part(tuple(sorted(first)), tuple(sorted(second)))
@@ -121,8 +125,8 @@ class Generated:
 
     def _words(self, place: Place) -> set[str]:
         """Return the words of a field that are not generated, after any step."""
-        same = (found for other, found in self._templates.items() if other[1:] == place[1:])
-        return {word for found in same for template in found for word in _WORD.findall(template)}
+        templates = self._templates_of(place.label, place.path)
+        return {word for template in templates for word in _WORD.findall(template)}
 
 
 class _Source(NamedTuple):
@@ -187,10 +191,9 @@ def _marker(number: int) -> str:
 
 def _forms(values: Sequence[str]) -> list[str]:
     """Return values as they can appear in a URL, in JSON or in base64, with the longest first."""
-    forms = {*values}
+    forms: set[str] = set()
     for value in values:
-        forms |= {quote(value), quote(value, safe=""), quote_plus(value), json.dumps(value)[1:-1]}
-        forms.add(b64encode(value.encode()).decode())
+        forms |= {*encodings(value), quote(value), quote(value, safe=""), quote_plus(value)}
     return sorted(forms, key=lambda form: (-len(form), form))
 
 

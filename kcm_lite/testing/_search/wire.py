@@ -6,7 +6,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from kcm_lite.api.errors import Expired, InternalError
+from kcm_lite.api.errors import InternalError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request, WatchClosed, WatchEvent
 from kcm_lite.api.scheme import resource_of
@@ -33,8 +33,8 @@ class OperatorWire(FaultyWire):
         observed: The resources whose events have been sent to the operator during this step.
         process: Identifies the current process. It is None while the operator is down.
         crash_point: The number of the write at which `crash` is called.
-        crash_before: Whether that write is lost, instead of its response.
-        crashed_at: The description of that write, once it has been sent.
+        crash_before: Whether the crash follows the heartbeat before that write instead.
+        crashed_at: The description of the last write before the crash, once that has happened.
         hold_after_write: The resource whose events are held back once the operator writes to it.
         has_held: Whether any event has been held back.
     """
@@ -56,7 +56,6 @@ class OperatorWire(FaultyWire):
         self._last_heartbeat: float | None = None
         self._holding = ""
         self._backlog: list[tuple[Watch, list[WatchEvent]]] = []
-        self._compacted: dict[str, int] = {}
 
     def begin_step(self) -> None:
         """Forget what the operator did during the previous step."""
@@ -107,16 +106,8 @@ class OperatorWire(FaultyWire):
     # ---- watches
 
     def watch(self, type: type[Object], *, client: str = "", **more: Any) -> Watch:
-        """Start a watch of the current process, unless it asks for discarded events."""
-        resource, version = resource_of(type).name, more.get("resource_version", "")
-        self.watched.add(resource)
-        oldest = self._compacted.get(resource, 0)
-        if (
-            version.isdecimal()
-            and 0 < int(version) < oldest
-            and not more.get("send_initial_events")
-        ):
-            return self.refused(client, Expired(f"too old resource version: {version} ({oldest})"))
+        """Start a watch of the current process."""
+        self.watched.add(resource_of(type).name)
         return super().watch(type, client=client, **more)
 
     def deliver(self, watch: Watch, batch: list[WatchEvent]) -> None:
@@ -141,9 +132,12 @@ class OperatorWire(FaultyWire):
 
     def discard_events(self) -> None:
         """End the affected watches normally, and forget the history that they have not sent."""
-        resource = self._holding
+        resource, store = self._holding, self.server.store
         self._stop_holding()
-        self._compacted[resource] = self.server.store.revision
+        for table in store.tables.values():
+            if table.resource.name == resource:
+                table.history.clear()
+                table.forgotten = store.revision
         for watch, kind in self._open.items():
             if resource_of(kind).name == resource:
                 end(watch, WatchClosed())
