@@ -10,6 +10,7 @@ from playwright.sync_api import Browser, BrowserContext, Page, expect
 
 from kcm_lite.viz.film.pokes import POKES
 from kcm_lite.viz.film.show import first_screen
+from tests.support.browser import new_context
 
 pytestmark = pytest.mark.book
 
@@ -39,8 +40,8 @@ def opened(context: BrowserContext, address: str) -> Page:
 @pytest.fixture
 def page(browser: Browser, address: str) -> Iterator[Page]:
     """The film at rest, without motion: each step is there at once."""
-    with browser.new_context(
-        viewport={"width": 1280, "height": 900}, reduced_motion="reduce"
+    with new_context(
+        browser, viewport={"width": 1280, "height": 900}, reduced_motion="reduce"
     ) as context:
         page = opened(context, address)
         yield page
@@ -52,7 +53,7 @@ def pods(page: Page, state: str) -> int:
 
 
 def test_it_moves_by_itself_and_stops_on_request(browser: Browser, address: str) -> None:
-    with browser.new_context(viewport={"width": 1280, "height": 900}) as context:
+    with new_context(browser, viewport={"width": 1280, "height": 900}) as context:
         page = opened(context, address)
         page.locator(".kcm-message", has_text="delete pod").wait_for()
         page.wait_for_function("document.querySelector('.kcm-time').value > 0")
@@ -62,14 +63,14 @@ def test_it_moves_by_itself_and_stops_on_request(browser: Browser, address: str)
         assert page.locator(".kcm-time").input_value() == at
         page.locator(".kcm-speed").select_option("4")
         page.get_by_role("button", name="Play").click()
-        page.get_by_text("Six pods are ready again.").first.wait_for(timeout=120_000)
-        page.locator(".kcm-runs [data-hint]", has_text="New image").wait_for(timeout=120_000)
+        page.get_by_text("Six pods are ready again.").first.wait_for()
+        page.locator(".kcm-runs [data-hint]", has_text="New image").wait_for()
         assert page.evaluate("window.wrong") is None
 
 
 def test_every_moment_can_be_drawn(browser: Browser, address: str) -> None:
     """Also where one step ends and the next begins."""
-    with browser.new_context(viewport={"width": 1280, "height": 900}) as context:
+    with new_context(browser, viewport={"width": 1280, "height": 900}) as context:
         page = opened(context, f"{address}#run=rollout&t=0")
         page.evaluate(
             """() => {
@@ -156,7 +157,7 @@ def test_a_part_can_be_poked(page: Page) -> None:
 
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 def test_on_a_phone(browser: Browser, address: str, scheme: str) -> None:
-    with browser.new_context(viewport={"width": 380, "height": 800}, has_touch=True) as context:
+    with new_context(browser, viewport={"width": 380, "height": 800}, has_touch=True) as context:
         page = opened(context, f"{address}#run=scale&t=12")
         page.evaluate("(scheme) => (document.documentElement.dataset.theme = scheme)", scheme)
         assert page.evaluate("document.documentElement.scrollWidth") == 380

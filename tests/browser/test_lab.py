@@ -116,7 +116,7 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
             yield f"http://127.0.0.1:{port}/lab?token={token}&reset"
         finally:
             server.terminate()
-            server.wait(timeout=20)
+            server.wait(timeout=120)
 
 
 def wait_for_port(server: subprocess.Popen[bytes], home: Path) -> int:
@@ -197,7 +197,6 @@ def wait_until(element: Locator, predicate: str, argument: Any = None) -> None:
     element.page.wait_for_function(
         f"(args) => ({predicate})(...args)",
         arg=[element.element_handle(), argument],
-        timeout=60_000,
     )
 
 
@@ -209,7 +208,7 @@ def wait_for_plot(explorer: Locator, values: list[int]) -> None:
 
 def test_the_exported_package_can_be_downloaded(page, run_all):
     run_all(EXPORT_PAGE)
-    with page.expect_download(timeout=60_000) as download:
+    with page.expect_download() as download:
         page.get_by_role("link", name="Download kcm_lite-").click()
     # pip reads the version from the file name.
     assert re.fullmatch(
@@ -262,7 +261,7 @@ def test_plots_fit_the_notebook_and_links_open_rendered(page, run_all):
 def test_the_file_browser_opens_markdown_rendered(page):
     open_path = "(path) => void jupyterapp.commands.execute('filebrowser:open-path', {path})"
     page.evaluate(open_path, "kubernetes/32_summary.md")
-    page.locator(".jp-MarkdownViewer h1").wait_for(timeout=60_000)
+    page.locator(".jp-MarkdownViewer h1").wait_for()
     page.evaluate(CLOSE_SUMMARY)
 
 
@@ -331,7 +330,7 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
             assert re.fullmatch(r"((Replaced .*:|[+-] .*)\n?)+", second[0]["stdout"]), cell.id
         elif "download" in cell.metadata.get("tags", ()):  # the book's build skips this cell
             name = "my-operator.zip" if "download_project" in cell.source else "my_manager-"
-            with page.expect_download(timeout=60_000) as download:
+            with page.expect_download() as download:
                 page.get_by_role("link", name=f"Download {name}").click()
             with zipfile.ZipFile(download.value.path()) as archive:
                 assert any(entry.endswith("my_manager/job.py") for entry in archive.namelist())

@@ -7,14 +7,13 @@ import pytest
 from playwright.sync_api import expect
 
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
-from tests.support.browser import run, says
+from tests.support.browser import new_context, run, says
 from tests.support.livecell import Cell
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
 CHAPTER = "book/3_replicaset.html"
 WASM = "pyodide.asm.wasm"
-PATIENCE = 120_000
 
 
 class Visit:
@@ -76,7 +75,7 @@ def test_reading_does_not_load_python(visit):
 
 
 def test_a_swipe_does_not_load_python_but_a_tap_does(browser, address):
-    with browser.new_context(has_touch=True, viewport={"width": 380, "height": 800}) as context:
+    with new_context(browser, has_touch=True, viewport={"width": 380, "height": 800}) as context:
         page = context.new_page()
         page.goto(address + CHAPTER)
         code = page.locator("#cell-slow-start .kcm-editor")
@@ -98,9 +97,7 @@ def test_a_click_loads_all_that_the_run_needs_and_moves_nothing(visit):
     visit.cell.code.scroll_into_view_if_needed()
     height = visit.cell.root.bounding_box()["height"]
     visit.cell.code.click()
-    expect(visit.progress).to_have_attribute(
-        "aria-valuenow", re.compile(r"^[1-9]\d$"), timeout=PATIENCE
-    )
+    expect(visit.progress).to_have_attribute("aria-valuenow", re.compile(r"^[1-9]\d$"))
     expect(visit.progress).to_be_in_viewport()
     assert visit.cell.root.bounding_box()["height"] == height
     release()

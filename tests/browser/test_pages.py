@@ -12,7 +12,7 @@ from playwright.sync_api import Browser, BrowserContext, Locator, ViewportSize, 
 
 import kcm_lite
 from tests.browser.conftest import Watched, built_pages
-from tests.support.browser import moved_pages
+from tests.support.browser import moved_pages, new_context
 from tests.support.tools import ROOT
 
 pytestmark = pytest.mark.book
@@ -78,8 +78,7 @@ def test_sources_on_a_phone(phone: Watched, site: Path) -> None:
 @pytest.fixture
 def phone(browser: Browser, address: str) -> Iterator[Watched]:
     size: ViewportSize = {"width": 380, "height": 800}
-    with browser.new_context(viewport=size, has_touch=True, color_scheme="light") as context:
-        context.set_default_timeout(120_000)
+    with new_context(browser, viewport=size, has_touch=True, color_scheme="light") as context:
         yield Watched(context.new_page(), address)
 
 
@@ -279,7 +278,7 @@ def test_only_the_current_group_is_open_in_the_sidebar(
 
 
 def test_a_plot_without_javascript_says_what_it_shows(browser: Browser, address: str) -> None:
-    with browser.new_context(java_script_enabled=False) as context:
+    with new_context(browser, java_script_enabled=False) as context:
         page = context.new_page()
         page.goto(f"{address}book/1_startup.html")
         plot = page.locator(".kcm-plot").first

@@ -6,6 +6,7 @@ import pytest
 from playwright.sync_api import Browser
 
 from kcm_lite.viz.report import page
+from tests.support.browser import new_context
 from tests.support.manifests import deployment, job, pod, replica_set
 from tests.support.sim import run
 
@@ -40,7 +41,8 @@ def report(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_the_page_draws_fits_and_asks_for_nothing(
     browser: Browser, report: Path, width: int, scheme: str
 ) -> None:
-    context = browser.new_context(
+    context = new_context(
+        browser,
         viewport={"width": width, "height": 900},
         color_scheme=scheme,  # type: ignore[arg-type]
     )
@@ -61,10 +63,11 @@ def test_the_page_draws_fits_and_asks_for_nothing(
 
 
 def test_the_plots_follow_a_change_of_the_colour_scheme(browser: Browser, report: Path) -> None:
-    tab = browser.new_page(color_scheme="light")
+    context = new_context(browser, color_scheme="light")
+    tab = context.new_page()
     tab.goto(report.as_uri())
     tab.wait_for_function("document.querySelectorAll('.plot .main-svg').length >= 7")
     tab.emulate_media(color_scheme="dark")
     ink = "getComputedStyle(document.querySelector('#pods .xtick text')).fill"
     tab.wait_for_function(f"{ink} === 'rgb(230, 233, 238)'")
-    tab.close()
+    context.close()

@@ -5,6 +5,8 @@ from urllib.parse import quote_plus
 
 import pytest
 
+from tests.support.browser import new_context
+
 pytestmark = pytest.mark.book
 
 PAGES = {
@@ -51,7 +53,7 @@ RESULTS = "(query) => Search._performSearch(...Search._parseQuery(query)).map(([
 @pytest.fixture(scope="module")
 def ranking(browser, address):
     """Rank the pages for a query, without loading the search page and its summaries again."""
-    with browser.new_context() as context:
+    with new_context(browser) as context:
         page = context.new_page()
         page.goto(f"{address}search.html")
         yield lambda query: [p.removeprefix("book/") for p in page.evaluate(RESULTS, query)][::-1]

@@ -5,6 +5,7 @@ from itertools import combinations
 import pytest
 
 from kcm_lite.viz.spacetime import Arrow, space_time, steps
+from tests.support.browser import new_context
 from tests.support.records import RECORDS
 
 pytestmark = pytest.mark.book
@@ -18,7 +19,8 @@ BOXES = """() => [...document.querySelectorAll(
 def test_labels_fit_and_overlap_nothing(browser, width):
     long = "a label that is much too long for a single line on the screen of a small phone"
     arrows = [*steps(RECORDS), Arrow(1, "user", "user", long)]
-    with browser.new_page(viewport={"width": width, "height": 900}) as tab:
+    with new_context(browser, viewport={"width": width, "height": 900}) as context:
+        tab = context.new_page()
         tab.set_content(space_time(arrows).to_html())
         tab.wait_for_selector(".annotation-text")
         boxes = tab.evaluate(BOXES)

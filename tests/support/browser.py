@@ -1,9 +1,18 @@
 """Read and operate the book's widgets in a browser."""
 
 import yaml
-from playwright.sync_api import Locator, Page
+from playwright.sync_api import Browser, BrowserContext, Locator, Page
 
 from tests.support.tools import ROOT
+
+# In milliseconds. A busy machine can take longer to load a page than Playwright waits by default.
+TIMEOUT = 120_000
+
+
+def new_context(browser: Browser, **options) -> BrowserContext:
+    context = browser.new_context(**options)
+    context.set_default_timeout(TIMEOUT)
+    return context
 
 
 def moved_pages() -> dict[str, str]:
