@@ -10,7 +10,16 @@ from kcm_lite.controllers.registry import unregister_controller
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.testing import assert_fault_tolerant
-from tests.support.manifests import deployment, job, replica_set, service
+from tests.support.manifests import (
+    daemon_set,
+    deployment,
+    job,
+    manifest,
+    pod,
+    replica_set,
+    service,
+    stateful_set,
+)
 
 FLEET = Path(__file__).parents[2] / "examples/fleet"
 WORKLOADS = {
@@ -33,6 +42,32 @@ def test_the_full_controllers(kind):
     profile = PROFILE if kind == "job" else None
     summary = assert_fault_tolerant(kind, WORKLOADS[kind], profile=profile)
     assert summary.startswith("No fault changed the outcome") and "Skipped" not in summary
+
+
+def test_the_quota_controller():
+    steps = [
+        lambda cluster: cluster.apply(manifest("v1", "ResourceQuota", spec={"hard": {"pods": 5}})),
+        lambda cluster: cluster.apply(pod()),
+        lambda cluster: cluster.delete("pod/lone"),
+    ]
+    # If other controllers ran without this one, the simulated cluster would count usage itself.
+    summary = assert_fault_tolerant("resourcequota", steps, controllers=[])
+    assert summary.startswith("No fault changed the outcome") and "Skipped" not in summary
+
+
+@pytest.mark.parametrize(
+    ("kind", "workload"),
+    [("statefulset", stateful_set(1, "web")), ("daemonset", daemon_set("web"))],
+)
+def test_a_stale_cache_gives_two_revisions_one_number_as_it_does_upstream(kind, workload):
+    steps = [
+        lambda cluster: cluster.apply(workload),
+        lambda cluster: cluster.set_image(f"{kind}/web", {"*": "app:2"}),
+    ]
+    with pytest.raises(AssertionError, match=r"^1 of \d+ faults") as failure:
+        assert_fault_tolerant(kind, steps)
+    assert "With a dropped watch of controllerrevisions" in str(failure.value)
+    assert "revision=1, not 2" in str(failure.value)
 
 
 @pytest.mark.parametrize("kind", ["deployment", "job"])
