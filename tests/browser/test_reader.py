@@ -65,8 +65,9 @@ def test_pods_are_on_the_first_screen_of_a_phone(watched: Watched) -> None:
     watched.page.set_viewport_size({"width": 380, "height": 660})
     watched.page.goto(f"{watched.origin}book/index.html")
     pod = watched.page.locator(".kcm-pod").first
-    expect(pod).to_have_text("v1")
-    expect(pod).to_be_in_viewport(ratio=0.99)
+    # The film plays by itself, so a long wait could accept a much later moment.
+    expect(pod).to_have_text("v1", timeout=5_000)
+    expect(pod).to_be_in_viewport(ratio=0.99, timeout=5_000)
     watched.check()
 
 
