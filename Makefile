@@ -3,7 +3,7 @@
 # make lab       open the notebooks in JupyterLab
 #                (PORT=8889 chooses another port, for both)
 # make test      run the quick tests, and report those that have become slow
-# make test-all  run the slow ones too, which tests/slow.py lists
+# make test-all  run the slow ones too, which have the marker pytest.mark.slow
 #                (SLOWEST=20 prints the 20 slowest tests, for both)
 # make differential
 #                compare kcm-lite with kube-controller-manager and the kubelet, on real clusters

@@ -11,7 +11,6 @@ import pytest
 from hypothesis import HealthCheck, is_hypothesis_test, settings
 
 from kcm_lite import Cluster
-from tests.slow import SLOW
 from tests.support.tools import ROOT
 
 settings.register_profile(
@@ -26,8 +25,7 @@ os.environ["PYTHONSTARTUP"] = str(ROOT / "_ext/kcm_book/in_kernel.py")  # the sa
 
 
 def pytest_itemcollected(item):
-    listed = item.nodeid.removeprefix("tests/").startswith(SLOW)
-    if listed or is_hypothesis_test(item.obj) or "control_plane" in item.fixturenames:
+    if is_hypothesis_test(item.obj) or "control_plane" in item.fixturenames:
         item.add_marker("slow")
     if item.get_closest_marker("book") and not item.path.is_relative_to(ROOT / "tests/browser"):
         raise pytest.UsageError(f"{item.nodeid}: CI runs book tests only in tests/browser")

@@ -4,12 +4,12 @@ The report is only a hint, because CPU time depends on the machine.
 """
 
 import os
+import re
 from collections import Counter
 
 import pytest
 
-from tests.slow import SLOW
-
+NO_QUICK_TESTS = re.compile(rb"^pytestmark = \[?pytest\.mark\.(slow|book)\b", re.MULTILINE)
 STARTED = pytest.StashKey[float]()
 used = Counter()
 
@@ -24,11 +24,11 @@ def pytest_addoption(parser):
     )
 
 
-def pytest_configure(config):
+def pytest_ignore_collect(collection_path):
     """Ignore the files that have no quick test, because every process would import them."""
-    whole = ["browser/", *(entry for entry in SLOW if "::" not in entry)]
-    paths = [str(config.rootpath / "tests" / entry) for entry in whole]
-    config.option.ignore = [*(config.option.ignore or ()), *paths]
+    if collection_path.match("test_*.py") and NO_QUICK_TESTS.search(collection_path.read_bytes()):
+        return True
+    return None  # False would override --ignore
 
 
 def cpu_time():
@@ -59,4 +59,4 @@ def pytest_terminal_summary(terminalreporter, config):
         terminalreporter.section(f"quick tests that took more than {limit:g} s of CPU time")
         for name, seconds in slow:
             terminalreporter.line(f"{seconds:5.1f} s  {name}")
-        terminalreporter.line("Not a failure. Make them cheaper, or list them in tests/slow.py.")
+        terminalreporter.line("Not a failure. Make them cheaper, or add @pytest.mark.slow.")

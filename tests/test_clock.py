@@ -1149,6 +1149,7 @@ def interpreters() -> list[str]:
     return [sys.executable, *works]
 
 
+@pytest.mark.slow
 def test_one_trace_under_every_hash_seed_and_python() -> None:
     root = str(Path(__file__).parent.parent)
     traces: dict[str, list[tuple[str, str]]] = {}

@@ -91,6 +91,7 @@ def test_an_unusable_source_falls_back_to_a_checkout(hint_for, record):
     assert hint_for(record) == 'pip install ".[serve]" in a checkout of kcm-lite'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("missing", "command", "extra"),
     [

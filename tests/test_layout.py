@@ -5,6 +5,7 @@ import re
 from graphlib import TopologicalSorter
 
 import grimp
+import pytest
 
 from tests.released import source_modules
 from tests.support.tools import ROOT
@@ -38,6 +39,7 @@ def borrowed_private_names(source):
     return [path for path in found if re.search(r"\._[A-Za-z]\w*$", path)]
 
 
+@pytest.mark.slow
 def test_no_module_uses_the_underscore_name_of_another():
     found = {
         str(path.relative_to(ROOT)): names

@@ -101,6 +101,7 @@ def pins(name):
     return {canonicalize_name(pin.name): pin.specifier for pin in map(Requirement, entries)}
 
 
+@pytest.mark.slow
 def test_binder_installs_what_the_notebooks_need_with_the_same_pins_as_the_book():
     cells = [cell for name in NOTEBOOKS for cell in read(name).cells if cell.cell_type == "code"]
     imported = re.findall(r"^(?:from|import) (\w+)", "\n".join(c.source for c in cells), re.M)

@@ -110,6 +110,7 @@ def test_depth_has_a_limit(form: str) -> None:
         load_documents("a: " + "[" * DEEPEST + "]" * DEEPEST)
 
 
+@pytest.mark.slow
 def test_size_has_a_limit() -> None:
     large = f"kind: ConfigMap\ndata: {{a: {'x' * MAX_REQUEST_BYTES}}}"
     with pytest.raises(ManifestError, match=r"document 2, line 3: the object is .* is 3,145,728"):

@@ -14,6 +14,8 @@ from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite, ExpectationChange, SyncEnd, SyncStart
 from tests.golden.replay import OWN
 
+pytestmark = pytest.mark.slow
+
 CASES = sorted((Path(__file__).parents[2] / "book" / "cases").glob("*.yaml"))
 REPORTS = (
     "RS-OVERCREATE",

@@ -18,6 +18,8 @@ from kcm_lite.sim.input.check import BadInput
 from tests.support.manifests import deployment, job
 from tests.support.sim import scenario
 
+pytestmark = pytest.mark.slow
+
 Times = list[tuple[float, str]]
 
 

@@ -13,6 +13,8 @@ from kcm_lite.trace import ApiWrite, SyncEnd
 from tests.support.manifests import deployment, job, replica_set
 from tests.support.sim import run
 
+pytestmark = pytest.mark.slow
+
 
 def quota(pods: int) -> dict[str, Any]:
     spec = {"hard": {"pods": str(pods)}}

@@ -14,6 +14,8 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite
 from tests.support.manifests import replica_set
 
+pytestmark = pytest.mark.slow
+
 WIDGET_CRD = """
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

@@ -26,6 +26,8 @@ from kcm_lite.trace import ApiWrite
 from tests.parity.client import Client
 from tests.support.programs import require
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 EXAMPLE = ROOT / "examples/fleet"
 CELLS = json.loads((ROOT / "book/kubernetes/30_your_own_controller.ipynb").read_bytes())["cells"]

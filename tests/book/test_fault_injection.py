@@ -6,6 +6,8 @@ import pytest
 
 from tests.support.tools import ROOT
 
+pytestmark = pytest.mark.slow
+
 CHAPTER = ROOT / "book/kubernetes/28_fault_injection.ipynb"
 
 

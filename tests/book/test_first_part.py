@@ -11,6 +11,8 @@ from kcm_lite._workbook.modules import assemble
 from kcm_lite.notebook._chapters import package
 from tests.notebook.support import ROOT, execute, printed, read, solve_exercises, tagged
 
+pytestmark = pytest.mark.slow
+
 EXPORTED = [cell for cell in read_cells() if cell.module]
 FILES = {p.stem: p.read_text(encoding="utf-8") for p in sorted(ROOT.glob("kcm_lite/mini/*.py"))}
 

@@ -21,6 +21,8 @@ from tests.support.programs import require, unavailable
 from tests.support.sim import Screen
 from tests.support.tools import ROOT, lay_book, text
 
+pytestmark = pytest.mark.slow
+
 README = ROOT / "README.md"
 STEPS = [*guides.steps(README), *guides.steps("guides/simulate_your_manifests.md")]
 UPGRADE = [s for s in STEPS if isinstance(s, guides.File) or "old.yaml" in s.line]

@@ -19,6 +19,8 @@ sys.path.append(str(guides.BOOK.parent / "_ext"))
 
 from kcm_book import manual, scenario_format
 
+pytestmark = pytest.mark.slow
+
 JSON_TYPES = {
     bool: "boolean",
     int: "number",

@@ -16,6 +16,8 @@ from kcm_lite.manager.purposes import PURPOSES
 from tests.notebook import support
 from tests.support.tools import JUPYTER_NOTICE
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 BOOK = ROOT / "book"
 NOTEBOOKS: dict[str, Any] = {name: support.read(name) for name in support.NOTEBOOKS}

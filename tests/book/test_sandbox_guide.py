@@ -12,6 +12,8 @@ from kcm_lite.sim import Sandbox
 from tests.book import guides
 from tests.notebook import support
 
+pytestmark = pytest.mark.slow
+
 PAGE = "guides/use_the_sandbox.md"
 GUIDE = (guides.BOOK / PAGE).read_text(encoding="utf-8")
 TEMPLATE = support.ROOT / "kcm_lite/notebook/_chapters/template"

@@ -22,6 +22,8 @@ sys.path.append(str(ROOT / "_ext"))
 
 from kcm_book import scenario_format  # noqa: E402
 
+pytestmark = pytest.mark.slow
+
 SCHEMA = json.loads(scenario_format.SCHEMA_FILE.read_text(encoding="utf-8"))
 VALIDATOR = Draft7Validator(SCHEMA)
 DOCS = scenario_format.descriptions()

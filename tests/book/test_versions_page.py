@@ -2,11 +2,15 @@
 
 import re
 
+import pytest
+
 from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import BEHAVIOURS
 from kcm_lite.sim.scenario.parse import RELEASES
 from tests.support.tools import ROOT
+
+pytestmark = pytest.mark.slow
 
 PAGE = (ROOT / "book/reference/kubernetes_versions.md").read_text("utf-8")
 SECTIONS = dict(part.split("\n", 1) for part in PAGE.split("\n## ")[1:])

@@ -24,7 +24,7 @@ from tests.support.manifests import (
 )
 from tests.support.simulate import container, edited, save, simulate, upgrade
 
-pytestmark = pytest.mark.usefixtures("in_tmp_path")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
 
 def results(report):

@@ -15,7 +15,7 @@ from tests.support.programs import require
 from tests.support.simulate import container, edited, save, simulate, upgrade
 from tests.support.tools import ROOT
 
-pytestmark = pytest.mark.usefixtures("in_tmp_path")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
 PROBED = container(deployment(), readinessProbe={"tcpSocket": {"port": 80}})
 BROKEN = [PROBED], [container(PROBED, image="app:")], "--fail-on", "regression"

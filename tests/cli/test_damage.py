@@ -19,7 +19,7 @@ from tests.support.manifests import (
 )
 from tests.support.simulate import container, pod_spec, upgrade
 
-pytestmark = pytest.mark.usefixtures("in_tmp_path")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
 HELM = ("--apply-with", "helm")
 

@@ -9,6 +9,8 @@ import pytest
 
 from kcm_lite.manager._security.pki import self_signed
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = """
 import gc, os, sys
 from {module} import main

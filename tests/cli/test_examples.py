@@ -32,6 +32,7 @@ def simulate(command: str, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return screen.getvalue().splitlines()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", EXAMPLES, ids=lambda path: path.name)
 def test_an_example_and_the_commands_in_its_comments_run(
     path: Path, monkeypatch: pytest.MonkeyPatch

@@ -9,6 +9,8 @@ from kcm_lite.serve.command import begin
 from tests.support.manifests import config_map, deployment, job, manifest, pod_with, service
 from tests.support.simulate import container, save, simulate
 
+pytestmark = pytest.mark.slow
+
 WEB = "Deployment/web"
 FROM_CONFIG = {"envFrom": [{"configMapRef": {"name": "a"}}]}
 

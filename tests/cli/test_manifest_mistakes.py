@@ -6,7 +6,7 @@ from tests.kubelet.pods import LOOP, dependencies, manifest_of, sh
 from tests.support.manifests import cron_job, deployment, job
 from tests.support.simulate import container, pod_spec, simulate, upgrade
 
-pytestmark = pytest.mark.usefixtures("in_tmp_path")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
 CONFIG_MAPS = [obj for obj in dependencies() if obj["kind"] == "ConfigMap"]
 

@@ -12,6 +12,8 @@ from kcm_lite.api._codec.yaml import dump
 from kcm_lite.cli import main
 from tests.support.manifests import pod
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def directory(tmp_path, monkeypatch):

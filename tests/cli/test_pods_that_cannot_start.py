@@ -12,6 +12,8 @@ from kcm_lite.sim._kubelet.startchecks import image_error
 from tests.support.manifests import deployment, job, manifest, pod_with
 from tests.support.simulate import container, save, simulate
 
+pytestmark = pytest.mark.slow
+
 WEB = "Deployment/web"
 NAMED = {"httpGet": {"port": "web"}}
 PRIVILEGED = {"securityContext": {"privileged": True}}

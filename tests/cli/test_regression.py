@@ -7,7 +7,7 @@ import pytest
 from tests.support.manifests import cron_job, deployment, job, manifest, service, stateful_set
 from tests.support.simulate import container, edited, pod_spec, simulate, upgrade
 
-pytestmark = pytest.mark.usefixtures("in_tmp_path")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
 REGRESSION = ("--fail-on", "regression")
 RECREATE = {"strategy": {"type": "Recreate"}}

@@ -7,6 +7,8 @@ import pytest
 from kcm_lite.cli import main
 from tests.support.manifests import deployment
 
+pytestmark = pytest.mark.slow
+
 SERVICE = {
     "apiVersion": "v1",
     "kind": "Service",

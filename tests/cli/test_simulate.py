@@ -294,6 +294,7 @@ def test_json_on_standard_output_is_alone_there(tmp_path: Path, capsys: Capture)
     assert (code, out) == (2, "") and "cannot both write to" in err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("redirect", "code", "message"),
     [(">/dev/full", 2, "kcm-lite: standard output: No space left on device\n"), (">&-", 0, "")],
@@ -438,6 +439,7 @@ def test_version_and_help(capsys: Capture) -> None:
     assert caught.value.code == 2
 
 
+@pytest.mark.slow
 def test_a_closed_pipe_is_no_error(tmp_path: Path) -> None:
     path = write(tmp_path / "web.yaml", replica_set(60))
     command = f"{sys.executable} -m kcm_lite.cli simulate {path} --all | head -1"
@@ -495,6 +497,7 @@ def test_a_quiet_decade_costs_nothing(tmp_path: Path, capsys: Capture) -> None:
     assert (code, "after 87600:00:00.0" in out) == (0, True)
 
 
+@pytest.mark.slow
 def test_an_encoding_that_lacks_a_character(tmp_path: Path) -> None:
     file = tmp_path / "a.yaml"
     file.write_text("id: x\ntitle: план ✅ é\nobjects: []\nuntil: 1\n", encoding="utf-8")

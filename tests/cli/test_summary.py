@@ -13,7 +13,7 @@ from tests.support.manifests import (
 )
 from tests.support.simulate import container, edited, simulate
 
-pytestmark = pytest.mark.usefixtures("in_tmp_path")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
 
 def slow(workload, seconds):

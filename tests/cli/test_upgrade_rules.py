@@ -25,7 +25,7 @@ from tests.support.manifests import (
 from tests.support.simulate import container, edited, pod_spec, save, upgrade
 from tests.support.trials import trials
 
-pytestmark = pytest.mark.usefixtures("in_tmp_path")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
 HELM, HELM3 = ("--apply-with", "helm"), ("--apply-with", "helm3")
 ACCEPT = Path(".kcm-lite-accept.yaml")

@@ -23,6 +23,8 @@ from tests.support.manifests import (
     stateful_set,
 )
 
+pytestmark = pytest.mark.slow
+
 Capture = pytest.CaptureFixture[str]
 SECRET = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "web"}}
 

@@ -11,6 +11,8 @@ from kcm_lite.manager.files import server_address
 from kcm_lite.manager.validation import InvalidOptions
 from tests.support.programs import require
 
+pytestmark = pytest.mark.slow
+
 BASE = """\
 apiVersion: v1
 kind: Config

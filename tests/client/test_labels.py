@@ -22,6 +22,8 @@ from kcm_lite.controllers.disruption import matches
 from kcm_lite.reconcile._incremental import Projection
 from kcm_lite.reconcile.servicepods import pods_of, selects, services_of
 
+pytestmark = pytest.mark.slow
+
 NAMESPACES, KEYS, VALUES = ["a", "ab"], ["app", "app.io/name", "tier"], ["", "web", "web-2"]
 
 

@@ -9,6 +9,8 @@ from kcm_lite._workbook.cells import NOTEBOOKS
 from tests.notebook.support import execute, printed, read, solve_exercises, tagged
 from tests.workbook.support import released_notebooks
 
+pytestmark = pytest.mark.slow
+
 # The released solutions of these exercises were wrong, so the feedback must say what has changed.
 OUTDATED = {
     "options-exercise-select": (

@@ -17,6 +17,8 @@ from kcm_lite._compat import MOVED
 from tests.released import notebook_imports, released_api, source_modules
 from tests.support.tools import ROOT
 
+pytestmark = pytest.mark.slow
+
 CURRENT = set(source_modules())
 
 

@@ -12,6 +12,8 @@ from kcm_lite._compat import MOVED
 from tests.released import current_api, parameters_of, released_api, source_modules
 from tests.support.tools import ROOT
 
+pytestmark = pytest.mark.slow
+
 PAGES = "".join(p.read_text(encoding="utf-8") for p in sorted(ROOT.glob("book/reference/api/*.md")))
 DOCUMENTED = [
     (module, name)

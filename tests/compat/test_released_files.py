@@ -15,6 +15,8 @@ from kcm_lite.sim.scenario.parse import VERSION, is_scenario, parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
 from tests.compat.released_files import COMMANDS, ROOT, WRITTEN, flags_of, form_of, written
 
+pytestmark = pytest.mark.slow
+
 RELEASED: dict[str, dict[str, Any]] = json.loads(
     gzip.decompress((Path(__file__).parents[1] / "data/released/files.json.gz").read_bytes())
 )

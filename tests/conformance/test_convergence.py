@@ -45,6 +45,8 @@ from tests.convergence.repro import scenario_file, shrink
 from tests.convergence.runs import run_forked, run_to_end
 from tests.convergence.table import Row, table_document
 
+pytestmark = pytest.mark.slow
+
 TABLE = Path(__file__).parents[2] / "book" / "data" / "convergence.json"
 SAMPLES = {sample.id: sample for sample in find_samples()}
 CHOSEN = (

@@ -27,6 +27,8 @@ from tests.golden.replay import (
     score_document,
 )
 
+pytestmark = pytest.mark.slow
+
 RUNS = find_runs(OWN, ["*"])
 FIDELITY = Path(__file__).parents[2] / "book" / "data" / "fidelity_golden.json"
 

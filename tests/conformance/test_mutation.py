@@ -7,6 +7,8 @@ from tests.mutation.drivers import WRITES, serve, simulate
 from tests.mutation.mutants import REMOVE, TIMES, Mutant, groups, mutant, mutate
 from tests.support.trials import trials
 
+pytestmark = pytest.mark.slow
+
 # Inputs that a longer search has found: the kind, the field and its value.
 REGRESSIONS = [
     ("ConfigMap", "metadata.managedFields.0.fieldsV1.f:data", 1),

@@ -22,6 +22,8 @@ from tests.vectors import (
 )
 from tests.vectors.__main__ import main
 
+pytestmark = pytest.mark.slow
+
 FIDELITY = Path(__file__).parents[2] / "book" / "data" / "fidelity_vectors.json"
 
 

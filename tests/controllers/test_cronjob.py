@@ -147,6 +147,7 @@ def test_a_run_beside_a_manual_job_breaks_no_promise() -> None:
     assert [str(v) for v in violations(cluster.trace)] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_random_restarts_neither_lose_nor_duplicate_a_run(seed):
     rng, cluster = random.Random(seed), cluster_with(successfulJobsHistoryLimit=50)

@@ -145,6 +145,7 @@ def test_an_unchanged_file_is_not_parsed(module_file, monkeypatch):
     assert not mirrors.has_changed("controller", tested)
 
 
+@pytest.mark.slow
 def test_an_exported_edit_applies_to_a_large_cluster_and_in_the_browser(edited, tmp_path):
     assert outcome(without_sources(edited, tmp_path / "before")) == [20, 20, 20, []]
     python(edited, "tools/tangle.py")
@@ -152,6 +153,7 @@ def test_an_exported_edit_applies_to_a_large_cluster_and_in_the_browser(edited, 
     assert outcome(without_sources(edited, tmp_path / "after")) == [0, 0, 0, TRACKERS]
 
 
+@pytest.mark.slow
 def test_an_exported_edit_applies_to_a_large_cluster_in_a_wheel(edited, tmp_path, monkeypatch):
     monkeypatch.chdir(edited)
     export_package(tmp_path)

@@ -149,6 +149,7 @@ def test_everything_goes_with_the_service() -> None:
     assert len(cluster.objects(EndpointSlice)) == 1
 
 
+@pytest.mark.slow
 def test_pods_that_no_service_means_cost_no_write() -> None:
     cluster = Cluster()
     cluster.apply([service(selector={"app": "none"}), replica_set(3), pod()])

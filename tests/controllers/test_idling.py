@@ -15,6 +15,8 @@ from kcm_lite.trace import ApiWrite
 from tests.support.manifests import deployment, manifest, pod
 from tests.support.storage import claim, consumer, volume, with_ephemeral_volume
 
+pytestmark = pytest.mark.slow
+
 OUT_OF_SERVICE = {"key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"}
 
 

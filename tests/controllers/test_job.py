@@ -259,6 +259,7 @@ def starts(c: Cluster) -> list[int]:
     return [int(w.t) for w in created(c)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", RELEASES)
 def test_failures_delay_the_next_pod_in_every_release(release: str) -> None:
     gates = gates_for(FeatureGates.for_release(release))

@@ -183,6 +183,7 @@ def test_a_subset_has_a_limit_and_ready_addresses_come_first() -> None:
     }
 
 
+@pytest.mark.slow
 def test_a_thousand_addresses_are_the_limit() -> None:
     many = tuple(EndpointAddress(ip=f"10.0.{n // 250}.{n % 250}") for n in range(1001))
     content = content_of(Endpoints(subsets=(EndpointSubset(addresses=many),)), 1000)
@@ -238,6 +239,7 @@ def test_the_flag_is_the_number_of_workers() -> None:
     assert {s.worker for s in cluster.trace.of(SyncStart, controller=AGENT)} == {0, 1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("k", range(1, 8))
 def test_copies_come_right_after_a_fault_at_every_write(kind: str, k: int) -> None:

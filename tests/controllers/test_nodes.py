@@ -19,6 +19,8 @@ from kcm_lite.trace import ApiWrite, Decision
 from tests.support.manifests import deployment, pod, replica_set
 from tests.support.releases import release
 
+pytestmark = pytest.mark.slow
+
 UNREACHABLE = "node.kubernetes.io/unreachable"
 
 

@@ -11,6 +11,8 @@ from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite
 
+pytestmark = pytest.mark.slow
+
 TTL = "node.alpha.kubernetes.io/ttl"
 
 

@@ -306,6 +306,7 @@ def trace_of(history, seed, min_tracked):
         return history(seed)._run()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("history", HISTORIES)
 def test_trackers_do_not_change_the_trace(history, seed):
@@ -344,6 +345,7 @@ def wait_for_volumes(cluster):
     cluster.apply([volume(f"more-{i}", storageClassName="manual") for i in range(5)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", ["1.36", "1.37"])
 @pytest.mark.parametrize("case", [surge_past_a_tainted_node, set_the_clock_back, wait_for_volumes])
 def test_trackers_do_not_change_the_trace_of_a_rare_case(case, version):

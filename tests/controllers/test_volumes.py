@@ -234,6 +234,7 @@ def test_dynamic_provisioning_can_be_disabled(rig):
     assert not rig.get(PVC, "data").metadata.annotations
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_random_changes_end_in_mutual_bindings_with_no_usable_volume_left(rig, seed):
     rng = random.Random(seed)

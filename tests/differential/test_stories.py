@@ -12,6 +12,8 @@ from tests.differential.story import all_stories
 from tests.support.programs import require
 from tests.support.tools import ROOT
 
+pytestmark = pytest.mark.slow
+
 STORIES = all_stories()
 MINI_STORIES = [story for story in mini.stories() if story.ci]
 REPORT = "book/data/differential.json"

@@ -280,6 +280,7 @@ def test_the_certificate_comes_before_the_kubeconfig() -> None:
     assert (message, flag) == ("stat /nowhere: no such file or directory", "kubeconfig")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flag", "text"),
     [
@@ -679,6 +680,7 @@ def test_the_same_command_line_gives_the_same_output(capsys: pytest.CaptureFixtu
     assert command(capsys, *args, "--all") == command(capsys, *args, "--all")
 
 
+@pytest.mark.slow
 def test_the_help_of_the_command_as_a_process() -> None:
     run = [sys.executable, "-m", "kcm_lite.cli", "controller-manager", "--help"]
     done = subprocess.run(run, capture_output=True, text=True, check=True, cwd=ROOT)
@@ -792,6 +794,7 @@ sys.exit(main(sys.argv[1:]))
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "words", [["controller-manager", "--secure-port=0", f"--cluster={WEB}"], ["simulate", WEB]]
 )
@@ -801,6 +804,7 @@ def test_an_interrupt_ends_the_command_quietly(words: list[str]) -> None:
     assert (done.returncode, done.stdout, done.stderr) == (130, "", "")
 
 
+@pytest.mark.slow
 def test_an_interrupt_does_not_report_abandoned_tasks():
     later = "    cluster.clock.spawn(interrupted(), name='later')\n    cluster.clock.run_for"
     program = INTERRUPTED.replace("    cluster.clock.run_for", later)

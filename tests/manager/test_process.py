@@ -23,6 +23,8 @@ from tests.parity.client import Client
 from tests.support.serve import MERGE
 from tests.support.tools import ROOT
 
+pytestmark = pytest.mark.slow
+
 SIMULATED = ["controller-manager", "--real-time", f"--cluster={ROOT}/examples/deployment.yaml"]
 LAST_STARTUP_LINE = {"simulated": "https://", "real": "job-controller", "serve": "export "}
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"

@@ -258,6 +258,7 @@ def test_sigterm_releases_the_lease_and_exits_with_status_0(cluster, tmp_path):
     assert (cluster(holder) == "") == ("Released the Lease" in log)
 
 
+@pytest.mark.slow
 def test_an_unknown_kind_is_one_line_and_the_lease_is_released(fails, cluster):
     known = {"gizmo": lambda client, informers: Controller(client, informers, "Gizmo", None)}
     flags = f"--kubeconfig={cluster.folder / 'kubeconfig'}", "--leader-elect-resource-name=gizmo"
@@ -268,11 +269,13 @@ def test_an_unknown_kind_is_one_line_and_the_lease_is_released(fails, cluster):
     assert cluster(HOLDER.replace("NAME", "gizmo")) == ""
 
 
+@pytest.mark.slow
 def test_the_usual_kubeconfig_is_never_used(fails, cluster, monkeypatch):
     monkeypatch.setenv("KUBECONFIG", str(cluster.folder / "kubeconfig"))
     assert "--kubeconfig is required" in fails()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("flags", "status"), [(["--help"], 0), ([], 2), (["--kubeconfig=x"], 2)])
 def test_without_aiohttp_the_help_works_and_the_extra_is_named(tmp_path, flags, status):
     shutil.copytree(ROOT / "kcm_lite/mini", tmp_path / "mine")

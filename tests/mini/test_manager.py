@@ -129,6 +129,7 @@ def test_a_renamed_copy_imports_with_only_the_standard_library(tmp_path):
     subprocess.run([sys.executable, "-S", "-E", "-c", code], cwd=tmp_path, check=True)
 
 
+@pytest.mark.slow
 def test_compare_stories_agrees_for_the_shipped_manager(capsys):
     compare_stories(run, new_config)
     output = capsys.readouterr().out
@@ -136,6 +137,7 @@ def test_compare_stories_agrees_for_the_shipped_manager(capsys):
     assert max(map(len, output.splitlines())) <= 80
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "replacement", "detail"),
     [

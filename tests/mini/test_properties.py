@@ -9,6 +9,8 @@ from tests.mini.sweep import CONFIG, with_crashes, with_faults
 from tests.mini.workloads import GENERATORS
 from tests.support.trials import trials
 
+pytestmark = pytest.mark.slow
+
 CRASHED = [("ReplicaSet", 2), ("Job", 9), ("Deployment", 0), ("Deployment", 8)]
 """Adoption and release, a Job with retries, Recreate, and a rolling update."""
 

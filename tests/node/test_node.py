@@ -3,8 +3,12 @@
 import json
 import sys
 
+import pytest
+
 from tests.support.manifests import pod_with
 from tests.support.node import python_volumes
+
+pytestmark = pytest.mark.slow
 
 WHO_AM_I = """
 import json, os, pathlib, ssl, urllib.request

@@ -15,6 +15,8 @@ from kcm_lite.notebook._chapters import project
 from tests.support.node import python_volumes
 from tests.support.project import shell, unpack
 
+pytestmark = pytest.mark.slow
+
 WAIT = "--timeout=5m"
 
 

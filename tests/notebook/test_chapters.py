@@ -20,6 +20,8 @@ from tests.notebook.support import (
     tagged,
 )
 
+pytestmark = pytest.mark.slow
+
 CHAPTERS = {name: read(name) for name in NOTEBOOKS}
 EXPORTING = [
     name

@@ -7,7 +7,11 @@ import shutil
 import subprocess
 import sys
 
+import pytest
+
 from tests.notebook.support import ROOT
+
+pytestmark = pytest.mark.slow
 
 SNAPSHOTS = r"""
 import inspect, json, re, sys

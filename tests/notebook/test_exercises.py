@@ -16,6 +16,8 @@ from kcm_lite.notebook._live import SESSION
 from tests.notebook.solutions import SOLUTIONS
 from tests.notebook.support import MAIN_CHAPTERS, read, tagged
 
+pytestmark = pytest.mark.slow
+
 
 def exercises():
     for chapter in MAIN_CHAPTERS:

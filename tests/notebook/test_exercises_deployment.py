@@ -5,6 +5,8 @@ import pytest
 from kcm_lite.controllers.deployment import limits, rolling, templates
 from kcm_lite.notebook._exercises import evaluate
 
+pytestmark = pytest.mark.slow
+
 
 def canary(new, allowed):
     if new.spec.replicas == 0:

@@ -520,6 +520,7 @@ def test_the_solution_passes(grade, name):
     assert feedback.passed, feedback.message + feedback.traceback
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "old", "new", "diagnosis"),
     [(name, *variant) for name in EXERCISES for variant in VARIANTS[name]],
@@ -536,6 +537,7 @@ def with_body(name, body):
     return f"{SOLUTIONS[name]}\n{prefix}def answer(*args):\n    {body}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", EXERCISES)
 def test_starters_errors_and_constants_fail(grade, name):
     assert grade(name, with_body(name, "raise NotImplementedError")).message.startswith("replace")

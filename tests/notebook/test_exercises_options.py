@@ -72,6 +72,7 @@ def test_merging_the_file_by_hand_passes():
     assert "file: 2 workers" in [line["name"] for line in feedback.plot.figure["data"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("answer", "explanation"),
     [

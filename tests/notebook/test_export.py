@@ -7,6 +7,8 @@ from kcm_lite.notebook import export_package
 from kcm_lite.notebook._live import SESSION
 from tests.notebook.support import copy_repository, exported_cell, read
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def clone(tmp_path, monkeypatch):

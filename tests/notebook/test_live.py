@@ -246,6 +246,7 @@ def test_a_wrong_directive_is_rejected(first_line, message):
         run(f"{first_line}\nX = 1")
 
 
+@pytest.mark.slow
 def test_a_stored_notebook_can_export_to_a_module_that_is_no_longer_generated():
     from kcm_lite.reconcile import podutil
 
@@ -306,6 +307,7 @@ def test_a_cell_of_an_earlier_release_can_use_a_name_that_was_renamed():
     assert "look" not in vars(module)
 
 
+@pytest.mark.slow
 def test_the_released_definition_of_the_registry_still_runs_a_cluster():
     cell = """#| export apiserver.registry
 @dataclass(slots=True)

@@ -24,6 +24,8 @@ from tests.support.programs import require
 from tests.support.project import sh_blocks, shell, unpack
 from tests.support.tools import ROOT
 
+pytestmark = pytest.mark.slow
+
 PAGE = read("7_run_your_manager")
 RBAC, CODE = "manifests/2-rbac.yaml", "my_manager/website.py"
 

@@ -130,6 +130,7 @@ def test_an_exception_is_the_last_step_and_is_still_raised(steps, edited, old, n
     assert steps.line("This line raises").startswith(line)
 
 
+@pytest.mark.slow
 def test_a_long_run_is_cut_and_says_so(steps, edited):
     create_web(edited(6), replicas=200, seconds=30)
     assert len(steps.sentences) <= narration.MAX_STEPS + 1
@@ -193,6 +194,7 @@ def test_outside_a_notebook_the_steps_are_printed_and_tracing_is_restored(capsys
     assert "no steps" in empty and lines == ["A title", "  1.000 s  You create ReplicaSet web."]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(trials(5, full=12)))
 def test_recording_does_not_change_the_requests(steps, seed):
     def play(recorded):

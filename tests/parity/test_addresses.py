@@ -6,6 +6,8 @@ from tests.parity.custom import STRING, fields, install, try_create
 from tests.support.controlplane import control_plane as start_control_plane
 from tests.support.manifests import crd, manifest, widget, workload
 
+pytestmark = pytest.mark.slow
+
 NETWORKING = "networking.k8s.io/v1"
 CIDRS = [
     *("10.0.0.0/8", "10.0.0.1/8", "10.0.0.0", "10.0.0.0/33", "10.0.0.0/+8", "10.0.0.0/٨"),

@@ -8,6 +8,8 @@ from kcm_lite.api._rules.untyped import validate_stored
 from tests.parity.custom import error_fields, mismatches, outcome, try_create
 from tests.support.manifests import manifest
 
+pytestmark = pytest.mark.slow
+
 ADMISSION = "admissionregistration.k8s.io/v1"
 RULE = {"apiGroups": ["none"], "apiVersions": ["v1"], "resources": ["x"], "operations": ["CREATE"]}
 VALID = [

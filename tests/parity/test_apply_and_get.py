@@ -20,6 +20,8 @@ from tests.support.manifests import crd, manifest, widget
 from tests.support.programs import require
 from tests.support.serve import JSON_PATCH, STRATEGIC, collection_of
 
+pytestmark = pytest.mark.slow
+
 NAME = "samples"  # of the namespace and of every object
 TABLE = {"Accept": "application/json;as=Table;v=v1;g=meta.k8s.io"}
 SAMPLES = yaml.safe_load(Path(__file__).with_name("samples.yaml").read_bytes())

@@ -8,6 +8,8 @@ import yaml
 from tests.support.manifests import CONTAINER, manifest, workload
 from tests.support.serve import MERGE, collection_of
 
+pytestmark = pytest.mark.slow
+
 # Each entry is a valid manifest, and the mistakes to make in it: a path and its new value.
 CASES = yaml.safe_load("""
 - valid:

@@ -5,6 +5,8 @@ import pytest
 from tests.support.manifests import CONTAINER, manifest, workload
 from tests.support.serve import collection_of
 
+pytestmark = pytest.mark.slow
+
 MERGE = {"Content-Type": "application/merge-patch+json"}
 NETWORKING, RBAC = "networking.k8s.io/v1", "rbac.authorization.k8s.io/v1"
 STORAGE = "storage.k8s.io/v1"

@@ -7,6 +7,8 @@ import pytest
 
 from tests.support.certificates import PEM, csr, decision, write_ca
 
+pytestmark = pytest.mark.slow
+
 REQUESTS = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
 MERGE = {"Content-Type": "application/merge-patch+json"}
 SIGNER = "example.com/signer"  # no controller signs or approves these requests

@@ -25,6 +25,8 @@ from tests.support.manifests import (
 )
 from tests.support.programs import require
 
+pytestmark = pytest.mark.slow
+
 SIZE = {"type": "integer", "maximum": 5, "default": 1}
 SCHEMA = {"properties": {"spec": {"type": "object", "properties": {"size": SIZE}}}}
 WIDGETS = crd("commands", SCHEMA)

@@ -10,6 +10,8 @@ from tests.support.manifests import manifest
 from tests.support.serve import MERGE, collection_of
 from tests.support.webhooks import add, converted_crd, refuse, webhook_server
 
+pytestmark = pytest.mark.slow
+
 APPLY = {"Content-Type": "application/apply-patch+yaml"}
 JSON_PATCH = {"Content-Type": "application/json-patch+json"}
 COUNTS = {"v1": "size", "v2": "replicas", "v3": "count"}

@@ -19,6 +19,8 @@ from tests.support.webhooks import (
     webhook_server,
 )
 
+pytestmark = pytest.mark.slow
+
 APPLY = {"Content-Type": "application/apply-patch+yaml"}
 JSON_PATCH = {"Content-Type": "application/json-patch+json"}
 

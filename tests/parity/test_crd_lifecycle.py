@@ -10,6 +10,8 @@ from tests.parity.custom import ANYTHING, INTEGER, STRING, array, fields, instal
 from tests.support.manifests import crd, widget
 from tests.support.serve import MERGE, collection_of
 
+pytestmark = pytest.mark.slow
+
 
 def version(name, schema, *, storage=False, **more):
     schema = {"openAPIV3Schema": schema}

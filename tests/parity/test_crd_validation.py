@@ -2,6 +2,8 @@
 
 import struct
 
+import pytest
+
 from tests.parity.custom import (
     ANYTHING,
     INTEGER,
@@ -16,6 +18,8 @@ from tests.parity.custom import (
 )
 from tests.support.manifests import crd
 from tests.support.serve import collection_of
+
+pytestmark = pytest.mark.slow
 
 A = fields(a=STRING)
 EMBEDDED = {"x-kubernetes-embedded-resource": True}

@@ -5,6 +5,8 @@ import pytest
 from tests.support.manifests import crd, widget
 from tests.support.serve import TABLE, collection_of
 
+pytestmark = pytest.mark.slow
+
 STRING = {"type": "string"}
 
 # A pattern, a value that matches it, and one that does not.

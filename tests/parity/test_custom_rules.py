@@ -29,6 +29,8 @@ from tests.parity.custom import (
 from tests.support.manifests import crd, widget
 from tests.support.serve import MERGE, collection_of
 
+pytestmark = pytest.mark.slow
+
 SHORT = STRING | {"maxLength": 64}
 AB = fields(a=INTEGER, b=INTEGER)
 NAMED = fields(name=SHORT, n=INTEGER) | {"required": ["name"]}

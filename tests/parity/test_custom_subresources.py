@@ -1,5 +1,7 @@
 """The subresources and selectable fields of each version, and server-side apply on custom kinds."""
 
+import pytest
+
 from tests.parity.custom import (
     ANYTHING,
     INTEGER,
@@ -13,6 +15,8 @@ from tests.parity.custom import (
 )
 from tests.support.manifests import crd, widget
 from tests.support.serve import MERGE, collection_of
+
+pytestmark = pytest.mark.slow
 
 APPLY = {"Content-Type": "application/apply-patch+yaml"}
 

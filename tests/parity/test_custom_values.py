@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from tests.parity.custom import (
     ANYTHING,
     INTEGER,
@@ -17,6 +19,8 @@ from tests.parity.custom import (
 )
 from tests.support.manifests import crd, widget
 from tests.support.serve import MERGE, collection_of
+
+pytestmark = pytest.mark.slow
 
 UUID = "a987fbc9-4bed-{}078-{}f07-9141ba07c9f3"
 FORMATS = {

@@ -18,6 +18,8 @@ from tests.parity.custom import (
 from tests.support.manifests import crd, widget
 from tests.support.serve import MERGE, collection_of
 
+pytestmark = pytest.mark.slow
+
 APPLY = {"Content-Type": "application/apply-patch+yaml"}
 JSON_PATCH = {"Content-Type": "application/json-patch+json"}
 EMBEDDED = ANYTHING | {"x-kubernetes-embedded-resource": True}

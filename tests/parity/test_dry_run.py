@@ -14,6 +14,8 @@ from tests.support.manifests import bound_pod, config_map, crd, manifest, widget
 from tests.support.programs import require
 from tests.support.serve import APPLY, JSON_PATCH, MERGE, STRATEGIC, collection_of
 
+pytestmark = pytest.mark.slow
+
 DRY = {"dryRun": ["All"]}
 OPEN = {"x-kubernetes-preserve-unknown-fields": True}
 SCALE = {"specReplicasPath": ".spec.replicas", "statusReplicasPath": ".status.replicas"}

@@ -7,6 +7,8 @@ from tests.parity.client import Client, Pair
 from tests.support.manifests import manifest
 from tests.support.serve import MERGE
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def envtest():

@@ -9,6 +9,8 @@ from tests.support.controlplane import control_plane
 from tests.support.manifests import config_map
 from tests.support.serve import served
 
+pytestmark = pytest.mark.slow
+
 PATH = "/api/v1/namespaces/default/configmaps"
 
 

@@ -4,6 +4,8 @@ import pytest
 
 from tests.support.manifests import manifest
 
+pytestmark = pytest.mark.slow
+
 
 def outcome(response):
     body = response.json()

@@ -28,7 +28,7 @@ from tests.support.programs import require
 from tests.support.serve import collection_of
 from tests.support.simulate import container, edited, save, upgrade
 
-pytestmark = pytest.mark.usefixtures("in_tmp_path")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
 
 def task(*command):

@@ -4,6 +4,8 @@ import pytest
 
 from tests.support.manifests import crd
 
+pytestmark = pytest.mark.slow
+
 AGGREGATED = {"Accept": "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"}
 
 

@@ -9,6 +9,8 @@ import pytest
 from tests.support.manifests import manifest
 from tests.support.serve import MERGE, collection_of
 
+pytestmark = pytest.mark.slow
+
 PREFIX = "pod-security.kubernetes.io/"
 TOKEN_PATH = "/var/run/secrets/kubernetes.io/serviceaccount"
 

@@ -4,6 +4,8 @@ import pytest
 
 from tests.support.manifests import manifest
 
+pytestmark = pytest.mark.slow
+
 NODES = "/api/v1/nodes"
 MERGE = {"Content-Type": "application/merge-patch+json"}
 

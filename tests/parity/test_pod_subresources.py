@@ -6,6 +6,8 @@ from tests.parity.client import comparable
 from tests.support.manifests import CONTAINER, bound_pod, manifest
 from tests.support.serve import APPLY, MERGE, STRATEGIC
 
+pytestmark = pytest.mark.slow
+
 RESOURCES = {"requests": {"cpu": "1", "memory": "1Gi"}, "limits": {"memory": "2Gi"}}
 DEBUG = {"name": "debug", "image": "busybox"}
 

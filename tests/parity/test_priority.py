@@ -5,6 +5,8 @@ import pytest
 from tests.support.manifests import bound_pod
 from tests.support.placement import priority_class
 
+pytestmark = pytest.mark.slow
+
 CLASSES = "/apis/scheduling.k8s.io/v1/priorityclasses"
 MERGE = {"Content-Type": "application/merge-patch+json"}
 

@@ -22,6 +22,8 @@ from tests.support.rbac import (
 from tests.support.serve import APPLY, MERGE, collection_of
 from tools.default_roles import table
 
+pytestmark = pytest.mark.slow
+
 REVIEWS = "/apis/authorization.k8s.io/v1"
 
 

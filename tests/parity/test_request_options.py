@@ -18,6 +18,8 @@ from kcm_lite.remote.requests import call_of
 from kcm_lite.remote.transport import HttpTransport
 from tests.support.manifests import bound_pod, config_map, manifest
 
+pytestmark = pytest.mark.slow
+
 
 class Remote(Verbs):
     def __init__(self, kubeconfig):

@@ -8,6 +8,8 @@ import pytest
 from tests.support.manifests import CONTAINER, bound_pod, config_map, manifest, workload
 from tests.support.serve import APPLY, JSON_PATCH, MERGE, TABLE, collection_of
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def config_maps(namespace):

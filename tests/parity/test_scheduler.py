@@ -32,6 +32,8 @@ from tests.support.placement import (
 from tests.support.storage import claim, storage_class, volume
 from tests.support.volumes import DELAYED, NO_PROVISIONER, only, topologies, user
 
+pytestmark = pytest.mark.slow
+
 CLASSES = [
     priority_class("low", -5),
     priority_class("mid", 10),

@@ -21,6 +21,8 @@ from tests.support.manifests import crd, widget
 from tests.support.serve import MERGE, collection_of
 from tests.support.webhooks import add, allow, patch, rule
 
+pytestmark = pytest.mark.slow
+
 APPLY = {"Content-Type": "application/apply-patch+yaml"}
 JSON_PATCH = {"Content-Type": "application/json-patch+json"}
 PART = fields(size=INTEGER | {"maximum": 10}, color=STRING | {"default": "red"}, shape=STRING)

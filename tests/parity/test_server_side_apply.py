@@ -9,6 +9,8 @@ from kcm_lite.sim.cluster import Cluster
 from tests.support.manifests import CONTAINER, autoscaler, crd, manifest, widget, workload
 from tests.support.serve import JSON_PATCH, collection_of
 
+pytestmark = pytest.mark.slow
+
 APPLY = {"Content-Type": "application/apply-patch+yaml"}
 YAML = {"Content-Type": "application/yaml"}
 MERGE = {"Content-Type": "application/merge-patch+json"}

@@ -4,6 +4,8 @@ import pytest
 
 from tests.support.manifests import manifest
 
+pytestmark = pytest.mark.slow
+
 
 def invalid_fields(response):
     return [cause["field"] for cause in response.json().get("details", {}).get("causes", ())]

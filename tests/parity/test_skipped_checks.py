@@ -8,7 +8,7 @@ from tests.support.manifests import config_map, manifest, secret
 from tests.support.serve import MERGE, collection_of
 from tests.support.webhooks import ADMISSION, SKIPPED, announced, rule, webhook
 
-pytestmark = pytest.mark.filterwarnings(f"ignore:{SKIPPED}")
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings(f"ignore:{SKIPPED}")]
 
 
 def labeled(obj, **labels):

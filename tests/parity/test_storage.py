@@ -6,6 +6,8 @@ from tests.differential.cluster import stable
 from tests.support.manifests import manifest
 from tests.support.storage import claim, in_zone, storage_class, volume
 
+pytestmark = pytest.mark.slow
+
 VOLUMES, STORAGE = "/api/v1/persistentvolumes", "/apis/storage.k8s.io/v1"
 CLASSES = f"{STORAGE}/storageclasses"
 APPLY = {"Content-Type": "application/apply-patch+yaml"}

@@ -11,6 +11,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from tests.support.manifests import manifest, secret
 from tests.support.rbac import denial, grant, rule
 
+pytestmark = pytest.mark.slow
+
 AUTHENTICATION = "/apis/authentication.k8s.io/v1"
 POD = manifest("v1", "Pod", spec={"containers": [{"name": "a", "image": "a"}]})
 

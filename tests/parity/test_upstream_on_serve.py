@@ -3,10 +3,14 @@
 import subprocess
 from contextlib import ExitStack
 
+import pytest
+
 from kcm_lite.testing.served import served
 from tests.parity.client import Client
 from tests.support.manifests import deployment, job
 from tests.support.programs import require
+
+pytestmark = pytest.mark.slow
 
 PODS = "/api/v1/namespaces/default/pods"
 

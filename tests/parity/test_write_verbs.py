@@ -12,6 +12,8 @@ from tests.support.manifests import config_map, crd, manifest, widget
 from tests.support.rbac import GROUP, binding, grant, role, rule, user
 from tests.support.serve import APPLY, JSON_PATCH, MERGE, collection_of
 
+pytestmark = pytest.mark.slow
+
 CREATING = ("create", "apply")
 CHANGING = ("update", "merge", "json", "apply")
 SIGNER = "example.com/signer"

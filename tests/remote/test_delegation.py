@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from http.client import HTTPSConnection
 from types import SimpleNamespace
 
+import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -19,6 +20,8 @@ from kcm_lite.manager.options import new_options
 from kcm_lite.testing.served import served
 from tests.support.manifests import manifest
 from tests.support.remote import manager, read_until
+
+pytestmark = pytest.mark.slow
 
 PEM = serialization.Encoding.PEM
 RBAC = "rbac.authorization.k8s.io"

@@ -20,6 +20,8 @@ from tests.support.programs import require
 from tests.support.remote import V1, config, plugin
 from tests.support.tools import ROOT
 
+pytestmark = pytest.mark.slow
+
 CHAIN, KEY = self_signed("localhost", ["127.0.0.1"], datetime.now(UTC), elliptic=True)
 CA = {"certificate-authority": "ca.pem"}
 CERTIFICATE = {"client-certificate": "ca.pem", "client-key": "key.pem"}

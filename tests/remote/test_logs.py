@@ -163,6 +163,7 @@ def test_a_simulated_manager_logs_only_on_request(capsys, flags):
     assert "I deployment-controller: synced default/shop" in log if flags else not log
 
 
+@pytest.mark.slow
 def test_startup_names_what_has_no_effect(capsys):
     flags = [
         "--controllers=deployment,route,resourceclaim-controller",

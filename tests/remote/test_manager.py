@@ -35,6 +35,8 @@ from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.testing.served import served
 from tests.support.remote import manager
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 
 

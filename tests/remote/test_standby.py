@@ -14,6 +14,8 @@ from kcm_lite.remote._manager.standby import find_conflict, own_identity
 from kcm_lite.testing.served import served
 from tests.support.remote import manager, read_until
 
+pytestmark = pytest.mark.slow
+
 SHORT_LEASE = (
     "--controllers=deployment",
     "--leader-elect-lease-duration=6s",

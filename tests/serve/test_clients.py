@@ -16,6 +16,8 @@ import pytest
 from tests.support.programs import require
 from tests.support.serveprocess import Served, serve
 
+pytestmark = pytest.mark.slow
+
 DEPLOYMENT = """
 apiVersion: apps/v1
 kind: Deployment

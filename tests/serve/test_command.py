@@ -118,6 +118,7 @@ def cluster():
         yield running
 
 
+@pytest.mark.slow
 def test_no_unix_event_loop_is_needed(monkeypatch):
     unsupported = asyncio.AbstractEventLoop.add_signal_handler
     monkeypatch.setattr(asyncio.SelectorEventLoop, "add_signal_handler", unsupported)
@@ -148,6 +149,7 @@ def test_long_request_lines_and_headers_are_accepted(cluster):
     assert call(cluster, "GET", "nodes", Unused=long)["items"]
 
 
+@pytest.mark.slow
 def test_the_root_ca_is_published_and_restored(cluster):
     def published(namespace):
         for _ in range(1000):
@@ -166,6 +168,7 @@ def test_the_root_ca_is_published_and_restored(cluster):
         assert published("new") == ca
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("flag", "count"), [("*", 1), ("*,-root-ca-cert-publisher", 0), ("-*", 0)])
 def test_the_root_ca_publisher_obeys_the_controllers_flag(flag, count):
     simulated = begin(Scenario("default"), controllers_of(flag), root_ca=b"ca")

@@ -2,10 +2,14 @@
 
 import gc
 
+import pytest
+
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.serve._cluster import retention
 from kcm_lite.sim.cluster import Cluster
 from tests.support.manifests import crd, widget
+
+pytestmark = pytest.mark.slow
 
 
 def test_the_classes_of_deleted_crds_are_released(monkeypatch):

@@ -12,6 +12,8 @@ from tests.support.manifests import deployment, job, manifest, pod, service
 from tests.support.programs import require
 from tests.support.webhooks import SKIPPED, rule, webhook
 
+pytestmark = pytest.mark.slow
+
 RBAC = "rbac.authorization.k8s.io"
 CORE = "/api/v1/namespaces/default"
 

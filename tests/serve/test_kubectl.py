@@ -17,6 +17,8 @@ from kcm_lite.sim.scenario.parse import Scenario
 from tests.support.certificates import csr
 from tests.support.serve import Wire, served
 
+pytestmark = pytest.mark.slow
+
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 CONTAINER: dict[str, Any] = {"name": "app", "image": "shop:1"}
 DEPLOYMENT: dict[str, Any] = {

@@ -20,6 +20,8 @@ from kcm_lite.serve.command import begin
 from kcm_lite.sim.scenario.parse import Scenario
 from tests.support.serve import served
 
+pytestmark = pytest.mark.slow
+
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
 
 

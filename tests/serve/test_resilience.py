@@ -19,6 +19,8 @@ from tests.parity.client import Client
 from tests.support.manifests import CONTAINER, bound_pod, config_map, manifest, workload
 from tests.support.serve import MERGE, collection_of, served_cluster
 
+pytestmark = pytest.mark.slow
+
 HUGE = 1_000_000_000
 
 

@@ -29,6 +29,8 @@ from kcm_lite.serve._http import watches
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.scenario.parse import Scenario
 
+pytestmark = pytest.mark.slow
+
 QUIET = "/api/v1/namespaces/quiet/configmaps"
 CROWD = 200
 

@@ -139,6 +139,7 @@ def test_an_open_connection_does_not_vouch_for_another_service(hooks):
     assert len(hooks.calls) == 1
 
 
+@pytest.mark.slow
 def test_the_writes_of_controllers_wait_for_a_mapped_service(hooks):
     released, allowed = threading.Event(), threading.Event()
 
@@ -171,6 +172,7 @@ def test_the_writes_of_controllers_wait_for_a_mapped_service(hooks):
     assert {request["userInfo"]["username"] for _, request in hooks.calls} == {user}
 
 
+@pytest.mark.slow
 def test_advancing_the_clock_waits_for_webhooks(hooks):
     job = {"template": {"spec": TEMPLATE["spec"] | {"restartPolicy": "Never"}}}
     spec = {"schedule": "* * * * *", "jobTemplate": {"spec": job}}
@@ -183,6 +185,7 @@ def test_advancing_the_clock_waits_for_webhooks(hooks):
     assert len(hooks.calls) >= 10
 
 
+@pytest.mark.slow
 def test_strict_mode_calls_each_webhook_once_and_rejects_only_what_it_skips(hooks, tmp_path):
     crd = converted_crd("example.com", hooks.client_config("convert", convert))
     crd["spec"]["versions"][1]["selectableFields"] = [{"jsonPath": ".spec.color"}]

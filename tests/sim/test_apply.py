@@ -24,6 +24,8 @@ from kcm_lite.sim.kubectl import CommandError
 from tests.support.manifests import deployment, replica_set
 from tests.support.sim import run
 
+pytestmark = pytest.mark.slow
+
 # ---- the patch, as documents
 
 NAMES = st.sampled_from("abcd")

@@ -14,6 +14,8 @@ from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.scenario.parse import parse_scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
 
+pytestmark = pytest.mark.slow
+
 DAY = Path(__file__).parents[2] / "examples" / "busy-day.yaml"
 HOURS = 2.75
 

@@ -286,6 +286,7 @@ def digest(seed: int, hash_seed: str) -> str:
     return out.stdout
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_trace_whatever_the_hash_seed() -> None:
     first = digest(1, "0")
     assert digest(1, "12345") == first

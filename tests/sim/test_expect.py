@@ -10,6 +10,8 @@ from kcm_lite.sim.scenario.run import run_scenario
 from tests.support.manifests import replica_set
 from tests.support.sim import run, scenario
 
+pytestmark = pytest.mark.slow
+
 SET = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "data": {"a": "xyz"}}
 
 

@@ -33,6 +33,8 @@ from kcm_lite.trace import ApiWrite, Decision
 from tests.support.manifests import deployment, job, pod, replica_set
 from tests.support.sim import run, scenario
 
+pytestmark = pytest.mark.slow
+
 KCM = Path(explain.__file__).parents[2]
 
 

@@ -36,6 +36,8 @@ from kcm_lite.trace import ApiWrite, Delivery, Note, QueueOp, SyncEnd
 from tests.support.manifests import deployment, job, replica_set
 from tests.support.sim import scenario
 
+pytestmark = pytest.mark.slow
+
 RS = "replicaset-controller"
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -30,6 +31,8 @@ from kcm_lite.sim.scenario.run import run_scenario
 from tests.support.manifests import deployment, job, replica_set
 from tests.support.sim import scenario
 from tests.support.trials import trials
+
+pytestmark = pytest.mark.slow
 
 CALM = 20.0
 """When everything that was wrong is over."""

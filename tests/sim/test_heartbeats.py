@@ -8,6 +8,8 @@ from kcm_lite import Cluster
 from kcm_lite.api.coordination import Lease
 from kcm_lite.trace import ApiWrite
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(("interval", "duration"), [(10, 40), (2.6, 11)])
 def test_a_lease_lasts_four_intervals(interval, duration):

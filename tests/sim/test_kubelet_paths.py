@@ -16,6 +16,8 @@ from kcm_lite.trace import ApiWrite
 from tests.support.manifests import manifest, pod_with
 from tests.support.trials import trials
 
+pytestmark = pytest.mark.slow
+
 HTTP = {"httpGet": {"port": 80}}
 PROBES = [
     HTTP,

@@ -17,6 +17,8 @@ from prometheus_client.parser import text_string_to_metric_families
 from kcm_lite.api._codec.yaml import dump
 from tests.support.manifests import replica_set
 
+pytestmark = pytest.mark.slow
+
 pytest.importorskip("cryptography")
 
 

@@ -10,6 +10,8 @@ from kcm_lite.trace import Trace
 from kcm_lite.viz.rollouts import STATES, rollout_figure
 from tests.support.rollout import MANIFEST, set_image
 
+pytestmark = pytest.mark.slow
+
 SLOW = {
     "readyAfter": 2,
     "terminationGrace": 5,

@@ -17,6 +17,8 @@ from kcm_lite.sim.nodes.profile import parse_profile
 from kcm_lite.sim.scenario.parse import Scenario
 from tests.support.apiserver import bind
 
+pytestmark = pytest.mark.slow
+
 THERE = "already present on machine and can be accessed by the pod"
 FORCE = DeleteOptions(grace_period_seconds=0)
 

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -32,6 +33,8 @@ from tests.support.manifests import (
 )
 from tests.support.sim import scenario
 from tests.support.trials import trials
+
+pytestmark = pytest.mark.slow
 
 Raw = dict[str, Any]
 few = st.integers(0, 6)

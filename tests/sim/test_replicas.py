@@ -18,6 +18,8 @@ from kcm_lite.sim.manager.replicas import Replicas, manager_config
 from kcm_lite.trace import ApiWrite
 from tests.support.manifests import replica_set
 
+pytestmark = pytest.mark.slow
+
 MAIN = "kube-controller-manager"
 CALL = 0.01  # a request and its answer
 

@@ -157,6 +157,7 @@ def plain_pick(cluster, new, demands, turn):
     return min(best, key=lambda c: (c.positions[0] - turn) % len(nodes)).node
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(trials(12, full=40)))
 def test_the_incremental_choice_equals_the_plain_computation(seed, monkeypatch):
     rng = random.Random(seed)

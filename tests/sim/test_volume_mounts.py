@@ -33,6 +33,7 @@ def test_a_disk_moves_when_its_pod_has_stopped():
     assert node_of(cluster) and volumes_in_use(first) == volumes_attached(first) == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "objects",
     [

@@ -107,6 +107,7 @@ def test_a_statefulset_waits_forever_on_a_failed_node():
     assert cluster.object("pod/db-0").metadata.deletion_timestamp and TAINT in text
 
 
+@pytest.mark.slow
 def test_a_deployment_waits_forever_for_the_disk_of_a_failed_node():
     cluster, text = summary(DISKS, claim(), wiki(), actions=[DEATH], until=1500)
     assert sorted(pod.status.phase for pod in cluster.objects(Pod)) == ["Pending", "Running"]

@@ -27,6 +27,8 @@ from tests.support.volumes import (
     zoned,
 )
 
+pytestmark = pytest.mark.slow
+
 UNBOUND = "pod has unbound immediate PersistentVolumeClaims"
 NO_VOLUMES = "3 node(s) didn't find available persistent volumes to bind"
 

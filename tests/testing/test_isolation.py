@@ -2,7 +2,11 @@
 
 from importlib.util import find_spec
 
+import pytest
+
 from tests.support.programs import require
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_client_that_was_configured_at_import_time(run):

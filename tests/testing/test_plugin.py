@@ -12,6 +12,8 @@ import pytest
 from tests.support.plugin import run_pytest
 from tests.support.programs import require
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 CHECK = ROOT / "examples" / "rollout_check"
 

@@ -7,6 +7,8 @@ import pytest
 
 from kcm_lite.testing.served import served
 
+pytestmark = pytest.mark.slow
+
 NOISY_CRASH = """
 import os, signal
 

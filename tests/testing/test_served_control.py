@@ -14,6 +14,8 @@ from tests.support.manifests import config_map, crd, cron_job, deployment, manif
 from tests.support.plugin import run_pytest
 from tests.support.serve import collection_of
 
+pytestmark = pytest.mark.slow
+
 MAPS = collection_of(config_map())
 CRD, WIDGET = crd("a", {"type": "object"}), widget("a")
 FAIL = {"fault": "callError", "error": "internal"}

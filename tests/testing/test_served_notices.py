@@ -13,6 +13,8 @@ from tests.support.plugin import ROOT, run_pytest
 from tests.support.serve import collection_of
 from tests.support.webhooks import ADMISSION, SKIPPED, announced, rule, webhook
 
+pytestmark = pytest.mark.slow
+
 MAPS = collection_of(config_map())
 PODS = "/api/v1/namespaces/default/pods"
 

@@ -8,6 +8,8 @@ import pytest
 from tests.support.manifests import config_map, manifest
 from tests.support.plugin import run_pytest
 
+pytestmark = pytest.mark.slow
+
 HEAD = """
 import os, pytest
 from tests.parity.client import Client

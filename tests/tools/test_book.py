@@ -22,6 +22,8 @@ sys.path.append(str(ROOT / "_ext"))
 from kcm_book import cells, reference, repository
 from kcm_book.navigation import share_navigation
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Path:

@@ -15,6 +15,8 @@ from tests.support.tools import ROOT, build_book, code, lay_book, text, write_no
 sys.path.append(str(ROOT / "_ext"))
 from kcm_book import cache
 
+pytestmark = pytest.mark.slow
+
 INPUTS = {
     "kcm_lite/clock.py": b"X = 1",
     "kcm_lite/mini/job.py": b"X = 1",

@@ -7,6 +7,8 @@ import pytest
 from tests.support.tools import code, text, write_notebook
 from tools.collapse import main, should_collapse
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("source", "tags", "collapsed"),

@@ -20,6 +20,8 @@ from tests.support.tools import ROOT, build_book, code, lay_book, text
 sys.path.append(str(ROOT / "_ext"))
 from kcm_book import in_cell, in_page, live, npm
 
+pytestmark = pytest.mark.slow
+
 MANIFEST = (ROOT / "examples/deployment.yaml").read_text(encoding="utf-8")
 INDEX = "# The start\n\n```{paste-manifest}\nkind: <Deployment>\n```\n\n[A page](page.ipynb)\n"
 

@@ -23,6 +23,8 @@ sys.path.append(str(ROOT / "_ext"))
 
 from kcm_book import npm
 
+pytestmark = pytest.mark.slow
+
 
 class Registry:
     """A folder of packages, served as npm asks for them."""

@@ -22,6 +22,8 @@ from kcm_lite.viz.film.pokes import POKES, SHOP, record
 from kcm_lite.viz.film.show import first_screen, whole_cluster, work_queue
 from tests.support.tools import ROOT
 
+pytestmark = pytest.mark.slow
+
 RUNS = {poke.id: record(poke) for poke in POKES}
 STATES = {"unscheduled", "pending", "running", "ready", "terminating", "failed"}
 

@@ -14,6 +14,8 @@ from kcm_lite.viz.pictures import pictures
 from tests.support.manifests import deployment, job, pod, replica_set
 from tests.support.sim import run
 
+pytestmark = pytest.mark.slow
+
 BARE = """
 import sys
 sys.modules.update(dict.fromkeys(["IPython", "ipywidgets", "numpy", "pandas", "plotly"]))

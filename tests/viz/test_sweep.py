@@ -26,6 +26,8 @@ from kcm_lite.viz.sweep import PointFailed, is_worth, points_of, sweep, sweep_sc
 from tests.support.manifests import deployment, job, pod  # noqa: E402
 from tests.viz.sweep_functions import both, dies, late_first, odd_fails, product  # noqa: E402
 
+pytestmark = pytest.mark.slow
+
 METHODS = multiprocessing.get_all_start_methods()
 
 

@@ -15,6 +15,8 @@ from kcm_lite._workbook.edits import replacements, with_drafts
 from kcm_lite.notebook._chapters import download
 from tests.workbook.support import BOOK, save
 
+pytestmark = pytest.mark.slow
+
 SOURCES = {cell.id: cell.source for cell in BOOK}
 
 

@@ -26,6 +26,7 @@ def run(*cells, settings=None, **drafts):
     return output | {"text": "".join(item.get("text", "") for item in items)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NOTEBOOKS)
 def test_every_cell_prints_what_it_prints_in_the_notebook(name):
     cells = {cell.id: cell for cell in read_cells() if part_one.is_runnable(cell)}
