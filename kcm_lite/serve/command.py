@@ -24,7 +24,6 @@ from kcm_lite.apiserver._plugins.servicenetwork import create_service_network
 from kcm_lite.manager._runtime.gc import collect
 from kcm_lite.manager._runtime.process import ProcessRunner, interruptible, raise_connection_limits
 from kcm_lite.reconcile.loop import Sign
-from kcm_lite.serve._cluster.fieldowners import FIELD_OWNERS
 from kcm_lite.serve._cluster.generatedsecrets import excuse_generated_secrets
 from kcm_lite.serve._cluster.live import GuardedLive
 from kcm_lite.serve._cluster.nodeleases import restore_node_leases
@@ -34,6 +33,7 @@ from kcm_lite.serve._http.handler import HOST as HOST
 from kcm_lite.serve._http.handler import ApiHandler, certificate, listening
 from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
+from kcm_lite.sim._fieldowners import FIELD_OWNERS
 from kcm_lite.sim._network.loadbalancers import assign_load_balancers
 from kcm_lite.sim._network.nodeaddresses import NodeAddresses
 from kcm_lite.sim.cluster import Cluster

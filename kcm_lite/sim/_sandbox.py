@@ -8,16 +8,21 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from copy import deepcopy
 from typing import Any, NamedTuple, Self, cast
-from urllib.parse import parse_qs
+from urllib.parse import parse_qsl
 
 from kcm_lite.api._codec.serial import convert, decode, encode
 from kcm_lite.api._codec.wire import read_object
 from kcm_lite.api.errors import BadRequest, NotFound, StatusError
 from kcm_lite.api.meta import DeleteOptions, Object
 from kcm_lite.api.request import ObjectList, Request, WatchClosed
+from kcm_lite.api.selectors import SelectorError, parse_selector
+from kcm_lite.apiserver._plugins.chain import enable
+from kcm_lite.apiserver.registry import key_of
 from kcm_lite.apiserver.store import new_bookmark
 from kcm_lite.apiserver.transport import Latency, send
+from kcm_lite.sim._fieldowners import FIELD_OWNERS
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._runtime.plans import Plan
@@ -26,11 +31,17 @@ from kcm_lite.trace import ApiWrite, Trace
 
 Json = dict[str, Any]
 VERBS = {"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
+_PARAMETERS = {
+    "GET": ["labelSelector"],
+    "POST": ["fieldManager"],
+    "PUT": ["fieldManager"],
+    "PATCH": ["fieldManager", "force"],
+}
 _LOGGER = logging.getLogger("controller-manager")
 
 
 class SentRequest(NamedTuple):
-    """A request, with the time and the status code of its response."""
+    """A request, with the time and the status code of its response. Its path has no query."""
 
     time: float
     identity: str
@@ -61,6 +72,7 @@ class Sandbox(Cluster):
         options.setdefault("latency", Latency(watch=lag))
         super().__init__(**options)
         self.ensure_namespace("kube-system")
+        enable(self.server.registry, FIELD_OWNERS)
         self.requests: list[SentRequest] = []
         self.log: list[tuple[float, str, str]] = []
         self._main: Callable[[Connection], Awaitable[object]]
@@ -183,22 +195,30 @@ class Connection:
     async def request(self, method: str, path: str, body: Json | None = None) -> Json:
         code = 200
         try:
-            response = _encode(await self._process.transport.call(self._parse(method, path, body)))
+            request = self._parse(method, path, body)
+            objects = self.sandbox.server.store.tables[request.type].objects
+            if (
+                request.patch_type == "apply"
+                and key_of(request.namespace, request.name) not in objects
+            ):
+                code = 201
+            response = _encode(await self._process.transport.call(request))
         except StatusError as error:
             response, code = _failure(error), error.code
-        sent = SentRequest(self.sandbox.now, self.identity, method, path, code)
+        sent = SentRequest(self.sandbox.now, self.identity, method, path.partition("?")[0], code)
         self.sandbox.requests.append(sent)
         return response
 
     async def stream(self, path: str) -> AsyncIterator[Json]:
         path, _, query = path.partition("?")
-        parameters = {name: values[0] for name, values in parse_qs(query).items()}
+        parameters = dict(parse_qsl(query))
         try:
             request = self._parse("GET", path, None)
             watch = self._process.transport.watch(
                 request.type,
                 namespace=request.namespace,
                 resource_version=parameters.get("resourceVersion", ""),
+                label_selector=_label_selector(parameters),
                 client=self.identity,
             )
             # The end follows the events, so a stalled connection does not deliver it either.
@@ -223,8 +243,14 @@ class Connection:
             return
 
     def _parse(self, method: str, path: str, body: Json | None) -> Request:
-        if "?" in path or method not in VERBS:
-            raise BadRequest(f"{method} {path}: the sandbox supports no query or other method")
+        path, _, query = path.partition("?")
+        parameters = dict(parse_qsl(query))
+        unsupported = [name for name in parameters if name not in _PARAMETERS.get(method, ())]
+        if unsupported or method not in VERBS:
+            subject = f"the parameter {unsupported[0]}" if unsupported else "this method"
+            raise BadRequest(
+                f"{method} {path}: the sandbox does not support {subject}; use kcm-lite serve"
+            )
         root, *parts = path.strip("/").split("/")
         length = 1 if root == "api" else 2
         version, parts = "/".join(parts[:length]), parts[length:]
@@ -241,6 +267,9 @@ class Connection:
             for warning in read_object(body, resource.type, "Warn", version)[1]:
                 _LOGGER.warning("%s %s: %s", method, path, warning)  # as over HTTP
             name = name or details["body"].metadata.name
+        elif "force" in parameters:  # a connection has no content type, and only apply has force
+            force = parameters["force"].lower() not in ("0", "false")
+            details = {"body": deepcopy(body), "patch_type": "apply", "force": force}
         elif verb == "patch":
             details = {"body": body, "patch_type": "merge"}
         elif verb == "delete":
@@ -252,8 +281,17 @@ class Connection:
             name=name,
             subresource=subresource,
             agent=self.identity,
+            field_manager=parameters.get("fieldManager", ""),
+            label_selector=_label_selector(parameters),
             **details,
         )
+
+
+def _label_selector(parameters: dict[str, str]) -> object:
+    try:
+        return parse_selector(text) if (text := parameters.get("labelSelector")) else None
+    except SelectorError as error:
+        raise BadRequest(str(error)) from None
 
 
 def _timeout(text: str) -> int:

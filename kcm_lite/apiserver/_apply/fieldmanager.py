@@ -126,7 +126,7 @@ class FieldManager:
         manifest, _ = read_object(request.body, request.type, "Ignore")
         if keep := not self.root.type:  # a registered class, which may lack fields of its CRD
             manifest = decode(request.body, request.type, keep=True)
-        config = specified_fields(self._writable(manifest), request.body)
+        config = self._writable_part(specified_fields(encode(manifest), request.body))
         entries = () if live is None else live.metadata.managed_fields
         previous = owners_of(entries)
         if live is None:
@@ -293,9 +293,13 @@ def nested(path: str, value: Any) -> Any:
 
 
 def specified_fields(wire: Any, manifest: Any) -> Any:
-    """Return only those fields of a serialized object that its manifest specifies."""
+    """Return only those fields of a serialized object that its manifest specifies.
+
+    Serializing omits many empty values, but a manifest with ``subjects: []`` owns that list.
+    """
     if isinstance(wire, Mapping) and isinstance(manifest, Mapping):
-        return {
+        empty = {key: item for key, item in manifest.items() if not item and item is not None}
+        return empty | {
             key: specified_fields(item, manifest[key])
             for key, item in wire.items()
             if key in manifest
@@ -313,8 +317,7 @@ def owners_after_update(
 ) -> Owners:
     """Return the owners after a non-apply write. The writer owns the fields that it changed."""
     changed = ownable(changed_paths(old, new, root))
-    existing = frozenset(paths_in(new, root))
-    out = {other: (paths - changed) & existing for other, paths in owners.items()}
+    out = _remaining(owners, changed, old, new, root)
     out[who] = out.get(who, frozenset()) | changed
     return out
 
@@ -343,9 +346,18 @@ def apply(
         raise _conflict(conflicts)
     needed = _with_parents(applied, *others.values())
     merged = _with_nulls(_without_released(merged, before, needed, root), config)
-    existing = frozenset(paths_in(merged, root))
-    out = {other: (paths - differing) & existing for other, paths in others.items()}
-    return merged, out | {who: applied}
+    return merged, _remaining(others, differing, live, merged, root) | {who: applied}
+
+
+def _remaining(
+    owners: Owners, changed: frozenset[Path], old: Any, new: JSON, root: FieldType
+) -> Owners:
+    """Return what the owners keep after a write. That includes empty values, which are omitted."""
+    existing = frozenset(paths_in(new, root))
+    if absent := frozenset[Path]().union(*owners.values()) - existing:
+        omitted = absent.difference(paths_in(old, root))
+        existing |= {path for path in omitted if path[:-1] in existing}
+    return {other: (paths - changed) & existing for other, paths in owners.items()}
 
 
 def _is_same_applier(owner: Manager, who: Manager) -> bool:

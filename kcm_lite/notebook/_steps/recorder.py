@@ -219,7 +219,8 @@ class Recorder:
     def _match(self, write: ApiWrite) -> Sent | None:
         if self._manager and write.agent == self._manager.identity:
             for frame, sent in self._sent.items():
-                if sent and VERBS.get(sent.method) == write.verb:
+                # The server records an apply as the creation or the update that results from it.
+                if sent and VERBS.get(sent.method) in (write.verb, "patch"):
                     segments = sent.path.split("/")
                     if write.resource in segments and (write.name in segments or not write.old):
                         self._sent[frame] = None
@@ -229,7 +230,7 @@ class Recorder:
     def _send(self, frame: FrameType) -> None:
         if frame in self._sent:  # it is resuming
             return
-        method, path = str(frame.f_locals["method"]), str(frame.f_locals["path"])
+        method, path = str(frame.f_locals["method"]), str(frame.f_locals["path"]).partition("?")[0]
         self._sent[frame] = None
         if set(path.split("/")).isdisjoint(ROUTINE):
             stack, task = self._stack(frame), asyncio.current_task()

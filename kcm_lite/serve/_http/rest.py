@@ -163,7 +163,8 @@ def _parse(call: Call, served: Kinds) -> tuple[Request, list[str]]:
             return _parse_delete(replace(request, **selectors(query, request.api_version)), call)
         case "patch":
             patch_type = PATCH_TYPES.get(media_of(call.content_type), "")
-            request = with_write_options(replace(request, patch_type=patch_type), query)
+            if patch_type:  # an unknown media type is reported before invalid options
+                request = with_write_options(replace(request, patch_type=patch_type), query)
             raw = read_patch(call.body, patch_type, info.resource)
             body = to_storage_version(info.resource, info.api_version, raw)
             request = replace(request, body=body)
