@@ -12,8 +12,6 @@ Requires Linux and the programs in .ci/programs.txt. See book/reference/performa
 from __future__ import annotations
 
 import argparse
-import os
-import re
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -25,6 +23,7 @@ import yaml
 
 from tests.differential.managers import OURS, UPSTREAM
 from tests.differential.plane import plane
+from tests.support.usage import cpu_seconds, peak_megabytes
 
 MANIFESTS = Template("""
 apiVersion: apps/v1
@@ -74,16 +73,6 @@ spec:
   - {name: http, port: 80, targetPort: http}
 """)
 NEW_IMAGE = {"spec": {"template": {"spec": {"containers": [{"name": "web", "image": "web:2"}]}}}}
-
-
-def cpu_seconds(pid: int) -> float:
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
-def peak_megabytes(pid: int) -> float:
-    (kilobytes,) = re.findall(r"VmHWM:\s+(\d+)", Path(f"/proc/{pid}/status").read_text())
-    return int(kilobytes) * 1024 / 1e6
 
 
 def complete(deployment: dict[str, Any]) -> bool:

@@ -23,9 +23,10 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import yaml
-from managers import MANIFESTS, NEW_IMAGE, complete, cpu_seconds, peak_megabytes
+from managers import MANIFESTS, NEW_IMAGE, complete
 
 from tests.differential.api import Api
+from tests.support.usage import cpu_seconds, peak_megabytes
 
 MANAGERS = {
     "mini": ["kcm_lite.mini"],

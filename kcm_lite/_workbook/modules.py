@@ -12,9 +12,17 @@ from functools import cached_property, lru_cache
 from itertools import groupby
 
 from kcm_lite._workbook.cells import Cell
+from kcm_lite._workbook.upgrade import released_cells
 
 LINE_LENGTH = 88
 """The first part has shorter lines than the rest of the project, so that they fit on a tablet."""
+RETIRED = {
+    "merged": "ensure",
+    "FINGERPRINT": "ensure",
+    "OWN_KEYS": "ensure",
+    "contains": "contains",
+}
+"""Names that ``desired.py`` had in format 2, with their cells. An edit may still use one."""
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
 Import = ast.Import | ast.ImportFrom
@@ -45,6 +53,11 @@ class Statement:
     def uses(self) -> frozenset[str]:
         """All names that occur in the statement."""
         return frozenset(node.id for node in ast.walk(self.node) if isinstance(node, ast.Name))
+
+    @cached_property
+    def imports(self) -> list[Import]:
+        """All imports in the statement, including those inside a function."""
+        return [node for node in ast.walk(self.node) if isinstance(node, Import)]
 
 
 @lru_cache(maxsize=1000)
@@ -95,15 +108,15 @@ class Module:
         self.body += new
 
     def imports(self) -> Iterator[tuple[Cell, Import]]:
-        """Yield an import for each name that is still in use."""
-        used = {"*"}.union(*(statement.uses for statement in self.body))
+        """Yield an import for each name, unless only replaced definitions have used it."""
+        used = set[str]().union(*(statement.uses for statement in self.body))
+        obsolete = set[str]().union(*(old.uses for old in self.replaced.values())) - used
         for statement in self.all_imports:
             assert isinstance(statement.node, Import)
             for alias in statement.node.names:
                 single = copy.copy(statement.node)
                 single.names = [alias]
-                is_future = getattr(single, "module", "") == "__future__"
-                if is_future or (alias.asname or alias.name.partition(".")[0]) in used:
+                if (alias.asname or alias.name) not in obsolete:
                     yield statement.cell, single
 
     def source(self) -> str:
@@ -127,7 +140,29 @@ def assemble(cells: Iterable[Cell]) -> dict[str, Module]:
     for cell in cells:
         if cell.module and parse(cell):
             modules.setdefault(cell.module, Module()).add(cell)
+    if "desired" in modules:
+        _restore_retired(modules["desired"], imported_from(modules, "desired"))
     return modules
+
+
+def imported_from(modules: dict[str, Module], name: str) -> set[str]:
+    """Return the names that the package imports from one of its modules, at any depth."""
+    return {
+        alias.name
+        for module in modules.values()
+        for statement in module.all_imports + module.body
+        for node in statement.imports
+        for alias in node.names
+        if name in f"{getattr(node, 'module', '')}.{alias.name}".split(".")
+    }
+
+
+def _restore_retired(module: Module, imported: set[str]) -> None:
+    for name, cell_id in RETIRED.items():
+        is_used = name in imported or any(name in statement.uses for statement in module.body)
+        if is_used and not any(name in defined_names(s.node) for s in module.body):
+            released = parse(released_cells(2)[cell_id])
+            module.body[:0] = [s for s in released if name in defined_names(s.node)]
 
 
 def defined_names(node: ast.stmt) -> set[str]:

@@ -34,6 +34,9 @@ async def connect_and_run(config: Config) -> None:
             if not config.kubeconfig:
                 raise ConfigError(f"cannot use the ServiceAccount: {error}") from None
             hint = f"Check it with: kubectl --kubeconfig {config.kubeconfig} get pods"
+            if "is not supported" in str(error):  # kubectl does support it
+                hint = "To get a token, run: kubectl create token SERVICE_ACCOUNT\n"
+                hint += 'See "Run it with a token" in the README of your project.'
             raise ConfigError(f"cannot use the kubeconfig: {error}\n{hint}") from None
         log.info("Connected to %s", connection.server)
         if config.lease == LEASE:  # we may be taking kube-controller-manager's place
@@ -46,13 +49,17 @@ async def connect_and_run(config: Config) -> None:
 
 async def run_until_terminated(config: Config) -> None:
     """Run the manager, and cancel it on SIGTERM."""
+    log.setLevel(config.log_level.upper())
     manager = asyncio.create_task(connect_and_run(config))
     with suppress(RuntimeError):  # there are no signals on Windows, or in a thread
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, manager.cancel)
     try:
         await manager
     except ExceptionGroup as group:  # from the TaskGroup in `run`
-        raise group.exceptions[0] from None
+        error: Exception = group
+        while isinstance(error, ExceptionGroup):
+            error = error.exceptions[0]
+        raise error from None
 
 
 def main(configure: Callable[..., Config] = new_config) -> int:

@@ -2,6 +2,7 @@
 """A client for the Kubernetes API."""
 
 import asyncio
+import re
 from collections.abc import AsyncIterator, Iterator
 from contextlib import contextmanager
 from typing import Protocol
@@ -31,6 +32,16 @@ class UnknownKindError(KeyError):
     def __str__(self) -> str:
         entry = f'API_VERSIONS["{self.args[0]}"] = "GROUP/VERSION"'
         return f"the kind {self.args[0]} is unknown; add its apiVersion with {entry}"
+
+
+NAMESPACED = {"Pod", "Event", "ConfigMap", "Secret", "Service", "Lease"}
+NAMESPACED |= {"ReplicaSet", "Deployment", "Job"}
+
+
+def check_name(name: str) -> None:
+    """Reject a name or namespace that is empty, or that would change a path."""
+    if name.strip() in ("", ".", "..") or re.search(r"[/%?#\0-\x1f]", name):
+        raise ValueError(f"{name!r} is not a name; use letters, digits and hyphens")
 
 
 class Connection(Protocol):
@@ -71,6 +82,10 @@ def path_of(kind: str, key: str = "") -> str:
     namespace, _, name = key.partition("/")
     if kind in CLUSTER_SCOPED:
         namespace, name = "", name or namespace
+    for part in filter(None, (namespace, name)):
+        check_name(part)
+    if name and not namespace and kind in NAMESPACED:
+        raise ValueError(f"{kind} {name} has no namespace; use the key NAMESPACE/NAME")
     root = "/api" if version == "v1" else "/apis"
     scope = f"/namespaces/{namespace}" if namespace else ""
     return f"{root}/{version}{scope}/{plural_of(kind)}/{name}".removesuffix("/")
@@ -93,6 +108,8 @@ class Client:
 
     def path(self, kind: str, key: str) -> str:
         """Return the path of one object. A key without a slash has no namespace."""
+        for part in key.removeprefix("/").split("/", 1):
+            check_name(part)
         return path_of(kind, key if "/" in key else f"/{key}")
 
     async def send(self, method: str, path: str, body: Object | None = None) -> Object:
@@ -108,7 +125,9 @@ class Client:
 
     async def create(self, kind: str, obj: Object) -> Object:
         """Create an object, and return it as it was stored."""
-        path = path_of(kind, obj["metadata"].get("namespace", ""))
+        if namespace := obj["metadata"].get("namespace", ""):
+            check_name(namespace)
+        path = path_of(kind, namespace)
         body = {"apiVersion": API_VERSIONS[kind], "kind": kind} | obj
         return await self.send("POST", path, body)
 

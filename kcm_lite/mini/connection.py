@@ -32,6 +32,15 @@ async def failure_in(response: aiohttp.ClientResponse) -> Object:
     return {"status": "Failure", "message": message}
 
 
+def content_type(method: str, path: str) -> str:
+    """Return the media type of a request's body, which is always JSON."""
+    if method != "PATCH":
+        return "application/json"
+    if "?force=" in path or "&force=" in path:
+        return "application/apply-patch+yaml"  # JSON is valid YAML
+    return "application/merge-patch+json"
+
+
 class HTTPConnection:
     """A `Connection` that sends its requests through an aiohttp session."""
 
@@ -45,7 +54,7 @@ class HTTPConnection:
         """Send a request and return the response, even if it reports an error."""
         url, limit = self.server + path, aiohttp.ClientTimeout(60)
         text = json.dumps(body, ensure_ascii=False, separators=(",", ":"))
-        payload = aiohttp.StringPayload(text, content_type="application/json")
+        payload = aiohttp.StringPayload(text, content_type=content_type(method, path))
         data = None if body is None else payload
         try:
             response = await self.session.request(method, url, data=data, timeout=limit)

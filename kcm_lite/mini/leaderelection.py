@@ -43,8 +43,12 @@ class Elector:
             lease = await self.client.get("Lease", key_of({"metadata": self.lease}))
             if not self.may_take(lease["spec"]):
                 return False
+            if lease["spec"].get("holderIdentity") != self.identity:
+                spec["acquireTime"] = spec["renewTime"]
+                spec["leaseTransitions"] = lease["spec"].get("leaseTransitions", 0) + 1
             await self.client.update(changed(lease, "spec", **spec))
             return True
+        spec |= {"acquireTime": spec["renewTime"], "leaseTransitions": 0}
         await self.client.create("Lease", {"metadata": self.lease, "spec": spec})
         return True
 

@@ -23,10 +23,7 @@ async def run_controllers(connection: Connection, config: Config) -> None:
     for kind in informers:
         path_of(kind)  # raises UnknownKindError
     async with asyncio.TaskGroup() as tasks:
-        for kind, informer in informers.items():
-            tasks.create_task(run_informer(Client(connection), kind, informer))
-        for informer in informers.values():
-            await informer.synced.wait()
+        await start_informers(tasks, connection, informers)
         log.info("Caches have synced; starting %d workers", len(workers))
         for controller in workers:
             tasks.create_task(worker(controller))
@@ -42,3 +39,13 @@ async def run(connection: Connection, config: Config) -> None:
         controllers = tasks.create_task(run_controllers(connection, config))
         await renew(elector)
         controllers.cancel()
+
+
+async def start_informers(
+    tasks: asyncio.TaskGroup, connection: Connection, informers: Informers
+) -> None:
+    """Start the informers, and wait until their caches have synced."""
+    for kind, informer in informers.items():
+        tasks.create_task(run_informer(Client(connection), kind, informer))
+    for informer in informers.values():
+        await informer.synced.wait()

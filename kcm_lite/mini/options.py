@@ -23,7 +23,10 @@ CONTROLLERS: dict[str, Builder] = {
 
 
 def parse_flags(
-    flags: Sequence[str], known: Mapping[str, Builder], lease: Object = LEASE
+    flags: Sequence[str],
+    known: Mapping[str, Builder],
+    lease: Object = LEASE,
+    defaults: Object | None = None,
 ) -> dict[str, Any]:
     """Return the options: the value of every flag, or else its default."""
     command = f"python -m {__package__}" if "__main__" in sys.argv[0] else None
@@ -32,6 +35,7 @@ def parse_flags(
     parser.add_argument("--kubeconfig", metavar="FILE", help=meaning)
 
     def flag(name: str, default: Any, meaning: str, **more: Any) -> None:
+        default = (defaults or {}).get(name, default)
         parser.add_argument(
             name,
             dest=name,
@@ -48,6 +52,8 @@ def parse_flags(
     flag("--leader-elect-resource-namespace", lease["namespace"], "its namespace")
     flag("--kube-api-qps", 20.0, "requests per second for each controller")
     flag("--kube-api-burst", 30, "requests that can be sent without a delay")
+    levels = ["debug", "info", "warning"]
+    flag("--log-level", "info", f"verbosity: {', '.join(levels)}", choices=levels)
     for name in known:
         flag(f"--concurrent-{name}-syncs", 5, "the number of workers")
     return vars(parser.parse_args(flags))
@@ -80,6 +86,7 @@ class Config:
     qps: float
     burst: int
     lease: Object = field(default_factory=lambda: LEASE)
+    log_level: str = "info"
 
 
 class ConfigError(Exception):
@@ -87,10 +94,13 @@ class ConfigError(Exception):
 
 
 def new_config(
-    *flags: str, known: Mapping[str, Builder] = CONTROLLERS, lease: Object = LEASE
+    *flags: str,
+    known: Mapping[str, Builder] = CONTROLLERS,
+    lease: Object = LEASE,
+    defaults: Object | None = None,
 ) -> Config:
     """Return the config for some flags. `ConfigError` lists all problems together."""
-    options = parse_flags(flags, known, lease)
+    options = parse_flags(flags, known, lease, defaults)
     if found := list(problems(options, known)):
         raise ConfigError("\n".join(found))
     names = [name for name in known if name in options["--controllers"].split(",")]
@@ -101,6 +111,7 @@ def new_config(
         leader_elect=options["--leader-elect"] == "true",
         qps=options["--kube-api-qps"],
         burst=options["--kube-api-burst"],
+        log_level=options["--log-level"],
         lease={
             "namespace": options["--leader-elect-resource-namespace"],
             "name": options["--leader-elect-resource-name"],

@@ -74,8 +74,9 @@ def watch_children(controller: Controller, kind: str) -> None:
                 if old is None:
                     controller.expectations.lower_creations(key)
         if (last := new or old) and not controller_of(last):
+            namespace = owner_key(last)
             for key, owner in controller.cache.items():
-                may_own = key.startswith(owner_key(last)) or "/" not in key
+                may_own = key.startswith(namespace) or "/" not in key
                 if may_own and selects(owner, last):
                     controller.queue.add(key)
 

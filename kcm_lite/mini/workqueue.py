@@ -43,11 +43,22 @@ class RetryQueue(WorkQueue):
     def __init__(self) -> None:
         super().__init__()
         self.failures: dict[str, int] = {}
+        self.timers: dict[str, asyncio.TimerHandle] = {}
         self.max_delay = 1000.0  # a controller can lower this
 
     def add_after(self, key: str, delay: float) -> None:
         """Ask for a sync after a delay in seconds."""
-        asyncio.get_running_loop().call_later(delay, self.add, key)
+        loop = asyncio.get_running_loop()
+        if timer := self.timers.get(key):
+            if timer.when() <= loop.time() + delay:
+                return
+            timer.cancel()
+        self.timers[key] = loop.call_later(delay, self.add_when_due, key)
+
+    def add_when_due(self, key: str) -> None:
+        """Add a key whose delay has passed."""
+        del self.timers[key]
+        self.add(key)
 
     def add_rate_limited(self, key: str) -> None:
         """Retry a failed sync with exponential backoff."""

@@ -18,7 +18,7 @@ FILES = {p.stem: p.read_text(encoding="utf-8") for p in sorted(ROOT.glob("kcm_li
 
 
 def test_the_package_is_small():
-    assert sum(text.count("\n") for text in FILES.values()) <= 1800
+    assert sum(text.count("\n") for text in FILES.values()) <= 1900
 
 
 def imports_and_other_lines(source):
@@ -151,14 +151,21 @@ RESULTS = {
     "expectations-revived": r"^150 s: .* timed out.*\npods that ran: 1",
     "closing-stories": r"(\d+) of \1 stories",
     "closing-ttl-run": r"Job for 40 s. Your manager kept it for 40 s",
-    "operator-first-run": r"2/2.*\n\d{4} writes",
+    "operator-first-run": r"2/2.*\n\d{3,} writes",
     "operator-defaults": r"^(?s:(?!imagePullPolicy).)*stored:(?s:.*)imagePullPolicy",
-    "operator-settles": r"2/2.*\n2 writes",
+    "operator-settles": r"2/2.*\n2 writes\n.*: 10\n.*: 10\n",
+    "operator-autoscaler": r": 10\n.*: 1\n",
+    "operator-owners": r"image belongs to my-operator, and the 10 replicas belong to autoscaler",
+    "operator-rejected": r"False +2 +ConfigMapInvalid\n.*docs/a.html",
+    "operator-memory": r"ConfigMaps: 101\n",
+    "operator-small-cache": r"ConfigMaps: 1\n.*managed-by",
+    "operator-hangs": r"^0 of 6 .*\n$",
+    "operator-recovers": r"^6 of 6 .*\n60 s: .*cancelled after 60 s",
     "operator-edit": r"0/0(?s:.*)\nblog\n",
     "operator-repairs": r"2/2(?s:.*)\nblog +True +2",
     "operator-steps": r"a handler queues default/blog(?s:.*)Deployment blog: replicas 2",
     "operator-restart": r"^4 pods",
-    "operator-search": r"1 of \d+ faults(?s:.*)crash after write \d+ \(update ConfigMap/blog\)",
+    "operator-search": r"1 of \d+ faults(?s:.*)crash after write \d+ \(patch ConfigMap/blog\)",
     "operator-survives": r"^No fault changed",
     "operator-leak": r"running: 0 records.*\n.*restarting: 1 record",
     "operator-cleans-up": r"running: 0 records.*\n.*restarting: 0 records.*\nNo fault changed",

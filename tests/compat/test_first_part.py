@@ -1,6 +1,7 @@
-"""Readers' copies of the first part's notebooks, as commit 6816c2e released them, still run."""
+"""Readers' copies of the first part's notebooks, in each released format, still run."""
 
 import zipfile
+from itertools import product
 
 import nbformat
 import pytest
@@ -23,19 +24,22 @@ OUTDATED = {
 
 
 def run(notebook, folder):
+    outdated = {} if "kcm_lite" in notebook.metadata else OUTDATED
     solve_exercises(notebook)
     execute(notebook, cwd=folder, skip_cells_with_tag="none")
     exercises = {cell.id: " ".join(printed(cell).split()) for cell in tagged(notebook, "exercise")}
     assert exercises
     for name, text in exercises.items():
-        assert text.startswith("Not yet" if name in OUTDATED else "Passed"), text
-        assert all(part in text for part in OUTDATED.get(name, ())), text
+        assert text.startswith("Not yet" if name in outdated else "Passed"), text
+        assert all(part in text for part in outdated.get(name, ())), text
         assert "Traceback" not in text, text
 
 
-@pytest.mark.parametrize("name", NOTEBOOKS[:6])
-def test_a_stored_chapter_runs_on_the_current_ones(tmp_path, name):
-    released_notebooks(tmp_path, f"{name}.ipynb")
+@pytest.mark.parametrize(
+    ("version", "name"), [*product([1], NOTEBOOKS[:6]), *product([2], NOTEBOOKS)]
+)
+def test_a_stored_chapter_runs_on_the_current_ones(tmp_path, version, name):
+    released_notebooks(tmp_path, f"{name}.ipynb", version=version)
     run(nbformat.read(tmp_path / f"{name}.ipynb", as_version=4), tmp_path)
 
 

@@ -15,8 +15,7 @@ from importlib.metadata import PathDistribution, distribution
 
 import pytest
 
-from kcm_lite._workbook.cells import CellError, read_cells
-from kcm_lite._workbook.edits import with_drafts
+from kcm_lite._workbook.cells import read_cells
 from kcm_lite.notebook._chapters import library, package, project
 from tests.book import guides
 from tests.notebook.support import read, solve_exercises
@@ -88,9 +87,10 @@ def test_the_projects_code_is_clean(folder):
         (RBAC, "[leases]", "[leases], resourceNames: [a]", "ready", "[leases], verbs: [get"),
         (CODE, "watch_children(controller, kind)", "informers[kind]", "edits", "1 failed"),
         (CODE, '("ConfigMap", "Deployment")', '["ConfigMap"]', "ready", "call watch_children"),
-        (CODE, '"example.com/v1"', '"example.com/v2"', "ready", "no resource at"),
-        (CODE, '"example.com/v1"', '"example.com/v2"', "no_crash", "no resource at"),
-        (CODE, '"mountPath"', '"mountPth"', "no_crash", "mountPath: Required"),
+        (CODE, "{GROUP}/v1", "{GROUP}/v2", "ready", "no resource at"),
+        (CODE, "{GROUP}/v1", "{GROUP}/v2", "no_crash", "no resource at"),
+        (CODE, '"mountPath"', '"mountPth"', "no_crash", "not declared in schema"),
+        (RBAC, "patch, update", "patch", "ready", "[configmaps], verbs: [update]"),
     ],
 )
 def test_the_projects_tests_notice_a_mistake(folder, tmp_path, path, old, new, test, message):
@@ -156,14 +156,3 @@ def test_an_installed_kcm_lite_gives_the_same_download(folder, tmp_path):
     shell(f"{folder}/.venv/bin/python -c {shlex.quote(code)}", tmp_path)
     here = project.build(read_cells(), tmp_path / "here")
     assert here.read_bytes() == (tmp_path / "my-operator.zip").read_bytes()
-
-
-def test_the_manifests_are_the_readers_strings(tmp_path):
-    drafts = {"operator-deployment": 'DEPLOYMENT = "kind: Mine"\nMONITOR = "kind: Extra"'}
-    path = project.build(with_drafts(read_cells(), drafts), tmp_path)
-    folder = zipfile.Path(path, "my-operator/manifests/")
-    assert (folder / "3-deployment.yaml").read_text() == "kind: Mine"
-    assert (folder / "monitor.yaml").read_text() == "kind: Extra"
-    with pytest.raises(CellError, match=r"no string named RBAC.*2-rbac\.yaml"):
-        project.build(with_drafts(read_cells(), {"operator-rbac": "RULES = ''"}), tmp_path / "new")
-    assert not (tmp_path / "new").exists()

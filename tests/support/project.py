@@ -13,7 +13,7 @@ def unpack(archive, folder):
     """Return the project's folder."""
     with zipfile.ZipFile(archive) as content:
         content.extractall(folder)
-    return folder / "my-operator"
+    return folder / Path(archive).stem
 
 
 def shell(script, folder):

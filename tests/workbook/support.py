@@ -40,14 +40,15 @@ def save(folder, cells):
         write_notebook(folder / f"{name}.ipynb", own)
 
 
-def released_notebooks(folder, *names):
-    """Write some or all of the notebooks of commit 6816c2e into a folder, and return it."""
-    with zipfile.ZipFile(ROOT / "tests/data/released/first_part-6816c2e.zip") as archive:
+def released_notebooks(folder, *names, version=1):
+    """Write some or all of the notebooks of an earlier format into a folder, and return it."""
+    commit = {1: "6816c2e", 2: "937e4b2"}[version]
+    with zipfile.ZipFile(ROOT / f"tests/data/released/first_part-{commit}.zip") as archive:
         archive.extractall(folder, names or None)
     return folder
 
 
-def released_source(cell_id):
-    """Return the text that the site's editor had for an exported cell in that commit."""
-    cell = released_cells()[cell_id]
+def released_source(cell_id, version=1):
+    """Return the text that the site's editor had for an exported cell in that format."""
+    cell = released_cells(version)[cell_id]
     return cell.source[len(header(cell)) :]

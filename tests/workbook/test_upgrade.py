@@ -10,20 +10,36 @@ from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, Cell, read_cells
 from kcm_lite._workbook.edits import edited_cells, header, merged_drafts, replacements, with_drafts
 from kcm_lite._workbook.merge import merge
 from kcm_lite._workbook.modules import assemble, parse
-from kcm_lite._workbook.upgrade import outdated_chapters, released_cells, upgrade
+from kcm_lite._workbook.upgrade import EARLIER_FORMATS, outdated_chapters, released_cells, upgrade
 from kcm_lite.notebook._chapters import package
 from tests.workbook.support import released_notebooks, released_source
 
 BOOK = read_cells()
 CURRENT = {cell.id: cell for cell in BOOK}
-CHANGED = [i for i, cell in released_cells().items() if cell.source != CURRENT[i].source]
-ALL = set(range(1, 8))
+CHANGED = [
+    (version, cell.id)
+    for version in EARLIER_FORMATS
+    for cell in released_cells(version).values()
+    if cell.source != CURRENT[cell.id].source
+]
+only_format_1 = pytest.mark.parametrize("version", [1], indirect=True)
 
 
-@pytest.fixture(scope="module")
-def released(tmp_path_factory):
+@pytest.fixture(params=EARLIER_FORMATS)
+def version(request):
+    return request.param
+
+
+@pytest.fixture
+def formats(version):
+    """The format of each released chapter."""
+    return {cell.chapter: version for cell in released_cells(version).values()}
+
+
+@pytest.fixture
+def released(tmp_path, version):
     """The cells of the released notebooks, followed by those of the pages that are new."""
-    return read_cells(released_notebooks(tmp_path_factory.mktemp("released")))
+    return read_cells(released_notebooks(tmp_path, version=version))
 
 
 @pytest.fixture
@@ -67,9 +83,9 @@ def test_a_merge_has_every_line_that_either_side_added_and_none_that_it_removed(
     assert 50 < merges < 200
 
 
-def test_the_record_has_the_exported_cells_of_the_released_notebooks(released):
-    exported = [cell for cell in released if cell.module and cell.chapter in ALL]
-    assert list(released_cells().values()) == exported
+def test_the_record_has_the_exported_cells_of_the_released_notebooks(released, formats, version):
+    exported = [cell for cell in released if cell.module and cell.chapter in formats]
+    assert list(released_cells(version).values()) == exported
 
 
 def test_every_released_cell_still_exists_because_drafts_are_stored_by_id(released):
@@ -77,54 +93,63 @@ def test_every_released_cell_still_exists_because_drafts_are_stored_by_id(releas
     assert [cell.id for cell in released if cell.module != CURRENT[cell.id].module] == []
 
 
-def test_no_definition_that_reached_the_download_is_now_replaced_by_a_later_cell(released):
+def test_no_definition_that_reached_the_download_is_now_replaced_by_a_later_cell(released, formats):
     def final(cells):
         return {(s.cell.id, s.name) for module in assemble(cells).values() for s in module.body}
 
     replaced = {(old.cell.id, old.name) for old, _ in replacements(BOOK)}
-    assert final(cell for cell in released if cell.chapter in ALL) & replaced == set()
+    assert final(cell for cell in released if cell.chapter in formats) & replaced == set()
 
 
-def test_only_the_released_notebooks_are_outdated(tmp_path):
-    assert outdated_chapters(released_notebooks(tmp_path)) == ALL
-    assert outdated_chapters(FOLDER) == set()
+def test_only_the_released_notebooks_are_outdated(tmp_path, formats, version):
+    assert outdated_chapters(released_notebooks(tmp_path, version=version)) == formats
+    assert outdated_chapters(FOLDER) == {}
     for name in NOTEBOOKS:
         metadata = json.loads((FOLDER / f"{name}.ipynb").read_bytes())["metadata"]
-        assert metadata["kcm_lite"] == {"format": 2}
+        assert metadata["kcm_lite"] == {"format": 3}
 
 
-@pytest.mark.parametrize("outdated", [ALL, *({chapter} for chapter in ALL)], ids=str)
-def test_unedited_notebooks_become_the_book(released, outdated):
-    saved = [cell for cell in released if cell.chapter in outdated]
-    saved += [cell for cell in BOOK if cell.chapter not in outdated]
-    assert upgrade(sorted(saved, key=lambda cell: cell.chapter), outdated, BOOK) == BOOK
+def test_unedited_notebooks_become_the_book(released, formats, version):
+    for outdated in formats, *({chapter: version} for chapter in formats):
+        saved = [cell for cell in released if cell.chapter in outdated]
+        saved += [cell for cell in BOOK if cell.chapter not in outdated]
+        assert upgrade(sorted(saved, key=lambda cell: cell.chapter), outdated, BOOK) == BOOK
 
 
-def test_edits_and_new_cells_follow_a_cell_into_its_new_chapter(released, load):
+@pytest.mark.parametrize("version", [2], indirect=True)
+def test_the_first_texts_of_format_2_are_not_edits(released, formats):
+    first = json.loads((FOLDER.parent / "kcm_lite/_workbook/format_2_first.json").read_bytes())
+    saved = [replace(cell, source=first.get(cell.id, cell.source)) for cell in released]
+    assert saved != released and upgrade(saved, formats, BOOK) == BOOK
+
+
+@only_format_1
+def test_edits_and_new_cells_follow_a_cell_into_its_new_chapter(released, formats, load):
     saved = [replace(c, source=c.source.replace("4 * 2**20", "8 * 2**20")) for c in released]
     mine = Cell(2, "mine", "#| export mini.connection\nCONNECT = connect")
     saved.insert([cell.id for cell in saved].index("connect") + 1, mine)
     saved = [cell for cell in saved if cell.id != "closing-register"]
-    cells = upgrade(saved, ALL, BOOK)
+    cells = upgrade(saved, formats, BOOK)
     assert [(c.chapter, c.id) for c in edited_cells(BOOK, cells)] == [(7, "connect"), (7, "mine")]
     assert "closing-register" not in [cell.id for cell in cells]
     source = assemble(cells)["connection"].source()
     assert "8 * 2**20" in source and "pod_settings()" in source and "CONNECT" in load(cells)
 
 
-def test_a_cell_stays_as_it_was_saved_if_the_book_changed_the_edited_line(released):
+@only_format_1
+def test_a_cell_stays_as_it_was_saved_if_the_book_changed_the_edited_line(released, formats):
     saved = [replace(c, source=c.source.replace("Seconds=600", "Seconds=60")) for c in released]
-    (cell,) = edited_cells(BOOK, upgrade(saved, ALL, BOOK))
+    (cell,) = edited_cells(BOOK, upgrade(saved, formats, BOOK))
     assert cell in saved
 
 
-@pytest.mark.parametrize("cell_id", CHANGED)
-def test_a_draft_of_a_changed_cell_gets_the_books_changes(cell_id, load):
+@pytest.mark.parametrize(("version", "cell_id"), CHANGED)
+def test_a_draft_of_a_changed_cell_gets_the_books_changes(version, cell_id, load):
     """The edit changes a line that the book has kept, and adds a function."""
-    base, current = released_source(cell_id), CURRENT[cell_id]
+    base, current = released_source(cell_id, version), CURRENT[cell_id]
     lines = base.split("\n")
     kept = [line for line in lines if f"\n{line}\n" in current.source and lines.count(line) == 1]
-    line = next(line for line in reversed(kept) if line.endswith((":", ")")))
+    line = max(reversed(kept), key=lambda line: line.endswith((":", ")")))
     code = base.replace(f"{line}\n", f"{line}  # mine\n") + "\n\n\ndef mine():\n    return 1"
     draft = merged_drafts(BOOK, {cell_id: code}, {cell_id: base})[cell_id]
     cells = with_drafts(BOOK, {cell_id: draft.code})

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import subprocess
+import sys
 import tempfile
 import textwrap
 from collections.abc import Callable, Sequence
@@ -16,8 +17,8 @@ import kcm_lite
 from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, SHIPPED_CHAPTERS, Cell, read_cells
 from kcm_lite._workbook.edits import edited_cells, lost_edits
 from kcm_lite._workbook.modules import assemble
-from kcm_lite._workbook.upgrade import outdated_chapters, upgrade
-from kcm_lite.notebook._chapters import kernel, project, wheel
+from kcm_lite._workbook.upgrade import outdated_chapters, unmerged_cells, upgrade
+from kcm_lite.notebook._chapters import kernel, package, project, wheel
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH
 
@@ -67,7 +68,13 @@ def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
     return path
 
 
-def download_project(directory: str | os.PathLike[str] = "dist") -> Path:
+def download_project(
+    directory: str | os.PathLike[str] = "dist",
+    *,
+    name: str | None = None,
+    group: str | None = None,
+    namespace: str | None = None,
+) -> Path:
     """Build a ZIP file with a project for your operator, including your edits from all chapters.
 
     It has ``my_manager`` with the operator of the last page, tests, a Dockerfile, manifests and a
@@ -76,17 +83,22 @@ def download_project(directory: str | os.PathLike[str] = "dist") -> Path:
 
     Args:
         directory: Where to write the file.
+        name: The name of the project, its command and its Lease. The defaults of all three names
+            are in the first package cell of the last page, where this one is ``my-operator``.
+        group: The API group of its CRD, in place of ``example.com``.
+        namespace: The namespace in which it runs, in place of ``my-operator``.
 
     Returns:
         The path of the file.
 
     Raises:
+        ValueError: A name is invalid.
         Exception: The package does not load. The error names the cell.
     """
     cells = reader_cells()
-    path = project.build(cells, Path(directory))
+    path = project.build(cells, Path(directory), _warn, name=name, group=group, namespace=namespace)
     _print_edits(cells)
-    print(f"Unpack {path.name}, and start with {project.NAME}/README.md.")
+    print(f"Unpack {path.name}, and start with {path.stem}/README.md.")
     offer(path)
     return path
 
@@ -98,11 +110,34 @@ def _print_edits(cells: Sequence[Cell]) -> None:
     heading = "Edited cells:" if names else "No cell is edited, so this is the book's code."
     print(heading, *names, sep="\n")
     for old, new in lost_edits(book, cells):
-        warning = (
-            f"Warning: your edit to {old.name} in {old.cell.filename} is not in the package, "
+        _warn(
+            f"your edit to {old.name} in {old.cell.filename} is not in the package, "
             f"because {new.cell.filename} replaces that definition. Repeat the edit there."
         )
-        print(_fill(warning))
+    for cell in unmerged_cells(book, cells):
+        _warn(
+            f"{cell.filename} lacks the book's latest corrections, because you have edited the "
+            "same lines. Start from the book's current cell, and repeat your edit there."
+        )
+    for library, cell in _extra_libraries(cells).items():
+        _warn(f"{cell.filename} imports {library}. Add its package to your project's dependencies.")
+
+
+def _extra_libraries(cells: Sequence[Cell]) -> dict[str, Cell]:
+    available = {*sys.stdlib_module_names, "aiohttp", "yaml", package.NAME}
+    found = {
+        (getattr(node, "module", "") or alias.name).partition(".")[0]: statement.cell
+        for module in assemble(cells).values()
+        for statement in module.all_imports + module.body
+        for node in statement.imports
+        for alias in node.names
+        if not getattr(node, "level", 0)
+    }
+    return {library: cell for library, cell in found.items() if library not in available}
+
+
+def _warn(text: str) -> None:
+    print(_fill(f"Warning: {text}"))
 
 
 def _in_clone() -> bool:

@@ -7,7 +7,8 @@ import difflib
 import linecache
 import sys
 import traceback
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import contextmanager
 from functools import lru_cache
 from types import CodeType, ModuleType
 from typing import Any
@@ -49,6 +50,20 @@ def load(cells: tuple[Cell, ...]) -> dict[str, Any]:
     current.clear()
     current.update(names)
     return names
+
+
+@contextmanager
+def loaded(cells: Iterable[Cell]) -> Iterator[None]:
+    """Load a package for one block, so that it does not hide an installed one afterward."""
+    modules, names = _unload(), dict(current)
+    try:
+        load.__wrapped__(tuple(cell for cell in cells if cell.module))
+        yield
+    finally:
+        _unload()
+        sys.modules.update(modules)
+        current.clear()
+        current.update(names)
 
 
 def namespace_of(module: str) -> dict[str, Any]:

@@ -35,7 +35,9 @@ def build(cells: Sequence[Cell], directory: Path) -> Path:
     Raises:
         Exception: The package does not load; see `package.load`.
     """
-    files = package_files([cell for cell in cells if cell.chapter <= SHIPPED_CHAPTERS])
+    cells = [cell for cell in cells if cell.chapter <= SHIPPED_CHAPTERS]
+    with package.loaded(cells):  # to check it
+        files = package_files(cells)
     # pip skips a version that is already installed. The letter stops it from reading a number.
     code = b"\0".join(name.encode() + b"\0" + text for name, text in files.items())
     version = f"{kcm_lite.__version__}+h{hashlib.sha256(code).hexdigest()[:8]}"
@@ -52,8 +54,7 @@ def build(cells: Sequence[Cell], directory: Path) -> Path:
 
 
 def package_files(cells: Sequence[Cell]) -> dict[str, bytes]:
-    """Load the package, to check it, and return its files."""
-    package.load(tuple(cell for cell in cells if cell.module))
+    """Return the files of the package."""
     modules = sorted(assemble(cells).items())
     files = {f"{name}.py": HEADER + module.source() for name, module in modules}
     files.setdefault("__init__.py", HEADER)

@@ -1,0 +1,67 @@
+"""The name, API group and namespace of the reader's project."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from kcm_lite._workbook.cells import Cell
+
+CONSTANTS = {"name": "OPERATOR", "group": "GROUP", "namespace": "DEFAULT_NAMESPACE"}
+"""The constant in the reader's ``names.py`` for each argument of a download."""
+DEFAULTS = {"name": "my-operator", "group": "example.com", "namespace": "my-operator"}
+LABEL = r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?"
+NOT_STRINGS = {"y", "n", "yes", "no", "on", "off", "true", "false", "null"}
+"""kubectl does not read these words as strings."""
+TAKEN = {
+    **dict.fromkeys(["admin", "edit", "view", "cluster-admin"], "a built-in ClusterRole"),
+    **dict.fromkeys(["kubectl", "kube-controller-manager"], "a field manager"),
+    **dict.fromkeys(
+        ["my-manager", "kcm-lite", "aiohttp", "pyyaml", "pytest", "pip", "python", "python3"],
+        "a command or a package that the project needs",
+    ),
+    "default": "a ServiceAccount that other pods use",
+}
+
+
+def check(argument: str, value: object) -> None:
+    """Raise a `ValueError` if a value would not make a working project."""
+    pattern, rule = LABEL, "at most 63 lower-case letters, digits and hyphens"
+    if argument == "group":
+        pattern, rule = rf"(?=.{{,189}}$){LABEL}(\.{LABEL})+", "a lower-case domain with a dot"
+    if not (isinstance(value, str) and re.fullmatch(pattern, value)):
+        problem = f"use {rule}, such as {DEFAULTS[argument]!r}"
+    elif value in NOT_STRINGS or re.fullmatch(r"\d[-.\de]*|0[box][\da-f]+", value):
+        problem = "YAML does not read that as a string, so choose another"
+    elif argument == "name" and value in TAKEN:
+        problem = f"that is the name of {TAKEN[value]}, so choose another"
+    elif argument == "group" and f".{value}".endswith((".k8s.io", ".kubernetes.io")):
+        problem = "that domain is reserved for Kubernetes, so use one that you own"
+    else:
+        return
+    raise ValueError(f"{argument}: got {value!r}; {problem}")
+
+
+def renamed(cells: Sequence[Cell], names: Mapping[str, str | None]) -> list[Cell]:
+    """Return the cells with other values for the constants. None keeps the reader's value."""
+    cells = list(cells)
+    for argument, value in names.items():
+        if value is not None:
+            check(argument, value)
+            source = f'#| export mini.names\n{CONSTANTS[argument]} = "{value}"'
+            cells.append(replace(cells[-1], id=f"project-{argument}", source=source))
+    return cells
+
+
+def outdated_mentions(files: Mapping[str, bytes], names: Mapping[str, str]) -> list[str]:
+    """Return a warning for each file that spells out a name that has changed."""
+    replaced = dict.fromkeys(DEFAULTS[key] for key in names if DEFAULTS[key] not in names.values())
+    return [
+        f"{path} still has the name {old}. If that should follow your project's names, use those "
+        "in names.py."
+        for path, content in files.items()
+        for old in replaced
+        # "f:" starts a key in the managedFields of existing objects, which keep their names.
+        if re.search(rf"(?<![-\w.])(?<!f:){re.escape(old)}(?![-\w.])", content.decode())
+    ]
