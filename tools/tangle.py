@@ -278,7 +278,7 @@ def export_cells(path: Path, notebook: str, problems: list[str]) -> Iterator[Cel
         seen.add(cell_id)
         if kind != "code":
             continue
-        if workbook.DIRECTIVE.match(source) and path.stem in workbook.NOTEBOOKS:
+        if workbook.Cell(0, cell_id, source).module and path.stem in workbook.NOTEBOOKS:
             continue  # see mini_modules
         match = DIRECTIVE.match(source)
         code = source[match.end() :] if match else source
@@ -362,7 +362,9 @@ def mini_modules(root: Path, toc: list[str]) -> dict[Path, str]:
         return {}
     try:
         cells = workbook.read_cells(root / "book")
-        modules = assemble(cell for cell in cells if cell.chapter <= workbook.SHIPPED_CHAPTERS)
+        modules = assemble(
+            c for c in cells if c.chapter <= workbook.SHIPPED_CHAPTERS and not c.target
+        )
     except SyntaxError as error:
         raise Refused([f"{error.filename}: line {error.lineno}: {error.msg}"]) from error
     except workbook.CellError as error:

@@ -14,10 +14,11 @@ from typing import Any
 import msgspec
 
 from kcm_book import in_cell
-from kcm_lite._workbook.cells import Cell, CellError, read_cells
-from kcm_lite._workbook.edits import edited_cells, merged_drafts, with_drafts
+from kcm_lite._workbook.cells import Cell, CellError, last_needed, read_cells
+from kcm_lite._workbook.edits import edited_cells, merged_drafts, reverted_definitions, with_drafts
 from kcm_lite._workbook.examples import prerequisites
-from kcm_lite.notebook._chapters import download, figures, package
+from kcm_lite._workbook.moved import cells_in_effect
+from kcm_lite.notebook._chapters import blanks, download, figures, package
 from kcm_lite.notebook._steps import show as steps
 from kcm_lite.sim._sandbox import closing_sandboxes
 
@@ -35,6 +36,7 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
             ``content`` (in Base64), and a widget's figure comes with ``question`` and ``controls``.
             An item with ``steps`` has a run for the player.
             An item with ``merged`` has drafts that now include the book's later changes.
+            An item with ``passed`` is the verdict on a blank, and ``warning`` is about an edit.
     """
     asked, output = json.loads(request), in_cell.Output(send)
     if merged := merged_drafts(book(), asked["drafts"], asked.get("bases", {})):
@@ -50,6 +52,10 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
             for cell_id in asked["cells"]:
                 reached = _position(cells, cell_id)
                 await _run_cell(cells, reached, namespace)
+                if cells[reached].target:
+                    output.emit(passed=blanks.report(cells[reached]))
+            for warning in reverted_definitions(book(), cells[: reached + 1]):
+                output.emit(warning=warning)
 
     return await in_cell.capture(work, output, lambda error: _explain(error, cells[: reached + 1]))
 
@@ -64,7 +70,7 @@ def _position(cells: Sequence[Cell], cell_id: str) -> int:
 async def _run_cell(cells: Sequence[Cell], position: int, namespace: dict[str, Any]) -> None:
     cell = cells[position]
     exported = [index for index in range(position + 1) if cells[index].module]
-    names = package.load(tuple(cells[index] for index in exported))
+    names = package.load(cells_in_effect(book(), cells, last_needed(cells, position)))
     if cell.module:
         return
     namespace.update(names)

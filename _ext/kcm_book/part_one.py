@@ -14,7 +14,7 @@ from docutils import nodes
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
 from kcm_book.cells import data_html
-from kcm_lite._workbook.cells import NOTEBOOKS, Cell, read_cells
+from kcm_lite._workbook.cells import BOOK_VERSION, NOTEBOOKS, Cell, read_cells
 from kcm_lite._workbook.edits import header, replacements
 from kcm_lite._workbook.modules import Statement
 from kcm_lite.notebook._chapters import wheel
@@ -104,7 +104,7 @@ class MarkChapter(SphinxPostTransform):
                 block = next(node.findall(nodes.literal_block))
                 block.rawsource = cell.source[len(header(cell)) :]
                 block[:] = [nodes.Text(block.rawsource)]
-                node["classes"].append("kcm-exported")
+                node["classes"].append("kcm-blank" if cell.target else "kcm-exported")
                 node.insert(0, _badge(" · ".join(_facts(cell, replaced))))
             elif "needs-kernel" in cell.tags:
                 node.insert(0, _badge(NEEDS_KERNEL))
@@ -118,6 +118,8 @@ class MarkChapter(SphinxPostTransform):
 
 def _kind(cell: Cell) -> str:
     tags = (tag for tag in cell.tags if tag in ("widget", "exercise", "download"))
+    if cell.target:
+        return "blank"
     return "package" if cell.module else next(tags, "example")
 
 
@@ -145,6 +147,10 @@ def _controls(cells: Sequence[Cell], cell: Cell, replaced: Replacements) -> str:
 def _facts(cell: Cell, replaced: Replacements) -> Iterator[str]:
     """Yield the parts of an exported cell's badge, as HTML."""
     yield f"<code>{cell.module}.py</code>"
+    if cell.target:
+        yield f"<strong>your turn:</strong> write <code>{cell.target}</code>"
+    elif BOOK_VERSION in cell.tags:
+        yield "the book's version"
     earlier: dict[Cell, list[str]] = {}
     later: dict[Cell, list[str]] = {}
     for old, new in replaced:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -27,6 +28,10 @@ if not FOLDER.is_dir():  # in a checkout or an editable install, the book is nex
 DIRECTIVE = re.compile(
     r"#\|[ \t]*export[ \t]+mini\.(?P<module>[a-z][a-z0-9_]*|__init__|__main__)[ \t]*(?:\r?\n|\Z)"
 )
+BLANK = re.compile(r"#\| answer mini\.(?P<module>\w+) (?P<target>\w+(?:\.\w+)?)[ \t]*(?:\r?\n|\Z)")
+"""Starts a cell in which the reader can write one function or method of the next cell."""
+BOOK_VERSION = "book-version"
+"""The tag of that next cell."""
 
 
 class CellError(Exception):
@@ -49,8 +54,14 @@ class Cell:
     @property
     def module(self) -> str:
         """The module that the cell exports to, or an empty string for an example."""
-        directive = DIRECTIVE.match(self.source)
+        directive = DIRECTIVE.match(self.source) or BLANK.match(self.source)
         return directive["module"] if directive else ""
+
+    @property
+    def target(self) -> str:
+        """The function that a blank asks for, such as ``WorkQueue.add``. Other cells have none."""
+        directive = BLANK.match(self.source)
+        return directive["target"] if directive else ""
 
     @property
     def filename(self) -> str:
@@ -79,3 +90,9 @@ def read_cells(folder: Path = FOLDER) -> list[Cell]:
                 "move it away to use the book's version."
             ) from None
     return cells
+
+
+def last_needed(cells: Sequence[Cell], position: int) -> int:
+    """Return the last position that a cell needs. A blank needs the book's version."""
+    later = (i for i in range(position, len(cells)) if BOOK_VERSION in cells[i].tags)
+    return next(later, position) if cells[position].target else position

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.merge import merge
-from kcm_lite._workbook.modules import Statement, assemble, parse
+from kcm_lite._workbook.modules import Statement, assemble, parse, replaced_by_answer
 
 
 class Draft(NamedTuple):
@@ -58,7 +58,28 @@ def edited_cells(book: Iterable[Cell], cells: Iterable[Cell]) -> list[Cell]:
     return [cell for cell in cells if cell.module and cell.source.rstrip() != original.get(cell.id)]
 
 
-def lost_edits(book: Iterable[Cell], cells: Sequence[Cell]) -> list[tuple[Statement, Statement]]:
-    """Return the `replacements` that discard an edit."""
+def lost_edits(book: Sequence[Cell], cells: Sequence[Cell]) -> list[tuple[Statement, Statement]]:
+    """Return the `replacements` and the answers that discard an edit."""
     original = {(cell.id, s.text) for cell in book if cell.module for s in parse(cell)}
-    return [pair for pair in replacements(cells) if (pair[0].cell.id, pair[0].text) not in original]
+    lost = [pair for pair in replacements(cells) if (pair[0].cell.id, pair[0].text) not in original]
+    return lost + [
+        (owner, answer)
+        for module in assemble(cells).values()
+        for owner in module.body
+        if (answer := module.answers.get(owner.name))
+        and not any(replaced_by_answer(owner, answer) in text for _, text in original)
+    ]
+
+
+def reverted_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:
+    """Return a warning for each replacement that was renamed or removed, but still has callers."""
+    modules, ids = assemble(cells), [cell.id for cell in cells]
+    used = set[str]().union(*(s.uses for module in modules.values() for s in module.statements))
+    return [
+        f"{new.cell.filename} no longer defines {new.name}, so its callers now use the earlier "
+        f"version from {actual.cell.filename}. Restore the name, or change the callers too."
+        for _, new in replacements(book)
+        if new.cell.id in ids and new.name in used and new.cell.module in modules
+        for actual in modules[new.cell.module].body
+        if actual.name == new.name and actual.cell.id in ids[: ids.index(new.cell.id)]
+    ]

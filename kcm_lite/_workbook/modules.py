@@ -6,12 +6,13 @@ import ast
 import copy
 import re
 import sys
+import textwrap
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 from itertools import groupby
 
-from kcm_lite._workbook.cells import Cell
+from kcm_lite._workbook.cells import BOOK_VERSION, Cell, CellError
 from kcm_lite._workbook.upgrade import released_cells
 
 LINE_LENGTH = 88
@@ -82,6 +83,38 @@ def parse(cell: Cell) -> tuple[Statement, ...]:
     return tuple(statements)
 
 
+def answer_in(blank: Cell) -> Statement | None:
+    """Return the reader's function, unless the blank is empty or still only raises its error.
+
+    Raises:
+        CellError: The function has another name.
+    """
+    name, statements = blank.target.rpartition(".")[2], parse(blank)
+    answer = next((s for s in reversed(statements) if s.name == name), None)
+    if statements and not answer:
+        raise CellError(
+            f"{blank.filename} must define {name}, because the package calls that name."
+        )
+    if answer and isinstance(node := answer.node, Definition):
+        body = [ast.unparse(each) for each in node.body[bool(ast.get_docstring(node)) :]]
+        return None if body == ["raise NotImplementedError"] else answer
+    return answer
+
+
+def replaced_by_answer(owner: Statement, answer: Statement) -> str:
+    """Return the text of the book's function or method whose place an answer takes."""
+    if owner.name == answer.cell.target:
+        return owner.text
+    for node in getattr(owner.node, "body", ()):
+        if getattr(node, "name", "") == answer.name:
+            first = min(each.lineno for each in [node, *node.decorator_list]) - owner.line
+            return "\n".join(owner.text.split("\n")[first : node.end_lineno - owner.line + 1])
+    raise CellError(
+        f"{owner.cell.filename} has no {answer.cell.target}, so your answer in "
+        f"{answer.cell.filename} would never run. Reset one of these cells."
+    )
+
+
 @dataclass
 class Module:
     """A module as it stands after some cells."""
@@ -90,6 +123,33 @@ class Module:
     all_imports: list[Statement] = field(default_factory=list)
     replaced: dict[Statement, Statement] = field(default_factory=dict)
     """For each statement that has replaced another one, the one that it replaced."""
+    answers: dict[str, Statement] = field(default_factory=dict)
+    """The reader's answers, by the name of their function or class. Later cells keep them."""
+
+    @property
+    def statements(self) -> list[Statement]:
+        """The imports, the body and the answers."""
+        return [*self.all_imports, *self.body, *self.answers.values()]
+
+    def add_answer(self, answer: Statement) -> None:
+        """Apply a blank, after the book's version. Its other statements precede that definition."""
+        name = answer.cell.target.partition(".")[0]
+        index = next((i for i, s in enumerate(self.body) if s.name == name), None)
+        if index is None:
+            raise CellError(
+                f"{answer.cell.filename} needs {name} in the next cell. Reset that cell."
+            )
+        others = [s for s in parse(answer.cell) if s.name not in (answer.name, "__doc__")]
+        self.all_imports += [s for s in others if isinstance(s.node, Import)]
+        self.body[index:index] = [s for s in others if not isinstance(s.node, Import)]
+        self.answers[name] = answer
+
+    def text_of(self, statement: Statement) -> str:
+        """Return a statement's text, with the reader's answer if it has one."""
+        if not (answer := self.answers.get(statement.name)):
+            return statement.text
+        old = replaced_by_answer(statement, answer)
+        return statement.text.replace(old, textwrap.indent(answer.text, old[: -len(old.lstrip())]))
 
     def add(self, cell: Cell) -> None:
         """Apply a cell. A replacement takes the place of the old definition."""
@@ -109,7 +169,7 @@ class Module:
 
     def imports(self) -> Iterator[tuple[Cell, Import]]:
         """Yield an import for each name, unless only replaced definitions have used it."""
-        used = set[str]().union(*(statement.uses for statement in self.body))
+        used = set[str]().union(*(statement.uses for statement in self.statements))
         obsolete = set[str]().union(*(old.uses for old in self.replaced.values())) - used
         for statement in self.all_imports:
             assert isinstance(statement.node, Import)
@@ -125,7 +185,7 @@ class Module:
         imports = _merge_imports(node for _, node in self.imports())
         text, previous = "\n\n".join([*docstring, *imports]), None
         for statement in (s for s in self.body if s.name != "__doc__"):
-            text += "\n" * _line_breaks(previous, statement) + statement.text
+            text += "\n" * _line_breaks(previous, statement) + self.text_of(statement)
             previous = statement
         return text.lstrip("\n") + "\n"
 
@@ -137,9 +197,14 @@ def assemble(cells: Iterable[Cell]) -> dict[str, Module]:
         SyntaxError: An exported cell is invalid.
     """
     modules: dict[str, Module] = {}
+    waiting: dict[str, Statement] = {}  # answers, until the cell with the book's version
     for cell in cells:
-        if cell.module and parse(cell):
+        if cell.target:
+            waiting |= {cell.module: answer} if (answer := answer_in(cell)) else {}
+        elif cell.module and parse(cell):
             modules.setdefault(cell.module, Module()).add(cell)
+            if BOOK_VERSION in cell.tags and cell.module in waiting:
+                modules[cell.module].add_answer(waiting.pop(cell.module))
     if "desired" in modules:
         _restore_retired(modules["desired"], imported_from(modules, "desired"))
     return modules
@@ -150,7 +215,7 @@ def imported_from(modules: dict[str, Module], name: str) -> set[str]:
     return {
         alias.name
         for module in modules.values()
-        for statement in module.all_imports + module.body
+        for statement in module.statements
         for node in statement.imports
         for alias in node.names
         if name in f"{getattr(node, 'module', '')}.{alias.name}".split(".")

@@ -91,5 +91,5 @@ def _base(cell: Cell, released: Cell) -> str:
     """Return the text from which the reader started. Some cells have had two texts in format 2."""
     first = json.loads(Path(__file__).with_name("format_2_first.json").read_bytes())
     lines = set(cell.source.split("\n"))
-    texts = released.source, first.get(cell.id, released.source)
+    texts = released.source, str(first.get(cell.id, released.source))
     return min(texts, key=lambda text: len(lines ^ set(text.split("\n"))))

@@ -10,39 +10,6 @@ from typing import Protocol
 from . import log
 from .objects import Object, key_of
 
-PLURALS = {"Endpoints": "endpoints"}
-CLUSTER_SCOPED = {"Namespace", "Node", "PersistentVolume", "StorageClass"}
-
-
-def plural_of(kind: str) -> str:
-    """Return the name of a kind in paths, such as `pods` or `networkpolicies`."""
-    name = kind.lower()
-    if kind in PLURALS:
-        return PLURALS[kind]
-    if name.endswith(("s", "x", "z", "ch", "sh")):
-        return name + "es"
-    if name.endswith("y") and not name.endswith(("ay", "ey", "oy", "uy")):
-        return name[:-1] + "ies"
-    return name + "s"
-
-
-class UnknownKindError(KeyError):
-    """The client cannot build a path, because it does not know the kind's version."""
-
-    def __str__(self) -> str:
-        entry = f'API_VERSIONS["{self.args[0]}"] = "GROUP/VERSION"'
-        return f"the kind {self.args[0]} is unknown; add its apiVersion with {entry}"
-
-
-NAMESPACED = {"Pod", "Event", "ConfigMap", "Secret", "Service", "Lease"}
-NAMESPACED |= {"ReplicaSet", "Deployment", "Job"}
-
-
-def check_name(name: str) -> None:
-    """Reject a name or namespace that is empty, or that would change a path."""
-    if name.strip() in ("", ".", "..") or re.search(r"[/%?#\0-\x1f]", name):
-        raise ValueError(f"{name!r} is not a name; use letters, digits and hyphens")
-
 
 class Connection(Protocol):
     """Everything that the manager needs from the outside world."""
@@ -72,6 +39,21 @@ API_VERSIONS = {
     "Job": "batch/v1",
     "Lease": "coordination.k8s.io/v1",
 }
+
+PLURALS = {"Endpoints": "endpoints"}
+CLUSTER_SCOPED = {"Namespace", "Node", "PersistentVolume", "StorageClass"}
+
+
+def plural_of(kind: str) -> str:
+    """Return the name of a kind in paths, such as `pods` or `networkpolicies`."""
+    name = kind.lower()
+    if kind in PLURALS:
+        return PLURALS[kind]
+    if name.endswith(("s", "x", "z", "ch", "sh")):
+        return name + "es"
+    if name.endswith("y") and not name.endswith(("ay", "ey", "oy", "uy")):
+        return name[:-1] + "ies"
+    return name + "s"
 
 
 def path_of(kind: str, key: str = "") -> str:
@@ -190,10 +172,32 @@ class RateLimitedClient(Client):
 
     async def send(self, method: str, path: str, body: Object | None = None) -> Object:
         """Wait for a token, and then send the request."""
+        await self.wait_for_token()
+        return await super().send(method, path, body)
+
+    async def wait_for_token(self) -> None:
+        """Take a token, and sleep until it is due."""
         now = asyncio.get_running_loop().time()
         refill = (now - self.refilled_at) * self.qps
         self.tokens = min(self.tokens + refill, self.burst) - 1
         self.refilled_at = now
         if self.tokens < 0:  # a debt, so later requests wait even longer
             await asyncio.sleep(-self.tokens / self.qps)
-        return await super().send(method, path, body)
+
+
+class UnknownKindError(KeyError):
+    """The client cannot build a path, because it does not know the kind's version."""
+
+    def __str__(self) -> str:
+        entry = f'API_VERSIONS["{self.args[0]}"] = "GROUP/VERSION"'
+        return f"the kind {self.args[0]} is unknown; add its apiVersion with {entry}"
+
+
+NAMESPACED = {"Pod", "Event", "ConfigMap", "Secret", "Service", "Lease"}
+NAMESPACED |= {"ReplicaSet", "Deployment", "Job"}
+
+
+def check_name(name: str) -> None:
+    """Reject a name or namespace that is empty, or that would change a path."""
+    if name.strip() in ("", ".", "..") or re.search(r"[/%?#\0-\x1f]", name):
+        raise ValueError(f"{name!r} is not a name; use letters, digits and hyphens")

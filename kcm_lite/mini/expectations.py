@@ -37,11 +37,17 @@ class Expectations:
         """Expect that the cached copy of `obj` will pass a test, or disappear."""
         self.changes.setdefault(key, []).append((obj, test))
 
-    def satisfied(self, key: str) -> bool:
-        """Return whether the key may be synced. If so, forget its expectations."""
+    def creations_satisfied(self, key: str) -> bool:
+        """Return whether all pods have arrived, or the deadline has come."""
         remaining = self.deadlines.get(key, 0) - asyncio.get_running_loop().time()
         if self.creations.get(key, 0) > 0 and remaining > 0:
             self.queue.add_after(key, remaining)
+            return False
+        return True
+
+    def satisfied(self, key: str) -> bool:
+        """Return whether the key may be synced. If so, forget its expectations."""
+        if not self.creations_satisfied(key):
             return False
         for obj, test in self.changes.get(key, []):
             cached = self.informers[obj["kind"]].cache.get(key_of(obj))

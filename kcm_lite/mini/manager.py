@@ -21,7 +21,7 @@ async def run_controllers(connection: Connection, config: Config) -> None:
         workers += [build(client, informers)] * count
     informers.default_factory = None  # an informer that is added later would never run
     for kind in informers:
-        path_of(kind)  # raises UnknownKindError
+        path_of(kind)  # raises an error for an unknown kind
     async with asyncio.TaskGroup() as tasks:
         await start_informers(tasks, connection, informers)
         log.info("Caches have synced; starting %d workers", len(workers))

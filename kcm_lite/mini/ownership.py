@@ -2,6 +2,7 @@
 """Which objects belong to an owner, such as the pods of a ReplicaSet."""
 
 from .controller import Controller
+from .informer import Informer
 from .objects import Object, changed, controller_of, is_terminating, key_of, owner_key
 
 
@@ -9,6 +10,16 @@ def key_to_sync(controller: Controller, child: Object) -> str:
     """Return the key of the child's owner, even if the owner is cluster-scoped."""
     name = controller_of(child).get("name", "")
     return name if name in controller.cache else owner_key(child)
+
+
+def by_index(informer: Informer, key: str) -> list[Object]:
+    """Return the objects that the index has for an owner's key."""
+    index = informer.by_owner
+    if "/" in key:
+        return list(index.get(key, {}).values())
+    # The children of a cluster-scoped owner can be in any namespace.
+    groups = [index[each] for each in index if each.rpartition("/")[2] == key]
+    return [child for group in groups for child in group.values()]
 
 
 def owner_reference(owner: Object) -> Object:
@@ -30,12 +41,7 @@ def is_owned_by(child: Object, owner: Object) -> bool:
 
 def children(controller: Controller, kind: str, key: str) -> list[Object]:
     """Return the cached objects of a kind that name the owner with this key."""
-    index = controller.informers[kind].by_owner
-    if "/" in key:
-        return list(index.get(key, {}).values())
-    # The children of a cluster-scoped owner can be in any namespace.
-    groups = [index[each] for each in index if each.rpartition("/")[2] == key]
-    return [child for group in groups for child in group.values()]
+    return by_index(controller.informers[kind], key)
 
 
 async def claim(controller: Controller, owner: Object, kind: str) -> list[Object]:

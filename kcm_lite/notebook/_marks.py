@@ -46,6 +46,8 @@ def annotate(
     if shade:
         start, end, text = shade
         place = {"x0": start, "x1": end, "yref": "paper", "y0": 0, "y1": 1}
+        if any("stackgroup" in trace for trace in figure["data"]):
+            place["y0"] = top  # over a filled area, the shade would make a third color
         fill = {"fillcolor": COLOURS["failed"], "opacity": 0.2, "line": {"width": 0}}
         shapes.append({"type": "rect", "layer": "below", **fill, **place})
         labels.append(_label(text, x=(start + end) / 2, yref="paper", y=1, yanchor="top"))

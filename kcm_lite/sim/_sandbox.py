@@ -213,12 +213,12 @@ class Connection:
         path, _, query = path.partition("?")
         parameters = dict(parse_qsl(query))
         try:
-            request = self._parse("GET", path, None)
+            request, selector = self._parse("GET", path, None), _label_selector(parameters)
             watch = self._process.transport.watch(
                 request.type,
                 namespace=request.namespace,
                 resource_version=parameters.get("resourceVersion", ""),
-                label_selector=_label_selector(parameters),
+                label_selector=selector,
                 client=self.identity,
             )
             # The end follows the events, so a stalled connection does not deliver it either.

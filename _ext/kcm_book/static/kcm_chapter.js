@@ -1,7 +1,7 @@
 // A chapter of the first part. Every run uses the reader's drafts from all chapters.
 (() => {
   "use strict";
-  const { Cell, Widget, ask, make, clear, readDraft, changedLines, hasDefinition } = window.kcmLive;
+  const { Cell, Widget, ask, make, clear, readDraft, compareLines, hasDefinition } = window.kcmLive;
   const { pages, chapter, cells } = JSON.parse(document.querySelector("#kcm-chapter script").textContent);
   // All runnable cells of the first part, in reading order, and those of this page by ID.
   const index = cells.map(([id, number, kind]) => ({ id, number, kind }));
@@ -19,7 +19,7 @@
   // The edits that affect this page. Answers to exercises are not edits to the book's code.
   const isEdited = ({ id }) => draftOf(id) && !draftOf(id).reset;
   const edits = (entries = index) => entries
-    .filter(({ number, kind }) => kind === "package" || (number === chapter && kind !== "exercise"))
+    .filter(({ number, kind }) => ["package", "blank"].includes(kind) || (number === chapter && kind !== "exercise"))
     .filter(isEdited);
 
   function link(text, number, id) {
@@ -65,7 +65,7 @@
       this.notice.after(this.warning);
       this.toolbar.querySelector(".kcm-keys").textContent = "Ctrl+Enter runs. Esc, then Tab leaves the editor.";
       const { before } = this.about;
-      if (before) this.editor.markChanges((lines) => changedLines(before.split("\n"), lines));
+      if (before) this.editor.markChanges((lines) => compareLines(before.split("\n"), lines));
     }
 
     get hint() { return ""; }
@@ -94,6 +94,7 @@
       const failure = await super.run(started);
       this.linkCells();
       if (failure || !this.header) return failure;
+      if (this.result.querySelector(".kcm-notice")) return "The package loads, but see the warning below.";
       return this.about.example ? "The package loads. The result of the next example is below." : "Checked. The syntax is valid, and every name is defined.";
     }
 
@@ -102,6 +103,7 @@
         const unchanged = Object.entries(item.merged).filter(([id]) => isEdited({ id }) && draftOf(id).code === this.#sent[id]);
         return unchanged.forEach(([id, draft]) => store(id, draft));
       }
+      if (item.warning) return this.result.appendChild(make("p", undefined, "kcm-notice")).append(...withLinks(item.warning));
       if (item.steps) return showSteps(item.steps, this.result.appendChild(make("div")));
       if (!item.file) return super.show(item);
       const bytes = Uint8Array.from(atob(item.content), (character) => character.charCodeAt(0));
@@ -113,6 +115,62 @@
 
     linkCells() {
       for (const pre of this.result.querySelectorAll("pre")) pre.replaceChildren(...withLinks(pre.textContent));
+    }
+  }
+
+  // A function that the reader can write. The next cell has the book's version, which stays hidden
+  // until they ask for it or pass the check.
+  class BlankCell extends ChapterCell {
+    #passed;
+
+    constructor(controls, entry) {
+      super(controls, entry);
+      this.bookId = index[index.indexOf(entry) + 1].id;
+      this.book = document.getElementById(`cell-${this.bookId}`);
+      this.book.classList.add("kcm-concealed");
+      this.bookButton = make("button", "", "kcm-secondary");
+      this.runButton.before(this.bookButton);
+      this.bookButton.addEventListener("click", () => {
+        const wasMine = isEdited(this);
+        if (wasMine) this.resetButton.click();
+        this.reveal();
+        this.say(`Your package has the book's version, below.${wasMine ? " Undo reset brings yours back." : ""}`);
+        this.runButton.focus();
+      });
+      for (const name of ["hashchange", "load"]) addEventListener(name, () => {
+        if (location.hash !== `#${this.book.id}`) return;
+        this.reveal();
+        this.book.scrollIntoView();
+      });
+      addEventListener("beforeprint", () => this.reveal());
+      document.addEventListener("kcm-drafts", () => isEdited({ id: this.bookId }) && this.reveal());
+    }
+
+    reveal() {
+      if (!this.book.matches(".kcm-concealed")) return;
+      this.book.classList.remove("kcm-concealed");
+      this.showDraftState();
+    }
+
+    showDraftState() {
+      this.bookButton.textContent = `${isEdited(this) ? "Use" : "Show"} the book's version`;
+      this.bookButton.disabled = !isEdited(this) && !this.book.matches(".kcm-concealed");
+      this.book.classList.toggle("kcm-overridden", Boolean(isEdited(this)));
+      super.showDraftState();
+    }
+
+    show(item) {
+      if (!("passed" in item)) return super.show(item);
+      this.#passed = item.passed;
+      this.result.append(make("p", "The next experiment, with this code:", "kcm-export"));
+    }
+
+    async run(started) {
+      this.#passed = undefined;
+      const status = await super.run(started);
+      if (this.#passed === undefined) return status;
+      if (this.#passed) this.reveal();
+      return this.#passed ? "Passed. The book's version is below, for comparison." : "Not yet. See the feedback below.";
     }
   }
 
@@ -183,10 +241,12 @@
   for (const controls of document.querySelectorAll(".kcm-live-cell")) {
     const entry = index.find(({ id }) => id === controls.dataset.id);
     const isWidget = entry.kind === "widget" && controls.closest(".cell").querySelector(".kcm-explorer");
-    here.set(entry.id, new (isWidget ? WidgetCell : ChapterCell)(controls, entry));
+    here.set(entry.id, new (isWidget ? WidgetCell : entry.kind === "blank" ? BlankCell : ChapterCell)(controls, entry));
   }
   for (const cell of here.values()) cell.load();
   addEventListener("storage", announce);
+  // With a keyboard, one copies from the editor itself, so these buttons would only add tab stops.
+  addEventListener("load", () => document.querySelectorAll(".cell .copybtn").forEach((button) => { button.tabIndex = -1; }));
   // The Back button can restore this page from memory, after edits in another chapter.
   addEventListener("pageshow", ({ persisted }) => persisted && here.forEach((cell) => cell.load()));
 
@@ -196,5 +256,5 @@
     if (draft) store(id, { ...draft, reset });
   }
 
-  window.kcmChapter = { index, edits, link, setReset, announce, cells: here };
+  window.kcmChapter = { index, edits, draftOf, link, setReset, announce, cells: here };
 })();

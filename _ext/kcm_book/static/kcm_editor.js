@@ -35,8 +35,9 @@
   const SHORTEST_FOLD = 4;
 
   // Returns the first line and the length of each run of lines that can be folded.
-  function foldsOf(lines, changed) {
-    const stays = (line, i) => /^\s*(async def|def|class) /.test(line) || changed.slice(Math.max(i - CONTEXT, 0), i + CONTEXT + 1).includes(true);
+  function foldsOf(lines, { changed, removed }) {
+    const isAtRemoval = (i) => removed.some(([next]) => next === i || next === i + 1);
+    const stays = (line, i) => /^\s*(async def|def|class) /.test(line) || isAtRemoval(i) || changed.slice(Math.max(i - CONTEXT, 0), i + CONTEXT + 1).includes(true);
     const runs = lines.map((line, i) => (stays(line, i) ? " " : "x")).join("").matchAll(new RegExp(`x{${SHORTEST_FOLD},}`, "g"));
     return [...runs].map((run) => [run.index, run[0].length]);
   }
@@ -49,6 +50,8 @@
     #pre;
     #root;
     #folds = [];
+    #removals = []; // for each removed line that is shown in place, the index of the next line
+    #removedList = Object.assign(document.createElement("details"), { className: "kcm-removed-list", hidden: true });
     #firstLine;
     #prism;
     #loading;
@@ -78,7 +81,7 @@
       field.addEventListener("input", () => this.#paint());
       field.addEventListener("keydown", (event) => this.#onKey(event));
       field.addEventListener("focus", () => {
-        this.#unfold();
+        this.#showOnlyText();
         this.#loadHighlighter();
       });
       addEventListener("beforeprint", () => this.#unfold());
@@ -89,13 +92,13 @@
 
     // Sets the text without taking the focus or firing an input event.
     load(text) {
-      this.#unfold();
+      this.#showOnlyText();
       this.field.value = text;
       this.#paint();
       this.#loadHighlighter();
     }
 
-    // Marks lines from now on. `find` takes the lines, and returns for each whether it has changed.
+    // Marks lines from now on. `find` takes the lines, and returns the result of `compareLines`.
     // Long runs of unchanged lines are folded until the editor gets the focus or another text.
     markChanges(find) {
       this.#findChanges = find;
@@ -108,14 +111,26 @@
         this.#lines[first].before(label);
         for (const line of this.#lines.slice(first, first + length)) line.classList.add("kcm-folded");
       }
-      this.#root.classList.toggle("kcm-has-folds", this.#folds.length > 0);
+      for (const [next, text] of find(lines).removed) {
+        const line = Object.assign(document.createElement("span"), { className: "kcm-removed" });
+        line.dataset.text = text;
+        this.#pre.insertBefore(line, this.#lines[next] ?? null);
+        this.#removals.push(next);
+      }
+      this.#removedList.append(document.createElement("summary"), document.createElement("div"));
+      this.#root.after(this.#removedList);
       this.#numberLines();
     }
 
+    // The <textarea> has no room for removed lines, so during an edit they are listed below it.
+    #showOnlyText() {
+      for (const line of this.#pre.querySelectorAll(".kcm-removed")) line.hidden = true;
+      this.#removals = [];
+      this.#unfold();
+    }
+
     #unfold() {
-      if (!this.#folds.length) return;
       this.#folds = [];
-      this.#root.classList.remove("kcm-has-folds");
       for (const label of this.#pre.querySelectorAll(".kcm-fold")) label.hidden = true;
       for (const line of this.#lines) line.classList.remove("kcm-folded");
       this.#numberLines();
@@ -130,7 +145,7 @@
     // On a phone, the block has hanging indents until it has the focus. A <textarea> cannot have
     // them, nor folds, so it would put the caret in the wrong place.
     #editAt({ clientX: x, clientY: y, target }) {
-      if (target.matches(".kcm-fold")) return this.#unfold();
+      if (target.matches(".kcm-fold, .kcm-removed")) return this.#unfold();
       const caret = document.caretPositionFromPoint?.(x, y) ?? document.caretRangeFromPoint(x, y);
       const before = new Range();
       before.setStart(this.#pre, 0);
@@ -169,9 +184,11 @@
 
     #numberLines() {
       const lines = this.field.value.split("\n");
-      const changed = this.#findChanges?.(lines);
+      const { changed, removed } = this.#findChanges?.(lines) ?? {};
+      this.#root.classList.toggle("kcm-has-folds", this.#folds.length + this.#removals.length > 0);
       const numbers = lines.map((_, i) => this.#firstLine + i);
       const labels = numbers.map((n, i) => (changed ? `${n} ${changed[i] ? "+" : " "}` : n));
+      for (const next of this.#removals) labels[next] = next in labels ? `−\n${labels[next]}` : "−";
       for (const [first, length] of [...this.#folds].reverse()) labels.splice(first, length, " ");
       this.#gutter.textContent = labels.join("\n");
       this.#lines.forEach((line, i) => {
@@ -179,6 +196,9 @@
         line.classList.toggle("kcm-changed", Boolean(changed?.[i]));
       });
       if (!changed) return;
+      this.#removedList.hidden = !removed.length || this.#removals.length > 0;
+      this.#removedList.firstChild.textContent = `Removed lines: ${removed.length}`;
+      this.#removedList.lastChild.textContent = removed.map(([, text]) => text).join("\n");
       this.field.setAttribute("aria-label", `Python code. Changed lines: ${numbers.filter((_, i) => changed[i]).join(", ") || "none"}`);
     }
 

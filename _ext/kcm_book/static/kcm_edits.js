@@ -2,7 +2,7 @@
 (() => {
   "use strict";
   const { make } = window.kcmLive;
-  const { index, edits, link, setReset, announce, cells } = window.kcmChapter;
+  const { index, edits, draftOf, link, setReset, announce, cells } = window.kcmChapter;
   const root = make("div", undefined, "kcm-edits", "d-print-none");
   const text = make("p");
   const button = make("button");
@@ -46,6 +46,14 @@
     document.addEventListener("kcm-drafts", update);
     announce();
   });
+
+  // A blank has taken the place of each of these exercises, but the reader keeps their answer.
+  for (const [id, blank] of [["options-exercise-throttle", "your-token-bucket"], ["replicaset-exercise-waste", "your-slow-start"]]) {
+    if (!cells.has(blank) || !draftOf(id)) continue;
+    const saved = make("details");
+    saved.append(make("summary", "Your answer to an earlier exercise, which still runs in any experiment's cell"), make("pre", draftOf(id).code));
+    document.querySelector(".tag_exercise").parentElement.append(saved);
+  }
 
   document.querySelector("article h1").after(root);
   document.addEventListener("kcm-drafts", update);

@@ -109,7 +109,10 @@
       badge.remove();
       showProgress(percent);
       let begun = performance.now();
+      let hint;
       const started = () => {
+        clearTimeout(hint);
+        hint = setTimeout(() => { status.textContent = "Still running. If it is an endless loop, press Stop. Your edits are kept."; }, 5000);
         firstStatus = undefined;
         begun = performance.now();
         status.textContent = "Running …";
@@ -119,6 +122,7 @@
       } catch (error) {
         status.textContent = error.message;
       }
+      clearTimeout(hint);
       delete button.dataset.runs;
       button.textContent = name;
     };

@@ -15,10 +15,10 @@ from urllib.parse import quote
 
 import kcm_lite
 from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, SHIPPED_CHAPTERS, Cell, read_cells
-from kcm_lite._workbook.edits import edited_cells, lost_edits
-from kcm_lite._workbook.modules import assemble
+from kcm_lite._workbook.edits import edited_cells, lost_edits, reverted_definitions
+from kcm_lite._workbook.modules import answer_in, assemble
 from kcm_lite._workbook.upgrade import outdated_chapters, unmerged_cells, upgrade
-from kcm_lite.notebook._chapters import kernel, package, project, wheel
+from kcm_lite.notebook._chapters import blanks, kernel, package, project, wheel
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH
 
@@ -106,6 +106,8 @@ def download_project(
 def _print_edits(cells: Sequence[Cell]) -> None:
     book = _unedited_cells()
     edited = {*edited_cells(book, cells), *(_not_shipped(cells) if _in_clone() else ())}
+    answers = [cell for cell in cells if cell.target and answer_in(cell)]
+    edited = {cell for cell in edited if not cell.target}.union(answers)
     names = [f"  {cell.filename} in {cell.module}.py" for cell in cells if cell in edited]
     heading = "Edited cells:" if names else "No cell is edited, so this is the book's code."
     print(heading, *names, sep="\n")
@@ -114,6 +116,12 @@ def _print_edits(cells: Sequence[Cell]) -> None:
             f"your edit to {old.name} in {old.cell.filename} is not in the package, "
             f"because {new.cell.filename} replaces that definition. Repeat the edit there."
         )
+    for warning in reverted_definitions(book, cells):
+        _warn(warning)
+    for blank in answers:
+        with package.loaded(cells):
+            if not blanks.check_answer(blank).passed:
+                _warn(f"your {blank.target} fails the check in {blank.filename}.")
     for cell in unmerged_cells(book, cells):
         _warn(
             f"{cell.filename} lacks the book's latest corrections, because you have edited the "
@@ -128,7 +136,7 @@ def _extra_libraries(cells: Sequence[Cell]) -> dict[str, Cell]:
     found = {
         (getattr(node, "module", "") or alias.name).partition(".")[0]: statement.cell
         for module in assemble(cells).values()
-        for statement in module.all_imports + module.body
+        for statement in module.statements
         for node in statement.imports
         for alias in node.names
         if not getattr(node, "level", 0)
@@ -182,7 +190,7 @@ def _cells_in_jupyter() -> list[Cell]:
     if chapter := kernel.opened:
         cells = [cell for cell in cells if cell.chapter != chapter.number]
         cells += [cell for cell in chapter.cells if cell.chapter == chapter.number]
-    cells.sort(key=lambda cell: cell.chapter)
+    cells = blanks.without_unused_answers(sorted(cells, key=lambda cell: cell.chapter))
     outdated = outdated_chapters(Path.cwd())
     return upgrade(cells, outdated, _unedited_cells()) if outdated else cells
 

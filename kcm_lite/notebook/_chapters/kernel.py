@@ -14,11 +14,19 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from kcm_lite._workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
-from kcm_lite._workbook.edits import lost_edits
+from kcm_lite._workbook.cells import (
+    BOOK_VERSION,
+    NOTEBOOKS,
+    Cell,
+    CellError,
+    last_needed,
+    read_cells,
+)
+from kcm_lite._workbook.edits import lost_edits, reverted_definitions
 from kcm_lite._workbook.modules import assemble, parse
+from kcm_lite._workbook.moved import MOVED, cells_in_effect
 from kcm_lite._workbook.upgrade import outdated_chapters, upgrade
-from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook._chapters import blanks, package
 from kcm_lite.notebook._live import NOT_APPLIED
 from kcm_lite.notebook._live.kernel import LOOKS_EXPORTED, call_of
 from kcm_lite.viz._plotting.jupyter import current_shell
@@ -31,6 +39,7 @@ class Chapter(ast.NodeTransformer):
     Attributes:
         cells: The cells of all chapters, with the reader's edits.
         position: The index of the cell that ran last.
+        earlier_format: The format of its notebook, unless that is the current one.
 
     Args:
         number: The chapter.
@@ -40,6 +49,7 @@ class Chapter(ast.NodeTransformer):
 
     def __init__(self, number: int, namespace: dict[str, Any], first_id: str = "") -> None:
         self.number, self.cells = number, _read_saved(number)
+        self.earlier_format, self._book = outdated_chapters(Path.cwd()).get(number), read_cells()
         self._has_real_ids = any(cell.id == first_id for cell in self.cells)
         self.position = next(i for i, cell in enumerate(self.cells) if cell.chapter == number)
         self._saved, self._namespace = list(self.cells), namespace
@@ -49,7 +59,8 @@ class Chapter(ast.NodeTransformer):
     def go_to(self, position: int) -> None:
         """Bind the names of the package that the cells up to a position define."""
         try:
-            names = package.load(tuple(c for c in self.cells[: position + 1] if c.module))
+            cells = blanks.without_unused_answers(self.cells)
+            names = package.load(cells_in_effect(self._book, cells, last_needed(cells, position)))
         except Exception as error:
             if self._bound or self.number == 1:
                 raise
@@ -73,6 +84,9 @@ class Chapter(ast.NodeTransformer):
                 "An exported cell must start with a line such as '#| export mini.pods', but this "
                 f"one starts with {source.partition(chr(10))[0]!r}. {NOT_APPLIED}"
             )
+        if index is not None and self.cells[index].target and not cell.target:
+            line = self.cells[index].source.partition("\n")[0]
+            raise CellError(f"This cell must start with the line {line!r}. {NOT_APPLIED}")
         if index is not None:
             self.cells[index] = replace(self.cells[index], source=source)
         elif cell.module:
@@ -88,15 +102,23 @@ class Chapter(ast.NodeTransformer):
             if cell.module:
                 error.add_note(NOT_APPLIED)
             raise
-        if cell.module and not is_static():  # the site highlights the changes instead
-            _print_changes(self.cells[: self.position + 1])
-            self._warn_of_lost_edits()
+        if not cell.module or is_static():  # the site highlights the changes instead
+            return
+        cells = blanks.without_unused_answers(self.cells)
+        if cell.target:
+            blanks.show_in_jupyter(cell, cells[last_needed(cells, self.position)])
+        elif BOOK_VERSION not in cells[self.position].tags:  # that would give the answer away
+            _print_changes(cells[: self.position + 1])
+        self._warn_of_lost_edits(cells)
 
-    def _warn_of_lost_edits(self) -> None:
-        with suppress(SyntaxError):  # a later cell is broken, and says so when it runs
-            for old, new in lost_edits(self._saved, self.cells):
+    def _warn_of_lost_edits(self, cells: list[Cell]) -> None:
+        with suppress(SyntaxError, CellError):  # a later cell is broken, and says so when it runs
+            for warning in reverted_definitions(self._book, cells[: self.position + 1]):
+                print(f"Warning: {warning}")
+            for old, new in lost_edits(self._saved, cells):
                 if old.cell == self.cells[self.position]:
-                    print(f"Your edit to {old.name} lasts only until {new.cell.filename}.")
+                    effect = "is overridden by" if new.cell.target else "lasts only until"
+                    print(f"Your edit to {old.name} {effect} {new.cell.filename}.")
 
     def _find(self, cell: Cell) -> int | None:
         """Identify a cell by its ID. Only JupyterLab sends that, so fall back on its text."""
@@ -110,9 +132,10 @@ class Chapter(ast.NodeTransformer):
 
     def _most_similar(self, cell: Cell) -> int | None:
         similarity = {
-            index: 1 if other.source == cell.source else _similarity(other, cell)
+            index: 1 if other.source == cell.source or cell.target else _similarity(other, cell)
             for index, other in enumerate(self.cells)
-            if (other.chapter, other.module) == (self.number, cell.module)
+            if (other.chapter, other.module, other.target)
+            == (self.number, cell.module, cell.target)
         }
         best = max(similarity, key=lambda i: (similarity[i], i > self.position, -i), default=None)
         return best if best is not None and similarity[best] > 0.6 else None
@@ -176,7 +199,11 @@ def _read_saved(number: int) -> list[Cell]:
     saved = read_cells(Path.cwd())
     if not (outdated := outdated_chapters(Path.cwd())):
         return saved
-    cells = [cell for cell in upgrade(saved, outdated, read_cells()) if cell.chapter != number]
+    cells = upgrade(saved, outdated, read_cells())
+    ids = {each for group in MOVED.values() for each in group} if number in outdated else set()
+    moved = [cell for cell in cells if cell.chapter == number and cell.id in ids]
+    cells = [cell for cell in cells if cell.chapter != number]
+    cells += [replace(cell, chapter=number - 1) for cell in moved]
     cells += [cell for cell in saved if cell.chapter == number]
     return sorted(cells, key=lambda cell: cell.chapter)
 

@@ -14,7 +14,13 @@ from types import CodeType, ModuleType
 from typing import Any
 
 from kcm_lite._workbook.cells import Cell, CellError
-from kcm_lite._workbook.modules import Module, assemble, defined_names
+from kcm_lite._workbook.modules import (
+    Module,
+    Statement,
+    assemble,
+    defined_names,
+    replaced_by_answer,
+)
 from kcm_lite.notebook._live.source import undefined_globals
 
 NAME = "my_manager"
@@ -121,6 +127,8 @@ def _import(name: str, modules: dict[str, Module]) -> ModuleType:
             exec(compile(ast.Module([node], []), cell.filename, "exec"), vars(module))
         for statement in modules[name].body:
             exec(_compile(statement.cell, statement.node)[0], vars(module))
+            if answer := modules[name].answers.get(statement.name):
+                _use_answer(module, statement, answer)
     except BaseException:
         del sys.modules[full_name]
         raise
@@ -128,8 +136,16 @@ def _import(name: str, modules: dict[str, Module]) -> ModuleType:
     return module
 
 
+def _use_answer(module: ModuleType, owner: Statement, answer: Statement) -> None:
+    """Compile an answer on its own, so that tracebacks and the player quote the reader's cell."""
+    is_method = replaced_by_answer(owner, answer) != owner.text
+    defined: dict[str, Any] = {}
+    exec(_compile(answer.cell, answer.node)[0], vars(module), defined)
+    setattr(getattr(module, owner.name) if is_method else module, answer.name, defined[answer.name])
+
+
 def _check_names(name: str, modules: dict[str, Module], defined: Collection[str]) -> None:
-    for statement in modules[name].body:
+    for statement in [*modules[name].body, *modules[name].answers.values()]:
         for used, line in _compile(statement.cell, statement.node)[1]:
             if used not in defined and "*" not in defined:
                 raise CellError(

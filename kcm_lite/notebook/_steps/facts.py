@@ -5,7 +5,7 @@ from __future__ import annotations
 from string import ascii_lowercase
 
 from kcm_lite.mini.objects import condition, controller_of, is_terminating
-from kcm_lite.notebook._steps.moments import Json
+from kcm_lite.notebook._steps.moments import Change, Json
 
 COST = "controller.kubernetes.io/pod-deletion-cost"
 
@@ -52,10 +52,11 @@ def facts_of(obj: Json) -> dict[str, str]:
         facts["ready pods"] = f"{ready} ready"
     if obj["kind"] == "Job":
         recorded = sum(map(len, status.get("uncountedTerminatedPods", {}).values()))
-        facts["uncounted pods"] = f"{recorded} finished but uncounted" * bool(recorded)
-        facts |= {
-            name: f"{status[name]} {name}" for name in ("succeeded", "failed") if name in status
-        }
+        facts["UID recorded"] = f"{counted(recorded, 'UID')} recorded" * bool(recorded)
+        facts["succeeded"] = (
+            f"{status.get('succeeded', 0)} of {spec.get('completions', 1)} succeeded"
+        )
+        facts["failed"] = f"{status.get('failed')} failed" * ("failed" in status)
     if obj["kind"] == "Pod":
         facts["orphan"] = "orphan" * ("labels" in metadata and not controller_of(obj))
         if cost := metadata.get("annotations", {}).get(COST):
@@ -63,6 +64,28 @@ def facts_of(obj: Json) -> dict[str, str]:
     finalizers = [name for name in metadata.get("finalizers", ()) if name != "orphan"]
     facts["finalizer"] = "finalizer" * bool(finalizers)
     return {subject: text for subject, text in facts.items() if text}
+
+
+def difference(old: Json, new: Json) -> str:
+    """Return the facts of the new version that differ from those of the old one."""
+    before, after = facts_of(old), facts_of(new)
+    gained = [text for subject, text in after.items() if before.get(subject) != text]
+    lost = ["adopted" if s == "orphan" else f"no {s}" for s in before if s not in after]
+    return ", ".join(gained + lost)
+
+
+def verb_of(change: Change) -> str:
+    """Return create, update, delete for the start of a deletion, or remove for its end."""
+    old, new = change
+    if old is None or new is None:
+        return "create" if old is None else "remove"
+    began = "deletionTimestamp" in new["metadata"].keys() - old["metadata"].keys()
+    return "delete" if began else "update"
+
+
+def counted(number: int, noun: str) -> str:
+    """Return text such as ``1 pod`` or ``2 pods``."""
+    return f"{number} {noun}{'s' * (number != 1)}"
 
 
 def _section(obj: Json, name: str) -> Json:

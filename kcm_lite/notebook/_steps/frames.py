@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import ast
 import linecache
 import re
 import sys
 import textwrap
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from functools import lru_cache
 from types import CodeType, FrameType
 from typing import NamedTuple
 
@@ -14,7 +16,9 @@ from kcm_lite.notebook._steps.moments import Source
 
 HELPERS = ("client.py", "controller.py", "desired.py", "pods.py")
 """These modules send requests for others, so the line that calls them explains more."""
-BEFORE, AFTER = 3, 1  # lines of context
+CONTEXT = 4  # earlier statements
+FUNCTION = ast.FunctionDef | ast.AsyncFunctionDef
+GAP = "⋯"
 
 
 class Call(NamedTuple):
@@ -22,6 +26,7 @@ class Call(NamedTuple):
 
     Attributes:
         owner: The ID of its ``self``, if it has one.
+        key: Its variable ``key``, which tells concurrent syncs apart. It is never shown.
     """
 
     file: str
@@ -29,6 +34,7 @@ class Call(NamedTuple):
     line: int
     numbers: dict[str, float]
     owner: int
+    key: str
 
 
 def is_readers(frame: FrameType) -> bool:
@@ -46,7 +52,8 @@ def call_of(frame: FrameType, line: int) -> Call:
     module, names = str(frame.f_globals.get("__name__")), frame.f_locals
     numbers = {name: value for name, value in names.items() if type(value) in (bool, int, float)}
     file = f"{module.rpartition('.')[2]}.py" if "." in module else "experiment"
-    return Call(file, frame.f_code, line, numbers, id(names["self"]) if "self" in names else 0)
+    owner, key = id(names["self"]) if "self" in names else 0, names.get("key")
+    return Call(file, frame.f_code, line, numbers, owner, key if isinstance(key, str) else "")
 
 
 def explain(stack: Sequence[Call], parts: Collection[int], skip: Collection[str]) -> Source | None:
@@ -60,16 +67,57 @@ def explain(stack: Sequence[Call], parts: Collection[int], skip: Collection[str]
 def source_of(stack: Sequence[Call]) -> Source:
     """Quote the line of the last call."""
     last = stack[-1]
-    end = max((line for *_, line in last.code.co_lines() if line), default=last.line)
-    numbers = range(
-        max(last.line - BEFORE, last.code.co_firstlineno), min(last.line + AFTER, end) + 1
-    )
-    text = "\n".join(linecache.getline(last.code.co_filename, n).rstrip() for n in numbers)
+    source = "".join(linecache.getlines(last.code.co_filename))
+    quoted, current, previous = list[str](), 0, 0
+    every = source.split("\n")
+    for number in _lines_that_ran(source, last.line):
+        line = every[number - 1].rstrip() if number <= len(every) else ""
+        skipped = every[previous : number - 1] if previous else []
+        if first := next((each for each in skipped if each.strip()), ""):
+            quoted.append(first.removesuffix(first.lstrip()) + GAP)
+        current = len(quoted) if number == last.line else current
+        quoted.append(line)
+        previous = number
+    text = "\n".join(quoted)
     used = dict.fromkeys(re.findall(r"(?<![.\"'])\b[^\W_]\w*", text))
     values = [f"{name} = {_shown(last.numbers[name])}" for name in used if name in last.numbers]
     title = f"{last.file}: {' > '.join(call.code.co_name for call in stack[-3:])}"
     lines = tuple(line[:200] for line in textwrap.dedent(text).split("\n"))
-    return Source(title, lines, last.line - numbers.start, ", ".join(values))
+    return Source(title, lines, current, ", ".join(values))
+
+
+@lru_cache(maxsize=500)
+def _lines_that_ran(source: str, line: int) -> list[int]:
+    """Return the lines of a statement, after those of the last few that must have led to it."""
+    try:
+        spans = list(_path_to(ast.parse(source), line))
+    except SyntaxError:  # IPython's syntax
+        return [line]
+    start = max((i for i, (node, _) in enumerate(spans) if isinstance(node, FUNCTION)), default=0)
+    numbers = {line}.union(*(lines for _, lines in spans[start:][-CONTEXT - 1 :]))
+    return sorted(numbers)
+
+
+def _path_to(parent: ast.AST, line: int) -> Iterator[tuple[ast.AST, range]]:
+    """Yield the headers of the blocks around a line, and the simple statements before it."""
+    for name in ("body", "handlers", "orelse", "finalbody"):
+        block = getattr(parent, name, [])
+        for index, node in enumerate(block):
+            if not node.lineno <= line <= node.end_lineno:
+                continue
+            if name in ("orelse", "finalbody") and node.col_offset > getattr(
+                parent, "col_offset", 0
+            ):
+                yield parent, range(block[0].lineno - 1, block[0].lineno)  # else or finally
+            for earlier in block[:index]:
+                is_docstring = isinstance(earlier, ast.Expr) and isinstance(
+                    earlier.value, ast.Constant
+                )
+                if not (is_docstring or hasattr(earlier, "body") or isinstance(earlier, ast.Match)):
+                    yield earlier, range(earlier.lineno, earlier.end_lineno + 1)
+            end = node.body[0].lineno if hasattr(node, "body") else node.end_lineno + 1
+            yield node, range(node.lineno, node.lineno + 1 if isinstance(node, ast.Match) else end)
+            yield from _path_to(node, line)
 
 
 def _shown(value: float) -> str:

@@ -8,9 +8,11 @@ from typing import Any, Literal, NamedTuple
 Json = dict[str, Any]
 Objects = dict[tuple[str, str], Json]
 """Objects by kind and key."""
+Change = tuple[Json | None, Json | None]
+"""The old and the new version of an object."""
 Action = Literal[
     "write", "read", "failure", "event", "enqueue", "expect", "take", "done", "idle",
-    "crash", "start", "error", "cut", "silent",
+    "task", "crash", "start", "error", "cut", "outcome", "silent",
 ]  # fmt: skip
 
 
@@ -19,7 +21,7 @@ class Source(NamedTuple):
 
     Attributes:
         title: Its file, and the calls that led to it.
-        lines: That line and its neighbors.
+        lines: Its statement, after some that ran before it.
         current: The index of that line.
         values: The numbers in the variables that these lines use.
     """
@@ -30,11 +32,22 @@ class Source(NamedTuple):
     values: str
 
 
+class Task(NamedTuple):
+    """A sync without a queue, with the pods that were cached at its start, and its writes."""
+
+    number: int
+    seen: int
+    writes: int = 0
+    is_running: bool = True
+
+
 class View(NamedTuple):
     """The state after a moment. A part that the manager does not have is None.
 
     Attributes:
         expecting: For each key, the number of creations and of changes that it waits for.
+        watched: The kinds that have an open watch.
+        waiting: The changes whose watch events have not arrived.
     """
 
     stored: Objects
@@ -43,6 +56,9 @@ class View(NamedTuple):
     syncing: tuple[str, ...] = ()
     expecting: dict[str, tuple[int, int]] | None = None
     is_down: bool = False
+    watched: frozenset[str] = frozenset()
+    waiting: tuple[Change, ...] = ()
+    tasks: tuple[Task, ...] = ()
 
 
 @dataclass
@@ -54,7 +70,9 @@ class Moment:
         task: The number of the manager's task that sent a request.
         changes: The old and the new version of each object that was written or observed.
         keys: The keys that entered, or moved within, the queue or the expectations.
-        detail: The subject of a read, the reason for a failure, or "again" for a repeated deletion.
+        detail: The subject of a read, the reason for a failure, "again" for a repeated deletion,
+            or "list" for a change to the cache that did not come from a watch.
+        basis: For a write, the state when its sync began.
         then_idle: Whether the sync that this event triggered had nothing to do.
     """
 
@@ -64,7 +82,8 @@ class Moment:
     source: Source | None = None
     agent: str = ""
     task: int = 0
-    changes: list[tuple[Json | None, Json | None]] = field(default_factory=list)
+    changes: list[Change] = field(default_factory=list)
     keys: list[str] = field(default_factory=list)
     detail: str = ""
+    basis: View | None = None
     then_idle: bool = False

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 
 from kcm_lite.mini.client import plural_of
-from kcm_lite.notebook._steps.facts import Names, facts_of, state_of
-from kcm_lite.notebook._steps.moments import Json, Moment
+from kcm_lite.notebook._steps.facts import Names, counted, difference, state_of, verb_of
+from kcm_lite.notebook._steps.moments import Change, Moment
 
 MAX_STEPS = 60
 TOGETHER = 0.05
@@ -18,7 +18,6 @@ AGENTS = {
     "scheduler": "The scheduler",
     "generic-garbage-collector": "The garbage collector",
 }
-Change = tuple[Json | None, Json | None]
 
 
 def steps_of(moments: Iterable[Moment]) -> list[Moment]:
@@ -58,14 +57,16 @@ def _join_handler(first: Moment, second: Moment) -> Moment | None:
 def _absorb_invisible(first: Moment, second: Moment) -> Moment | None:
     """Leave out what others do, if neither the picture nor the queue shows it."""
     is_foreign = second.action == "event" or (second.action == "write" and second.agent != "")
-    is_hidden = all(old and new and not _difference(old, new) for old, new in second.changes)
+    is_hidden = all(old and new and not difference(old, new) for old, new in second.changes)
     is_quiet = is_foreign and is_hidden and not second.keys and second.agent != "user"
     return first if is_quiet else None
 
 
 def _join_similar(first: Moment, second: Moment) -> Moment | None:
     def subject(step: Moment) -> object:
-        changes = [(_kind(change), _verb(change), _news(change)) for change in step.changes[:1]]
+        changes = [
+            (_kind(change), verb_of(change), changed_facts(change)) for change in step.changes[:1]
+        ]
         return step.action, step.agent, step.detail, changes
 
     is_concurrent = first.view.queued is None and first.task != second.task  # nothing orders them
@@ -95,11 +96,14 @@ def sentence(step: Moment, names: Names, has_tasks: bool) -> str:
             return _write(step, names, manager)
         case "event":
             return _event(step, names)
+        case "task":
+            seen = next(task.seen for task in step.view.tasks if task.number == step.task)
+            return f"Task {step.task} starts, and counts {counted(seen, 'pod')} in the cache."
         case "read":
             return f"Your manager {_read(step.detail)}."
         case "failure":
             method, path, reason = step.detail.split(" ", 2)
-            return f"The request {method} {_target(path)} fails ({reason})."
+            return f"The request {method} {target_of(path)} fails ({reason})."
         case "enqueue" if set(step.keys) <= set(step.view.syncing):
             return f"The queue marks {keys} as dirty, because a sync is still running."
         case "enqueue":
@@ -124,6 +128,8 @@ def sentence(step: Moment, names: Names, has_tasks: bool) -> str:
             return "Your manager stops, and everything in its memory is lost."
         case "start":
             return "A new manager process starts."
+        case "outcome":
+            return "Outcome:"
         case "error":
             return f"This line raises {step.detail}"
     return f"The run continues, but a recording shows only its first {step.detail} steps."
@@ -131,10 +137,10 @@ def sentence(step: Moment, names: Names, has_tasks: bool) -> str:
 
 def _write(step: Moment, names: Names, manager: str) -> str:
     old, new = step.changes[0]
-    objects, news = _objects(step.changes, names), _news((old, new))
+    objects, facts = objects_of(step.changes, names), changed_facts((old, new))
     who = AGENTS.get(step.agent, f"Kubernetes' {step.agent}") if step.agent else manager
     ending = "" if who == "You" else "s"
-    if old and new and _verb((old, new)) == "update":
+    if old and new and verb_of((old, new)) == "update":
         if step.agent == "kubelet" and state_of(old) != state_of(new):
             return f"The node reports {objects} as {state_of(new)}."
         if step.detail == "again":
@@ -143,20 +149,29 @@ def _write(step: Moment, names: Names, manager: str) -> str:
             return f"{who} send{ending} an update that leaves {objects} unchanged."
         if old.get("status") != new.get("status"):
             objects = f"the status of {objects}"
-    text = f"{who} {_verb((old, new))}{ending} {objects}"
-    return f"{text}: {news}." if news else f"{text}."
+    text = f"{who} {verb_of((old, new))}{ending} {objects}"
+    return f"{text}: {facts}." if facts else f"{text}."
 
 
 def _event(step: Moment, names: Names) -> str:
-    objects, news = _objects(step.changes, names), _news(step.changes[0])
-    text = {
-        "create": f"The cache receives {objects}",
-        "remove": f"The cache drops {objects}",
-        "delete": f"The cache receives a change to {objects} (terminating)",
-        "update": f"The cache receives a change to {objects}{f' ({news})' if news else ''}",
-    }[_verb(step.changes[0])]
+    objects, facts = objects_of(step.changes, names), changed_facts(step.changes[0])
+    note = f" ({facts})" if facts else ""
+    if step.detail == "list":
+        text = f"The informer's list arrives. The cache receives {objects}"
+    else:
+        text = (
+            "A watch event arrives. "
+            + {
+                "create": f"The cache receives {objects}",
+                "remove": f"The cache drops {objects}",
+                "delete": f"The cache receives a change to {objects} (terminating)",
+                "update": f"The cache receives a change to {objects}{note}",
+            }[verb_of(step.changes[0])]
+        )
     if step.then_idle:
         return f"{text}, and the resulting sync finds nothing to do."
+    if step.keys and set(step.keys) <= set(step.view.syncing):
+        return f"{text}. The sync is still running, so its key is only marked as dirty."
     return f"{text}, and a handler queues {_listed(step.keys)}." if step.keys else f"{text}."
 
 
@@ -168,15 +183,15 @@ def _pending(step: Moment) -> str:
 def expected(creations: int, changes: int) -> str:
     """Describe the expectations of one key."""
     counts = [(creations, "creation"), (changes, "change")]
-    return " and ".join(f"{count} {noun}{'s' * (count > 1)}" for count, noun in counts if count)
+    return " and ".join(counted(count, noun) for count, noun in counts if count)
 
 
 def _read(path: str) -> str:
-    target = _target(path)
+    target = target_of(path)
     return f"reads {target}" if "/" in target else f"lists all {target}"
 
 
-def _target(path: str) -> str:
+def target_of(path: str) -> str:
     """Return the end of a path, from the resource on."""
     root, *parts = path.strip("/").split("/")
     parts = parts[1 if root == "api" else 2 :]
@@ -187,27 +202,14 @@ def _kind(change: Change) -> str:
     return str((change[1] or change[0] or {}).get("kind"))
 
 
-def _verb(change: Change) -> str:
+def changed_facts(change: Change) -> str:
+    """Return the facts that an update has changed."""
     old, new = change
-    if old is None or new is None:
-        return "create" if old is None else "remove"
-    began = "deletionTimestamp" in new["metadata"].keys() - old["metadata"].keys()
-    return "delete" if began else "update"
+    return difference(old, new) if old and new and verb_of(change) == "update" else ""
 
 
-def _difference(old: Json, new: Json) -> list[str]:
-    before, after = facts_of(old), facts_of(new)
-    gained = [text for subject, text in after.items() if before.get(subject) != text]
-    lost = [subject for subject in before if subject not in after]
-    return gained + ["adopted" if subject == "orphan" else f"no {subject}" for subject in lost]
-
-
-def _news(change: Change) -> str:
-    old, new = change
-    return ", ".join(_difference(old, new)) if old and new and _verb(change) == "update" else ""
-
-
-def _objects(changes: Sequence[Change], names: Names) -> str:
+def objects_of(changes: Sequence[Change], names: Names) -> str:
+    """Name the objects of some changes, as in ``pods a and b``."""
     listed = list(dict.fromkeys(names.of(new or old or {}) for old, new in changes))
     kind = "pod" if _kind(changes[0]) == "Pod" else _kind(changes[0])
     noun = kind if len(listed) == 1 else kind[:-1] + plural_of(kind)[len(kind) - 1 :]

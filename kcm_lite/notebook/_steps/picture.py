@@ -4,19 +4,27 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 
-from kcm_lite.notebook._steps.facts import Names, facts_of, state_of
+from kcm_lite.notebook._steps import moments
+from kcm_lite.notebook._steps.causes import DIRTY, cause_of, outcome
+from kcm_lite.notebook._steps.facts import Names, counted, difference, facts_of, state_of, verb_of
 from kcm_lite.notebook._steps.moments import Moment, Objects, View
-from kcm_lite.notebook._steps.narration import expected, sentence
-from kcm_lite.notebook._steps.parts import is_stale
-from kcm_lite.viz.film.beats import Beat, Change, Flight, Run, chip_of, drop, mark, put
+from kcm_lite.notebook._steps.narration import (
+    changed_facts,
+    expected,
+    objects_of,
+    sentence,
+    target_of,
+)
+from kcm_lite.viz.film.beats import Beat, Change, Run, chip_of, drop, mark, put
 
-MAX_CHIPS = 12
-"""How many objects of a kind, or keys, a box shows."""
-SECONDS = 2.6
-"""How long a step lasts during playback."""
+MAX_CHIPS, MAX_WAITING = 12, 5
+"""How many objects of a kind or keys a box shows, and how many events the watch shows."""
+SECONDS, WORDS_PER_SECOND = 2.6, 4
+"""How long a step lasts during playback: at least this, and long enough to read it."""
 ACTIVE = {
     "write": ["api"],
-    "event": ["cache"],
+    "event": ["informer"],
+    "task": ["tasks"],
     "enqueue": ["queue"],
     "expect": ["expectations"],
     "take": ["workers"],
@@ -25,19 +33,37 @@ ACTIVE = {
 }
 
 
-def draw(title: str, first: View, steps: Sequence[Moment], hide: Callable[[str], str]) -> Run:
+def draw(
+    title: str,
+    first: View,
+    steps: Sequence[Moment],
+    desired: int | None,
+    hide: Callable[[str], str],
+) -> Run:
     """Return the run. All of the reader's text passes through ``hide``."""
+    result = outcome(first, steps, desired)
+    if result and steps[-1].action not in ("cut", "error"):
+        steps = [*steps, Moment(steps[-1].time, "outcome", steps[-1].view)]
     painter = Painter([first, *(step.view for step in steps)], steps)
-    has_tasks = painter.parts["queue"] is False and len({s.task for s in steps} - {0}) > 1
     shown = _by_chip(painter.picture(first, None), hide)
     start, beats = list(shown.values()), []
     for step in steps:
         picture = _by_chip(painter.picture(step.view, step), hide)
         changes = [drop(chip) for chip in shown if chip not in picture]
         changes += [change for chip, change in picture.items() if shown.get(chip) != change]
-        say = hide(sentence(step, painter.names, has_tasks))
-        beats.append(Beat(round(step.time, 3), SECONDS, say, painter.flights(step), changes))
+        label, before, after = cause_of(step, painter.names)
+        if step.action in ("outcome", "cut"):
+            label, after = "Outcome", result
+        report = sentence(step, painter.names, painter.parts["tasks"])
+        if before and not before.endswith("."):  # the report completes that sentence
+            report = report[0].lower() + report[1:]
+        say = hide(f"{before} {report} {after}".strip())
+        seconds = max(SECONDS, len(say.split()) / WORDS_PER_SECOND)
+        beats.append(Beat(round(step.time, 3), seconds, say, changes=changes, label=label))
         shown = picture
+    if {beat.label for beat in beats} - {"", DIRTY, "Outcome"}:
+        for beat in beats:
+            beat.label = "" if beat.label == DIRTY else beat.label
     return Run("steps", hide(title), start, beats)
 
 
@@ -60,13 +86,17 @@ class Painter:
     def __init__(self, views: Sequence[View], steps: Sequence[Moment]) -> None:
         self.names = Names()
         has_queue = any(view.queued is not None for view in views)
+        has_cache = any(view.cached is not None for view in views)
         self.parts = {
-            "cache": any(view.cached is not None for view in views),
+            "informer": has_cache,
+            "watch": has_cache,
+            "tasks": any(view.tasks for view in views),
             "queue": has_queue,
             "workers": has_queue,
             "expectations": any(view.expecting is not None for view in views),
         }
         self._cached = {kind for view in views for kind, _ in view.cached or ()}
+        self._cached.update(*(view.watched for view in views))
         written = {(new or old or {})["kind"] for step in steps for old, new in step.changes}
         self._kinds = sorted(self._cached | written, key=lambda kind: (kind == "Pod", kind))
         self._ids: dict[object, str] = {}
@@ -82,6 +112,15 @@ class Painter:
             yield from self._row("api", kind, view.stored, view.stored)
             if kind in self._cached:
                 yield from self._row("cache", kind, view.cached or {}, view.stored, view.is_down)
+            elif self.parts["informer"]:
+                yield put("cache", f"cache-{self._id(kind)}", f"{kind}: not watched", "kind")
+        yield from self._messages(view, step)
+        for task in view.tasks[:MAX_CHIPS]:
+            text = f"task {task.number}: counted {counted(task.seen, 'pod')}, created {task.writes}"
+            tone = "key" if step and step.task == task.number else "object kcm-plain"
+            yield put(
+                "tasks", f"task-{task.number}", text + " (done)" * (not task.is_running), tone
+            )
         queued = [f"{key} (dirty)" if key in view.syncing else key for key in view.queued or ()]
         yield from self._keys("queue", queued)
         yield from self._keys("workers", view.syncing)
@@ -89,14 +128,41 @@ class Painter:
         yield from self._keys("expectations", pending)
         yield from _code(step, self._id(step and step.source))
 
-    def flights(self, step: Moment) -> list[Flight]:
-        """Return the message that travels during a step, if any."""
-        sender = "workers" if self.parts["workers"] and step.view.syncing else "manager"
-        if step.action in ("write", "failure") and not step.agent:
-            return [Flight((sender, "api"), "request", "failed" * (step.action == "failure"))]
-        if step.action == "event":
-            return [Flight(("api", "cache"), "event", "news")]
-        return []
+    def _messages(self, view: View, step: Moment | None) -> Iterator[Change]:
+        """Yield the events that wait in the watch, and the message that a step is about."""
+        waiting = [change for change in view.waiting if _is_visible(change)]
+        for change in waiting[:MAX_WAITING]:
+            text = self._event([change])
+            version = (change[1] or change[0] or {})["metadata"]["resourceVersion"]
+            yield put("watch", f"watch-{self._id((text, version))}", text, "event")
+        if more := len(waiting[MAX_WAITING:]):
+            yield put("watch", f"watch-more-{more}", f"and {more} more", "text")
+        if step and (message := self._message(step)):
+            yield put(message[0], f"message-{self._id(message)}", *message[1:])
+
+    def _message(self, step: Moment) -> tuple[str, str, str] | None:
+        """Return its place, text and tone."""
+        match step.action:
+            case "event" if step.detail == "list":
+                return "informer", f"list: {objects_of(step.changes, self.names)}", "list"
+            case "event":
+                return "informer", f"event: {self._event(step.changes)}", "event"
+            case "read" if "/" in target_of(step.detail):
+                return "requests", f"get {target_of(step.detail)}", "request"
+            case "read":
+                return "requests", f"list {target_of(step.detail)}", "list"
+            case "write" if not step.agent:
+                verb = "delete" if step.detail else verb_of(step.changes[0])
+                return "requests", f"{verb} {objects_of(step.changes, self.names)}", "request"
+            case "failure":
+                method, _, reason = step.detail.split(" ", 2)
+                return "requests", f"{method}: {reason}", "request kcm-failed"
+        return None
+
+    def _event(self, changes: Sequence[moments.Change]) -> str:
+        words = {"create": "added", "remove": "removed", "delete": "terminating"}
+        what = words.get(verb_of(changes[0])) or changed_facts(changes[0]) or "modified"
+        return f"{objects_of(changes, self.names).removeprefix('the ')} · {what}"
 
     def _row(
         self, place: str, kind: str, objects: Objects, stored: Objects, is_down: bool = False
@@ -113,8 +179,8 @@ class Painter:
             else:
                 text = " · ".join([name, *facts_of(obj).values()])
                 tone = f"object kcm-{state_of(obj) or 'plain'}"
-                if is_stale(obj, actual):
-                    text, tone = f"{text} · stale", f"{tone} kcm-stale"
+                if newer := difference(obj, actual) if actual else "removed":
+                    text, tone = f"{text} (stale; server: {newer})", f"{tone} kcm-stale"
             yield put(row, f"{place}-{self._id(key)}", text, tone)
         if keys[MAX_CHIPS:]:
             yield put(row, f"{row}-more", f"and {len(keys) - MAX_CHIPS} more", "text")
@@ -130,11 +196,15 @@ class Painter:
         return self._ids.setdefault(thing, str(len(self._ids)))
 
 
+def _is_visible(change: moments.Change) -> bool:
+    """Return whether an event matters. Any change to an owner does, because it triggers a sync."""
+    old, new = change
+    return not (old and new) or new["kind"] != "Pod" or bool(difference(old, new))
+
+
 def _code(step: Moment | None, suffix: str) -> Iterator[Change]:
     """Each source has its own chips, because a chip that stays flashes when its text changes."""
     if step is None or (source := step.source) is None:
-        idle = "None of your code runs in this step." if step else "Your code will appear here."
-        yield put("code", f"code-idle-{bool(step)}", idle, "title")
         return
     yield put("code", f"code-title-{suffix}", source.title, "title")
     current = "line kcm-current" + " kcm-raises" * (step.action == "error")

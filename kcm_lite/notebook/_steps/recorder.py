@@ -15,8 +15,9 @@ from kcm_lite.api._codec.secretvalues import secret_data
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.eventloop import Tasks
 from kcm_lite.notebook._steps import frames
-from kcm_lite.notebook._steps.moments import Action, Moment, Objects, Source, View
+from kcm_lite.notebook._steps.moments import Action, Moment, Objects, Source, Task, View
 from kcm_lite.notebook._steps.parts import Parts, key_of
+from kcm_lite.notebook._steps.watches import Watches
 from kcm_lite.sim._sandbox import VERBS, Connection, Sandbox, current_connection
 from kcm_lite.trace import ApiWrite
 
@@ -35,6 +36,7 @@ class Sent(NamedTuple):
     path: str
     source: Source | None
     task: int
+    basis: View | None
 
 
 class Recorder:
@@ -62,7 +64,9 @@ class Recorder:
         self._is_readers: dict[CodeType, bool] = {}
         self._creators: dict[FrameType, list[frames.Call]] = {}  # by the first frame of a task
         self._sent: dict[FrameType, Sent | None] = {}
-        self._tasks: list[object] = []
+        self._tasks: list[asyncio.Task[Any] | None] = []
+        self._watches = Watches()
+        self._sync_starts: dict[str, View] = {}  # by key
 
     def trace(self, frame: FrameType, event: str, argument: Any) -> Tracer | None:
         """Be the trace function. Python calls it when a function starts or resumes."""
@@ -73,11 +77,14 @@ class Recorder:
             code is Connection.request.__code__,
             code is Tasks.create_task.__code__,
         )
-        if self._is_cut or not (self._is_readers[code] or is_request or is_task):
+        is_watch = code is Connection.stream.__code__
+        if self._is_cut or not (self._is_readers[code] or is_request or is_task or is_watch):
             return None
         if not self._follows(current_connection()):
             return None
         frame.f_trace_lines = False
+        if is_watch:
+            return self._on_watch
         if is_task:
             if root := getattr(frame.f_locals.get("coro"), "cr_frame", None):
                 self._creators[root] = self._stack(frame.f_back or frame)
@@ -93,6 +100,7 @@ class Recorder:
         if not self._is_cut:
             self._follows(None)
             self._catch_up()
+            self._add("silent", self._read_parts())
         self._read_secrets()
         if error:
             stack, entry = [], error.__traceback__
@@ -111,7 +119,7 @@ class Recorder:
     def _follows(self, connection: Connection | None) -> bool:
         if self._manager and not self._manager.is_alive:
             self._catch_up()
-            self._manager, self._parts = None, Parts()
+            self._manager, self._parts, self._watches = None, Parts(), Watches()
             self._sent.clear()
             self._add("crash", View(self._view.stored, is_down=True))
         if not self._manager and connection and connection.is_alive:
@@ -127,6 +135,12 @@ class Recorder:
             if argument is False and id(frame.f_locals.get("self")) in self._parts.ids:
                 self._note_refusal(frame)
         return self._on_return
+
+    def _on_watch(self, frame: FrameType, event: str, argument: Any) -> Tracer | None:
+        if event == "return" and current_connection() is self._manager:
+            self._catch_up()
+            self._watches.follow(frame.f_locals)
+        return self._on_watch
 
     def _note_refusal(self, frame: FrameType) -> None:
         """If a part says no right after a key was taken, the line that asked explains the step."""
@@ -154,8 +168,11 @@ class Recorder:
         expecting = new.expecting or {}
         if changed:
             changes = [(before.get(key), after.get(key)) for key in changed]
-            self._add("event", new, source, changes=changes)
+            detail = "" if changed[0][0] in new.watched else "list"
+            new = new._replace(waiting=self._watches.waiting())
+            self._add("event", new, source, changes=changes, detail=detail)
         if taken := _added(old.syncing, new.syncing):
+            self._sync_starts |= dict.fromkeys(taken, new)
             self._add("take", new, source, keys=taken)
         elif done := _added(new.syncing, old.syncing):
             detail = "failed" if self._parts.has_failed(done[0]) else ""
@@ -176,6 +193,8 @@ class Recorder:
             cached = parts.cached()
             return self._view._replace(
                 cached=cached,
+                watched=self._watches.kinds(),
+                tasks=tuple(t._replace(is_running=self._is_running(t)) for t in self._view.tasks),
                 queued=parts.keys("dirty"),
                 syncing=parts.keys("processing") or (),
                 expecting=parts.expecting(cached or {}, self._view.stored),
@@ -196,7 +215,7 @@ class Recorder:
     def _begin_if_due(self, time: float) -> None:
         if not self._has_started and time >= self.start:
             self._has_started = True
-            self.first = self._view = self._read_parts()
+            self.first = self._view = self._read_parts()._replace(waiting=self._watches.waiting())
 
     def _record_write(self, write: ApiWrite) -> None:
         if self._is_cut:
@@ -208,11 +227,21 @@ class Recorder:
         stored[key_of(obj)] = obj
         if new is None:
             del stored[key_of(obj)]
-        view, sent = self._view._replace(stored=stored), self._match(write)
+        self._watches.written(write, (old, new))
+        sent = self._match(write)
+        tasks = [
+            t._replace(writes=t.writes + bool(sent and sent.task == t.number))
+            for t in self._view.tasks
+        ]
+        view = self._view._replace(
+            stored=stored, waiting=self._watches.waiting(), tasks=tuple(tasks)
+        )
         self._work += len(stored) if self._has_started else 0
         if sent:
             more = {"task": sent.task, "detail": "again" * (sent.method == "DELETE" and old == new)}
-            self._add("write", view, sent.source, write.t, changes=[(old, new)], **more)
+            self._add(
+                "write", view, sent.source, write.t, changes=[(old, new)], basis=sent.basis, **more
+            )
         else:
             self._add("write", view, None, write.t, agent=write.agent, changes=[(old, new)])
 
@@ -234,12 +263,31 @@ class Recorder:
         self._sent[frame] = None
         if set(path.split("/")).isdisjoint(ROUTINE):
             stack, task = self._stack(frame), asyncio.current_task()
+            source = frames.explain(stack, (), frames.HELPERS)
             if method != "GET" and task not in self._tasks:
                 self._tasks.append(task)
-            source = frames.explain(stack, (), frames.HELPERS)
-            self._sent[frame] = Sent(method, path, source, self._number(task))
+                self._start_task(source)
+            self._sent[frame] = Sent(method, path, source, self._number(task), self._basis(stack))
             if method == "GET":
+                self._watches.listed(path)
                 self._add("read", self._view, source, detail=path)
+
+    def _start_task(self, source: Source | None) -> None:
+        """Without a queue, a task that reads the cache and then writes is a sync."""
+        view = self._view
+        if view.queued is None and view.cached is not None:
+            task = Task(len(self._tasks), sum(kind == "Pod" for kind, _ in view.cached))
+            self._add("task", view._replace(tasks=(*view.tasks, task)), source, task=task.number)
+
+    def _is_running(self, task: Task) -> bool:
+        running = self._tasks[task.number - 1]
+        return running is not None and not running.done()
+
+    def _basis(self, stack: list[frames.Call]) -> View | None:
+        """Return the state at the start of the sync that sends a request, if we can tell which."""
+        keys = {call.key for call in stack}
+        syncing = [key for key in self._view.syncing if key.rpartition(" ")[2] in keys]
+        return self._sync_starts.get(syncing[0]) if len(syncing) == 1 else None
 
     def _number(self, task: object) -> int:
         return self._tasks.index(task) + 1 if task in self._tasks else 0

@@ -15,7 +15,9 @@ if TYPE_CHECKING:
 
 
 @contextmanager
-def step_through(sandbox: Sandbox, title: str = "", *, start: float = 0.0) -> Iterator[None]:
+def step_through(
+    sandbox: Sandbox, title: str = "", *, start: float = 0.0, desired: int | None = None
+) -> Iterator[None]:
     """Show what a manager does during a ``with`` block, beside the lines that cause it.
 
     Run the whole story in the block, because the manager's parts are found while its code runs. The
@@ -26,6 +28,8 @@ def step_through(sandbox: Sandbox, title: str = "", *, start: float = 0.0) -> It
         sandbox: The sandbox whose time advances in the block.
         title: A sentence that says what to look for.
         start: The time of the first step to show, in seconds.
+        desired: The desired number of pods, for the last step. By default, that step compares each
+            ReplicaSet, Deployment and Job with its spec.
     """
     from kcm_lite.api._codec.secretvalues import redact
     from kcm_lite.notebook._steps import narration, picture, recorder
@@ -42,7 +46,9 @@ def step_through(sandbox: Sandbox, title: str = "", *, start: float = 0.0) -> It
     recording.finish(error)
     if steps := narration.steps_of(recording.moments):
         renderer(
-            picture.draw(title, recording.first, steps, lambda t: redact(t, recording.secrets))
+            picture.draw(
+                title, recording.first, steps, desired, lambda t: redact(t, recording.secrets)
+            )
         )
     else:
         print(f"There are no steps to show, because nothing happened after {start:g} s.")

@@ -37,6 +37,7 @@ class Beat(msgspec.Struct, omit_defaults=True):
         say: The narration. If empty, the previous narration remains.
         flights: The messages to animate concurrently.
         changes: The changes to apply after the messages arrive.
+        label: Makes this a key step, which has a button.
     """
 
     t: float
@@ -44,6 +45,7 @@ class Beat(msgspec.Struct, omit_defaults=True):
     say: str = ""
     flights: Sequence[Flight] = ()
     changes: Sequence[Change] = ()
+    label: str = ""
 
 
 class Run(msgspec.Struct, omit_defaults=True):

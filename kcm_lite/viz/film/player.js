@@ -34,6 +34,18 @@ function makePlayer(root) {
       each.removeAttribute("data-hint");
     }
     $("steps")?.replaceChildren(...run.beats.map(stepOf));
+    $("jumps").replaceChildren(...[...new Set(run.beats.map(({ label }) => label))].filter(Boolean).map(jumpTo));
+  }
+
+  // A button for the key steps with one label. Pressing it again goes to the next of them.
+  function jumpTo(label) {
+    const jump = Object.assign(document.createElement("button"), { type: "button", textContent: label });
+    const steps = [...run.beats.keys()].filter((k) => run.beats[k].label === label);
+    jump.addEventListener("click", () => {
+      seek(endOf(steps[at > 0 ? (steps.indexOf(current()) + 1) % steps.length : 0]));
+      announce();
+    });
+    return jump;
   }
 
   // A line of the transcript: it leads to its moment.
@@ -67,6 +79,7 @@ function makePlayer(root) {
     clock.textContent = clockText(before + (beat.t - before) * passed);
     say.textContent = begun ? beat.say : invite;
     slider.value = at;
+    for (const jump of $("jumps").children) jump.setAttribute("aria-current", begun && jump.textContent === beat.label);
     slider.setAttribute("aria-valuetext", `${clockText(beat.t)}: ${beat.say}`);
     root.querySelectorAll(".kcm-steps li").forEach((line, i) => line.toggleAttribute("data-now", i === k));
   }

@@ -113,7 +113,7 @@ function makeStage(stage) {
 
   // Draw the lines that are always there, anew after a change of size.
   function wire() {
-    const pairs = stage.dataset.wires.split(", ").map((pair) => pair.split(" "));
+    const pairs = stage.dataset.wires?.split(", ").map((pair) => pair.split(" ")) ?? [];
     ground.replaceChildren(...pairs.map((pair) => line("kcm-wire", legs(pair)[0])));
   }
 

@@ -1,8 +1,23 @@
 """Checks for the exercises of the chapters that build `kcm_lite.mini`."""
 
-from kcm_lite.notebook._exercises.mini import lease, named_pods, objects, operator, ttl, values
+from kcm_lite.notebook._exercises.mini import (
+    lease,
+    named_pods,
+    objects,
+    operator,
+    parts,
+    syncs,
+    ttl,
+    values,
+)
 
 EXERCISES = {
+    "WorkQueue.add": parts.check_queue_add,
+    "RateLimitedClient.wait_for_token": parts.check_wait_for_token,
+    "create_pods": syncs.check_create_pods,
+    "count_pods": syncs.check_count_pods,
+    "rolling_update": syncs.check_rolling_update,
+    "Expectations.creations_satisfied": parts.check_creations_satisfied,
     "needs_sync": objects.check_needs_sync,
     "release_lease": lease.check_release_lease,
     "select_controllers": values.check_select_controllers,

@@ -5,7 +5,9 @@ import math
 from collections import Counter
 from collections.abc import Callable
 from copy import deepcopy
+from decimal import Decimal
 from functools import partial
+from numbers import Real
 from random import Random
 from typing import Any, NamedTuple
 
@@ -102,7 +104,12 @@ def _diagnose(case: Case, actual: Any) -> list[str]:
 
 
 def _kind(value: object) -> str:
-    kinds = (bool, "True or False"), (int | float, "a number"), (list, "a list"), (dict, "a dict")
+    kinds = (
+        (bool, "True or False"),
+        (Real | Decimal, "a number"),
+        (list, "a list"),
+        (dict, "a dict"),
+    )
     return next((text for kind, text in kinds if isinstance(value, kind)), "")
 
 

@@ -134,6 +134,10 @@ class Story:
             diagnosis = f"{strays[0]} has no owner reference to the ReplicaSet. {unowned}"
         elif set(self.desired) - set(actual):
             diagnosis = f"pods are missing. {missing}"
+            created = [r.path for r in self.sandbox.requests if r.method == "POST"]
+            if created and f"/namespaces/{self.sandbox.namespace}/" not in created[-1]:
+                diagnosis = f"pods are missing, because your sync sent POST {created[-1]}. "
+                diagnosis += f"Use the ReplicaSet's namespace, here {self.sandbox.namespace}."
         elif done := [name for name in self.desired if has_finished(pods[name])]:
             diagnosis = (
                 f"{done[0]} has finished, and was not replaced. A Failed or Succeeded pod keeps "

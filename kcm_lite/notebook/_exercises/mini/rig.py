@@ -1,16 +1,17 @@
 """What the checks share that run the reader's package in a sandbox."""
 
+import asyncio
 import inspect
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import closing, contextmanager
 from copy import deepcopy
 from functools import partial
 from typing import Any
 
 from kcm_lite.clock import RunLimit
-from kcm_lite.mini import client, controller, manager, options, ownership
-from kcm_lite.notebook._chapters import package
+from kcm_lite.mini import client, controller, informer, manager, options, ownership, pods, workqueue
+from kcm_lite.notebook._chapters import kernel, package
 from kcm_lite.notebook._exercises import (
     Answer,
     Checker,
@@ -28,7 +29,7 @@ TIGHTENED = "If your notebook's task does not ask for this, the exercise has sin
 
 def lookup(name: str) -> Any:
     """Return a name from the reader's package, whose classes differ from the shipped ones."""
-    shipped = client, controller, manager, options, ownership
+    shipped = client, controller, informer, manager, options, ownership, pods, workqueue
     names = package.current or {k: v for module in shipped for k, v in vars(module).items()}
     if name not in names:
         raise Mistake(f"your package does not define `{name}` yet. Run the cells above first.")
@@ -40,9 +41,33 @@ def simulated(success: str) -> Callable[[Callable[[Answer], None]], Checker]:
     return lambda simulate: partial(_check, simulate, success)
 
 
-def _check(simulate: Callable[[Answer], None], success: str, function: Answer) -> Feedback:
-    if not inspect.iscoroutinefunction(function):
-        raise Mistake("this exercise needs a function defined with `async def`.")
+def in_virtual_time(
+    success: str, is_async: bool = True
+) -> Callable[[Callable[[Any, Answer], Awaitable[None]]], Checker]:
+    """Make a checker from a coroutine that takes a connection and the answer."""
+
+    def simulate(story: Callable[[Any, Answer], Awaitable[None]], function: Answer) -> None:
+        with new_sandbox(controllers=[], nodes=0) as sandbox:
+            try:
+                sandbox.call(lambda connection: asyncio.wait_for(story(connection, function), 1e5))
+            except (RunLimit, TimeoutError):
+                raise Mistake(
+                    "your function does not return. Check its loops and delays."
+                ) from None
+
+    return lambda story: partial(_check, partial(simulate, story), success, is_async=is_async)
+
+
+def is_first_format() -> bool:
+    """Return whether the reader's notebook is from before some exercises were corrected."""
+    return kernel.opened is not None and kernel.opened.earlier_format == 1
+
+
+def _check(
+    simulate: Callable[[Answer], None], success: str, function: Answer, is_async: bool = True
+) -> Feedback:
+    if inspect.iscoroutinefunction(function) != is_async:
+        raise Mistake(f"this exercise needs a function defined with `{'async ' * is_async}def`.")
     try:
         simulate(unwrapped(function))
     except Mistake:
@@ -60,6 +85,8 @@ def tightened() -> Iterator[None]:
     try:
         yield
     except Mistake as mistake:
+        if not is_first_format():
+            raise
         raise Mistake(f"{mistake}\n{TIGHTENED}") from None
 
 

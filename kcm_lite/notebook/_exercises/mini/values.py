@@ -9,6 +9,7 @@ from random import Random
 from typing import Any
 
 from kcm_lite.notebook._exercises.mini.cases import Case, random_cases
+from kcm_lite.notebook._exercises.mini.rig import is_first_format
 
 CONTROLLERS = ["job", "cronjob", "replicaset", "ttl", "ttl-after-finished", "node-ipam", "pod-gc"]
 UNKNOWN = ["jobs", "replica-set", "hpa", "ipam", "ttl-after"]
@@ -25,6 +26,10 @@ def check_select_controllers(random: Random, size: int) -> Case:
     unknown = random.sample(absent, random.choice([0, 0, 0, 0, 0, 1, 2, 3]))
     entries = [random.choice(["", "-"]) + name for name in named + unknown]
     entries += ["*"] * random.choice([0, 0, 0, 1, 1, 2] if entries else [1])
+    if size > 20 and not unknown and random.random() < 0.2:
+        hint = f"only one leading '-' disables a controller, so '--{known[0]}' is unknown."
+        error = ValueError(f"unknown controllers: --{known[0]}")
+        return Case((",".join([*entries, f"--{known[0]}"]), known), error, hint)
     random.shuffle(entries)
     args = ",".join(entries), known
     if unknown:
@@ -36,10 +41,9 @@ def check_select_controllers(random: Random, size: int) -> Case:
         return [name for name in known if first.get(name, default)]
 
     expected, rule = select(entries), "the first entry that names a controller decides"
-    corrected = (
-        f"In Kubernetes, {rule}, so 'job,-job' enables job. If your notebook says that '-name' "
-        "disables a controller wherever it appears, the exercise has since been corrected."
-    )
+    corrected = f"In Kubernetes, {rule}, so 'job,-job' enables job."
+    if is_first_format():
+        corrected += " Your notebook has another rule, and the exercise has since been corrected."
     before_star = entries[: entries.index("*")] if "*" in entries else entries
     mistakes = {
         corrected: select(sorted(entries, key=lambda entry: entry in known)),

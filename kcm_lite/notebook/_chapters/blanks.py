@@ -1,0 +1,79 @@
+"""Check the reader's answer in a blank, and let them switch to the book's version in JupyterLab."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import reduce
+from html import escape
+from pathlib import Path
+
+from kcm_lite._workbook.cells import Cell
+from kcm_lite._workbook.edits import header
+from kcm_lite._workbook.modules import answer_in
+from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook._exercises import Feedback, evaluate
+
+SET_ASIDE = Path(".unused-answers")
+"""A button cannot edit a cell, so this folder has a copy of each answer that is not to be used."""
+
+
+def check_answer(blank: Cell) -> Feedback:
+    """Check the answer in the package that was loaded last."""
+    name, *method = blank.target.split(".")
+    function = reduce(getattr, method, package.namespace_of(blank.module)[name])
+    return evaluate(f"mini.{blank.target}", function)
+
+
+def report(blank: Cell) -> bool:
+    """Say which version the package has, and return whether that is a correct answer."""
+    if not answer_in(blank):
+        print("Replace `raise NotImplementedError` with your code, and run this cell.")
+        print("Until then, your package has the book's version.")
+        return False
+    (feedback := check_answer(blank)).show()
+    print(f"Your package {'now has' if feedback.passed else 'still uses'} your {blank.target}.")
+    return feedback.passed
+
+
+def without_unused_answers(cells: Sequence[Cell]) -> list[Cell]:
+    """Empty the blanks whose answers the reader has set aside. A changed answer counts again."""
+    return [replace(c, source=header(c)) if c.target and _is_set_aside(c) else c for c in cells]
+
+
+def show_in_jupyter(blank: Cell, book_version: Cell) -> None:
+    """Show the feedback, and a button that switches between the two versions."""
+    import ipywidgets
+    from IPython.display import display
+
+    button, text = ipywidgets.Button(layout={"width": "16rem"}), ipywidgets.HTML()
+    code = f"<pre style='line-height: 1.3'>{escape(book_version.source)}</pre>"
+
+    def show(is_book: bool) -> None:
+        labels = "Show the book's version", "Hide the book's version"
+        if answer_in(blank):
+            labels = "Use the book's version", "Use my version"
+        button.description = labels[is_book]
+        text.value = f"The cells that you run from now on use this code:{code}" * is_book
+
+    def switch(_: object) -> None:
+        if text.value:
+            _path(blank).unlink(missing_ok=True)
+        elif answer_in(blank):
+            SET_ASIDE.mkdir(exist_ok=True)
+            _path(blank).write_bytes(blank.source.strip().encode())
+        show(not text.value)
+
+    if not _is_set_aside(blank):
+        report(blank)
+    show(_is_set_aside(blank))
+    button.on_click(switch)
+    display(ipywidgets.VBox([button, text]))
+
+
+def _path(blank: Cell) -> Path:
+    return SET_ASIDE / f"{blank.target}.txt"
+
+
+def _is_set_aside(blank: Cell) -> bool:
+    return _path(blank).exists() and _path(blank).read_bytes() == blank.source.strip().encode()

@@ -1,0 +1,192 @@
+"""The blanks in the controllers: slow start, counting a Job's pods, and a rolling update."""
+
+import asyncio
+import math
+from collections import Counter, defaultdict
+from copy import deepcopy
+from itertools import product
+from random import Random
+from typing import Any
+
+from kcm_lite.mini.objects import Object
+from kcm_lite.mini.rollout import limits, rolling_update
+from kcm_lite.mini.tracking import FINALIZER, is_tracked
+from kcm_lite.notebook._exercises import Answer, Mistake
+from kcm_lite.notebook._exercises.mini.cases import Case, random_cases
+from kcm_lite.notebook._exercises.mini.rig import in_virtual_time, lookup
+
+REJECTED = {"status": "Failure", "reason": "Forbidden", "message": "rejected by the checker"}
+
+
+class Server:
+    """A connection to a few objects. A request takes a second, and only some writes succeed."""
+
+    def __init__(self, allowed: float, *objects: Object) -> None:
+        self.allowed, self.now = allowed, asyncio.get_running_loop().time
+        self.objects = {obj["metadata"]["name"]: obj for obj in objects}
+        self.sent, self.in_flight, self.writes = Counter[float](), 0, list[str]()
+
+    async def request(self, method: str, path: str, body: Any) -> Object:
+        if method == "GET":
+            return deepcopy(self.objects[path.rpartition("/")[2]])
+        self.sent[self.now()] += 1
+        self.allowed, self.in_flight = self.allowed - 1, self.in_flight + 1
+        is_allowed = self.allowed >= 0
+        await asyncio.sleep(1 if is_allowed else 0.5)
+        self.in_flight -= 1
+        if not is_allowed or method == "POST":
+            return body if is_allowed else REJECTED
+        old = self.objects[body["metadata"]["name"]]
+        if body["metadata"]["resourceVersion"] != old["metadata"]["resourceVersion"]:
+            raise Mistake(
+                "you wrote an outdated object. Continue with what the last write returned."
+            )
+        section = "status" if path.endswith("/status") else "metadata"
+        old[section] = {name: value for name, value in deepcopy(body[section]).items() if value}
+        old["metadata"]["resourceVersion"] += "0"
+        self.writes.append("the Job's status" if section == "status" else "a pod")
+        return deepcopy(old)
+
+    async def call(self, function: Answer, *args: Any) -> Any:
+        """Return the result of ``function(controller, *args)``, or `REJECTED`."""
+        parts = lookup("Client")(self), defaultdict[str, Any](lookup("Informer")), "Job", None
+        try:
+            return await function(lookup("Controller")(*parts), *deepcopy(args))
+        except lookup("APIError"):
+            return REJECTED
+
+
+@in_virtual_time("the batches double, and stop after a rejection or at 500 pods.")
+async def check_create_pods(connection: Any, create_pods: Answer) -> None:
+    """Compare the sizes of the batches, with and without a quota."""
+    for count, room, expected, hint in [
+        (1, 99, [1], "create the pod, and await the request."),
+        (15, 99, [1, 2, 4, 8], "send one request, then two concurrently, then four, and so on."),
+        (10, 99, [1, 2, 4, 3], "the last batch has only the pods that are still missing."),
+        (2, 99, [1, 1], "the last batch has only the pods that are still missing."),
+        (0, 99, [], "no pod is missing."),
+        (100, 0, [1], "stop after the first batch that has a rejection."),
+        (100, 4, [1, 2, 4], "stop after the first batch that has a rejection."),
+        (600, 999, [*(2**n for n in range(8)), 245], "one call creates at most 500 pods."),
+    ]:
+        server = Server(room)
+        result = await server.call(create_pods, {"metadata": {"namespace": "default"}}, count)
+        case = f"Case: count={count}" + f", and the quota allows {room}" * (room < count)
+        if (actual := list(server.sent.values())) != expected:
+            raise Mistake(f"{hint}\n{case}\nExpected batches: {expected}\nActual: {actual[:20]}")
+        if room < count and result is not REJECTED:
+            raise Mistake(f"let the error escape, so that the worker retries the sync.\n{case}")
+        if server.in_flight:
+            raise Mistake(
+                f"wait for the whole batch after an error, as `concurrently` does.\n{case}"
+            )
+
+
+@in_virtual_time("each pod is counted once, whichever write the manager crashes after.")
+async def check_count_pods(connection: Any, count_pods: Answer) -> None:
+    """Crash after each write in turn, let time pass, and call the function again."""
+
+    async def sync(server: Server) -> Any:
+        job, *pods = server.objects.values()
+        return await server.call(count_pods, job, pods)
+
+    stories = ["Succeeded"], ["Failed", "Running"], ["terminating"], ["Succeeded", "Failed"] * 2
+    for states, writes, later in product(stories, [math.inf, *range(1, 12)], [False, True]):
+        job = _object("Job", "job", status={"succeeded": 3, "failed": 1} if states[1:] else {})
+        expected = Counter[str](job["status"])
+        expected.update(
+            "succeeded" if s == "Succeeded" else "failed" for s in states if s != "Running"
+        )
+        server = Server(writes, job, *(_pod(f"pod-{n}", state) for n, state in enumerate(states)))
+        case = f"Case: status {job['status']}; pods: {', '.join(states)}"
+        if (result := await sync(server)) is REJECTED:
+            await asyncio.sleep(2)
+            case += f"; a crash after writing {', then '.join(server.writes)}"
+            if later:
+                case += "; pods without a finalizer disappear, and one more succeeds"
+                _let_time_pass(server)
+                expected["succeeded"] += 1
+            server.allowed = math.inf
+            result = await sync(server)
+        actual = Counter({name: job["status"].get(name, 0) for name in ("succeeded", "failed")})
+        if problem := _diagnose_counts(server, actual, expected, result):
+            raise Mistake(f"{problem}\n{case}\nExpected: {dict(expected)}\nActual: {job['status']}")
+        server.allowed = 0
+        if await sync(server) != job:
+            raise Mistake("if there is nothing to count, return the Job without a write.")
+
+
+def _object(kind: str, name: str, status: Object, **metadata: Any) -> Object:
+    metadata |= {"namespace": "default", "name": name, "uid": f"uid-{name}", "resourceVersion": "1"}
+    return {"apiVersion": "v1", "kind": kind, "metadata": metadata, "spec": {}, "status": status}
+
+
+def _pod(name: str, state: str) -> Object:
+    deleted = {"deletionTimestamp": "2026-01-01T00:00:00Z"} if state == "terminating" else {}
+    status = {"phase": "Running" if deleted else state}
+    return _object("Pod", name, status, finalizers=[FINALIZER], **deleted)
+
+
+def _let_time_pass(server: Server) -> None:
+    for name, pod in list(server.objects.items())[1:]:
+        if not is_tracked(pod):
+            del server.objects[name]
+        elif "deletionTimestamp" in pod["metadata"]:
+            pod["status"]["phase"] = "Succeeded"  # it is already recorded as failed
+    server.objects["late"] = _pod("late", "Succeeded")
+
+
+def _diagnose_counts(
+    server: Server, actual: Counter[str], expected: Counter[str], result: Any
+) -> str:
+    job, *pods = server.objects.values()
+    if actual.total() > expected.total():
+        return "too many pods are counted. Record a UID once, and remove it as you count it."
+    if actual.total() < expected.total():
+        return "a pod is missing from the totals. Add every recorded UID, even an earlier sync's."
+    if actual != expected:
+        return "a pod counts as succeeded if that was its phase when it was first recorded."
+    if any(is_tracked(pod) != lookup("is_active")(pod) for pod in pods):
+        return "remove the finalizer from the pods that you count, and from no others."
+    if any(job["status"].get("uncountedTerminatedPods", {}).values()):
+        return "remove the UIDs in the write that counts them, or the next sync counts them again."
+    return "" if result == job else "return the Job as your last write has returned it."
+
+
+@random_cases("deployment, old, new")
+def check_rolling_update(random: Random, size: int) -> Case:
+    """Accept any step that keeps to the limits, and that makes progress if that is possible."""
+    desired = random.randint(1, 2 + size // 2)
+    margins = {"maxSurge": random.randint(0, 3), "maxUnavailable": random.randint(0, 3)}
+    strategy = {"type": "RollingUpdate", "rollingUpdate": margins}
+    deployment = {"spec": {"replicas": desired, "strategy": strategy}}
+    minimum, maximum = limits(deployment)
+    total = random.choice([maximum, maximum, random.randint(0, maximum + 2)])
+    owners = Counter(random.choices(range(count := random.randint(1, 2 + size // 10)), k=total))
+    sizes = [owners[index] for index in range(count)]
+    # A status can still count pods that a scale-down is about to delete.
+    ready = [random.choice([each, each, random.randint(0, each + 1)]) for each in sizes]
+    *old, new = (
+        {"spec": {"replicas": each}, "status": {"availableReplicas": n} if n else {}}
+        for each, n in zip(sizes, ready, strict=True)
+    )
+    expected = rolling_update(deployment, old, new)
+
+    def judge(actual: list[Any]) -> str:
+        if len(actual) != count or not all(type(n) is int and n >= 0 for n in actual):
+            return "return a whole number, 0 or more, for each old ReplicaSet and for the new one."
+        if any(after > before for after, before in zip(actual[:-1], sizes, strict=False)):
+            return "an old ReplicaSet must never scale up."
+        if not min(sizes[-1], desired) <= actual[-1] <= desired:
+            return f"the new ReplicaSet must move toward {desired} replicas, and never exceed that."
+        if actual[-1] > sizes[-1] and sum(actual) > maximum:
+            return f"that makes {sum(actual)} pods, but the maximum is {maximum}."
+        if (left := sum(map(min, actual, sizes, ready))) < min(
+            minimum, sum(map(min, sizes, ready))
+        ):
+            return f"that leaves {left} available pods, but the minimum is {minimum}."
+        return "a safe step is possible, so the rollout is stuck." * (actual == sizes != expected)
+
+    sets = [f"{each} ({n} available)" for each, n in zip(sizes, ready, strict=True)]
+    text = f"replicas {desired}, limits {minimum, maximum}; old: {', '.join(sets[:-1]) or 'none'}"
+    return Case((deployment, old, new), expected, text=f"{text}; new: {sets[-1]}", judge=judge)

@@ -1,0 +1,71 @@
+"""Work out which watch events are on their way from the API server to a manager."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from kcm_lite.notebook._steps.moments import Change
+from kcm_lite.trace import ApiWrite
+
+
+class Watch(NamedTuple):
+    """An open watch, and the last ``resourceVersion`` that it has delivered."""
+
+    kind: str
+    selector: Any
+    version: int
+
+    def selects(self, change: Change) -> bool:
+        """Return whether this watch gets an event for a change."""
+        return any(
+            obj["kind"] == self.kind
+            and (not self.selector or self.selector.matches(obj["metadata"].get("labels", {})))
+            for obj in filter(None, change)
+        )
+
+
+class Watches:
+    """The watches of one manager process, and the writes that they have to deliver."""
+
+    def __init__(self) -> None:
+        self._by_path: dict[str, Watch] = {}
+        self._writes: list[tuple[int, Change]] = []
+        self._version = 0
+
+    def follow(self, variables: dict[str, Any]) -> None:
+        """Read the variables of a connection's ``stream``, whenever it waits or yields."""
+        if "watch" in variables:
+            event, first = variables.get("event"), variables["parameters"].get("resourceVersion")
+            version = str(event.resource_version if event else first)
+            self._by_path[variables["path"]] = Watch(
+                variables["request"].type.KIND,
+                variables["selector"],
+                int(version) if version.isdecimal() else self._version,
+            )
+
+    def listed(self, path: str) -> None:
+        """Forget a watch, because a list takes its place."""
+        self._by_path.pop(path, None)
+
+    def written(self, write: ApiWrite, change: Change) -> None:
+        """Add a write. The trace has no version for a removal, so that gets the lowest possible."""
+        if change[0] == change[1]:
+            return
+        watches = self._by_path.values()
+        latest = max([self._version, *(watch.version for watch in watches)])
+        self._version = int(write.new.metadata.resource_version) if write.new else latest + 1
+        if any(watch.selects(change) for watch in watches):
+            self._writes.append((self._version, change))
+
+    def kinds(self) -> frozenset[str]:
+        """Return the kinds that have a watch."""
+        return frozenset(watch.kind for watch in self._by_path.values())
+
+    def waiting(self) -> tuple[Change, ...]:
+        """Return the changes whose events have not arrived, oldest first."""
+        self._writes = [
+            (version, change)
+            for version, change in self._writes
+            if any(version > w.version and w.selects(change) for w in self._by_path.values())
+        ]
+        return tuple(change for _, change in self._writes)
