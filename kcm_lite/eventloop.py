@@ -23,6 +23,8 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
 
+from kcm_lite._offline import offline_thread, reject_socket
+
 SECOND = 1_000_000_000
 """Nanoseconds in a second."""
 T = TypeVar("T")
@@ -169,7 +171,55 @@ class Tasks(Callbacks):
         return task
 
 
-class Loop(Tasks):
+_BLOCKING_CALL_SECONDS = 0.01
+"""As long as an API request, so that other tasks run meanwhile and a polling loop advances time."""
+
+
+class _Blocking(Tasks):
+    """Runs blocking functions without threads, whose order would vary, and rejects sockets."""
+
+    def run_in_executor(self, executor: Any, func: Callback, *args: Any) -> Future[Any]:  # type: ignore[override]
+        """Call a function after a short delay. Nothing else runs until it returns."""
+        future = self.create_future()
+
+        def call() -> None:
+            if future.cancelled():
+                return
+            events._set_running_loop(None)  # as in a thread, the function can run its own loop
+            try:
+                with offline_thread():
+                    result = func(*args)
+            except (Exception, asyncio.CancelledError) as error:
+                if not future.cancelled():  # the function can kill its own simulated process
+                    future.set_exception(error)
+            else:
+                if not future.cancelled():
+                    future.set_result(result)
+            finally:
+                events._set_running_loop(self)
+
+        self.call_later(_BLOCKING_CALL_SECONDS, call)
+        return future
+
+    def set_default_executor(self, executor: Any) -> None:
+        """Do nothing, because `run_in_executor` uses no executor."""
+
+    def call_soon_threadsafe(self, *args: Any, **options: Any) -> Any:  # type: ignore[override]
+        """Reject the call, because a function that then waited for the loop would hang."""
+        raise NotImplementedError(
+            "a thread cannot call back into a simulation; run the function with asyncio.to_thread,"
+            " and return its result"
+        )
+
+    def _socket(self, *args: Any, **options: Any) -> Any:
+        reject_socket(next((arg for arg in args if isinstance(arg, str | tuple)), None))
+
+    getaddrinfo = getnameinfo = sock_connect = sock_accept = add_reader = add_writer = _socket
+    create_connection = create_unix_connection = create_datagram_endpoint = _socket
+    create_server = create_unix_server = _socket
+
+
+class Loop(_Blocking):
     """A complete asyncio event loop. Call the ``spin`` function to run it."""
 
     _running = _closed = False

@@ -805,13 +805,6 @@ class TestAsyncio:
         clock.settle()
         assert closed == [4]
 
-    def test_no_threads(self, clock: VirtualClock) -> None:
-        async def main() -> None:
-            with pytest.raises(NotImplementedError):
-                await asyncio.to_thread(print)
-
-        clock.run(main())
-
 
 class TestNesting:
     def test_in_a_running_loop(self) -> None:

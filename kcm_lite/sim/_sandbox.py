@@ -11,6 +11,7 @@ from contextvars import ContextVar
 from typing import Any, NamedTuple, Self, cast
 from urllib.parse import parse_qs
 
+from kcm_lite._offline import go_offline
 from kcm_lite.api._codec.serial import convert, decode, encode
 from kcm_lite.api._codec.wire import read_object
 from kcm_lite.api.errors import BadRequest, NotFound, StatusError
@@ -136,6 +137,7 @@ class Sandbox(Cluster):
         _LOGGER.addFilter(_capture)
         _LOGGER.setLevel(_LOGGER.level or logging.INFO)
         _running.set(connection)
+        go_offline()
         try:
             return await main(connection)
         except ExceptionGroup as group:  # one plain traceback is easier to read
