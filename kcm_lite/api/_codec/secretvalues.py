@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+import re
 from base64 import b64decode, b64encode
 from collections.abc import Iterable
+from urllib.parse import quote, quote_plus
 
 from kcm_lite.api._codec.redaction import REDACTED
 from kcm_lite.api._codec.serial import encode
@@ -21,13 +23,28 @@ def secret_data(secret: Object) -> dict[str, str]:
 
 
 def encodings(value: str) -> tuple[str, ...]:
-    """Return a value in base64, escaped as in a JSON log, and plain."""
-    return b64encode(value.encode()).decode(), json.dumps(value)[1:-1], value
+    """Return the usual forms of a copy of a value, with and without surrounding whitespace."""
+    forms: list[str] = []
+    for text in dict.fromkeys((value, value.strip() or value)):
+        forms += [b64encode(text.encode()).decode(), json.dumps(text)[1:-1], repr(text)[1:-1], text]
+        forms += [quote(text), quote(text, safe=""), quote_plus(text)]
+    return tuple(dict.fromkeys(forms))
+
+
+def _url_pattern(value: str) -> str:
+    """Match a value in a URL. Libraries differ in which characters they escape, and in the case."""
+    return "".join(
+        f"(?:(?i:%{char.encode().hex('%')})|{'[ +]' if char == ' ' else re.escape(char)})"
+        for char in value
+    )
 
 
 def redact(text: str, secrets: Iterable[str]) -> str:
     """Hide the values of Secrets in a string, in each of their `encodings`."""
-    for value in sorted((s for s in secrets if len(s) >= _SHORTEST_SECRET), key=len, reverse=True):
+    values = (value for value in secrets if len(value) >= _SHORTEST_SECRET)
+    for value in sorted(values, key=lambda value: (-len(value), value)):
         for form in encodings(value):
             text = text.replace(form, REDACTED)
+        if ("%" in text or "+" in text) and 0 < len(value.strip()) <= len(text):
+            text = re.sub(_url_pattern(value.strip()), REDACTED, text)
     return text

@@ -11,7 +11,6 @@ import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 from typing import NamedTuple
-from urllib.parse import quote, quote_plus
 
 from kcm_lite.api._codec.secretvalues import encodings
 
@@ -191,9 +190,7 @@ def _marker(number: int) -> str:
 
 def _forms(values: Sequence[str]) -> list[str]:
     """Return values as they can appear in a URL, in JSON or in base64, with the longest first."""
-    forms: set[str] = set()
-    for value in values:
-        forms |= {*encodings(value), quote(value), quote(value, safe=""), quote_plus(value)}
+    forms = {form for value in values for form in encodings(value)}
     return sorted(forms, key=lambda form: (-len(form), form))
 
 
