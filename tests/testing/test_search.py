@@ -93,7 +93,8 @@ async def marks_last(loop, service):
 def test_a_missing_object():
     text = report(marks_first)
     assert text == (
-        "1 of 12 faults changed the outcome.\n\n"
+        "1 of 12 faults changed the outcome.\n"
+        "Each run below differs from the run without faults. Either one can be wrong.\n\n"
         "With a crash after write 1 (update Service/db), after step 1:\n"
         "  ConfigMap/settings is missing\n"
         'To run only this fault, add replay="crash:1"'
@@ -102,13 +103,16 @@ def test_a_missing_object():
     assert search(marks_last) == (
         "No fault changed the outcome (crashes: 2, outages: 1, watch faults: 9).\n"
         "Watch faults: 2 dropped, 2 expired, 2 lagging, 3 stale\n"
-        "Never compared: Events, Leases, times, condition messages, pod placement"
+        "Never compared: Events, Leases, times, condition messages, pod placement,\n"
+        "  node ports, pod status other than phase and readiness, bookkeeping metadata,\n"
+        "  the order of finalizers and of list items with distinct types"
     )
     with pytest.warns(UserWarning, match="only crash:1 was tested"):
         search(marks_last, replay="crash:1")
 
 
 @pytest.mark.parametrize("generated_by", ["server", "operator"])
+@pytest.mark.slow
 def test_a_duplicate_with_a_generated_name(generated_by):
     async def sync(loop, service):
         service = await loop.client.get(Service, "default", "db")
@@ -120,7 +124,7 @@ def test_a_duplicate_with_a_generated_name(generated_by):
         await update(loop, service, annotations={"backup": (await listed(loop))[0].metadata.name})
 
     buggy = True
-    assert "ConfigMap/backup-* is unexpected" in report(sync)
+    assert "ConfigMap/backup-* is extra" in report(sync)
     buggy = False
     assert "differ" not in search(sync)  # the reference to the name is compared too
 
@@ -141,10 +145,11 @@ def test_a_decision_from_a_stale_cache():
 
     cache, buggy = [], True
     text = report(sync, prepare=prepare, replay="lag:configmaps")
-    assert "With a lagging watch of configmaps" in text and "shard-* is unexpected" in text
+    assert "With a lagging watch of configmaps" in text and "shard-* is extra" in text
     search(corrected)
 
 
+@pytest.mark.slow
 def test_a_missed_deletion():
     async def sync(loop, service):
         await create(loop, name=service.metadata.name)
@@ -164,12 +169,13 @@ def test_a_missed_deletion():
 
     buggy = True
     text = report(sync, [SERVICE, delete], prepare=prepare)
-    assert "With a dropped watch of services, after step 2:\n  ConfigMap/db is unexpected" in text
+    assert "With a dropped watch of services, after step 2:\n  ConfigMap/db is extra" in text
     buggy = False  # only a finalizer would also cover a deletion during an outage
     text = report(sync, [SERVICE, delete], prepare=prepare)
     assert text.startswith("1 of 16 faults") and text.endswith('replay="down:2"')
 
 
+@pytest.mark.slow
 def test_a_finalizer_that_is_removed_too_early():
     async def sync(loop, service):
         if not service.metadata.deletion_timestamp:
@@ -182,7 +188,7 @@ def test_a_finalizer_that_is_removed_too_early():
         await update(loop, service, finalizers=())
 
     buggy = True
-    assert "after step 2:\n  ConfigMap/volume is unexpected" in report(sync, [SERVICE, delete])
+    assert "after step 2:\n  ConfigMap/volume is extra" in report(sync, [SERVICE, delete])
     buggy = False
     search(sync, [SERVICE, delete])
 
@@ -200,6 +206,7 @@ def assert_no_password(text):
     assert not [p for p in PASSWORDS if p in text or b64encode(p.encode()).decode() in text]
 
 
+@pytest.mark.slow
 def test_copies_of_a_generated_password_must_agree():
     async def sync(loop, service):
         password = secrets.token_hex()
@@ -218,6 +225,7 @@ def test_copies_of_a_generated_password_must_agree():
     assert "  Secret/client data.password" in search(sync)
 
 
+@pytest.mark.slow
 def test_a_finding_never_shows_the_value_of_a_secret():
     async def sync(loop, service):
         with suppress(AlreadyExists):
@@ -328,8 +336,10 @@ def test_an_operator_that_is_slower_than_the_quiet_period():
         await sync(loop, service)
 
     text = report(skips_a_step)
-    assert "runs without any fault differ" in text and "ConfigMap/late is unexpected" in text
-    assert "changed the outcome" not in text
+    assert text.endswith(
+        'ConfigMap/settings is missing\nTo run only this fault, add replay="crash:1"'
+    )
+    assert "late" not in text
 
 
 def test_runs_without_faults_that_disagree():

@@ -21,7 +21,7 @@ from kcm_lite.testing import assert_fault_tolerant
 from tests.support import webhooks
 from tests.support.manifests import crd, widget
 
-pytestmark = pytest.mark.filterwarnings("ignore:kcm-lite. only")
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:kcm-lite. only")]
 
 KOPF = Path(__file__).parents[1] / "support" / "kopf_operator.py"
 CRD = json.dumps(crd("a", {"x-kubernetes-preserve-unknown-fields": True}))
@@ -66,7 +66,7 @@ def test_a_kopf_handler_that_is_not_idempotent(kopf_searches):
 
 def test_a_kopf_operator_without_a_finalizer(kopf_searches):
     (passed, text), corrected = (search.result() for search in kopf_searches["no-finalizer"])
-    assert not passed and "after step 2:\n  ConfigMap/a is unexpected" in text, text
+    assert not passed and "after step 2:\n  ConfigMap/a is extra" in text, text
     assert corrected[0], corrected
 
 
@@ -75,8 +75,8 @@ def test_a_kopf_operator_without_a_finalizer(kopf_searches):
 PLANTED = KOPF.with_name("planted_operators.py")
 FAULTS = {
     "SkipsTheList": ("down:1", "ConfigMap/a is missing"),
-    "WatchesFromNow": ("expire:widgets:2", "ConfigMap/a is unexpected"),
-    "TrustsItsCache": ("stale:secrets:1", "Secret/worker-* is unexpected"),
+    "WatchesFromNow": ("expire:widgets:2", "ConfigMap/a is extra"),
+    "TrustsItsCache": ("stale:secrets:1", "Secret/worker-* is extra"),
 }
 
 

@@ -21,6 +21,8 @@ from tests.support.manifests import (
     stateful_set,
 )
 
+pytestmark = pytest.mark.slow
+
 FLEET = Path(__file__).parents[2] / "examples/fleet"
 WORKLOADS = {
     "deployment": [

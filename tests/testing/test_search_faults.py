@@ -14,7 +14,7 @@ from kcm_lite.testing import assert_fault_tolerant
 from tests.support import planted_operators as planted
 from tests.support.manifests import crd, widget
 
-pytestmark = pytest.mark.filterwarnings("ignore:kcm-lite. only")
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:kcm-lite. only")]
 
 CRD = json.dumps(crd("a", {"x-kubernetes-preserve-unknown-fields": True}))
 CREATE = json.dumps(widget("a", spec={"port": 5672}))
@@ -32,6 +32,12 @@ def delete(cluster):
 def known_kinds(monkeypatch):
     for kind, version in planted.VERSIONS.items():
         monkeypatch.setitem(API_VERSIONS, kind, version)
+
+
+@pytest.fixture(autouse=True)
+def short_wait_for_schedules(monkeypatch):
+    """Several of these operators poll, and none has a schedule that is worth a simulated day."""
+    monkeypatch.setattr("kcm_lite.testing._search.schedule._MAX_IDLE_WORK", 0)
 
 
 def search(operator, workload=(CREATE, change), *, buggy=False, setup=(), **options):
@@ -102,7 +108,7 @@ BUGS = {
     planted.SkipsTheList: ("down:1", "down during step 1, after step 1:\n  ConfigMap/a is missing"),
     planted.WatchesFromNow: (
         "expire:widgets:2",
-        "ends normally and then gets 410 Gone, after step 2:\n  ConfigMap/a is unexpected",
+        "ends normally and then gets 410 Gone, after step 2:\n  ConfigMap/a is extra",
     ),
     planted.RecordsThePortFirst: (
         "crash:4",
@@ -113,14 +119,14 @@ BUGS = {
         "data.url=amqp://a:<generated>@mq:5672, not amqp://a:<generated>@mq:5673",
     ),
     HasNoOtherCopyOfThePassword: ("crash:3", "(the text around a generated value differs)"),
-    planted.TrustsItsCache: ("stale:secrets:1", "x Secret/worker-* is unexpected"),
-    TrustsItsOwnStatus: ("stale-writes:widgets:1", "Secret/second is unexpected"),
+    planted.TrustsItsCache: ("stale:secrets:1", "x Secret/worker-* is extra"),
+    TrustsItsOwnStatus: ("stale-writes:widgets:1", "Secret/second is extra"),
     planted.StopsAtTheFirstNode: ("crash:2", "Widget/a: without status.nodes.<node>#3=ok\n"),
     planted.HasAHeartbeat: ("crash:4", "after step 2:\n  ConfigMap/a: data.port=5672, not 5673"),
     RecordsTheTimeFirst: ("crash-before:3", "ConfigMap/a: data.port=5672, not 5673"),
     planted.Adopts: (
         "crash:1",
-        "after step 1:\n  Widget/a: with status.adopted=true\n"
+        "after step 1:\n  Widget/a: status.adopted=true, not false\n"
         "Then, after step 2:\n  ConfigMap/a: data.port=5672, not 5673\nTo run",
     ),
 }
@@ -296,13 +302,13 @@ def test_a_hot_loop_is_not_a_heartbeat():
     assert "Widget/a status.syncedAt (over ten times per second)" in text
 
 
-def test_a_heartbeat_that_first_appears_after_the_runs_without_faults():
+def test_a_heartbeat_that_first_appears_after_the_quiet_period():
     class BeatsRarely(planted.HasAHeartbeat):
         async def beat(self):
             await asyncio.sleep(120)
             await self.put("ConfigMap", "probe", data={"at": "2030-01-01T00:00:00Z"})
 
-    assert "ConfigMap/probe" in search(BeatsRarely, replay="stale:widgets:1")
+    assert "within their step: startup" in search(BeatsRarely, replay="stale:widgets:1")
 
 
 # ---- failures that do not recur

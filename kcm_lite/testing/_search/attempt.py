@@ -19,6 +19,10 @@ from kcm_lite.testing._search.workload import NeedsWebhook, Player, RunFailed, S
 
 _SHOWN_LINES, _SHOWN_PER_OBJECT, _SHOWN_COLUMNS = 8, 4, 300
 _GO_STACK_FRAME = re.compile(r"^.*\n\t.*\.(go|s):\d+.*\n", re.MULTILINE)
+_OVERLAP = (
+    "lasts until the operator's schedule is due, and a correct operator may skip what it missed;"
+    " do not advance time in that step"
+)
 
 
 class Finding(NamedTuple):
@@ -81,16 +85,25 @@ class Attempt:
         try:
             player.set_up(setup)
             for number, step in enumerate([None, *steps]):
+                start = player.now
                 self._inject(number)
                 self._begin(step)
                 if number in self._affected[:-1]:
                     player.pause(1)
                     continue
                 if number in self._affected:
+                    if self._wait_for_a_held_event():
+                        start = player.now
                     self._end_fault()
-                player.settle(lambda snapshots: not self._new_differences(snapshots))
-                new = self._new_differences(player.snapshots)
+                end = player.now
+                agrees = player.settle(lambda snapshots: not self._new_differences(snapshots))
+                new = [] if agrees else self._new_differences(player.snapshots)
                 self._findings += [Finding(number, difference) for difference in new]
+                if new and player.windows:
+                    due = player.windows[number].activations
+                    if number in self._affected and any(start < time < end for time in due):
+                        raise NeedsOperator(number, _OVERLAP)
+                    break  # the next step would start late
         except NeedsWebhook:
             raise NeedsOperator(player.step, "needs the operator's webhooks") from None
         except NeedsOperator:
@@ -105,11 +118,11 @@ class Attempt:
 
     def _inject(self, step: int) -> None:
         """Start the fault if it is due before this step."""
-        player, (kind, resource, number) = self._player, self._fault
+        player, (kind, resource, number, position) = self._player, self._fault
         wire, inject = player.run.wire, player.run.cluster.inject
         match kind:
             case "crash" | "crash-before" if step == 0:
-                wire.crash_point, wire.crash_before = number or 0, kind == "crash-before"
+                wire.crash_point, wire.crash_before = position, kind == "crash-before"
             case "lag" if step == 0:
                 inject(WatchLag(resource=CustomKind(resource), seconds=self._lag))
             case "drop" if step > 0:
@@ -137,6 +150,14 @@ class Attempt:
             if not isinstance(error, AssertionError):
                 raise
             self._findings.append(finding)  # the next step does not depend on a check
+
+    def _wait_for_a_held_event(self) -> bool:
+        """Wait for a resource that changes only on schedule. Return whether that was necessary."""
+        player, began = self._player, self._player.now
+        if player.windows and self._fault.kind != "down":
+            while not player.run.wire.has_held and player.now < player.windows[player.step].opens:
+                player.wait_until(player.now + self._lag)
+        return player.now > began
 
     def _end_fault(self) -> None:
         player, wire = self._player, self._player.run.wire

@@ -45,6 +45,7 @@ def assert_fault_tolerant(
     controllers: Sequence[str] | None = None,
     profile: Mapping[str, Any] | None = None,
     parallel: int = 1,
+    outside: Mapping[str, object] | None = None,
 ) -> str:
     """Search for a crash or a watch fault that changes the outcome of an operator's work.
 
@@ -67,12 +68,16 @@ def assert_fault_tolerant(
         quiet: The seconds without a change after which the operator has settled. Defaults to 3 in
             real time, and to 30 in virtual time.
         timeout: The seconds in which the operator must finish a step. Defaults to 30 in real time,
-            and to 1,200 in virtual time.
+            and to 1,200 in virtual time. There, the search also waits for the operator's timers,
+            for a day or for this long, whichever is longer.
         controllers: The other controllers to run. Defaults to those of a `Cluster`, or of a
             `Sandbox` if the operator is a function.
         profile: Pod behavior, as for `Cluster`.
         parallel: How many runs of a command to perform concurrently. The command must not need a
             fixed port or file, and the steps are called from several threads.
+        outside: Fakes of the services that an operator in virtual time calls, by name, such as
+            ``{"dns": dns}``. Their public attributes are compared, and are restored after each run.
+            The operator also crashes after each call of a method that changes them.
 
     Returns:
         A summary of the faults that were injected, and of what was not compared.
@@ -96,7 +101,17 @@ def assert_fault_tolerant(
             f"parallel: got {parallel}, but only the runs of a command can be concurrent, because"
             " a run in virtual time never waits; remove parallel"
         )
-    new_run = _run_factory(operator, controllers=controllers, profile=parse_profile(profile))
+    if not isinstance(outside, Mapping | None):
+        want = 'fakes by name, such as {"dns": dns}'
+        raise ValueError(f"outside: got {type(outside).__name__}, want {want}")
+    if outside and not virtual:
+        raise ValueError(
+            "outside: a command runs in another process, so it cannot call a fake; pass the"
+            " operator as an async function, or check the service in a step"
+        )
+    new_run = _run_factory(
+        operator, outside or {}, controllers=controllers, profile=parse_profile(profile)
+    )
     steps = _steps("setup", setup), _steps("workload", workload)
     ignored = Ignored([ignore] if isinstance(ignore, str) else ignore)
     names = None if replay is None else _fault_names(replay)
@@ -122,7 +137,8 @@ def assert_fault_tolerant(
     failures, gaps = report.failures(outcomes), report.gaps(outcomes, unfinished)
     unconfirmed = report.unconfirmed(search, outcomes)
     if failures or gaps or search is None:
-        raise AssertionError("\n\n".join(failures + unconfirmed + report.skipped(outcomes) + gaps))
+        untested = report.skipped(outcomes) + (search.timetable.notes if search else [])
+        raise AssertionError("\n\n".join(failures + unconfirmed + untested + gaps))
     if unconfirmed:  # a passing test does not show the summary
         warnings.warn("kcm-lite: " + "\n\n".join(unconfirmed), stacklevel=2)
     if names is not None:
@@ -185,17 +201,18 @@ def _steps(argument: str, given: Step | Sequence[Step]) -> list[Step]:
     return steps
 
 
-def _run_factory(operator: Operator, **options: Any) -> Callable[[int, ExitStack], Run]:
-    """Return a function that creates a run. Each seed has its own UIDs, names and dates."""
+def _run_factory(
+    operator: Operator, outside: Mapping[str, object], **options: Any
+) -> Callable[[int, timedelta, ExitStack], Run]:
+    """Return a function that creates a run. Each seed has its own UIDs and names."""
     if isinstance(operator, str) or callable(operator):
         if isinstance(operator, str) and not {operator, f"{operator}-controller"} & {*ALL_BUILDS}:
             raise ValueError(
                 f'operator: no controller named "{operator}" is registered; to run a command, pass'
                 ' a list, such as ["kopf", "run", "handlers.py"]'
             )
-        shift = timedelta(days=1, seconds=3661)
-        return lambda seed, cleanup: VirtualRun(
-            operator, cleanup, seed=seed, start=START + seed * shift, **options
+        return lambda seed, shift, cleanup: VirtualRun(
+            operator, cleanup, outside, seed=seed, start=START + shift, **options
         )
     if not isinstance(operator, list | tuple) or not operator:
         want = "a command as a list, a controller's name or an async function"
@@ -207,7 +224,7 @@ def _run_factory(operator: Operator, **options: Any) -> Callable[[int, ExitStack
     except ModuleNotFoundError as error:
         error.add_note(f"Testing a command requires the serve extra: {install_hint('serve')}")
         raise
-    return lambda seed, cleanup: ExternalRun(operator, cleanup, seed=seed, **options)
+    return lambda seed, _, cleanup: ExternalRun(operator, cleanup, seed=seed, **options)
 
 
 class _Progress:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from kcm_lite.api._codec.secretvalues import redact
 from kcm_lite.testing._search.generated import GENERATED
@@ -51,7 +51,7 @@ def compare(
     generated: Collection[tuple[str, str]],
     secrets: Collection[str],
 ) -> list[Difference]:
-    """Return a difference for each missing or unexpected object, and for each changed field.
+    """Return a difference for each missing or extra object, and for each changed field.
 
     Args:
         generated: The labels and paths of the fields that have generated parts.
@@ -70,7 +70,7 @@ def compare(
             found += _changed(show, dict(lost[0][0]), dict(new[0][0]), new[0][1], generated)
             continue
         counts = [sum(other == label for other, _ in objects) for objects in (expected, actual)]
-        for subject, versions in (("is missing", lost), ("is unexpected", new)):
+        for subject, versions in (("is missing", lost), ("is extra", new)):
             for fields, n in versions:
                 content = " ".join(f"{path}={show(path, value)}" for path, value in fields)
                 difference = Difference(
@@ -83,7 +83,8 @@ def compare(
                     may_vary={value for _, value in fields} == {"<time>"},
                 )
                 found.append(difference)
-    return found
+    # A name or a key can contain a Secret's value too.
+    return [replace(each, text=redact(each.text, secrets)) for each in found]
 
 
 def _changed(
@@ -96,6 +97,9 @@ def _changed(
     for path in sorted({*old, *new}):
         if (values := (old.get(path), new.get(path)))[0] == values[1]:
             continue
+        is_empty = {*values} in ({None, "{}"}, {None, "[]"})
+        if is_empty and any(p.startswith((f"{path}.", f"{path}[")) for p in {*old} ^ {*new}):
+            continue  # the entries that only one side has say more
         if path not in new:
             text = f"without {path}={show(path, old[path])}"
         elif path not in old:

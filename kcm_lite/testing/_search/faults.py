@@ -16,15 +16,17 @@ class Fault(NamedTuple):
     Attributes:
         kind: One of the keys of `_DESCRIPTIONS`.
         number: The write of a crash, or else the step. A drop or a lag affects every step.
+        position: How many writes the operator has made at that write.
     """
 
     kind: str
     resource: str = ""
     number: int | None = None
+    position: int = 0
 
     def __str__(self) -> str:
         """Return the value of ``replay`` that selects this fault."""
-        return ":".join(str(part) for part in self if part not in ("", None))
+        return ":".join(str(part) for part in self[:3] if part not in ("", None))
 
     @property
     def family(self) -> str:
@@ -54,14 +56,19 @@ _DESCRIPTIONS = {
 }
 
 
-def find_faults(first: Player, second: Player) -> list[Fault]:
-    """List the faults that would have fired in both of two runs, grouped by kind."""
+def find_faults(first: Player, second: Player, positions: Iterable[int]) -> list[Fault]:
+    """List the faults that would have fired in both of two runs, grouped by kind.
+
+    Args:
+        positions: Those of the first run's writes, in the order in which to number them.
+    """
     ours, theirs = first.run.wire, second.run.wire
-    writes = min(len(ours.written), len(theirs.written))
-    faults = [Fault("crash", number=n) for n in range(1, writes + 1)]
+    writes = list(enumerate((p for p in positions if p <= len(theirs.written)), 1))
+    faults = [Fault("crash", "", n, position) for n, position in writes]
     # A timestamp can record that work is done, like any other field.
-    for n in sorted(ours.after_heartbeat & theirs.after_heartbeat):
-        faults.append(Fault("crash-before", number=n))
+    for n, position in writes:
+        if position in ours.after_heartbeat & theirs.after_heartbeat:
+            faults.append(Fault("crash-before", "", n, position))
     for resource in sorted(ours.watched & theirs.watched & {*first.changed}):
         faults.append(Fault("drop", resource))
         if any(resource in activity.observed for activity in first.activity.values()):

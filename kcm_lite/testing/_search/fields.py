@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import re
 import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
+from kcm_lite.api._codec.fieldtable import fields_of, type_of
 from kcm_lite.api._codec.secretvalues import secret_data
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._objects.conditions import is_ready
@@ -23,6 +25,11 @@ TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)?"
 _CLOCK_TIME = re.compile(r"\b\d\d:\d\d:\d\d(\.\d+)?")
 _UNIX_TIME = re.compile(r"(?<![\w.])(\d{10})(\d{3}){0,3}(\.\d+)?(?!\w)")
 _MONTH = 30 * 86400
+
+EMPTY = frozenset(['""', "0", "false", "null", "[]", "{}"])
+"""The empty values, as `compared_fields` returns them."""
+
+_LIKE_JSON = re.compile(r'-?\d{1,9}(\.\d+)?|true|false|null|\[]|{}|".*"')
 
 _ALWAYS_IGNORED = (
     "status.conditions[*].message",
@@ -47,26 +54,56 @@ class Ignored:
     def __contains__(self, name_or_path: str) -> bool:
         return bool(self._match(name_or_path))
 
+    def has_field_in(self, path: str) -> bool:
+        """Return whether the user ignores a part of a map or a list."""
+        return any(pattern.startswith((f"{path}.", f"{path}[")) for pattern in self.patterns)
+
 
 def object_name(obj: Object) -> str:
     """Return how reports and ``ignore`` refer to an object."""
     meta = obj.metadata
     namespace = "" if meta.namespace in ("", "default") else f"{meta.namespace}/"
-    return f"{obj.KIND}/{namespace}{f'{meta.generate_name}*' if meta.generate_name else meta.name}"
+    name = f"{meta.generate_name}*" if meta.generate_name else meta.name
+    return f"{obj.KIND}/{namespace}{name}" if name else obj.KIND
 
 
 def compared_fields(obj: Object) -> Iterator[tuple[str, str]]:
-    """Yield the path and value of each field that is compared. Zero counts as empty."""
-    content = _content(obj)
-    content["metadata"] = {key: content["metadata"].get(key) for key in _COMPARED_METADATA}
-    content["metadata"]["finalizers"] = ",".join(sorted(obj.metadata.finalizers))
+    """Yield the path and value of each field that is compared."""
+    content, type_name = _content(obj), type_of(obj.API_VERSION, obj.KIND)
+    stored = content.pop("metadata", {})
+    metadata = {key: stored[key] for key in _COMPARED_METADATA if stored.get(key)}
+    if obj.metadata.finalizers:
+        metadata["finalizers"] = ",".join(sorted(obj.metadata.finalizers))
+    content = _without_unset(content, type_name) | ({"metadata": metadata} if metadata else {})
     if isinstance(obj, Pod):
         content["status"] = {"phase": obj.status.phase, "ready": is_ready(obj)}
-    for path, value in _flatten(content):
+    for path, value in _flatten(content) if content else ():
         if path.endswith(".observedGeneration"):
             yield path, "current" if value == obj.metadata.generation else "outdated"
+        elif isinstance(value, str):
+            # Only a field without a fixed type can be either "1" or 1.
+            is_ambiguous = value == '""' or (not type_name and _LIKE_JSON.fullmatch(value))
+            yield path, f'"{value}"' if is_ambiguous or not value else value
         else:
-            yield path, "true" if value is True else str(value or "")
+            is_whole = isinstance(value, float) and value.is_integer()
+            yield path, json.dumps(int(value) if is_whole else value)
+
+
+def _without_unset(value: Any, type_name: str) -> Any:
+    """Drop the empty fields that a built-in type cannot tell from unset ones: all but pointers."""
+    if not value or "." not in type_name:
+        return value
+    if type_name.startswith("[]"):
+        return [_without_unset(item, type_name[2:]) for item in value]
+    if type_name.startswith("{}"):
+        return {key: _without_unset(item, type_name[2:]) for key, item in value.items()}
+    fields, kept = fields_of(type_name), {}
+    for name, item in value.items():
+        field = fields.get(name)
+        inner = _without_unset(item, field.kind if field else "")
+        if inner or (inner is not None and field and field.pointer):
+            kept[name] = inner
+    return kept
 
 
 class Change(NamedTuple):
@@ -94,12 +131,12 @@ def classify(write: ApiWrite, ignored: Ignored, now: float) -> Change:
         return Change([""], [])
     for path in before | after:
         if before.get(path) != after.get(path) and path not in ignored:
-            same = _without_times(before.get(path), now) == _without_times(after.get(path), now)
+            same = without_times(before.get(path), now) == without_times(after.get(path), now)
             (change.timestamps if same else change.progress).append(path)
     return change
 
 
-def _without_times(value: object, now: float) -> str:
+def without_times(value: object, now: float) -> str:
     """Mask the timestamps in a value. An operator in virtual time may read the real clock."""
 
     def mask(match: re.Match[str]) -> str:
@@ -121,7 +158,7 @@ def _all_fields(obj: Object) -> dict[str, object]:
     return dict(_flatten(content))
 
 
-def _flatten(value: Any, path: str = "") -> Iterator[tuple[str, object]]:
+def _flatten(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
     if not value:
         yield path, value
     elif isinstance(value, Mapping):

@@ -14,6 +14,10 @@ from kcm_lite.testing._search.search import Outcome, Search
 Outcomes = Mapping[Fault, Outcome]
 
 _WATCH_FAULTS = {"drop": "dropped", "expire": "expired", "lag": "lagging", "stale": "stale"}
+_NEVER_COMPARED = """\
+Never compared: Events, Leases, times, condition messages, pod placement,
+  node ports, pod status other than phase and readiness, bookkeeping metadata,
+  the order of finalizers and of list items with distinct types"""
 
 
 def failures(outcomes: Outcomes) -> list[str]:
@@ -22,7 +26,11 @@ def failures(outcomes: Outcomes) -> list[str]:
     if not failed:
         return []
     tested = sum(bool(o.failure or (o.is_complete and not o.skipped)) for o in outcomes.values())
-    return [f"{len(failed)} of {tested} faults changed the outcome.", *_paragraphs(failed.items())]
+    heading = (
+        f"{len(failed)} of {tested} faults changed the outcome.\n"
+        "Each run below differs from the run without faults. Either one can be wrong."
+    )
+    return [heading, *_paragraphs(failed.items())]
 
 
 def unconfirmed(search: Search | None, outcomes: Outcomes) -> list[str]:
@@ -69,6 +77,12 @@ def summary(search: Search, outcomes: Outcomes) -> str:
     counts = f"crashes: {tried['crash']}, outages: {tried['down']}, watch faults: {watch_faults}"
     lists = {
         "Watch faults": [f"{tried[f]} {word}" for f, word in _WATCH_FAULTS.items() if watch_faults],
+        "Outside services, compared without the order of entries": search.fakes,
+        "Work on timers, tested with faults that end within their step": [
+            f"{step_name(step)} until t={window.opens:,.0f} s"
+            for step, window in enumerate(search.timetable.windows)
+            if window.activations
+        ],
         "Watches without events, not tested": search.idle_watches,
         "Heartbeats and ignored writes, not used as crash points": search.heartbeats,
         "Kinds that only other controllers write, not compared": search.other_kinds,
@@ -76,8 +90,8 @@ def summary(search: Search, outcomes: Outcomes) -> str:
     }
     lines = [f"No fault changed the outcome ({counts})."]
     lines += [f"{title}: {', '.join(items)}" for title, items in lists.items() if items]
-    lines += skipped(outcomes)
-    lines.append("Never compared: Events, Leases, times, condition messages, pod placement")
+    lines += skipped(outcomes) + search.timetable.notes
+    lines.append(_NEVER_COMPARED)
     varying = {f"{label} {path}" for label, path in search.varying}
     if generated := sorted({*search.baseline.generated_fields(search.kinds), *varying}):
         lines += ["Values that differ between runs without faults:", *map("  {}".format, generated)]

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import AbstractContextManager, ExitStack, nullcontext
+from contextvars import Context, copy_context
 from copy import copy
 from functools import partial
 from typing import Any
@@ -13,6 +14,8 @@ from kcm_lite.sim._manifests.kinds import controllers_named
 from kcm_lite.sim._sandbox import Sandbox
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import ManagerProcess
+from kcm_lite.testing._search.outside import Fake
+from kcm_lite.testing._search.timers import PROCESS, Timers
 from kcm_lite.testing._search.wire import OperatorWire
 
 
@@ -21,12 +24,17 @@ class Run:
 
     Attributes:
         starts: How often the operator has been started.
+        fakes: The outside services.
+        timers: The operator's timers. Those of a command are not visible.
+        restarts_itself: Whether a crashed operator restarts even while a step advances time.
     """
 
     def __init__(self, cluster: Cluster, latency: Latency, cleanup: ExitStack) -> None:
         self.cluster, self.starts = cluster, 0
+        self.fakes: list[Fake] = []
+        self.timers, self.restarts_itself = Timers(cluster.clock), False
         # The built-in controllers keep the old transport, so injected faults do not reach them.
-        cluster.transport = self.wire = OperatorWire(cluster, latency, self.crash)
+        cluster.transport = self.wire = OperatorWire(cluster, latency, self._crash_at_write)
         cleanup.callback(cluster.close)
 
     def start(self) -> None:
@@ -37,6 +45,15 @@ class Run:
     def crash(self) -> None:
         """Stop the operator immediately. Its requests that are still in flight are lost."""
         self.wire.process = None
+
+    def _crash_at_write(self) -> None:
+        def restart() -> None:
+            if self.wire.process is None:
+                self.start()
+
+        self.crash()
+        if self.restarts_itself:
+            self.cluster.clock.call_later(1.0, restart, context=Context())
 
     def calling_webhooks(self, wait: Callable[[str, float], None]) -> AbstractContextManager[Any]:
         """Pass direct writes to webhooks. ``wait`` gets each failed call and the seconds so far."""
@@ -63,8 +80,14 @@ class VirtualRun(Run):
     """A registered controller or an ``async`` main function, in virtual time."""
 
     def __init__(
-        self, operator: str | Callable[..., Awaitable[object]], cleanup: ExitStack, **options: Any
+        self,
+        operator: str | Callable[..., Awaitable[object]],
+        cleanup: ExitStack,
+        outside: Mapping[str, object],
+        **options: Any,
     ) -> None:
+        # The fakes are restored last, because the operator may call them while it is cancelled.
+        restore = cleanup.enter_context(ExitStack())
         controllers = options.pop("controllers")
         cluster: Cluster
         if isinstance(operator, str):
@@ -82,11 +105,14 @@ class VirtualRun(Run):
             super().__init__(cluster, cluster.transport.latency, cleanup)
             cluster.manager.wire = self.wire
             self._start = partial(cluster.start, operator)
+        self.fakes = [Fake(name, fake, self.wire, restore) for name, fake in outside.items()]
 
     def start(self) -> None:
         """Start the operator with empty caches and work queues."""
         super().start()
-        self._start()
+        context = copy_context()
+        context.run(PROCESS.set, self.starts)
+        context.run(self._start)
 
     def crash(self) -> None:
         """Cancel the operator's tasks, timers and watches."""

@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
+from datetime import timedelta
+from functools import partial
 from threading import Lock
 from typing import Any, cast
 
@@ -22,14 +24,21 @@ from kcm_lite.testing._search.faults import Fault, find_faults
 from kcm_lite.testing._search.fields import Ignored
 from kcm_lite.testing._search.generated import step_name
 from kcm_lite.testing._search.runs import Run
+from kcm_lite.testing._search.schedule import Timetable
 from kcm_lite.testing._search.states import SETUP, Baseline, Snapshots
-from kcm_lite.testing._search.workload import Limits, Player, RunFailed, Step
+from kcm_lite.testing._search.workload import Limits, Player, RunFailed, Step, longest_fault
 
 Map = Callable[[Callable[[int], Any], Iterable[int]], Iterable[Any]]
 """`map`, or an equivalent that makes the calls concurrently."""
 
 _ATTEMPTS = 3
 """The runs in which a fault can fire, and a failure can recur. In real time, runs vary."""
+
+_SHIFT = timedelta(days=1, seconds=3661)
+"""How much later the second run starts, so that each part of a timestamp differs."""
+
+_SCHEDULE_SHIFTS = (timedelta(days=35), timedelta())
+"""The shifts to try instead for a schedule, whose period must divide the shift."""
 
 
 class Inconclusive(Exception):
@@ -57,7 +66,8 @@ class Search:
     """The runs of one operator with one workload. `test` can be called from several threads.
 
     Args:
-        new_run: Creates a run from a random seed, and the stack that will clean it up.
+        new_run: Creates a run from a random seed, an offset for its date, and the stack that will
+            clean it up.
 
     Attributes:
         idle_watches: The watched resources that never changed, so that no fault can affect them.
@@ -65,11 +75,12 @@ class Search:
         heartbeats: The writes that changed only timestamps, or what is ignored.
         varying: The fields and objects that a third run without faults has shown to vary.
         failed_once: The runs without faults that failed, but passed when they were repeated.
+        timetable: When the runs are compared, if the operator works on timers.
     """
 
     def __init__(
         self,
-        new_run: Callable[[int, ExitStack], Run],
+        new_run: Callable[[int, timedelta, ExitStack], Run],
         setup: Sequence[Step],
         steps: Sequence[Step],
         ignored: Ignored,
@@ -80,17 +91,23 @@ class Search:
         self.ignored = ignored
         self.varying: set[tuple[str, str]] = set()
         self.failed_once: list[Result] = []
+        self.timetable, self._shift, self._has_timers = Timetable(), _SHIFT, False
         # These runs follow each other, so that they differ in every value that depends on the time.
         # A second copy shows whether concurrent runs would disturb each other.
-        first = self._without_faults(0)
-        second = self._without_faults(1, copies=1 if run_all is map else 2, run_all=run_all)
+        first = self._first_run()
+        for shift in _SCHEDULE_SHIFTS if self.timetable.windows else [_SHIFT]:
+            self._shift = shift
+            second = self._without_faults(1, copies=1 if run_all is map else 2, run_all=run_all)
+            if _have_the_same_phase(first, second):
+                break
         self.kinds = first.kinds | second.kinds
         self.baseline = Baseline(first.snapshots, second.snapshots, ignored)
         for step in range(len(steps) + 1):
             self._require_expected(step, self._compare(second, _until(second.snapshots, step)))
-        self.faults = find_faults(first, second)
+        self.fakes = [fake.name for fake in first.run.fakes]
         self._staged_steps = {step for step, each in first.activity.items() if each.has_stages}
-        self._writes = len(first.run.wire.written)
+        self._writes = _crash_points(first)
+        self.faults = find_faults(first, second, self._writes)
         self.idle_watches = sorted(
             first.run.wire.watched & second.run.wire.watched - {*first.changed}
         )
@@ -103,17 +120,48 @@ class Search:
     @contextmanager
     def _player(self, seed: int, limits: Limits, *, restarts: bool) -> Iterator[Player]:
         with ExitStack() as cleanup:
-            run = self._new_run(seed, cleanup)
+            run = self._new_run(seed, seed * self._shift, cleanup)
             # An operator may copy a resourceVersion, so those must differ between runs too.
             run.cluster.server.store.revision += 1000 * seed
             run.wire.ignored = self.ignored
-            yield Player(run, limits, restarts=restarts)
+            player = Player(run, limits, restarts=restarts)
+            if self.timetable.windows:
+                player.follow(self.timetable.windows)
+            yield player
+            self._has_timers |= player.had_timers
 
     def _compare(self, player: Player, snapshots: Snapshots) -> list[Difference]:
         found = self.baseline.differences(snapshots, self.kinds | player.kinds, player.secrets)
-        return [each for each in found if (each.label, each.subject) not in self.varying]
+        found = [each for each in found if (each.label, each.subject) not in self.varying]
+        # A password that is no longer rotated looks like one that is.
+        overdue = [kind for kind in player.overdue() if kind not in self.ignored]
+        return found or [Difference(kind, "was not written on schedule") for kind in overdue]
 
     # ---- runs without faults
+
+    def _first_run(self) -> Player:
+        """Play the workload, and again with a timetable if the operator turns out to need one."""
+        try:
+            first = self._without_faults(0)
+        except Inconclusive:
+            if not self._plan():
+                raise
+            first = self._without_faults(0)
+        else:
+            first = self._without_faults(0) if self._plan() else first
+        for fake in first.run.fakes:
+            if not fake.was_called:
+                raise Inconclusive(
+                    f"the operator called no method of outside[{fake.name!r}]; give it that same"
+                    " object, and not a copy or one of its methods"
+                )
+        return first
+
+    def _plan(self) -> bool:
+        if self._has_timers:
+            new_player = partial(self._player, 0, self._limits, restarts=False)
+            self.timetable.plan(new_player, self._setup, self._steps)
+        return bool(self.timetable.windows)
 
     def _without_faults(
         self, seed: int, last_step: int | None = None, copies: int = 1, run_all: Map = map
@@ -143,17 +191,24 @@ class Search:
         player.set_up(self._setup)
         for step in [None, *self._steps[:last_step]]:
             player.begin(step)
-            player.settle(lambda _: player.step != last_step)
+            player.settle(lambda _: player.step != last_step or bool(player.windows))
         if last_step is None and not (player.run.wire.written or player.run.wire.heartbeats):
             hint = "check that the workload creates objects that it reconciles"
+            hint += ", and increase timeout if its timers run for over a day" * player.had_timers
             raise Inconclusive(f"the operator wrote nothing; {hint}{output_of(player)}")
 
     def _require_expected(self, step: int, found: Sequence[Difference]) -> None:
         if found:
+            remedy = (
+                "If the schedule is random, or reads the real clock, make it repeatable."
+                if self.timetable.windows
+                else "If the operator had not finished, increase quiet. If it has a schedule, set"
+                " timeout to less than its period."
+            )
             raise Inconclusive(
                 f"runs without any fault differ after {step_name(step)}:\n{describe(found)}\n"
-                "If the operator had not finished, increase quiet. If the difference is harmless,"
-                " add the object or the field to ignore."
+                f"{remedy} If the difference is harmless, add the object or the field to ignore."
+                + "".join(f"\n{note}" for note in self.timetable.notes)
             )
 
     def _confirm_expected_state(self, step: int) -> None:
@@ -199,7 +254,7 @@ class Search:
     def _with_stale_cache(self, fault: Fault) -> Result:
         """Keep the cache stale during the next step too, if that step allows it."""
         step = fault.number or 0
-        if step == len(self._steps):
+        if step == len(self._steps) or self.timetable.windows:
             return self._run(fault)
         try:
             result = self._run(fault, next_step_too=True)
@@ -230,9 +285,10 @@ class Search:
         return self._skipping[step]
 
     def _run(self, fault: Fault, *, next_step_too: bool = False) -> Result:
-        limits, lag = self._limits, self._limits.quiet / 2
+        limits = self._limits
+        lag = min(limits.quiet, longest_fault(self.timetable.windows)) / 2
         if fault.kind in ("drop", "lag"):  # each write may have to wait for a delayed event
-            timeout = limits.timeout + lag * self._writes
+            timeout = limits.timeout + lag * len(self._writes)
             limits = limits._replace(quiet=limits.quiet + lag, timeout=timeout)
         with self._player(0, limits, restarts=True) as player:
             attempt = Attempt(
@@ -245,8 +301,28 @@ class Search:
         return result._replace(findings=findings)
 
 
+def _have_the_same_phase(first: Player, second: Player) -> bool:
+    """Return whether the second run also wrote at each activation of the first."""
+    written = [time for time, _ in second.run.wire.write_times]
+    return all(
+        any(abs(time - due) < longest_fault([window]) for time in written)
+        for window in first.windows
+        for due in window.activations
+    )
+
+
 def _until(snapshots: Snapshots, last_step: int) -> Snapshots:
     return {step: snapshot for step, snapshot in snapshots.items() if step <= last_step}
+
+
+def _crash_points(player: Player) -> list[int]:
+    """Return the positions of a run's writes, from 1, in the order that ``replay`` numbers them.
+
+    Writes on timers come last, so that adding a timer does not renumber the others.
+    """
+    late = [(w.activations[0], w.opens) for w in player.windows if w.activations]
+    times = dict(enumerate(player.run.wire.progress_times, 1))
+    return sorted(times, key=lambda n: any(start <= times[n] <= end for start, end in late))
 
 
 def _explained(error: Exception, player: Player, copies: int) -> Exception:

@@ -17,7 +17,7 @@ from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.api.services import Service
 from kcm_lite.testing._search.differences import Difference, Objects, compare
-from kcm_lite.testing._search.fields import TIME, Ignored, compared_fields, object_name
+from kcm_lite.testing._search.fields import EMPTY, TIME, Ignored, compared_fields, object_name
 from kcm_lite.testing._search.generated import Generated, Place
 
 SETUP = -1
@@ -190,24 +190,20 @@ class Baseline:
                 aliases[obj.metadata.name] = _NODE
             if address := _address(obj):
                 aliases[address] = f"<IP of {label}>"
+        aliases.pop("", None)  # the entries of a fake have no UIDs
         known = "|".join(map(re.escape, sorted(aliases, key=len, reverse=True)))
         reference = re.compile(rf"(?<![a-z0-9])({known})(?![a-z0-9])")
         resolve = partial(reference.sub, lambda match: aliases[match[0]])
 
         def fields(obj: Object) -> list[_Field]:
-            found, empty = [], set()
+            found, ignored = [], self._ignored
             for path, value in compared_fields(obj):
-                if path in self._ignored:
+                if path in ignored or (value in ("{}", "[]") and ignored.has_field_in(path)):
                     continue
                 entry = path[: key.end()] if (key := reference.search(path)) else ""
-                if value:
-                    value = TIME.sub("<time>", resolve(value))
-                    found.append(_Field(resolve(path), value, entry, resolve(entry)))
-                elif entry:
-                    empty.add(entry)
-            # An empty field equals a missing one, but a map can be a set of names.
-            empty -= {field.entry for field in found}
-            return found + [_Field(resolve(e), "<empty>", e, resolve(e)) for e in sorted(empty)]
+                text = TIME.sub("<time>", resolve(value))
+                found.append(_Field(resolve(path), text, entry, resolve(entry)))
+            return found
 
         return [
             (label, fields(obj))
@@ -254,5 +250,6 @@ def _values(states: Mapping[int, State]) -> dict[Place, list[str]]:
     for step, state in states.items():
         for label, fields in state:
             for field in fields:
-                values[Place(step, label, field.path)].append(field.value)
+                if field.value not in EMPTY:  # an empty password is not just another password
+                    values[Place(step, label, field.path)].append(field.value)
     return dict(values)

@@ -16,7 +16,7 @@ from kcm_lite.sim.faults.wire import Answer, FaultyWire
 from kcm_lite.testing._search.fields import ROUTINE, Ignored, classify
 from kcm_lite.trace import ApiWrite
 
-_SAME_SYNC = 1.0
+SAME_SYNC = 1.0
 """The seconds within which two writes probably belong to one sync."""
 
 
@@ -25,6 +25,8 @@ class OperatorWire(FaultyWire):
 
     Attributes:
         written: A description of each write that made progress. These are the crash points.
+        progress_times: The time of each of those.
+        write_times: The time and the kind, or the fake, of those and of the heartbeats.
         heartbeats: The other writes that changed an object, apart from Events and Leases.
         after_heartbeat: The numbers of the writes that directly followed one of those.
         kinds: The kinds that the operator or the workload has written. Only these are compared.
@@ -43,6 +45,8 @@ class OperatorWire(FaultyWire):
         super().__init__(cluster.server, cluster.clock, latency=latency)
         self.ignored = Ignored(())
         self.written: list[str] = []
+        self.progress_times: list[float] = []
+        self.write_times: list[tuple[float, str]] = []
         self.heartbeats: set[str] = set()
         self.after_heartbeat: set[int] = set()
         self.kinds: set[str] = set()
@@ -76,32 +80,39 @@ class OperatorWire(FaultyWire):
         if self.server.store.revision == revision or request.type.KIND in ROUTINE:
             return response
         self.kinds.add(request.type.KIND)
-        resource, description = resource_of(request.type).name, _describe(request)
-        if self._is_heartbeat(resource, position):
+        resource = resource_of(request.type).name
+        if not (is_heartbeat := self._is_heartbeat(resource, position)):
+            self.own_writes.add(resource)
+            if resource == self.hold_after_write:
+                self.hold_events(resource)
+        self.record(request.type.KIND, _describe(request), is_heartbeat=is_heartbeat)
+        return response
+
+    def record(self, kind: str, description: str, *, is_heartbeat: bool) -> None:
+        """Count a write to the cluster or to a fake, and crash the operator if that is due."""
+        self.write_times.append((self.clock.time(), kind))
+        if is_heartbeat:
             self.heartbeats.add(description)
             self._last_heartbeat = self.clock.time()
             is_crash_point = self.crash_before and len(self.written) + 1 == self.crash_point
         else:
-            self._record_progress(resource, description)
+            self._record_progress(description)
             is_crash_point = not self.crash_before and len(self.written) == self.crash_point
         if is_crash_point and not self.crashed_at:
             self.crashed_at = description
             self._crash()
-        return response
 
     def _is_heartbeat(self, resource: str, position: int) -> bool:
         records, now = self._records[position:], self.clock.now().timestamp()
         writes = [w for w in records if isinstance(w, ApiWrite) and w.resource == resource]
         return bool(writes) and not any(classify(w, self.ignored, now).progress for w in writes)
 
-    def _record_progress(self, resource: str, description: str) -> None:
+    def _record_progress(self, description: str) -> None:
         self.written.append(description)
-        self.own_writes.add(resource)
+        self.progress_times.append(self.clock.time())
         heartbeat, self._last_heartbeat = self._last_heartbeat, None
-        if heartbeat is not None and self.clock.time() - heartbeat < _SAME_SYNC:
+        if heartbeat is not None and self.clock.time() - heartbeat < SAME_SYNC:
             self.after_heartbeat.add(len(self.written))
-        if resource == self.hold_after_write:
-            self.hold_events(resource)
 
     # ---- watches
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections import defaultdict, deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from inspect import iscoroutine
 from pathlib import Path
 from threading import Event
@@ -61,6 +62,20 @@ class Limits(NamedTuple):
     cancelled: Event
 
 
+class Window(NamedTuple):
+    """The times between which the runs of an operator with timers must agree after a step.
+
+    Attributes:
+        activations: When timers made the operator write during the step, without faults.
+        recurring: The kinds that each activation writes, and the time after which the last is due.
+    """
+
+    opens: float
+    closes: float
+    activations: Sequence[float]
+    recurring: Mapping[str, float] = {}
+
+
 class Activity(NamedTuple):
     """The resources whose events were sent to the operator during a step.
 
@@ -87,6 +102,9 @@ class Player:
         activity: What changed during each step that has a snapshot.
         changed: The resource and kind of everything that has changed since the setup.
         secrets: Every value that a Secret has had.
+        changes: The time of each change to the cluster or a fake, apart from heartbeats.
+        windows: When each step ends. If there are none, it ends when the operator is quiet.
+        had_timers: Whether the operator has had a pending timer at the end of a step.
     """
 
     def __init__(self, run: Run, limits: Limits, *, restarts: bool) -> None:
@@ -96,6 +114,9 @@ class Player:
         self.activity: dict[int, Activity] = {}
         self.changed: dict[str, str] = {}
         self.secrets: set[str] = set()
+        self.changes: list[float] = []
+        self.windows: Sequence[Window] = ()
+        self.had_timers = False
         self._max_starts = 1 + restarts * _MAX_RESTARTS
         self._records_read, self._operator_writes, self._quiet = 0, 0, 0.0
         self._failed_calls_before_stop: int | None = None
@@ -105,6 +126,16 @@ class Player:
         self._deleted: dict[str, int] = {}
         self._recent: deque[str] = deque(maxlen=5)
         self._heartbeats = defaultdict[str, deque[float]](lambda: deque(maxlen=_HOT_LOOP_WRITES))
+
+    @property
+    def now(self) -> float:
+        """The run's time in seconds."""
+        return self.run.cluster.now
+
+    def follow(self, windows: Sequence[Window]) -> None:
+        """End the steps at fixed times, which can be days apart."""
+        self.windows = windows
+        self.run.restarts_itself = self.run.timers.renews_rarely = True
 
     def set_up(self, steps: Sequence[Step]) -> None:
         """Perform the steps that precede the operator's first start."""
@@ -198,19 +229,73 @@ class Player:
         An operator with a stale cache may never settle, and cannot reach the expected state.
         """
         quiet, waited, self._quiet = self.limits.quiet, 0.0, 0.0
+        if (longest := longest_fault(self.windows)) < (quiet_periods + 2) * quiet:
+            self.wait_until(self.now + min(longest, quiet_periods * quiet))
+            return
         while self._quiet <= quiet_periods * quiet and waited < (quiet_periods + 2) * quiet:
             waited += self._tick()
             self._restart_if_down()
 
-    def settle(self, is_expected: Callable[[Snapshots], bool]) -> None:
+    def wait_until(self, when: float) -> None:
+        """Advance virtual time, in longer strides than `Run.tick`."""
+        while self.now < when - 1e-6:
+            self._tick(min(when - self.now, self.limits.quiet))
+            self._restart_if_down()
+
+    def has_settled(self) -> bool:
+        """Return whether nothing has changed recently, and the cluster has finished its work."""
+        is_quiet = not self.changes or self.now - self.changes[-1] >= self.limits.quiet
+        return is_quiet and _is_idle(self.run.cluster)
+
+    def overdue(self) -> list[str]:
+        """Return the kinds for which the operator has missed the step's last activation."""
+        recurring = self.windows[self.step].recurring if self.windows else {}
+        last = {kind: when for when, kind in self.run.wire.write_times}
+        return [kind for kind, since in recurring.items() if last.get(kind, 0) < since]
+
+    def settle(self, is_expected: Callable[[Snapshots], bool]) -> bool:
         """Wait until nothing changes and the state is as expected, or else until the timeout.
 
         Waiting for the expected state keeps a slow machine from causing a false alarm.
 
+        Returns:
+            Whether the state was found to be as expected.
+
         Raises:
             RunFailed: The operator keeps exiting, or objects keep changing.
         """
-        run, limits, busy_at = self.run, self.limits, -1
+        run = self.run
+        agrees = (self._wait_for_window if self.windows else self._wait_until_quiet)(is_expected)
+        self.snapshots[self.step] = self._snapshot()
+        changed = frozenset(run.wire.observed & self._progressed)
+        edits = {(w.resource, w.namespace, w.name, w.t) for w in self._submitted}
+        self.activity[self.step] = Activity(
+            frozenset(run.wire.observed),
+            changed,
+            own=changed & run.wire.own_writes,
+            submitted=changed & {write.resource for write in self._submitted},
+            has_stages=len({edit[:3] for edit in edits}) < len(edits),
+        )
+        return agrees
+
+    def _wait_for_window(self, is_expected: Callable[[Snapshots], bool]) -> bool:
+        window, checked = self.windows[self.step], None
+        self.wait_until(window.opens)
+        closes, stride = window.closes, (window.closes - window.opens) / 30
+        while self.now < closes - 1e-6:
+            if checked != (checked := (len(self.changes), overdue := self.overdue())):
+                snapshots = self.snapshots | {self.step: self._snapshot()}
+                if not overdue and is_expected(snapshots):
+                    return True
+            self.wait_until(min(self.now + stride, closes))
+            # An activation that a fault has delayed gets the time to finish.
+            for written in self.run.wire.progress_times[-1:]:
+                if window.opens < written < window.closes:
+                    closes = max(closes, written + self.limits.quiet)
+        return False
+
+    def _wait_until_quiet(self, is_expected: Callable[[Snapshots], bool]) -> bool:
+        run, limits, busy_at, agrees = self.run, self.limits, -1, False
         waited, self._quiet, checked = 0.0, 0.0, False
         while waited < limits.timeout + limits.quiet:
             waited += self._tick()
@@ -222,36 +307,38 @@ class Player:
                 if not (checked := _is_idle(run.cluster)):
                     busy_at = revision
                 elif is_expected(self.snapshots | {self.step: self._snapshot()}):
+                    agrees = True
                     break
+        self.had_timers |= run.timers.are_pending()
         if self._quiet < limits.quiet:
-            writes = ", ".join(dict.fromkeys(run.wire.written[-5:])) or "none"
-            raise RunFailed(
-                f"objects were still changing after {limits.timeout:g} s:"
-                f" {', '.join(dict.fromkeys(self._recent)) or 'observedGeneration'}\n"
-                "If that is harmless, add the object or the field to ignore."
-                f" The operator's last writes: {writes}"
-            )
-        self.snapshots[self.step] = self._snapshot()
-        changed = frozenset(run.wire.observed & self._progressed)
-        edits = {(w.resource, w.namespace, w.name, w.t) for w in self._submitted}
-        self.activity[self.step] = Activity(
-            frozenset(run.wire.observed),
-            changed,
-            own=changed & run.wire.own_writes,
-            submitted=changed & {write.resource for write in self._submitted},
-            has_stages=len({edit[:3] for edit in edits}) < len(edits),
+            raise self.still_changing()
+        return agrees
+
+    def still_changing(self) -> RunFailed:
+        """Return the error for a run that never pauses long enough to be compared."""
+        writes = ", ".join(dict.fromkeys(self.run.wire.written[-5:])) or "none"
+        return RunFailed(
+            f"objects were still changing after {self.limits.timeout:g} s:"
+            f" {', '.join(dict.fromkeys(self._recent)) or writes}\n"
+            "If the operator has a schedule, set quiet to less than its period. If the changes are"
+            " harmless, add the object or the field to ignore."
+            f" The operator's last writes: {writes}"
         )
 
-    def _tick(self) -> float:
+    def _tick(self, seconds: float = 0) -> float:
         """Let a short time pass, read the writes in it, and return its length in seconds."""
         if time.monotonic() > self.limits.deadline or self.limits.cancelled.is_set():
             raise OutOfTime
-        passed, records = self.run.tick(), self.run.cluster.trace.records
+        if seconds:
+            self.run.cluster.run_for(seconds)
+        passed, records = seconds or self.run.tick(), self.run.cluster.trace.records
         self._quiet += passed
         for position in range(self._records_read, len(records)):
             if isinstance(write := records[position], ApiWrite) and write.old is not write.new:
                 self._read(write, position)
         if (writes := len(self.run.wire.written)) != self._operator_writes:
+            self.changes += self.run.wire.progress_times[self._operator_writes :]
+            self.changes.sort()
             self._operator_writes, self._quiet = writes, 0.0
         self._records_read = len(records)
         return passed
@@ -276,6 +363,7 @@ class Player:
         change = classify(write, self.run.wire.ignored, now)
         # A heartbeat in a workload's annotation makes its controller observe a new generation.
         if paths := [path for path in change.progress if not path.endswith(".observedGeneration")]:
+            self.changes.append(write.t)
             self._progressed.add(write.resource)
             self._recent.append(f"{name} {paths[0]}".strip())
             self._quiet = 0.0
@@ -288,7 +376,14 @@ class Player:
     def _snapshot(self) -> Snapshot:
         tables = self.run.cluster.server.store.tables.values()
         objects = [o for t in tables if t.resource.kind not in ROUTINE for o in t.objects.values()]
-        return Snapshot(objects, dict(self._created), dict(self._deleted))
+        outside = [obj for fake in self.run.fakes for obj in fake.objects()]
+        self.kinds.update(obj.KIND for obj in outside)
+        return Snapshot(objects + outside, dict(self._created), dict(self._deleted))
+
+
+def longest_fault(windows: Sequence[Window]) -> float:
+    """Return how many seconds a fault can last, so that a correct operator misses no activation."""
+    return min(((window.closes - window.opens) / 4 for window in windows), default=math.inf)
 
 
 def _is_idle(cluster: Cluster) -> bool:

@@ -1,0 +1,148 @@
+"""The user's fakes of outside services: their state, and the calls that change it."""
+
+from __future__ import annotations
+
+import inspect
+from asyncio import CancelledError
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping, Set
+from contextlib import ExitStack, contextmanager
+from contextvars import ContextVar
+from copy import deepcopy
+from functools import cache
+from threading import Lock, RLock
+from typing import Any
+
+import msgspec
+
+from kcm_lite.api.meta import Object, ObjectMeta, OpenObject
+from kcm_lite.testing._search.fields import compared_fields, object_name, without_times
+from kcm_lite.testing._search.timers import PROCESS
+from kcm_lite.testing._search.wire import OperatorWire
+
+_LOCKS = (type(Lock()), type(RLock()))
+_REMEDY = "keep the state in dictionaries, lists, sets and dataclasses"
+
+_in_call = ContextVar("in_call", default=False)
+
+
+class Fake:
+    """Attaches a fake to one run, and restores it afterward.
+
+    Attributes:
+        was_called: Whether the operator has called a method.
+    """
+
+    def __init__(self, name: str, fake: object, wire: OperatorWire, cleanup: ExitStack) -> None:
+        self.name, self.was_called = name, False
+        self._fake, self._wire = fake, wire
+        attributes = getattr(fake, "__dict__", {})
+        if isinstance(fake, type) or not _public(attributes):
+            raise ValueError(
+                f"outside[{name!r}]: got {type(fake).__name__}, want an instance that keeps its"
+                " state in public attributes, such as self.records"
+            )
+        cleanup.callback(attributes.update, dict(attributes))
+        cleanup.callback(attributes.clear)
+        copies: dict[int, Any] = {id(fake): fake}
+        for key, value in attributes.items():
+            if not isinstance(value, _LOCKS):
+                try:
+                    attributes[key] = deepcopy(value, copies)
+                except TypeError as error:
+                    raise ValueError(
+                        f"outside[{name!r}]: each run needs a copy of {key} ({error}); {_REMEDY}"
+                    ) from None
+        for key, _ in inspect.getmembers(type(fake), inspect.isfunction):
+            if not key.startswith("_"):
+                attributes[key] = self._intercepted(key, getattr(fake, key))
+
+    def _intercepted(self, name: str, method: Callable[..., Any]) -> Callable[..., Any]:
+        def call(*args: Any, **options: Any) -> Any:
+            with self._calling(name):
+                return method(*args, **options)
+
+        async def call_async(*args: Any, **options: Any) -> Any:
+            with self._calling(name):
+                return await method(*args, **options)
+
+        return call_async if inspect.iscoroutinefunction(method) else call
+
+    @contextmanager
+    def _calling(self, method: str) -> Iterator[None]:
+        process, wire = PROCESS.get(), self._wire
+        if process is None or _in_call.get():  # the caller is a step, or a fake
+            yield
+            return
+        if process != wire.process:  # a killed process cannot clean up in a finally block
+            raise CancelledError
+        self.was_called, before, token = True, self._state(), _in_call.set(True)
+        try:
+            yield
+        finally:
+            _in_call.reset(token)
+            if process == wire.process and (after := self._state()) != before:
+                self._record(method, before, after)
+            if process != wire.process:
+                raise CancelledError
+
+    def _record(self, method: str, before: Mapping[str, Any], after: Mapping[str, Any]) -> None:
+        ignored, now = self._wire.ignored, self._wire.clock.now().timestamp()
+        old, new = (
+            [
+                (object_name(obj), path, without_times(value, now))
+                for obj in self._objects(state)
+                if object_name(obj) not in ignored
+                for path, value in compared_fields(obj)
+                if path not in ignored
+            ]
+            for state in (before, after)
+        )
+        self._wire.record(self.name, f"call {self.name}.{method}", is_heartbeat=old == new)
+
+    def objects(self) -> list[Object]:
+        """Return an object for each entry of each attribute, so that its key can be generated."""
+        return list(self._objects(self._state()))
+
+    def _state(self) -> dict[str, Any]:
+        return {k: _plain(v, f"{self.name}.{k}") for k, v in _public(vars(self._fake)).items()}
+
+    def _objects(self, state: Mapping[str, Any]) -> Iterator[Object]:
+        for attribute, content in state.items():
+            kind = _kind(f"{self.name}.{attribute}")
+            if isinstance(content, dict):
+                entries = list(content.items())
+            else:
+                entries = [("", v) for v in (content if isinstance(content, list) else [content])]
+            for key, value in entries:
+                yield kind(metadata=ObjectMeta(name=key), extra={"value": value})
+
+
+@cache
+def _kind(name: str) -> type[OpenObject]:
+    return type(name, (OpenObject,), {})
+
+
+def _public(attributes: Mapping[str, Any]) -> dict[str, Any]:
+    return {
+        key: value
+        for key, value in attributes.items()
+        if not (key.startswith("_") or callable(value) or isinstance(value, _LOCKS))
+    }
+
+
+def _plain(value: Any, place: str) -> Any:
+    """Copy a value as JSON."""
+    if isinstance(value, Mapping):
+        return {str(key): _plain(item, place) for key, item in value.items()}
+    if isinstance(value, Set):
+        return dict.fromkeys(sorted(map(str, value)), True)
+    if isinstance(value, list | tuple | deque):
+        return [_plain(item, place) for item in value]
+    try:
+        return msgspec.to_builtins(value, order="deterministic")
+    except TypeError:
+        raise ValueError(
+            f"outside: cannot compare the {type(value).__name__} in {place}; {_REMEDY}, or start"
+            " the attribute's name with an underscore"
+        ) from None

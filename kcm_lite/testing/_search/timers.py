@@ -1,0 +1,64 @@
+"""The timers of an operator in virtual time, which show whether it may have a schedule."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from contextvars import ContextVar
+from functools import partial
+from typing import Any
+
+from kcm_lite.clock import VirtualClock
+
+PROCESS: ContextVar[int | None] = ContextVar("process", default=None)
+"""The operator's process whose code is running, if any."""
+
+_WRAPPERS = ("asyncio.", "kcm_lite.sim.faults.process")
+_RARE_RENEWALS = 3600.0
+
+
+class Timers:
+    """Observes the timers that an operator sets, apart from those for its watches and its Lease.
+
+    Attributes:
+        count: How many it has set.
+        renews_rarely: Whether the small manager renews its Lease only once per hour. It has no
+            rival, and a renewal every two seconds takes 98% of the CPU time of an idle day.
+    """
+
+    def __init__(self, clock: VirtualClock) -> None:
+        self.count, self.renews_rarely = 0, False
+        self._clock = clock
+        self._timers: list[tuple[float, Any]] = []
+        for name in ("call_at", "call_later", "sleep"):
+            setattr(clock, name, partial(self._set, getattr(clock, name)))
+
+    def are_pending(self) -> bool:
+        """Return whether any of the timers is still to fire."""
+        now = self._clock.time()
+        self._timers = [(due, t) for due, t in self._timers if due > now and not t.cancelled()]
+        return bool(self._timers)
+
+    def _set(self, method: Callable[..., Any], seconds: float, *args: Any, **options: Any) -> Any:
+        if PROCESS.get() is None:
+            return method(seconds, *args, **options)
+        frame: Any = sys._getframe(1)
+        is_sleep = frame.f_code.co_name == "sleep"
+        while (module := frame.f_globals.get("__name__", "")).startswith(_WRAPPERS):
+            frame = frame.f_back
+        caller = f"{module}.{frame.f_code.co_name}"
+        if self.renews_rarely and is_sleep and caller.endswith(".leaderelection.renew"):
+            seconds = _RARE_RENEWALS
+        timer = method(seconds, *args, **options)
+        if _can_start_work(module):
+            self.count += 1
+            due = seconds if method.__name__ == "call_at" else self._clock.time() + seconds
+            self._timers.append((due, timer))
+        return timer
+
+
+def _can_start_work(module: str) -> bool:
+    """Return whether a module's timers count. A downloaded project has its own package name."""
+    if module.startswith("kcm_lite.") and not module.startswith("kcm_lite.mini."):
+        return module.endswith((".workqueue", ".ticks"))
+    return not module.endswith((".informer", ".leaderelection"))
