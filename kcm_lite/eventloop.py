@@ -214,7 +214,8 @@ class _Blocking(Tasks):
     def _socket(self, *args: Any, **options: Any) -> Any:
         reject_socket(next((arg for arg in args if isinstance(arg, str | tuple)), None))
 
-    getaddrinfo = getnameinfo = sock_connect = sock_accept = add_reader = add_writer = _socket
+    getaddrinfo = getnameinfo = sock_connect = sock_accept = _socket
+    add_reader = add_writer = _socket  # type: ignore[assignment]
     create_connection = create_unix_connection = create_datagram_endpoint = _socket
     create_server = create_unix_server = _socket
 

@@ -324,7 +324,7 @@ def test_an_operator_that_never_settles():
     assert text.endswith("update Service/db")
 
 
-def test_an_operator_that_is_slower_than_the_quiet_period():
+def test_an_operator_that_is_slower_than_the_quiet_period(monkeypatch):
     async def sync(loop, service):
         await create(loop, name="first")
         await create(loop, name="second")
@@ -340,6 +340,11 @@ def test_an_operator_that_is_slower_than_the_quiet_period():
         'ConfigMap/settings is missing\nTo run only this fault, add replay="crash:1"'
     )
     assert "late" not in text
+    # The timers of a command are not visible.
+    monkeypatch.setattr("kcm_lite.testing._search.timers.Timers.are_pending", lambda _: False)
+    text = report(skips_a_step)
+    assert "runs without any fault differ" in text and "ConfigMap/late is extra" in text
+    assert "changed the outcome" not in text
 
 
 def test_runs_without_faults_that_disagree():

@@ -302,13 +302,16 @@ def test_a_hot_loop_is_not_a_heartbeat():
     assert "Widget/a status.syncedAt (over ten times per second)" in text
 
 
-def test_a_heartbeat_that_first_appears_after_the_quiet_period():
+def test_a_heartbeat_that_first_appears_after_the_quiet_period(monkeypatch):
     class BeatsRarely(planted.HasAHeartbeat):
         async def beat(self):
             await asyncio.sleep(120)
             await self.put("ConfigMap", "probe", data={"at": "2030-01-01T00:00:00Z"})
 
     assert "within their step: startup" in search(BeatsRarely, replay="stale:widgets:1")
+    # The timers of a command are not visible.
+    monkeypatch.setattr("kcm_lite.testing._search.timers.Timers.are_pending", lambda _: False)
+    assert "ConfigMap/probe" in search(BeatsRarely, replay="stale:widgets:1")
 
 
 # ---- failures that do not recur

@@ -78,9 +78,25 @@ def test_a_method_is_one_write_and_a_step_is_none():
             await CLOUD.create_protected("a")
 
     summary = search(sync, [CREATE, lambda cluster: CLOUD.create("b")], **OPTIONS)
-    with pytest.raises(ValueError, match="want one of crash:1, drop"):
-        search(sync, [CREATE, lambda cluster: CLOUD.create("b")], replay="crash:2", **OPTIONS)
+    assert "crashes: 1," in summary
     assert "not used as crash points: call cloud.find" in summary
+
+
+def test_a_key_that_is_the_value_of_a_secret_is_hidden():
+    class Tokens:
+        def __init__(self):
+            self.valid = set()
+
+        def add(self, token):
+            self.valid.add(token)
+
+    async def sync(controller, widget):
+        if await create(controller, "Secret", "a", stringData={"token": "hunter2"}):
+            tokens.add("hunter2")
+
+    tokens = Tokens()
+    text = report(sync, replay="crash:1", outside={"tokens": tokens})
+    assert "tokens.valid/<redacted> is missing" in text
 
 
 def test_a_fake_that_the_operator_does_not_use():

@@ -51,7 +51,7 @@ def backups(period, bug="", style="cron", duration=10):
 
 
 @pytest.mark.parametrize(
-    ("period", "style"), [(60, "waits"), (60, "polls"), (60, "drifts"), (70, "cron"), (660, "age")]
+    ("period", "style"), [(60, "waits"), (60, "polls"), (60, "drifts"), (70, "cron"), (130, "age")]
 )
 def test_a_correct_schedule_passes(period, style):
     sync = backups(period, style=style)

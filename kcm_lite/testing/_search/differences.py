@@ -83,8 +83,11 @@ def compare(
                     may_vary={value for _, value in fields} == {"<time>"},
                 )
                 found.append(difference)
-    # A name or a key can contain a Secret's value too.
-    return [replace(each, text=redact(each.text, secrets)) for each in found]
+    # Unlike the name of an object, a key in a fake, such as in db.tokens, can be a Secret's value.
+    return [
+        replace(each, text=redact(each.text, secrets)) if "." in each.symptom[0] else each
+        for each in found
+    ]
 
 
 def _changed(

@@ -1,7 +1,8 @@
 """Find the work that an operator does on timers, and choose when to compare its runs.
 
-Such an operator has no final state. Its runs are compared in a pause between two activations, and
-all runs use the same pause.
+An activation is a moment at which a timer makes the operator write.
+A periodic operator has no final state, so all runs are compared in the same pause between two
+activations.
 """
 
 from __future__ import annotations

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import sys
+from asyncio import Future
 from collections.abc import Callable
 from contextvars import ContextVar
 from functools import partial
 from typing import Any
 
 from kcm_lite.clock import VirtualClock
+from kcm_lite.eventloop import Handle
 
 PROCESS: ContextVar[int | None] = ContextVar("process", default=None)
 """The operator's process whose code is running, if any."""
@@ -29,32 +31,37 @@ class Timers:
     def __init__(self, clock: VirtualClock) -> None:
         self.count, self.renews_rarely = 0, False
         self._clock = clock
-        self._timers: list[tuple[float, Any]] = []
+        self._timers: list[Any] = []
         for name in ("call_at", "call_later", "sleep"):
             setattr(clock, name, partial(self._set, getattr(clock, name)))
 
     def are_pending(self) -> bool:
         """Return whether any of the timers is still to fire."""
         now = self._clock.time()
-        self._timers = [(due, t) for due, t in self._timers if due > now and not t.cancelled()]
+        self._timers = [timer for timer in self._timers if _is_pending(timer, now)]
         return bool(self._timers)
 
-    def _set(self, method: Callable[..., Any], seconds: float, *args: Any, **options: Any) -> Any:
+    def _set(self, method: Callable[..., Any], *args: Any, **options: Any) -> Any:
         if PROCESS.get() is None:
-            return method(seconds, *args, **options)
+            return method(*args, **options)
         frame: Any = sys._getframe(1)
         is_sleep = frame.f_code.co_name == "sleep"
         while (module := frame.f_globals.get("__name__", "")).startswith(_WRAPPERS):
             frame = frame.f_back
         caller = f"{module}.{frame.f_code.co_name}"
         if self.renews_rarely and is_sleep and caller.endswith(".leaderelection.renew"):
-            seconds = _RARE_RENEWALS
-        timer = method(seconds, *args, **options)
+            args = (_RARE_RENEWALS, *args[1:])
+        timer = method(*args, **options)
         if _can_start_work(module):
             self.count += 1
-            due = seconds if method.__name__ == "call_at" else self._clock.time() + seconds
-            self._timers.append((due, timer))
+            self._timers.append(timer)
         return timer
+
+
+def _is_pending(timer: Future[None] | Handle, now: float) -> bool:
+    if isinstance(timer, Future):
+        return not timer.done()
+    return timer.when() > now and not timer.cancelled()
 
 
 def _can_start_work(module: str) -> bool:
