@@ -12,6 +12,7 @@ from copy import deepcopy
 from typing import Any, NamedTuple, Self, cast
 from urllib.parse import parse_qsl
 
+from kcm_lite._offline import go_offline
 from kcm_lite.api._codec.serial import convert, decode, encode
 from kcm_lite.api._codec.wire import read_object
 from kcm_lite.api.errors import BadRequest, NotFound, StatusError
@@ -148,6 +149,7 @@ class Sandbox(Cluster):
         _LOGGER.addFilter(_capture)
         _LOGGER.setLevel(_LOGGER.level or logging.INFO)
         _running.set(connection)
+        go_offline()
         try:
             return await main(connection)
         except ExceptionGroup as group:  # one plain traceback is easier to read
