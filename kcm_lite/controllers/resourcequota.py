@@ -19,6 +19,7 @@ from kcm_lite.api._objects.quota import (
     limited_resource,
     resource_matcher,
 )
+from kcm_lite.api._objects.semantic import semantic_equal
 from kcm_lite.api.core import Event, PersistentVolumeClaim, Pod, ResourceQuota
 from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.scheme import RESOURCES, Resource, resource_of
@@ -86,7 +87,7 @@ async def sync_quota(qc: QuotaController, key: str) -> None:
     unknown = (limited - {resource_of(kind).group_resource for kind in watched}) | set(unsynced)
     objects = objects_of(qc, quota.metadata.namespace)
     status = calculate_status(quota, objects, qc.clock.now(), unknown)
-    if status == quota.status:
+    if semantic_equal(status, quota.status, "core.v1.ResourceQuotaStatus"):
         return
     await qc.client.update_status(replace(quota, status=status))
     used = ", ".join(f"{name} {amount}" for name, amount in status.used.items())

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from kcm_lite.api._objects.semantic import semantic_equal
 from kcm_lite.api.core import Pod, ResourceQuota
 from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.request import WatchEvent
@@ -91,6 +92,6 @@ class QuotaLoop:
             if not isinstance(quota, ResourceQuota):
                 continue
             status = quota_status(self.server.registry, quota)
-            if status != quota.status:
+            if not semantic_equal(status, quota.status, "core.v1.ResourceQuotaStatus"):
                 counted = replace(quota, status=status)
                 self.server.update(counted, subresource="status", agent=AGENT)

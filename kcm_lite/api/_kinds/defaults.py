@@ -54,14 +54,16 @@ from kcm_lite.api.core import (
     Namespace,
     Node,
     PersistentVolumeClaim,
+    PersistentVolumeClaimSpec,
     Pod,
     PodSpec,
     PodTemplateSpec,
     ReplicationController,
+    ResourceQuota,
     VolumeClaimTemplate,
 )
 from kcm_lite.api.meta import OpenObject, replace
-from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.services import OUTSIDE, Endpoints, EndpointSlice, Service, ServiceSpec
 
 S = TypeVar("S", bound=msgspec.Struct)
@@ -128,6 +130,20 @@ def _defaulted(part: S, **defaults: Any) -> S:
 @functools.cache
 def _pointers(cls: type[msgspec.Struct]) -> frozenset[str]:
     return frozenset(field.name for field in msgspec.structs.fields(cls) if field.default is None)
+
+
+def _rounded(amounts: Mapping[str, Any]) -> dict[str, Any]:
+    """Round quantities away from zero to a thousandth (``SetDefaults_ResourceList``)."""
+    out = dict(amounts)
+    for name, text in amounts.items():
+        amount = parse_quantity(text)
+        if missing := -abs(amount.nanos) % 10**6:
+            out[name] = str(amount + Quantity(missing if amount.nanos > 0 else -missing))
+    return out
+
+
+def _with_rounded(part: S, *fields: str) -> S:
+    return _filled(part, **{name: _rounded(getattr(part, name)) for name in fields})
 
 
 def _default_port(port: Any) -> Any:
@@ -313,8 +329,13 @@ def default_stateful_set(sts: StatefulSet) -> StatefulSet:
     return _filled(sts, spec=spec)
 
 
+def _default_claim_spec(spec: PersistentVolumeClaimSpec) -> PersistentVolumeClaimSpec:
+    spec = _filled(spec, resources=_with_rounded(spec.resources, "requests", "limits"))
+    return _defaulted(spec, volume_mode="Filesystem")
+
+
 def _default_claim_template(claim: VolumeClaimTemplate) -> VolumeClaimTemplate:
-    spec = _defaulted(claim.spec, volume_mode="Filesystem")
+    spec = _default_claim_spec(claim.spec)
     status = _defaulted(claim.status, phase="Pending")
     kind = {"api_version": PersistentVolumeClaim.API_VERSION, "kind": PersistentVolumeClaim.KIND}
     return _filled(claim, spec=spec, status=status, **kind)
@@ -325,7 +346,7 @@ _DATA_SOURCES = (("", "PersistentVolumeClaim"), ("snapshot.storage.k8s.io", "Vol
 
 def default_claim(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
     """Default ``volumeMode`` to Filesystem and the phase to Pending, and pair the data sources."""
-    spec = _defaulted(claim.spec, volume_mode="Filesystem")
+    spec = _default_claim_spec(claim.spec)
     source, ref = spec.data_source, spec.data_source_ref
     if source is not None and ref is None:
         # This older field ignores the kinds that it did not originally support.
@@ -426,6 +447,11 @@ def default_node(node: Node) -> Node:
     return _filled(node, status=_defaulted(node.status, allocatable=node.status.capacity))
 
 
+def default_resource_quota(quota: ResourceQuota) -> ResourceQuota:
+    """Round a quota's limits."""
+    return _filled(quota, spec=_with_rounded(quota.spec, "hard"))
+
+
 def default_limit_range(found: LimitRange) -> LimitRange:
     """Derive unset default container requests and limits from the bounds."""
     limits = _each(found.spec.limits, _default_bounds)
@@ -434,6 +460,9 @@ def default_limit_range(found: LimitRange) -> LimitRange:
 
 def _default_bounds(item: LimitRangeItem) -> LimitRangeItem:
     """Default the limit to the maximum, and the request to the limit or else the minimum."""
+    item = _with_rounded(
+        item, "max", "min", "default", "default_request", "max_limit_request_ratio"
+    )
     if item.type != "Container":
         return item
     limits = {**item.max, **item.default}
@@ -589,6 +618,8 @@ def _without_zeros(value: Any, kind: str) -> Any:
         is_zero = item == "0" if field.kind == "quantity" else not item
         if item is None or (is_zero and not field.pointer):
             del out[name]
+        elif field.kind == "{}quantity" and kind.startswith("core."):
+            out[name] = _rounded(item)
     return out
 
 

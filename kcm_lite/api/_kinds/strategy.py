@@ -14,11 +14,13 @@ from collections.abc import Callable, Iterator, MutableMapping
 from functools import cache
 from typing import Any, TypeVar
 
+from kcm_lite.api._codec.fieldtable import type_of
 from kcm_lite.api._kinds import defaults
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api._objects.semantic import POD_TEMPLATE, semantic_equal, type_at
 from kcm_lite.api.apps import (
     TEMPLATE_GENERATION,
     DaemonSet,
@@ -119,10 +121,20 @@ def _keep(new: O, old: O, *fields: str) -> O:
 def raise_generation(new: O, old: O, parts: tuple[str, ...] = ("spec",)) -> O:
     """Increment the new object's generation if any field in ``parts`` has changed."""
     for part in parts:
-        if not json_equal(getattr(new, part), getattr(old, part)):
+        if _has_changed(new, old, part):
             generation = old.metadata.generation + 1
             return replace(new, metadata=replace(new.metadata, generation=generation))
     return new
+
+
+def _has_changed(new: O, old: O, part: str) -> bool:
+    now, was = getattr(new, part), getattr(old, part)
+    if now == was:
+        return not json_equal(now, was)
+    kind = type_of(new.API_VERSION, new.KIND)
+    if not kind:  # a custom resource has no quantities
+        return True
+    return not semantic_equal(now, was, kind if part == "extra" else type_at(kind, part))
 
 
 def _with_generic_update(
@@ -265,7 +277,7 @@ def prepare_deployment_for_update(new: Deployment, old: Deployment) -> Deploymen
     """
     raised = raise_generation(_keep(new, old, "status"), old)
     now, was = raised.metadata, old.metadata
-    if now.annotations == was.annotations or raised.spec != old.spec:
+    if now.annotations == was.annotations or _has_changed(new, old, "spec"):
         return raised
     return replace(raised, metadata=replace(now, generation=was.generation + 1))
 
@@ -331,9 +343,9 @@ def prepare_daemon_set_for_update(new: DaemonSet, old: DaemonSet) -> DaemonSet:
     """Preserve the status, and increment the template and object generations as needed."""
     new = replace(new, status=old.status)
     template, generation = template_generation(old) or 0, old.metadata.generation
-    if new.spec.template != old.spec.template:
+    if not semantic_equal(new.spec.template, old.spec.template, POD_TEMPLATE):
         template += 1
-    return _with_generations(new, template, generation + (new.spec != old.spec))
+    return _with_generations(new, template, generation + _has_changed(new, old, "spec"))
 
 
 _MANAGED = {

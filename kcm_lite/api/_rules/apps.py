@@ -16,6 +16,7 @@ from kcm_lite.api._kinds.strategy import (
     prepare_daemon_set_for_create,
     prepare_daemon_set_for_update,
 )
+from kcm_lite.api._objects.semantic import changed_fields
 from kcm_lite.api._rules.core.persistentvolumes import check_claim_spec
 from kcm_lite.api._rules.core.pods import (
     validate_pod_template,
@@ -24,6 +25,7 @@ from kcm_lite.api._rules.core.pods import (
 )
 from kcm_lite.api._rules.core.podspecdiff import show_internal
 from kcm_lite.api._rules.formats import validate_enum, validate_format
+from kcm_lite.api._rules.immutability import with_changes
 from kcm_lite.api._rules.notation import LABEL, Errors, Rule, check, enum, must, never, require
 from kcm_lite.api.apps import (
     RECREATE,
@@ -341,13 +343,14 @@ def validate_stateful_set_update(new: StatefulSet, old: StatefulSet) -> Causes:
     full = not check((_POLICIES, _NUMBERS, _check_pods), old.spec, "spec")
     causes += check((_POLICIES, _NUMBERS, partial(_check_pods, full=full)), new.spec, "spec")
     kept = {name: getattr(old.spec, name) for name in CHANGEABLE}
-    if replace(new.spec, **kept) != old.spec:
+    fixed = replace(new.spec, **kept)
+    if changed := [*changed_fields(fixed, old.spec, "apps.v1.StatefulSetSpec", "spec")]:
         detail = (
             "updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template',"
             " 'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy'"
             " and 'minReadySeconds' are forbidden"
         )
-        causes.append(forbidden("spec", detail))
+        causes.append(with_changes(forbidden("spec", detail), changed))
     return causes
 
 

@@ -12,6 +12,7 @@ from functools import partial
 from kcm_lite.api._kinds import defaults, strategy
 from kcm_lite.api._kinds.gates import is_enabled
 from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api._objects.semantic import POD_SPEC, POD_TEMPLATE, changed_fields
 from kcm_lite.api._rules.core.pods import validate_pod_template, validate_selected
 from kcm_lite.api._rules.core.podspecdiff import show_internal, show_template
 from kcm_lite.api._rules.formats import (
@@ -21,6 +22,7 @@ from kcm_lite.api._rules.formats import (
     validate_first_use,
     validate_max_items,
 )
+from kcm_lite.api._rules.immutability import with_changes
 from kcm_lite.api._rules.notation import QUALIFIED, Errors, Rule, at_most, check, reject, require
 from kcm_lite.api.batch import (
     ALLOW,
@@ -234,10 +236,13 @@ def may_change_template(job: Job) -> bool:
 def _validate_template_update(new: Job, old: Job) -> Errors:
     template, before = new.spec.template, old.spec.template
     if not may_change_template(old):
-        if template != before:
-            yield invalid("spec.template", show_template(template), IMMUTABLE)
-    elif template.spec != _with_mutable_fields(before.spec, template.spec):
-        yield invalid("spec.template.spec", show_internal(template.spec, "PodSpec"), IMMUTABLE)
+        path = "spec.template"
+        if changed := [*changed_fields(template, before, POD_TEMPLATE, path)]:
+            yield with_changes(invalid(path, show_template(template), IMMUTABLE), changed)
+        return
+    spec, path = template.spec, "spec.template.spec"
+    if changed := [*changed_fields(spec, _with_mutable_fields(before.spec, spec), POD_SPEC, path)]:
+        yield with_changes(invalid(path, show_internal(spec, "PodSpec"), IMMUTABLE), changed)
 
 
 def _with_mutable_fields(old: PodSpec, new: PodSpec) -> PodSpec:

@@ -17,9 +17,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from kcm_lite.api._codec.fieldtable import type_of
 from kcm_lite.api._codec.serial import convert
 from kcm_lite.api._objects.paths import follow, value_at
+from kcm_lite.api._objects.semantic import changed_fields, type_at
 from kcm_lite.api._rules.formats import indexed, validate_enum, validate_format
+from kcm_lite.api._rules.immutability import with_changes
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import LabelSelector, OpenObject
 from kcm_lite.api.quantity import parse_quantity
@@ -30,7 +33,7 @@ from kcm_lite.api.validation.content import (
     range_message,
 )
 from kcm_lite.api.validation.field import Causes, duplicate, forbidden, invalid, one_of, required
-from kcm_lite.api.validation.meta import NEGATIVE, NameRule, immutable, validate_label_selector
+from kcm_lite.api.validation.meta import IMMUTABLE, NEGATIVE, NameRule, validate_label_selector
 
 Raw = Mapping[str, Any]
 Errors = Iterator[Cause]
@@ -107,11 +110,16 @@ def set_fields(value: object, fields: Iterable[str]) -> list[str]:
 
 def unchanged(*paths: str) -> Callable[[OpenObject, OpenObject], Causes]:
     """Reject an update that changes any of these fields."""
-    return lambda new, old: [
-        cause
-        for path in paths
-        for cause in immutable(value_at(new, path), value_at(old, path), path)
-    ]
+
+    def validate(new: OpenObject, old: OpenObject) -> Causes:
+        causes: Causes = []
+        for path in paths:
+            now, kind = value_at(new, path), type_at(type_of(new.API_VERSION, new.KIND), path)
+            if changed := [*changed_fields(now, value_at(old, path), kind, path)]:
+                causes.append(with_changes(invalid(path, now, IMMUTABLE), changed))
+        return causes
+
+    return validate
 
 
 def text(problems: Callable[[str], list[str]], *, optional: bool = True) -> Check:

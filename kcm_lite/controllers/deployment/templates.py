@@ -15,6 +15,7 @@ from typing import Any
 
 from kcm_lite.api._codec.serial import to_wire
 from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api._objects.semantic import POD_TEMPLATE, semantic_equal
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.core import PodTemplateSpec
 from kcm_lite.api.meta import LabelSelector, ObjectMeta, replace
@@ -41,8 +42,8 @@ def _pruned(value: Any) -> Any:
 
 
 def equal_ignore_hash(a: PodTemplateSpec, b: PodTemplateSpec) -> bool:
-    """Return whether two templates are equal apart from the hash label."""
-    return a is b or bool(comparable(a) == comparable(b))
+    """Return whether two templates are equal apart from the hash label and quantities' units."""
+    return a is b or semantic_equal(comparable(a), comparable(b), POD_TEMPLATE)
 
 
 def compute_hash(template: PodTemplateSpec, collision_count: int | None) -> str:

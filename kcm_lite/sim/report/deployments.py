@@ -35,6 +35,7 @@ from kcm_lite.controllers.statefulset.replicas import max_unavailable
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
+from kcm_lite.sim.report._common.templates import is_new_template
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.trace import ApiWrite, Trace
 
@@ -171,7 +172,7 @@ def _read_workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
     course = reader.courses.get(uid)
     if course is None:
         course = reader.courses[uid] = Course(d, w.t, w.t)
-    elif d.spec is not course.last.spec and d.spec != course.last.spec:
+    if edited := d.spec is not course.last.spec and d.spec != course.last.spec:
         keep = w.agent == _AUTOSCALER and course.changed >= reader.upgrade
         if not keep:
             _change(course, d, w.t)
@@ -181,7 +182,8 @@ def _read_workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
     course.last = d
     if w.new is None:
         course.gone = (w.t, w.agent)
-    if course.finished is None and _is_complete(d):
+    # A StatefulSet can get a new template without a new generation, so its status looks current.
+    if course.finished is None and not edited and _is_complete(d):
         course.finished = w.t
     limits = _limits(d)
     steps = reader.limits.setdefault(uid, [])
@@ -213,7 +215,9 @@ def _limits(obj: _Rolling) -> tuple[int, int, int]:
 def _change(course: Course, d: _Rolling, t: float) -> None:
     """Start a new rollout on a template change, or on scaling if the last one has finished."""
     old = course.last.spec
-    new_template = d.spec.template != old.template
+    new_template = is_new_template(d, d.spec.template, old.template)
+    if not new_template and d.metadata.generation == course.last.metadata.generation:
+        return  # only the unit of a quantity has changed
     if new_template or course.finished is not None:
         if isinstance(d, Deployment) and replace(d.spec, paused=old.paused) == old:
             return  # only paused, or resumed

@@ -184,3 +184,24 @@ def updates_keep_field_ownership(cluster):
     meta = rolled_out(cluster, "Deployment", "web", 1)["metadata"]
     (applied,) = (entry for entry in meta["managedFields"] if entry["manager"] == "pipeline")
     return meta["annotations"], applied["fieldsV1"]
+
+
+@story("deployment-controller", "statefulset-controller", "daemonset-controller", ci=True)
+def a_quantity_changes_its_unit(cluster):
+    """Writing 1Mi as 1048576 replaces the pod of a StatefulSet, but not of the other workloads."""
+    cluster.add_node("a")
+
+    def requesting(workload, memory):
+        resources = {"resources": {"requests": {"memory": memory}}}
+        return with_pod_spec(workload, resources, **cluster.on_own_nodes)
+
+    for workload in (deployment(1), daemon_set(), stateful_set(1)):
+        target = workload["kind"], workload["metadata"]["name"]
+        cluster.create(requesting(workload, "1Mi"))
+        rolled_out(cluster, *target, 1)
+        cluster.patch(*target, requesting(workload, "1048576"))
+        # A new generation shows when the controller has observed the change.
+        cluster.patch(*target, {"spec": {"revisionHistoryLimit": 5}})
+        rolled_out(cluster, *target, 1)
+    requests = [pod["spec"]["containers"][0]["resources"] for pod in cluster.list("Pod")]
+    return revisions(cluster), requests, pod_writes(cluster)

@@ -154,6 +154,7 @@ def _out_of_scope(hard: Amounts, scope: str) -> list[str]:
 
 
 RESOURCE_QUOTA = Rules[ResourceQuota](
+    default=defaults.default_resource_quota,
     check=check_resource_quota,
     validate_update=updated(check_quota_spec, same_scopes),
     validate_status_update=updated(check_quota_status),

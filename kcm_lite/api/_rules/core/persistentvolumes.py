@@ -11,8 +11,10 @@ from kcm_lite.api._codec.serial import convert
 from kcm_lite.api._kinds import defaults
 from kcm_lite.api._kinds.strategy import prepare_claim_for_create
 from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api._objects.semantic import changed_fields
 from kcm_lite.api._rules.core.placement import NODE_SELECTOR
 from kcm_lite.api._rules.formats import no_steps_back, validate_enum
+from kcm_lite.api._rules.immutability import with_changes
 from kcm_lite.api._rules.notation import (
     ABSOLUTE_PATH,
     ANY,
@@ -146,9 +148,9 @@ def _validate_volume_update(new: OpenObject, old: OpenObject) -> Errors:
     sources, secret = _sources(now), "controllerExpandSecretRef"
     if sources.get("csi") and not value_at(was, f"csi.{secret}"):  # it can be added later
         sources["csi"] = {key: value for key, value in sources["csi"].items() if key != secret}
-    if sources != _sources(was):
+    if changed := [*changed_fields(sources, _sources(was), "core.v1.PersistentVolumeSpec", "spec")]:
         path = "spec.persistentvolumesource"
-        yield forbidden(path, f"{path} is immutable after creation")
+        yield with_changes(forbidden(path, f"{path} is immutable after creation"), changed)
     yield from immutable(now.get("volumeMode"), was.get("volumeMode"), "volumeMode")
     if was.get("nodeAffinity") is not None:
         yield from immutable(now.get("nodeAffinity"), was["nodeAffinity"], "nodeAffinity")
@@ -252,12 +254,13 @@ def validate_claim_update(new: PersistentVolumeClaim, old: PersistentVolumeClaim
     causes = validate_meta_update(new.metadata, old.metadata)
     causes += validate_meta(new.metadata) + check_claim(new)
     now, was = new.spec, old.spec
-    if _without_changeable(new, old) != was:
+    fixed = _without_changeable(new, old)
+    if changed := [*changed_fields(fixed, was, "core.v1.PersistentVolumeClaimSpec", "spec")]:
         detail = (
             "spec is immutable after creation except resources.requests and"
             " volumeAttributesClassName for bound claims"
         )
-        causes.append(forbidden("spec", detail))
+        causes.append(with_changes(forbidden("spec", detail), changed))
     size, before = (parse_quantity(s.resources.requests.get("storage", 0)) for s in (now, was))
     if size < before and size <= parse_quantity(old.status.capacity.get("storage", 0)):
         detail = "field can not be less than status.capacity"

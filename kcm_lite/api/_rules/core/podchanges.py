@@ -12,6 +12,7 @@ from kcm_lite.api._codec.serial import convert, to_wire
 from kcm_lite.api._kinds.defaults import default_container, qos_class
 from kcm_lite.api._kinds.strategy import raise_generation
 from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api._objects.semantic import semantic_equal
 from kcm_lite.api._rules.core.containers import parts_of, validate_container
 from kcm_lite.api._rules.core.pods import MIRROR_POD, validate_pod_content, validate_pod_values
 from kcm_lite.api._rules.core.volumes import validate_volumes
@@ -103,7 +104,9 @@ def _validate_amounts(new: object, old: object, path: str) -> Iterator[Cause]:
     changed = set()
     for field in ("requests", "limits"):
         now, was = value_at(new, field) or {}, value_at(old, field) or {}
-        changed |= {name for name, _ in now.items() ^ was.items()}
+        changed |= {
+            n for n in (*now, *was) if not semantic_equal(now.get(n), was.get(n), "quantity")
+        }
         if was.keys() - now.keys():
             level = "pod-level " if path == "spec" else ""
             detail = f"{level}resource {field} cannot be removed"

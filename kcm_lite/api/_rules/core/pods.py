@@ -18,6 +18,7 @@ from kcm_lite.api._kinds import defaults, strategy
 from kcm_lite.api._kinds.defaults import WORKLOADS, as_decoded
 from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api._objects.semantic import POD_SPEC, changed_fields
 from kcm_lite.api._rules.core.containers import (
     CONTAINER,
     validate_containers,
@@ -46,6 +47,7 @@ from kcm_lite.api._rules.formats import (
     validate_first_use,
     validate_format,
 )
+from kcm_lite.api._rules.immutability import with_changes
 from kcm_lite.api._rules.notation import (
     ANY,
     LABEL,
@@ -474,9 +476,11 @@ def _validate_spec_update(new: PodSpec, old: PodSpec) -> Errors:
             detail = f"only deletion is allowed, but found new scheduling gate '{name}'"
             yield forbidden(f"{at}.name", detail)
     munged = _munge(new, old)
-    if munged != old and as_decoded(munged) != as_decoded(old):
+    if munged != old and (
+        changed := [*changed_fields(as_decoded(munged), as_decoded(old), POD_SPEC, "spec")]
+    ):
         detail = f"pod updates may not change fields other than {_UPDATABLE}"
-        yield forbidden("spec", f"{detail}\n{diff_pod_specs(old, munged)}")
+        yield with_changes(forbidden("spec", f"{detail}\n{diff_pod_specs(old, munged)}"), changed)
 
 
 def _munge(new: PodSpec, old: PodSpec) -> PodSpec:

@@ -19,6 +19,7 @@ from kcm_lite.reconcile.revisions import REVISION_LABEL, template_data
 from kcm_lite.sim._manifests.reading import Key
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes.profile import Override
+from kcm_lite.sim.report._common.templates import is_new_template
 from kcm_lite.sim.scenario._actions.release import Result
 
 ROLLING: tuple[type[Object], ...] = (Deployment, StatefulSet, DaemonSet)
@@ -33,7 +34,7 @@ def pod_template(obj: Object | None) -> PodTemplateSpec | None:
 
 def has_new_template(result: Result) -> bool:
     """Return whether applying a manifest created a workload or changed its pod template."""
-    return pod_template(result.after) != pod_template(result.before)
+    return is_new_template(result.after, pod_template(result.after), pod_template(result.before))
 
 
 def describe_new_pods(

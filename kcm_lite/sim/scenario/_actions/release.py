@@ -9,17 +9,13 @@ from typing import Any, NamedTuple
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import BUILT_IN_GROUPS
+from kcm_lite.api._rules.immutability import ImmutableChange
 from kcm_lite.api.batch import Job
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
-from kcm_lite.sim._manifests.files import (
-    Skipped,
-    is_scenario,
-    skip_notes,
-    without_test_hooks,
-)
+from kcm_lite.sim._manifests.files import Skipped, is_scenario, skip_notes, without_test_hooks
 from kcm_lite.sim._manifests.reading import Key, Loaded, key_of, read_documents
 from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.input.check import BadInput, Problem
@@ -224,7 +220,7 @@ def apply_item(cluster: Cluster, item: Item, where: str, put: Put = Cluster.put)
     try:
         after = put(cluster, obj, document.raw)
     except (StatusError, CommandError) as error:
-        text = complaint(error)
+        text = _explained(error)
         if where:
             cluster.trace.write(refusal_of(error, cluster.now, where, "apply", key))
     return Result(key, document, before, after or stored(cluster, key), text)
@@ -235,7 +231,14 @@ def refusal_of(
 ) -> Refusal:
     """Return the trace record for an action that the API server or kubectl rejected."""
     code, reason = (error.code, error.reason) if isinstance(error, StatusError) else (0, "")
-    return Refusal(t, where, action, code, reason, str(error.args[0]), complaint(error), key)
+    return Refusal(t, where, action, code, reason, str(error.args[0]), _explained(error), key)
+
+
+def _explained(error: Exception) -> str:
+    """Return kubectl's error, followed by the immutable fields that have changed."""
+    causes = error.causes if isinstance(error, StatusError) else ()
+    paths = [path for c in causes if isinstance(c, ImmutableChange) for path in c.changed]
+    return complaint(error) + (f"; changed: {', '.join(paths)}" if paths else "")
 
 
 def stored(cluster: Cluster, key: Key) -> Object | None:
