@@ -7,6 +7,7 @@ from collections.abc import Iterable
 
 from kcm_lite.api._codec.redaction import redact_patch
 from kcm_lite.cli._terminal import escape
+from kcm_lite.cli._warnings import summarized
 from kcm_lite.sim._analysis.changes import changes_of
 from kcm_lite.sim._analysis.checks import check
 from kcm_lite.sim._analysis.results import (
@@ -36,17 +37,17 @@ def summary(run: Run) -> str:
     reasons = [f"{failure.check}: {failure.message}" for failure in result.failed]
     reasons += [f"assertion: {o.expectation.text}" for o in run.outcomes if not o.ok]
     reported = {failure.message for failure in result.failed} | {*input_warnings(run)}
+    warnings = [*input_warnings(run), *(f for c in changes for f in c.facts if "warning:" in f)]
     sections = {
         **result.excused,
-        "changes": [line for change in changes for line in (change.line, *change.facts)],
+        "changes": [line for c in changes for line in (c.line, *c.facts) if line not in warnings],
         "workloads": ["; ".join((outcome.line.rstrip("."), *outcome.facts)) for outcome in found],
-        "other findings": [line for line in findings(run, found) if line not in reported],
+        "other findings": [*summarized(f for f in findings(run, found) if f not in reported)],
         "assumptions and notes": [line for lines in notes(run, brief=True) for line in lines],
     }
-    warnings = [*input_warnings(run), *(f for c in changes for f in c.facts if "warning:" in f)]
     out = [MARKDOWN_START, f"### kcm-lite: {result.headline or 'no checks were selected'}", ""]
     out += [_as_text(f"{title_of(run)} ({describe_settings(run.scenario)})"), ""]
-    out += _items([*reasons, *warnings])
+    out += _items([*reasons, *summarized(warnings)])
     if result.entries:  # each starts with a dash, so none can end the code block
         entries = map(escape, truncate(result.entries, False))
         out += [f"{_as_text(how_to_accept(run))}:", "", "```yaml", *entries, "```", ""]

@@ -10,6 +10,7 @@ from textwrap import wrap
 from typing import TextIO
 
 from kcm_lite.cli._terminal import Styled, escape
+from kcm_lite.cli._warnings import summarized
 from kcm_lite.sim._analysis.changes import changes_of, upgrade_time
 from kcm_lite.sim._analysis.checks import CheckResult, check, is_upgrade
 from kcm_lite.sim._analysis.results import (
@@ -117,11 +118,12 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
         return _upgrade_report(run, found, result, look)
     lines = timeline(cluster.trace)
     ending: list[str] = []
+    shorten = iter if every_line else summarized
     for change in changes_of(cluster, every_line=every_line):
         ending += map(look.bold, look.wrapped(change.line))
-        ending += _wrap_all(change.lines()[1:], look)
+        ending += _wrap_all(shorten(change.lines()[1:]), look)
     ending += outcome_lines(found, scenario.until, every_line=every_line, look=look)
-    ending += _wrap_all(findings(run, found), look)
+    ending += _wrap_all(shorten(findings(run, found)), look)
     assertions = assertion_lines(run.outcomes, lines) if run.outcomes else []
     remarks = _wrap_all((line for paragraph in notes(run) for line in ("", *paragraph)), look)
     shown = digest(lines, len(lines) if every_line else MAX_LINES)
@@ -171,7 +173,7 @@ def _upgrade_report(
     run: Run, found: Sequence[WorkloadOutcome], result: CheckResult, style: OutputStyle
 ) -> list[str]:
     """Return a report that fits on a screen for a typical chart."""
-    lines = [line for change in changes_of(run.cluster) for line in change.lines()]
+    lines = [line for change in changes_of(run.cluster) for line in summarized(change.lines())]
     since = upgrade_time(run.cluster) or 0.0  # earlier Jobs, such as install hooks, are left out
     shown = [o for o in found if o.state != "Complete" or o.data["finished"] >= since]
     many = len(shown) > SUMMARIZE_ABOVE
@@ -180,7 +182,7 @@ def _upgrade_report(
         lines += [outcome.line] if healthy and len(shown) > MAX_DETAILED else outcome.lines()
     lines += summary_lines(shown, PLAIN) if many else []
     reported = "\n".join(_result_lines(run, result, True, PLAIN))
-    lines += [line for line in findings(run, found) if escape(line) not in reported]
+    lines += summarized(line for line in findings(run, found) if escape(line) not in reported)
     lines += ["", *(line for paragraph in notes(run, brief=True) for line in paragraph)]
     lines.append(f"{describe_settings(run.scenario)}; --all adds the timeline and the final state")
     return [*_result_lines(run, result, False, style), *_wrap_all(lines, style)]

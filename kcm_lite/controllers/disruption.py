@@ -14,12 +14,12 @@ from functools import partial
 from typing import NamedTuple
 
 from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api._objects.budgets import desired_healthy
 from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.apps import Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.errors import Conflict, NotFound, StatusError
 from kcm_lite.api.golang import quote
-from kcm_lite.api.intstr import get_scaled_value_from_int_or_percent
 from kcm_lite.api.meta import Condition, OwnerReference, controller_of, object_key, replace
 from kcm_lite.api.policy import (
     SYNC_FAILED,
@@ -183,11 +183,7 @@ async def get_expected_pod_count(
     if max_unavailable is None and min_available is None:
         return 0, 0, []
     expected, unmanaged = await get_expected_scale(dc, pods)
-    if max_unavailable is None:
-        desired = get_scaled_value_from_int_or_percent(min_available, expected, True)
-        return expected, desired, unmanaged
-    missing = get_scaled_value_from_int_or_percent(max_unavailable, expected, True)
-    return expected, max(expected - missing, 0), unmanaged
+    return expected, desired_healthy(pdb, expected), unmanaged
 
 
 def build_disrupted_pods(

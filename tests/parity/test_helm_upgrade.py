@@ -16,17 +16,19 @@ from tests.parity.conftest import prepared
 from tests.support.manifests import (
     annotated,
     config_map,
+    crd,
     deployment,
     job,
     manifest,
     pod,
     secret,
     service,
+    widget,
 )
 from tests.support.manifests import helm_hook as hook
 from tests.support.programs import require
 from tests.support.serve import collection_of
-from tests.support.simulate import container, edited, save, upgrade
+from tests.support.simulate import container, edited, save, simulate, upgrade
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
@@ -237,3 +239,74 @@ def test_an_object_of_another_release_is_rejected(control_plane, namespace, tmp_
     for new in ([deployment(), shared], [deployment(image="app:2")]):
         report = upgrade(export, new, "--apply-with", "helm", "--fail-on", "regression")
         assert report.code == helm(client, namespace, "upgrade", new, tmp_path) == (shared in new)
+
+
+def check_chart(old, folder, *options):
+    """Check the upgrade to the chart that `helm` used last, as ``helm template`` renders it."""
+    command = [require("helm"), "template", "chart", "--include-crds"]
+    (folder / "new.yaml").write_bytes(subprocess.check_output(command, env={"HOME": str(folder)}))
+    return simulate(old, "--apply", "new.yaml", "--fail-on", "regression", *options)
+
+
+@pytest.mark.parametrize(
+    "case", ["kind", "version", "unused version", "pre-upgrade", "post-upgrade", "crds"]
+)
+def test_a_crd_arrives_with_its_resource(case, control_plane, namespace, tmp_path):
+    client, v1, resource = prepared(control_plane, namespace), crd(namespace, {}), widget(namespace)
+    (first,) = v1["spec"]["versions"]
+    v2 = edited(v1, "spec", versions=[first, first | {"name": "v2", "storage": False}])
+    # The server needs a moment to serve a new CRD, which an earlier hook provides.
+    pause = hook(task("true"), case, weight="-1")
+    old, new = {
+        "kind": ([BEFORE], [v1, resource]),
+        "version": ([v1], [v2, resource | {"apiVersion": f"{namespace}.example.com/v2"}]),
+        "unused version": ([v1], [v2, resource]),
+        "crds": ([BEFORE], [resource]),
+    }.get(case, ([BEFORE], [v1, pause, hook(resource, case)]))
+    assert helm(client, namespace, "install", old, tmp_path) == 0
+    if case == "crds":
+        save("chart/crds/widget.yaml", [v1])
+    failed = helm(client, namespace, "upgrade", new, tmp_path)
+    report = check_chart(old, tmp_path, "--apply-with", "helm")
+    assert ("no matches for kind" in report.out) == failed
+    assert report.code == (failed and case != "crds")  # its users apply such a CRD themselves
+
+
+def test_the_chart_starts_to_define_its_namespace(control_plane, namespace, tmp_path):
+    client, old = (
+        prepared(control_plane, namespace),
+        edited(BEFORE, "metadata", namespace=namespace),
+    )
+    new = [old, manifest("v1", "Namespace", namespace)]
+    assert helm(client, namespace, "install", [old], tmp_path) == 0
+    rendered = upgrade([old], new, "--apply-with", "helm", "--fail-on", "regression")
+    assert rendered.code == 0 and f"warning: Helm rejects Namespace/{namespace}" in rendered.out
+    paths = [f"/api/v1/namespaces/{namespace}{rest}" for rest in ("", "/configmaps/main")]
+    for code in (1, 0):
+        export = [client.request("GET", path).json() for path in paths]
+        assert helm(client, namespace, "upgrade", new, tmp_path) == code
+        assert check_chart(export, tmp_path, "--apply-with", "helm").code == code
+        assert helm(client, namespace, "upgrade", new, tmp_path, "--take-ownership") == 0
+
+
+UNNAMED = config_map() | {"metadata": {"generateName": "a-"}}
+
+
+@pytest.mark.parametrize(
+    ("new", "tool", "code"),
+    [
+        (UNNAMED, "helm", 1),
+        (hook(UNNAMED, "pre-install"), "helm", 0),
+        (hook(UNNAMED, "pre-upgrade"), "helm3", 1),
+        (hook(UNNAMED, "post-upgrade", "hook-failed"), "helm", 1),
+        (hook(UNNAMED, "post-upgrade", "hook-failed"), "helm3", 0),
+    ],
+)
+def test_an_object_has_no_name(new, tool, code, control_plane, namespace, tmp_path):
+    client, flag = (
+        prepared(control_plane, namespace),
+        f"--server-side={str(tool == 'helm').lower()}",
+    )
+    assert helm(client, namespace, "install", [BEFORE], tmp_path, flag) == 0
+    assert helm(client, namespace, "upgrade", [AFTER, new], tmp_path) == code
+    assert check_chart([BEFORE], tmp_path, "--apply-with", tool).code == code

@@ -139,6 +139,7 @@ def _change(cluster: Cluster, applied: AppliedRelease, every_line: bool) -> Chan
             "of the run assumes --force-conflicts"
             for key in upgrade.forced
         ]
+        more += (obstacle.text for obstacle in release.helm.obstacles if not obstacle.certain)
         if error := abridged(install.error):
             more.append(f"the old manifests were installed although their {error}")
         remaining = {key_of(service) for service in cluster.objects(Service, namespace="")}

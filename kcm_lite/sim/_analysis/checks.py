@@ -15,6 +15,7 @@ from kcm_lite.sim._analysis.crontrials import blocked_cron_jobs
 from kcm_lite.sim._analysis.damage import NEXT_POD, damage_of
 from kcm_lite.sim._analysis.failures import failures_of
 from kcm_lite.sim._analysis.findings import OLD_TOO, Finding, Ref, subject_of
+from kcm_lite.sim._analysis.podtrials import with_blocking_pods
 from kcm_lite.sim._analysis.recreate import is_planned_gap
 from kcm_lite.sim._analysis.reruns import calm_steps, rerun, restart_steps
 from kcm_lite.sim._analysis.versions import Upgrade
@@ -143,7 +144,8 @@ def _with_hidden(run: Run, findings: list[Finding]) -> list[Finding]:
 def _compared(run: Run, found: Sequence[WorkloadOutcome]) -> list[Finding]:
     """Return the findings of an upgrade, with an excuse for each that is no regression."""
     upgrade = Upgrade(run)
-    findings, known = _observed(run, upgrade, found), set[tuple[str, object]]()
+    findings = with_blocking_pods(run, upgrade, _observed(run, upgrade, found))
+    known = set[tuple[str, object]]()
     if any(f.keys for f in findings):
         with rerun(run, restart_steps(run)) as old:
             suspects = {f.ref for f in findings if f.name == "stuck"}

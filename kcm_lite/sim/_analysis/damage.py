@@ -6,6 +6,7 @@ import json
 from collections.abc import Sequence
 from typing import Any
 
+from kcm_lite.api._objects.budgets import desired_healthy
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob
@@ -136,16 +137,20 @@ def _blocking_budgets(upgrade: Upgrade) -> Found:
         group = tuple(map(ref_to, budgets_of(cluster.server.registry, pod)))
         guarded.setdefault(group, []).append(upgrade.new.workload_of(pod))
 
-    def finding(ref: Ref, text: str, workloads: list[Ref]) -> Finding:
+    def finding(ref: Ref, text: str, workloads: list[Ref], *, now: bool = True) -> Finding:
         # What counts is whether the workloads were evictable. New ones leave only the budget.
         keys = tuple(own for own in workloads if own in upgrade.old.objects)
-        return Finding("eviction", ref, text, keys or (ref,))
+        # A budget that blocked only at an autoscaler's minimum does not excuse one that blocks now.
+        at_minimum = tuple((key, "minimum") for key in keys)
+        return Finding("eviction", ref, text, at_minimum + keys * now or (ref,))
 
     for budget in cluster.objects(PodDisruptionBudget, namespace=""):
         ref = ref_to(budget)
         workloads = [own for group, found in guarded.items() if ref in group for own in found]
         if workloads and (why := _why_no_eviction(budget)):
             yield finding(ref, f"{subject_of(ref)} allows no eviction of its {why}", workloads)
+        elif why := _why_none_at_minimum(upgrade, budget, workloads):
+            yield finding(ref, f"{subject_of(ref)} allows no eviction {why}", workloads, now=False)
     for group in (group for group in guarded if len(group) > 1):
         text = f"the PodDisruptionBudgets {first_names([ref[2] for ref in group])} select the same"
         text += " pods, which therefore cannot be evicted; keep only one of them"
@@ -164,6 +169,27 @@ def _why_no_eviction(budget: PodDisruptionBudget) -> str:
         remedy = "lower minAvailable, raise maxUnavailable or add replicas"
         return f"{counted(status.expected_pods)}, {hangs}; {remedy}"
     return f"pods, {hangs}; set maxUnavailable, or a number as minAvailable"
+
+
+def _why_none_at_minimum(
+    upgrade: Upgrade, budget: PodDisruptionBudget, workloads: list[Ref]
+) -> str:
+    """Describe the autoscalers that can remove all the pods that a budget has to spare."""
+    spare, names = {}, []
+    for hpa in upgrade.cluster.objects(
+        HorizontalPodAutoscaler, namespace=budget.metadata.namespace
+    ):
+        target, least = hpa.spec.scale_target_ref, hpa.spec.min_replicas or 1
+        if (ref := (target.kind, hpa.metadata.namespace, target.name)) in workloads:
+            spare[ref] = (value_at(upgrade.new.objects[ref], "spec.replicas") or least) - least
+            names.append(subject_of(ref_to(hpa)))
+    pods = budget.status.expected_pods - sum(spare.values())
+    if not names or pods < 1 or pods > desired_healthy(budget, pods):
+        return ""
+    return (
+        f"of the {counted(pods)} left at the minReplicas of {first_names(names)}, so a node drain "
+        "hangs under low load; raise minReplicas or lower minAvailable"
+    )
 
 
 # ---- autoscalers

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from kcm_lite.api._objects.conditions import is_ready
-from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api._objects.paths import jsonpath, value_at
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Container, Pod
 from kcm_lite.api.services import Service, ServicePort
@@ -200,10 +200,15 @@ def _files(version: Version, namespace: str, volume: Mapping[str, Any]) -> list[
     for source in value_at(volume, "projected.sources") or [volume]:
         kind = next((kind for kind, field in FIELDS.items() if source.get(field)), None)
         if kind is None:
-            return None
+            if source is volume or not (paths := jsonpath(source, "..path")):
+                return None
+            files += map(posixpath.normpath, paths)  # a projected token, or the downward API
+            continue
         ref = source[FIELDS[kind]]
         keys = _keys(version, (kind, namespace, ref.get("name") or ref.get("secretName", "")))
         if items := ref.get("items"):
+            if ref.get("optional") and keys is not None:  # otherwise, the pod does not start
+                items = [item for item in items if item.get("key") in keys]
             files += (posixpath.normpath(item.get("path", "")) for item in items)
         elif keys is None:
             return None

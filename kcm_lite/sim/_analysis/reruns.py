@@ -46,7 +46,9 @@ def restart_steps(run: Run) -> Iterator[Step]:
         if step.where == "--apply":
             # This release has the old one's hooks, and marks the time of the change.
             release = step.args["release"]
-            plan = release.helm and release.helm._replace(added=(), removed=(), absent=())
+            plan = release.helm and release.helm._replace(
+                added=(), removed=(), absent=(), obstacles=()
+            )
             services = (item for item in release.items if isinstance(item[0], Service))
             added = tuple(item for item in services if key_of(item[0])[1:] not in before)
             items = (*added, *(plan.install_hooks if plan else ()))

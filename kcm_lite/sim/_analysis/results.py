@@ -84,8 +84,8 @@ def diagnostics(cluster: Cluster, found: Iterable[WorkloadOutcome]) -> list[str]
     lines += attachment_lines(cluster)
     lines += terminating_namespaces(cluster).values()
     lines += unfinished_installation(cluster)
-    lines += service_warnings(cluster)
-    return truncate(lines, False) + multi_attach_warnings(cluster) + max_pods_warning(cluster)
+    warnings = service_warnings(cluster) + multi_attach_warnings(cluster)
+    return truncate(lines, False) + warnings + max_pods_warning(cluster)
 
 
 def findings(run: Run, found: Iterable[WorkloadOutcome]) -> list[str]:

@@ -12,6 +12,7 @@ from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.meta import Object
 from kcm_lite.api.validation.content import is_dns1123_label
+from kcm_lite.sim._loader.helmchecks import unknown_kinds, unowned_namespaces
 from kcm_lite.sim._manifests.exported import owners_of
 from kcm_lite.sim._manifests.files import HELM_HOOK
 from kcm_lite.sim._manifests.reading import (
@@ -147,6 +148,10 @@ def with_helm(release: Release, running: Sequence[Item], *, server_side: bool) -
         added=tuple(key_of(obj) for key, obj in new.items() if key not in members),
         removed=tuple(map(key_of, sorted((members[key] for key in removed), key=install_rank))),
         absent=tuple(o for o in release.objects if not exported or key_of(o)[1] in exported),
+        obstacles=(
+            *unknown_kinds(running, release.items),
+            *unowned_namespaces(running, release.items),
+        ),
     )
     if idle := [
         f"{key_of(obj)[1]}/{key_of(obj)[3]} ({annotations_of(d)[HELM_HOOK]})"

@@ -216,7 +216,7 @@ def _change(course: Course, d: _Rolling, t: float) -> None:
     """Start a new rollout on a template change, or on scaling if the last one has finished."""
     old = course.last.spec
     new_template = is_new_template(d, d.spec.template, old.template)
-    if not new_template and d.metadata.generation == course.last.metadata.generation:
+    if not new_template and replace(d.spec, template=old.template) == old:
         return  # only the unit of a quantity has changed
     if new_template or course.finished is not None:
         if isinstance(d, Deployment) and replace(d.spec, paused=old.paused) == old:

@@ -139,6 +139,10 @@ def _values(document: Document, annotation: str, default: str = "") -> set[str]:
     return {value.strip().lower() for value in text.split(",")}
 
 
+def _delete_policies(document: Document) -> set[str]:
+    return _values(document, "helm.sh/hook-delete-policy", "before-hook-creation")
+
+
 def runs_at(document: Document, *events: str) -> bool:
     """Return whether a hook has one of the events. Helm skips a hook with an unknown event."""
     own = _values(document, HELM_HOOK)
@@ -311,7 +315,11 @@ class _Helm:
     def upgrade(self, release: Release) -> Steps:
         applied = AppliedRelease(release, self.cluster.now, [])
         self._note(f"read {release.source}", applied)
-        if errors := [*self._ownership_errors()]:
+        errors = [
+            self._reject(CommandError(o.text), o.key) for o in self.plan.obstacles if o.certain
+        ]
+        errors += (self._require_name(item) for item in release.items if not is_hook(item[1]))
+        if errors := [*filter(None, errors), *self._ownership_errors()]:
             return "; ".join(errors)
         _expect(self.cluster, self.plan.absent)
         hooks = [item for item in release.items if is_hook(item[1])]
@@ -337,6 +345,15 @@ class _Helm:
             # A simulation creates namespaces on demand, and a CRD may come from the crds directory.
             elif key[1] not in ("Namespace", DEFINITIONS.kind):
                 yield self._reject(CommandError(text), key)
+
+    def _require_name(self, item: Item) -> str:
+        """Reject an object that has only a ``generateName``, because Helm cannot address it."""
+        obj, document = item
+        if (meta := document.raw["metadata"]).get("name"):
+            return ""
+        key = *key_of(obj)[:3], meta["generateName"]
+        text = f"resource name may not be empty: {_name(key)} ({document.where}) has only"
+        return self._reject(CommandError(f"{text} generateName; set metadata.name"), key)
 
     def _reject(self, error: Exception, key: Key) -> str:
         if self.where:
@@ -426,6 +443,11 @@ class _Helm:
         return error
 
     def _run_hook(self, hook: Hook, item: Item) -> Steps:
+        by_name = self.plan.server_side or "before-hook-creation" in _delete_policies(item[1])
+        if by_name and (error := self._require_name(item)):
+            hook.key = *hook.key[:3], item[1].raw["metadata"]["generateName"]
+            hook.state = "rejected"
+            return f"was rejected: {error}"
         if error := (yield from self._clean_up(hook, item[1], "before-hook-creation")):
             hook.state = "rejected"
             return error
@@ -456,8 +478,7 @@ class _Helm:
 
     def _clean_up(self, hook: Hook, document: Document, policy: str) -> Steps:
         """Delete a hook's object if it has the policy, and wait for that. CRDs always remain."""
-        policies = _values(document, "helm.sh/hook-delete-policy", "before-hook-creation")
-        if policy not in policies or hook.key[1] == DEFINITIONS.kind:
+        if policy not in _delete_policies(document) or hook.key[1] == DEFINITIONS.kind:
             return ""
         if error := self._delete(hook.key):
             return f"could not be deleted: {error}"

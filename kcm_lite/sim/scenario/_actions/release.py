@@ -31,6 +31,14 @@ Put = Callable[[Cluster, Loaded, Mapping[str, Any]], Object | None]
 """Writes an object, given its manifest."""
 
 
+class Obstacle(NamedTuple):
+    """Why Helm rejects an object. Unless the input makes that certain, it is only a warning."""
+
+    key: Key
+    text: str
+    certain: bool
+
+
 class HelmPlan(NamedTuple):
     """How the manifests of a Helm upgrade relate to the old release.
 
@@ -42,6 +50,7 @@ class HelmPlan(NamedTuple):
         added: The objects, other than hooks, that the old release does not contain.
         removed: The objects that only the old release contains.
         absent: The new objects and hooks that cannot exist unless the simulation has created them.
+        obstacles: What can stop the upgrade before its first hook.
     """
 
     install_hooks: tuple[Item, ...]
@@ -51,6 +60,7 @@ class HelmPlan(NamedTuple):
     added: tuple[Key, ...]
     removed: tuple[Key, ...]
     absent: tuple[Loaded, ...]
+    obstacles: tuple[Obstacle, ...] = ()
 
 
 @dataclass(frozen=True)

@@ -1,0 +1,41 @@
+"""Shorten the warnings that one mistake in a template repeats for many objects."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+
+from kcm_lite.sim.report._common.wording import MAX_NAMES
+from kcm_lite.sim.scenario._actions.running import ABSENT
+
+SUBJECTS = {
+    ABSENT: "invalid objects in the old version",
+    "occurs twice; the last value counts": "repeated keys",
+    "a key of this Secret has no value": "Secrets with a key that has no value",
+    "but its pods are not replaced": "workloads that keep their pods",
+    "but the pods that use it do not restart": "configuration changes without a restart",
+    "but no running pod uses it": "changes to unused configuration",
+    "has a field conflict that": "field conflicts",
+    "unless its CRD is applied first": "new CRDs",
+    "if it exists without the release's ownership": "new Namespaces",
+    "has no endpoints: no pod": "Services that select no pod",
+    "has no endpoints for port": "unknown port names",
+    "routes to Service": "routes to missing Services",
+    "routes to unknown port": "routes to unknown ports",
+    "is ReadWriteOnce": "shared PVCs",
+}
+"""A phrase that identifies each kind of warning, and what its summary calls it."""
+
+
+def summarized(lines: Iterable[str]) -> Iterator[str]:
+    """Keep the first warnings of each kind and count the rest. Other lines are unchanged."""
+    rows = [(line, next((s for p, s in SUBJECTS.items() if p in line), "")) for line in lines]
+    total, seen = Counter(subject for _, subject in rows), Counter[str]()
+    for line, subject in rows:
+        seen[subject] += 1
+        more = total[subject] - MAX_NAMES
+        if not subject or more < 2 or seen[subject] <= MAX_NAMES:
+            yield line
+        elif seen[subject] == MAX_NAMES + 1:
+            indent = line.removesuffix(line.lstrip())
+            yield f"{indent}... {more} more warnings about {subject}; use --all to show them"

@@ -1,0 +1,63 @@
+"""Find the StatefulSets whose corrected template waits forever for a broken pod of the old one."""
+
+from __future__ import annotations
+
+from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api.apps import ROLLING_UPDATE, StatefulSet
+from kcm_lite.api.core import Pod
+from kcm_lite.reconcile.revisions import REVISION_LABEL
+from kcm_lite.sim._analysis.blockers import FinalState
+from kcm_lite.sim._analysis.findings import Finding, Ref
+from kcm_lite.sim._analysis.reruns import rerun
+from kcm_lite.sim._analysis.versions import Upgrade
+from kcm_lite.sim.scenario._actions.steps import Step
+from kcm_lite.sim.scenario.run import Run
+
+TRIAL_TIME = 900.0  # enough for a long grace period and a slow start
+
+
+def with_blocking_pods(run: Run, upgrade: Upgrade, findings: list[Finding]) -> list[Finding]:
+    """Make a stuck StatefulSet a regression if deleting its old pods gives it ready ones.
+
+    Otherwise, the new template is as broken as the old one, perhaps only in the simulation.
+    """
+    final, end = FinalState(run.cluster), run.scenario.until
+    suspects = {f.ref: _outdated_pods(final, upgrade, f.ref) for f in findings if f.name == "stuck"}
+    steps = [
+        Step(end, "delete", {"kind": "Pod", "namespace": ref[1], "name": name}, "trial")
+        for ref, names in suspects.items()
+        for name in names
+    ]
+    if not steps:
+        return findings
+    steps = [*run.scenario.actions, *steps]
+    with rerun(run, steps, until=end + TRIAL_TIME, settle=False, _limit=None) as trial:
+        after = Upgrade(trial).new.objects
+
+    def revised(f: Finding) -> Finding:
+        names = suspects[f.ref] if f.name == "stuck" else []
+        pods = [after.get(("Pod", f.ref[1], name)) for name in names]
+        if not pods or not all(isinstance(pod, Pod) and is_ready(pod) for pod in pods):
+            return f
+        text = (
+            f"{f.message}; the new template works, but the rollout waits for the old pods to be "
+            f"ready, so after the upgrade run: kubectl delete pod -n {f.ref[1]} {' '.join(names)}"
+        )
+        return f._replace(message=text, keys=())
+
+    return [*map(revised, findings)]
+
+
+def _outdated_pods(final: FinalState, upgrade: Upgrade, ref: Ref) -> list[str]:
+    """Return the unready pods of a StatefulSet that predate the template of the upgrade."""
+    old, new = upgrade.old.objects.get(ref), upgrade.new.objects.get(ref)
+    if not (isinstance(old, StatefulSet) and isinstance(new, StatefulSet)):
+        return []
+    if new.spec.template == old.spec.template or new.spec.update_strategy.type != ROLLING_UPDATE:
+        return []
+    return [
+        pod.metadata.name
+        for pod in final.pods.get(new.metadata.uid, ())
+        if not is_ready(pod)
+        and pod.metadata.labels.get(REVISION_LABEL) != new.status.update_revision
+    ]

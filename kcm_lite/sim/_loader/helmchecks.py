@@ -1,0 +1,83 @@
+"""Find the custom resources and Namespaces that make Helm give up before it changes anything.
+
+Rendered manifests do not always show enough, so such a problem may only be a warning.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+
+from kcm_lite.api._codec.yaml import Document
+from kcm_lite.api._objects.paths import value_at
+from kcm_lite.apiserver.extensions import DEFINITIONS
+from kcm_lite.sim._manifests.reading import key_of
+from kcm_lite.sim.scenario._actions.helm import annotations_of, is_hook, release_of, runs_at
+from kcm_lite.sim.scenario._actions.release import Item, Obstacle, is_export
+
+_SOURCE = re.compile(r"^# Source: [^/\n]+/(charts/[^/\n]+/)*templates/", re.MULTILINE)
+
+
+def unknown_kinds(old: Sequence[Item], new: Sequence[Item]) -> Iterator[Obstacle]:
+    """Yield a custom resource of each kind or version that the upgrade itself introduces."""
+    known = {*_served(old), *(key_of(obj)[:2] for obj, _ in old)}
+    added = {kind: crd for kind, crd in _served(new).items() if kind not in known}
+    # An export such as that of "kubectl get all" says nothing about CRDs.
+    complete = bool(_served(old)) or not any(is_export(d.raw) for _, d in old)
+    for obj, document in new:
+        key = api_version, kind, _, name = key_of(obj)
+        if (crd := added.get((api_version, kind))) is None:
+            continue
+        if is_hook(document) and (is_hook(crd) or not runs_at(document, "pre-upgrade")):
+            continue  # Helm looks up the kind of a hook only when it runs
+        del added[api_version, kind]
+        certain = complete and _is_template(crd) and not is_hook(crd)
+        text = f'no matches for kind "{kind}" in version "{api_version}"'
+        if certain:
+            text += (
+                f": Helm looks up {kind}/{name} before it applies the CRD; release the CRD first"
+            )
+        else:
+            text = (
+                f"Helm rejects {kind}/{name} ({text}) unless its CRD is applied first; only helm "
+                "install does that, and only for the chart's crds directory"
+            )
+        yield Obstacle(key, text, certain)
+
+
+def _served(items: Sequence[Item]) -> dict[tuple[str, str], Document]:
+    """Return the CRDs by the API versions and kinds that they serve."""
+    return {
+        (f"{d.raw['spec']['group']}/{version['name']}", value_at(d.raw, "spec.names.kind")): d
+        for obj, d in items
+        if key_of(obj)[:2] == (DEFINITIONS.api_version, DEFINITIONS.kind)
+        for version in d.raw["spec"]["versions"]
+        if version.get("served")
+    }
+
+
+def _is_template(document: Document) -> bool:
+    """Return whether the comment that ``helm template`` adds names a file in ``templates``."""
+    return bool(document._node and _SOURCE.search(str(document._node.part)))
+
+
+def unowned_namespaces(old: Sequence[Item], new: Sequence[Item]) -> Iterator[Obstacle]:
+    """Yield the Namespaces that the upgrade starts to define, although they may exist."""
+    defined = {key_of(obj): d for obj, d in old}
+    used = {key[2] for key in defined}
+    anywhere = old and not any(value_at(d.raw, "metadata.namespace") for _, d in old)
+    for obj, document in new:
+        if (key := key_of(obj))[:2] != ("v1", "Namespace") or is_hook(document):
+            continue
+        remedy = "remove it from the chart, or upgrade with --take-ownership"
+        if (before := defined.get(key)) is not None:
+            exists = is_export(before.raw) or runs_at(before, "pre-install", "post-install")
+            if exists and not release_of(annotations_of(before)):
+                text = f"invalid ownership metadata: Namespace/{key[3]} exists outside the release"
+                yield Obstacle(key, f"{text}; {remedy}", certain=True)
+        elif anywhere or key[3] in used:
+            text = (
+                f"Helm rejects Namespace/{key[3]} if it exists without the release's ownership "
+                f"metadata, as it does after --create-namespace; in that case, {remedy}"
+            )
+            yield Obstacle(key, text, certain=False)

@@ -1,0 +1,176 @@
+"""Small cases of the pull request check, for ``make test``."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from kcm_lite.cli import main
+from kcm_lite.cli._warnings import SUBJECTS
+from tests.support.manifests import (
+    autoscaler,
+    config_map,
+    crd,
+    daemon_set,
+    deployment,
+    helm_hook,
+    job,
+    manifest,
+    pod_with,
+    service,
+    stateful_set,
+    widget,
+)
+from tests.support.simulate import container, edited, pod_spec, upgrade
+from tests.support.tools import ROOT
+
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
+
+VERDICTS = ROOT / "tests/data/verdicts"
+ROWS = [row.split("\t") for row in (VERDICTS / "commands.tsv").read_text("utf-8").splitlines()]
+HELM = "--apply-with", "helm"
+
+
+def check(old, new, *options):
+    return upgrade(old, new, "--fail-on", "regression", *options)
+
+
+@pytest.mark.parametrize("row", ROWS, ids=lambda row: Path(row[3].split()[1]).stem)
+def test_a_recorded_verdict(row, monkeypatch, capsys):
+    code, required, forbidden, arguments = row
+    monkeypatch.chdir(VERDICTS)
+    assert main(arguments.split()) == int(code)
+    output = "".join(capsys.readouterr())
+    assert re.search(required, output) and not re.search(forbidden, output)
+
+
+@pytest.mark.parametrize(
+    "raw", [deployment(), daemon_set(), stateful_set()], ids=lambda r: r["kind"]
+)
+def test_another_unit_restarts_only_a_stateful_set(raw):
+    old, new = (container(raw, resources={"limits": {"memory": q}}) for q in ("1Gi", 2**30))
+    data, rolls = check([old], [new]).data, raw["kind"] == "StatefulSet"
+    assert data["changes"][0]["applied"][0]["restarts"] == rolls
+    rollout = data["verdicts"][0]
+    assert (rollout["started"] >= 30) == rolls and rollout["seconds"] > 1
+
+
+def claim(mode):
+    spec = {"accessModes": [mode], "resources": {"requests": {"storage": "1Gi"}}}
+    return manifest("v1", "PersistentVolumeClaim", spec=spec)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "fields"),
+    [
+        (stateful_set(1), stateful_set(2, serviceName="b"), "spec.serviceName"),
+        (job(), container(job(), image="app:2"), "spec.template.spec.containers[0].image"),
+        (claim("ReadWriteOnce"), claim("ReadWriteMany"), "spec.accessModes[0]"),
+        (pod_with(), pod_with({"image": "app:2", "args": ["a"]}), "spec.containers[0].args"),
+    ],
+)
+def test_a_rejection_names_only_the_immutable_fields(old, new, fields):
+    assert check([old], [new]).err.endswith(f"; changed: {fields}\n")
+
+
+BROKEN = container(stateful_set(2), image="app:")
+ON_DELETE = stateful_set(2, updateStrategy={"type": "OnDelete"})
+CRASHING = container(stateful_set(2), command=["false"])
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "stuck"),
+    [
+        (BROKEN, stateful_set(2), True),
+        (CRASHING, stateful_set(2), True),
+        (BROKEN, container(BROKEN, args=["a"]), False),
+        (CRASHING, container(CRASHING, image="app:2"), False),
+        (container(ON_DELETE, image="app:"), ON_DELETE, False),
+        (BROKEN, stateful_set(2, updateStrategy={"rollingUpdate": {"partition": 1}}), False),
+    ],
+)
+def test_a_broken_pod_is_named_if_deleting_it_helps(old, new, stuck):
+    report = check([old], [new])
+    assert report.code == ("kubectl delete pod -n default db-0" in report.out) == stuck
+
+
+def scaled(least, min_available):
+    spec = {"selector": {"matchLabels": {"app": "web"}}, "minAvailable": min_available}
+    web = container(deployment(), resources={"requests": {"cpu": "100m"}})
+    del web["spec"]["replicas"]
+    return [
+        web,
+        autoscaler(minReplicas=least),
+        manifest("policy/v1", "PodDisruptionBudget", spec=spec),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "code"),
+    [((3, 2), (2, 2), 1), ((3, "60%"), (2, "60%"), 1), ((4, 2), (3, 2), 0), ((3, 3), (2, 2), 0)],
+)
+def test_a_budget_must_allow_an_eviction_at_min_replicas(old, new, code):
+    report = check(scaled(*old), scaled(*new))
+    assert report.code == ("2 pods left at the minReplicas" in report.err) == code
+
+
+@pytest.mark.parametrize(
+    "volume",
+    [
+        {"secret": {"secretName": "a"}},
+        {"secret": {"secretName": "a", "optional": True, "items": [{"key": "b", "path": "b"}]}},
+        {
+            "projected": {
+                "sources": [{"secret": {"name": "a"}}, {"serviceAccountToken": {"path": "t"}}]
+            }
+        },
+    ],
+)
+def test_a_sub_path_loses_the_key_of_a_secret(volume):
+    web = pod_spec(deployment(1), volumes=[{"name": "v", **volume}])
+    web = container(web, volumeMounts=[{"name": "v", "mountPath": "/b", "subPath": "b"}])
+    both, a, b = (
+        [web, manifest("v1", "Secret", data=dict.fromkeys(k, "YQ=="))] for k in ("ab", "a", "b")
+    )
+    assert "mounts the subPath b" in check(both, a).err
+    assert check(both, b).code == 0
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "warns"),
+    [
+        ([config_map()], [crd("a", {}), widget("a")], True),
+        ([widget("a")], [crd("a", {}), widget("a")], False),
+        ([config_map()], [manifest("v1", "Namespace")], True),
+        ([edited(config_map(), "metadata", namespace="b")], [manifest("v1", "Namespace")], False),
+    ],
+)
+def test_helm_only_warns_if_the_input_cannot_decide(old, new, warns):
+    report = check(old, new, *HELM)
+    assert (report.code, "warning: Helm rejects" in report.out) == (0, warns)
+
+
+def test_a_hook_without_a_name_is_rejected_and_can_be_accepted():
+    new = [config_map(), helm_hook(job() | {"metadata": {"generateName": "seed-"}}, "pre-upgrade")]
+    report = check([config_map()], new, *HELM)
+    assert "Job/seed- (new.yaml: document 2, line 3) has only generateName" in report.err
+    entry = re.search(r"- \{finding.*", report.out)[0]
+    Path(".kcm-lite-accept.yaml").write_text(entry.replace('""', "intended"))
+    assert check([config_map()], new, *HELM).code == 0
+
+
+def test_warnings_are_summarized_by_kind_except_in_json_and_with_all():
+    rest = [deployment(1), *(service(f"s{i}", selector={"a": "b"}) for i in range(45))]
+    old, new = ([*rest, *(config_map(f"c{i}", a=v) for i in range(8))] for v in "12")
+    report = check(old, new, "--markdown", "out.md")
+    for text in (report.out, Path("out.md").read_text("utf-8")):
+        assert text.count("no running pod uses it") == text.count("has no endpoints") == 3
+        assert re.findall(r"(\d+) more warnings", text) == ["5", "42"]
+    assert len(report.data["changes"][0]["warnings"]) == 8
+    assert check(old, new, "--all").out.count("no running pod uses it") == 8
+
+
+def test_each_summarized_warning_still_has_its_phrase():
+    files = (f for folder in ("api", "sim") for f in (ROOT / "kcm_lite" / folder).rglob("*.py"))
+    source = "".join(file.read_text("utf-8") for file in files)
+    assert [phrase for phrase in SUBJECTS if phrase not in source] == []
