@@ -67,6 +67,8 @@ parts:
           - file: book/guides/edit_and_export_the_code
           - file: book/guides/use_the_sandbox
           - file: book/guides/simulate_your_manifests
+          - file: book/guides/simulate_an_upgrade
+          - file: book/guides/check_a_pull_request
           - file: book/guides/write_a_scenario
           - file: book/guides/how_pods_behave
           - file: book/guides/inject_faults

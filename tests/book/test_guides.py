@@ -24,7 +24,8 @@ from tests.support.tools import ROOT, lay_book, text
 pytestmark = pytest.mark.slow
 
 README = ROOT / "README.md"
-STEPS = [*guides.steps(README), *guides.steps("guides/simulate_your_manifests.md")]
+PAGES = "simulate_your_manifests", "simulate_an_upgrade", "check_a_pull_request"
+STEPS = [*guides.steps(README), *(s for page in PAGES for s in guides.steps(f"guides/{page}.md"))]
 UPGRADE = [s for s in STEPS if isinstance(s, guides.File) or "old.yaml" in s.line]
 SIMULATIONS = [s for s in STEPS if s not in UPGRADE]
 SERVE, MANAGER = "kcm-lite serve", "kcm-lite controller-manager"
