@@ -8,7 +8,7 @@
 # make differential
 #                compare kcm-lite with kube-controller-manager and the kubelet, on real clusters
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
-# make export    write kcm_lite/ from the notebooks, and set which cells JupyterLab collapses
+# make export    write kcm_lite/ from the notebooks, remove their outputs, and set which cells collapse
 # make clean     remove what was built; make clean-all removes the environment too
 #
 # PYTHON=python3.14 selects the interpreter when .venv is first created.
@@ -63,10 +63,12 @@ differential: $(VENV)/dev-ready
 	$(BIN)/python -m tests.kubelet
 	$(BIN)/pytest -q tests/kubelet/small_manager.py
 
+STRIP := $(BIN)/nbstripout --keep-id --extra-keys metadata.language_info book/*.ipynb book/*/*.ipynb
+
 lint: $(VENV)/dev-ready
 	$(BIN)/python tools/tangle.py --check
 	$(BIN)/python tools/collapse.py --check
-	$(BIN)/nbstripout --verify --keep-id --extra-keys metadata.language_info book/*.ipynb book/*/*.ipynb
+	$(STRIP) --verify
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff format --check --isolated --line-length 88 book/[1-8]_*.ipynb kcm_lite/mini
@@ -74,6 +76,7 @@ lint: $(VENV)/dev-ready
 	$(BIN)/lint-imports --no-logo
 
 export: $(VENV)/dev-ready
+	$(STRIP)
 	$(BIN)/python tools/tangle.py
 	$(BIN)/python tools/collapse.py
 

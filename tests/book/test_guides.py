@@ -162,11 +162,13 @@ def test_ci_runs_the_quick_start():
         assert re.search(rf"^(\w+=\S+ )*timed {command}$", script, re.MULTILINE), line
 
 
-@pytest.mark.parametrize("name", ["README.md", "CHANGELOG.md"])
+@pytest.mark.parametrize(
+    "name", ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "tests/README.md", "_ext/README.md"]
+)
 def test_links_point_to_existing_files(name):
     markdown = (ROOT / name).read_text(encoding="utf-8")
     paths = re.findall(r'(?:\]\(|src=")(?!https?:)([^)"#]+)', markdown)
-    assert paths and [path for path in paths if not (ROOT / path).exists()] == []
+    assert paths and [path for path in paths if not ((ROOT / name).parent / path).exists()] == []
 
 
 def test_the_readme_reports_the_recorded_results():
