@@ -43,7 +43,9 @@ def summary(run: Run) -> str:
         "changes": [line for c in changes for line in (c.line, *c.facts) if line not in warnings],
         "workloads": ["; ".join((outcome.line.rstrip("."), *outcome.facts)) for outcome in found],
         "other findings": [*summarized(f for f in findings(run, found) if f not in reported)],
-        "assumptions and notes": [line for lines in notes(run, brief=True) for line in lines],
+        "assumptions and notes": [
+            *summarized(n for lines in notes(run, brief=True) for n in lines)
+        ],
     }
     out = [MARKDOWN_START, f"### kcm-lite: {result.headline or 'no checks were selected'}", ""]
     out += [_as_text(f"{title_of(run)} ({describe_settings(run.scenario)})"), ""]

@@ -125,7 +125,9 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
     ending += outcome_lines(found, scenario.until, every_line=every_line, look=look)
     ending += _wrap_all(shorten(findings(run, found)), look)
     assertions = assertion_lines(run.outcomes, lines) if run.outcomes else []
-    remarks = _wrap_all((line for paragraph in notes(run) for line in ("", *paragraph)), look)
+    remarks = _wrap_all(
+        (line for paragraph in notes(run) for line in ("", *shorten(paragraph))), look
+    )
     shown = digest(lines, len(lines) if every_line else MAX_LINES)
     events = ["", *_wrap_all(shown, look, TIMESTAMP_WIDTH)]
     state = ["", look.bold(f"after {stamp(scenario.until)}")]
@@ -183,7 +185,7 @@ def _upgrade_report(
     lines += summary_lines(shown, PLAIN) if many else []
     reported = "\n".join(_result_lines(run, result, True, PLAIN))
     lines += summarized(line for line in findings(run, found) if escape(line) not in reported)
-    lines += ["", *(line for paragraph in notes(run, brief=True) for line in paragraph)]
+    lines += ["", *summarized(line for paragraph in notes(run, brief=True) for line in paragraph)]
     lines.append(f"{describe_settings(run.scenario)}; --all adds the timeline and the final state")
     return [*_result_lines(run, result, False, style), *_wrap_all(lines, style)]
 

@@ -22,6 +22,8 @@ SUBJECTS = {
     "has no endpoints for port": "unknown port names",
     "routes to Service": "routes to missing Services",
     "routes to unknown port": "routes to unknown ports",
+    "is ignored, because": "ignored fields",
+    "no load is defined": "autoscalers without a load",
     "is ReadWriteOnce": "shared PVCs",
 }
 """A phrase that identifies each kind of warning, and what its summary calls it."""

@@ -83,7 +83,8 @@ def test_a_rejected_object_does_not_stop_the_others():
 def test_a_changed_job_is_rejected_briefly_and_a_hook_gets_a_hint():
     hook = edited(job(), "metadata", annotations={"helm.sh/hook": "pre-upgrade"})
     report = upgrade([hook], [container(hook, image="app:2")])
-    assert "spec.template: Invalid value: {...}: field is immutable; helm upgrade" in report.out
+    changed = "changed: spec.template.spec.containers[0].image"
+    assert f"Invalid value: {{...}}: field is immutable; {changed}; helm upgrade" in report.out
 
 
 @pytest.mark.parametrize("extra", [[], [service()]])

@@ -55,8 +55,8 @@ def test_another_unit_restarts_only_a_stateful_set(raw):
     assert (rollout["started"] >= 30) == rolls and rollout["seconds"] > 1
 
 
-def claim(mode):
-    spec = {"accessModes": [mode], "resources": {"requests": {"storage": "1Gi"}}}
+def claim(mode, size="1Gi"):
+    spec = {"accessModes": [mode], "resources": {"requests": {"storage": size}}}
     return manifest("v1", "PersistentVolumeClaim", spec=spec)
 
 
@@ -71,6 +71,14 @@ def claim(mode):
 )
 def test_a_rejection_names_only_the_immutable_fields(old, new, fields):
     assert check([old], [new]).err.endswith(f"; changed: {fields}\n")
+
+
+def test_another_unit_in_a_claim_template_starts_no_rollout():
+    old, new = (
+        stateful_set(1, volumeClaimTemplates=[claim("ReadWriteOnce", q)]) for q in ("1Gi", 2**30)
+    )
+    report = check([old], [new])
+    assert report.code == 0 and "rollout" not in report.out
 
 
 BROKEN = container(stateful_set(2), image="app:")
@@ -92,6 +100,12 @@ CRASHING = container(stateful_set(2), command=["false"])
 def test_a_broken_pod_is_named_if_deleting_it_helps(old, new, stuck):
     report = check([old], [new])
     assert report.code == ("kubectl delete pod -n default db-0" in report.out) == stuck
+
+
+def test_a_slow_pod_is_not_called_broken():
+    probe = {"tcpSocket": {"port": 80}, "initialDelaySeconds": 200}
+    slow = container(stateful_set(2), readinessProbe=probe)
+    assert check([slow], [container(slow, image="app:2")], "--until", "60").code == 0
 
 
 def scaled(least, min_available):
@@ -171,6 +185,10 @@ def test_warnings_are_summarized_by_kind_except_in_json_and_with_all():
 
 
 def test_each_summarized_warning_still_has_its_phrase():
-    files = (f for folder in ("api", "sim") for f in (ROOT / "kcm_lite" / folder).rglob("*.py"))
+    files = (
+        f
+        for folder in ("api", "apiserver", "sim")
+        for f in (ROOT / "kcm_lite" / folder).rglob("*.py")
+    )
     source = "".join(file.read_text("utf-8") for file in files)
     assert [phrase for phrase in SUBJECTS if phrase not in source] == []

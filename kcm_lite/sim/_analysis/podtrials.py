@@ -30,22 +30,31 @@ def with_blocking_pods(run: Run, upgrade: Upgrade, findings: list[Finding]) -> l
     ]
     if not steps:
         return findings
-    steps = [*run.scenario.actions, *steps]
-    with rerun(run, steps, until=end + TRIAL_TIME, settle=False, _limit=None) as trial:
-        after = Upgrade(trial).new.objects
+    # A pod that is merely slow becomes ready without being deleted.
+    repaired = _healthy_pods(run, steps) - _healthy_pods(run, [])
 
     def revised(f: Finding) -> Finding:
         names = suspects[f.ref] if f.name == "stuck" else []
-        pods = [after.get(("Pod", f.ref[1], name)) for name in names]
-        if not pods or not all(isinstance(pod, Pod) and is_ready(pod) for pod in pods):
+        if not names or any((f.ref[1], name) not in repaired for name in names):
             return f
         text = (
-            f"{f.message}; the new template works, but the rollout waits for the old pods to be "
+            f"{f.message}; new pods would start, but the rollout waits for the old pods to be "
             f"ready, so after the upgrade run: kubectl delete pod -n {f.ref[1]} {' '.join(names)}"
         )
         return f._replace(message=text, keys=())
 
     return [*map(revised, findings)]
+
+
+def _healthy_pods(run: Run, steps: list[Step]) -> set[tuple[str, str]]:
+    """Extend a run, and return the namespace and name of each ready pod that never restarted."""
+    end = run.scenario.until + TRIAL_TIME
+    with rerun(run, [*run.scenario.actions, *steps], until=end, settle=False, _limit=None) as trial:
+        return {
+            (pod.metadata.namespace, pod.metadata.name)
+            for pod in trial.cluster.objects(Pod, namespace="")
+            if is_ready(pod) and not any(c.restart_count for c in pod.status.container_statuses)
+        }
 
 
 def _outdated_pods(final: FinalState, upgrade: Upgrade, ref: Ref) -> list[str]:

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api._objects.semantic import semantic_equal
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import object_key, replace
@@ -172,7 +173,7 @@ def _read_workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
     course = reader.courses.get(uid)
     if course is None:
         course = reader.courses[uid] = Course(d, w.t, w.t)
-    if edited := d.spec is not course.last.spec and d.spec != course.last.spec:
+    if edited := d.spec is not course.last.spec and _is_edited(d, course.last):
         keep = w.agent == _AUTOSCALER and course.changed >= reader.upgrade
         if not keep:
             _change(course, d, w.t)
@@ -191,6 +192,13 @@ def _read_workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
         steps[:] = [(course.created, *limits)]  # only its first status says how many it needs
     elif not steps or steps[-1][1:] != limits:
         steps.append((w.t, *limits))
+
+
+def _is_edited(new: _Rolling, old: _Rolling) -> bool:
+    """Return whether a workload's controller has a changed spec to act on."""
+    if is_new_template(new, new.spec.template, old.spec.template):
+        return True
+    return not semantic_equal(new.spec, old.spec, f"apps.v1.{new.KIND}Spec")
 
 
 def _is_complete(obj: _Rolling) -> bool:
@@ -216,8 +224,6 @@ def _change(course: Course, d: _Rolling, t: float) -> None:
     """Start a new rollout on a template change, or on scaling if the last one has finished."""
     old = course.last.spec
     new_template = is_new_template(d, d.spec.template, old.template)
-    if not new_template and replace(d.spec, template=old.template) == old:
-        return  # only the unit of a quantity has changed
     if new_template or course.finished is not None:
         if isinstance(d, Deployment) and replace(d.spec, paused=old.paused) == old:
             return  # only paused, or resumed

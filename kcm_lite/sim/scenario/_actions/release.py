@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import BUILT_IN_GROUPS
-from kcm_lite.api._rules.immutability import ImmutableChange
+from kcm_lite.api._rules.immutability import changes_in
 from kcm_lite.api.batch import Job
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Object
@@ -246,8 +246,7 @@ def refusal_of(
 
 def _explained(error: Exception) -> str:
     """Return kubectl's error, followed by the immutable fields that have changed."""
-    causes = error.causes if isinstance(error, StatusError) else ()
-    paths = [path for c in causes if isinstance(c, ImmutableChange) for path in c.changed]
+    paths = changes_in(error.causes) if isinstance(error, StatusError) else []
     return complaint(error) + (f"; changed: {', '.join(paths)}" if paths else "")
 
 
