@@ -259,7 +259,7 @@ FULL = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "q"}}
             "`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing "
             "tolerations),"
             "`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously "
-            "negative)",
+            "negative); changed: spec.hostPID",
         ),
         (
             {"do": "deletePod", "pick": "nth", "n": 7},
