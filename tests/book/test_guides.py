@@ -24,7 +24,8 @@ from tests.support.tools import ROOT, lay_book, text
 pytestmark = pytest.mark.slow
 
 README = ROOT / "README.md"
-STEPS = [*guides.steps(README), *guides.steps("guides/simulate_your_manifests.md")]
+PAGES = "simulate_your_manifests", "simulate_an_upgrade", "check_a_pull_request"
+STEPS = [*guides.steps(README), *(s for page in PAGES for s in guides.steps(f"guides/{page}.md"))]
 UPGRADE = [s for s in STEPS if isinstance(s, guides.File) or "old.yaml" in s.line]
 SIMULATIONS = [s for s in STEPS if s not in UPGRADE]
 SERVE, MANAGER = "kcm-lite serve", "kcm-lite controller-manager"
@@ -161,11 +162,13 @@ def test_ci_runs_the_quick_start():
         assert re.search(rf"^(\w+=\S+ )*timed {command}$", script, re.MULTILINE), line
 
 
-@pytest.mark.parametrize("name", ["README.md", "CHANGELOG.md"])
+@pytest.mark.parametrize(
+    "name", ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "tests/README.md", "_ext/README.md"]
+)
 def test_links_point_to_existing_files(name):
     markdown = (ROOT / name).read_text(encoding="utf-8")
-    paths = re.findall(r'(?:\]\(|src=")(?!https?:)([^)"#]+)', markdown)
-    assert paths and [path for path in paths if not (ROOT / path).exists()] == []
+    paths = re.findall(r'(?:\]\(|src=")(?!https?:)([^)"#]+)', re.sub("`.*?`", "", markdown))
+    assert paths and [path for path in paths if not ((ROOT / name).parent / path).exists()] == []
 
 
 def test_the_readme_reports_the_recorded_results():

@@ -9,17 +9,13 @@ from typing import Any, NamedTuple
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import BUILT_IN_GROUPS
+from kcm_lite.api._rules.immutability import changes_in
 from kcm_lite.api.batch import Job
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
-from kcm_lite.sim._manifests.files import (
-    Skipped,
-    is_scenario,
-    skip_notes,
-    without_test_hooks,
-)
+from kcm_lite.sim._manifests.files import Skipped, is_scenario, skip_notes, without_test_hooks
 from kcm_lite.sim._manifests.reading import Key, Loaded, key_of, read_documents
 from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.input.check import BadInput, Problem
@@ -35,6 +31,14 @@ Put = Callable[[Cluster, Loaded, Mapping[str, Any]], Object | None]
 """Writes an object, given its manifest."""
 
 
+class Obstacle(NamedTuple):
+    """Why Helm rejects an object. Unless the input makes that certain, it is only a warning."""
+
+    key: Key
+    text: str
+    certain: bool
+
+
 class HelmPlan(NamedTuple):
     """How the manifests of a Helm upgrade relate to the old release.
 
@@ -46,6 +50,7 @@ class HelmPlan(NamedTuple):
         added: The objects, other than hooks, that the old release does not contain.
         removed: The objects that only the old release contains.
         absent: The new objects and hooks that cannot exist unless the simulation has created them.
+        obstacles: What can stop the upgrade before its first hook.
     """
 
     install_hooks: tuple[Item, ...]
@@ -55,6 +60,7 @@ class HelmPlan(NamedTuple):
     added: tuple[Key, ...]
     removed: tuple[Key, ...]
     absent: tuple[Loaded, ...]
+    obstacles: tuple[Obstacle, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -224,7 +230,7 @@ def apply_item(cluster: Cluster, item: Item, where: str, put: Put = Cluster.put)
     try:
         after = put(cluster, obj, document.raw)
     except (StatusError, CommandError) as error:
-        text = complaint(error)
+        text = _explained(error)
         if where:
             cluster.trace.write(refusal_of(error, cluster.now, where, "apply", key))
     return Result(key, document, before, after or stored(cluster, key), text)
@@ -235,7 +241,13 @@ def refusal_of(
 ) -> Refusal:
     """Return the trace record for an action that the API server or kubectl rejected."""
     code, reason = (error.code, error.reason) if isinstance(error, StatusError) else (0, "")
-    return Refusal(t, where, action, code, reason, str(error.args[0]), complaint(error), key)
+    return Refusal(t, where, action, code, reason, str(error.args[0]), _explained(error), key)
+
+
+def _explained(error: Exception) -> str:
+    """Return kubectl's error, followed by the immutable fields that have changed."""
+    paths = changes_in(error.causes) if isinstance(error, StatusError) else []
+    return complaint(error) + (f"; changed: {', '.join(paths)}" if paths else "")
 
 
 def stored(cluster: Cluster, key: Key) -> Object | None:
