@@ -11,6 +11,7 @@ MOVED = {
     "first-paths": ("plurals", "namespaced-kinds", "check-name", "connection-protocol"),
     "first-client": ("client",),
     "first-retry-queue": ("retry-queue",),
+    "first-elector": ("elector",),
     "first-ownership": ("key-to-sync", "any-owner"),
     "first-status-differs": ("status-differs",),
 }

@@ -141,9 +141,7 @@ def _compare(subject: str, counts: Sequence[int], desired: int) -> str:
     surplus = counts[-1] - desired
     text = f"{subject} has {counted(counts[-1], 'active pod')}"
     if surplus:
-        return (
-            f"{text} instead of {desired}: {abs(surplus)} too {'many' if surplus > 0 else 'few'}."
-        )
+        return f"{text} instead of {desired}. That is {abs(surplus)} too {'many' if surplus > 0 else 'few'}."
     if (min(counts), max(counts)) == tuple(sorted((counts[0], desired))):
         return f"{text}, as desired."
     return f"{text}, as desired. On the way, it had between {min(counts)} and {max(counts)}."

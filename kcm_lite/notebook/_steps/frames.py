@@ -93,7 +93,9 @@ def _lines_that_ran(source: str, line: int) -> list[int]:
         spans = list(_path_to(ast.parse(source), line))
     except SyntaxError:  # IPython's syntax
         return [line]
-    start = max((i for i, (node, _) in enumerate(spans) if isinstance(node, FUNCTION)), default=0)
+    start = max(
+        (i + 1 for i, (node, _) in enumerate(spans) if isinstance(node, FUNCTION)), default=0
+    )
     numbers = {line}.union(*(lines for _, lines in spans[start:][-CONTEXT - 1 :]))
     return sorted(numbers)
 
