@@ -129,7 +129,8 @@ class Callbacks(Agenda):
 
     def call_later(self, delay: float, callback: Callback, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
         """Schedule a callback in ``delay`` seconds."""
-        return self._push(self._ns + round(delay * SECOND), callback, args, context)
+        # Any delay takes time, or a loop that sleeps for a rounding error would never end.
+        return self._push(self._ns + (round(delay * SECOND) or delay > 0), callback, args, context)
 
     def call_at(self, when: float, callback: Callback, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
         """Schedule a callback for time ``when``, or for now if that time has passed."""

@@ -3,6 +3,7 @@
 import ast
 import re
 from collections import Counter
+from itertools import pairwise
 
 import pytest
 
@@ -39,10 +40,12 @@ def test_every_line_is_in_a_cell(module):
 
 
 @pytest.mark.parametrize("chapter", NOTEBOOKS)
-def test_no_package_cell_is_folded(chapter):
+def test_no_package_cell_is_folded_unless_it_solves_a_blank(chapter):
     """tests/browser checks the built pages."""
     cells = [cell for cell in read(chapter).cells if cell.source.startswith("#| export")]
-    assert cells and [cell.id for cell in cells if cell.metadata] == []
+    own = [cell for cell in EXPORTED if NOTEBOOKS[cell.chapter - 1] == chapter]
+    solutions = [after.id for cell, after in pairwise(own) if cell.target]
+    assert cells and [cell.id for cell in cells if cell.metadata] == solutions
 
 
 @pytest.fixture
@@ -69,6 +72,7 @@ def test_no_attribute_is_used_before_its_definition():
 
     defined = [attributes(cell, [ast.Store]) for cell in EXPORTED]
     unrelated = {"get"}  # dict.get is used before Client.get is defined
+    unrelated |= {"request", "stream"}  # the sandbox supplies the connection
     for index, cell in enumerate(EXPORTED):
         later = set().union(*defined[index + 1 :]) - set().union(*defined[: index + 1])
         assert attributes(cell, [ast.Load]) & later <= unrelated, cell.id
@@ -90,7 +94,7 @@ RESULTS = {
     "startup-empty-cache": r"^6 pods",
     "startup-synced": r"^3 pods",
     "startup-two-managers": r"^6 pods",
-    "startup-election": r"25\.\d s  manager-2  Became the leader(?s:.*)\n3 pods",
+    "startup-election": r"23\.\d s  manager-2  Became the leader(?s:.*)\n3 pods",
     "options-flood": r"200 requests in 0\.4",
     "options-bucket": r"3 answered at 0\.0.*\n.* 0\.5.*\n.* 1\.0",
     "options-naive": r"0 workers for job(?s:.*)still taken: True",
@@ -102,7 +106,7 @@ RESULTS = {
     "replicaset-works": r"AGE\n(api-.*\n){2}(web-.*\n){3}$",
     "replicaset-quota": r"96 in the first sync, 12\d\d in",
     "replicaset-slow-start": r" 3 in the first sync, \d\d in",
-    "replicaset-batches": r"in the batch of 4. After that, a retry costs 1\.",
+    "replicaset-batches": r"in batch 3. After that, a retry costs 1\.",
     "replicaset-steps": r"You delete pod(?s:.*)creates pod d",
     "replicaset-wrong-pod": r"1/1 +Terminating",
     "replicaset-right-pod": r"0/1 +Terminating",
@@ -117,7 +121,10 @@ RESULTS = {
     "job-remembers": r"created=3 succeeded=3",
     "job-crashes": r"update pods: created=2",
     "job-survives": r"^(.*created=1 succeeded=1.*\n){4}$",
-    "job-three-writes-plot": r"but uncounted(?s:.*)no finalizer.*\n.*stops(?s:.*)1 succeeded",
+    "job-three-writes-plot": r"UID recorded(?s:.*)no finalizer.*\n.*stops(?s:.*)has had 1,",
+    "job-lost-count": r"looks counted(?s:.*)although 1 did.* creates pod b(?s:.*)had 2, .*counts 1",
+    "job-limit": r"False\n.*True",
+    "deployment-progress": r"True\n.*True\n.*False",
     "job-stuck": r"^2 pods",
     "job-unstuck": r"^0 pods",
     "job-forever": r"^created=5 .*\n$",
@@ -149,6 +156,14 @@ RESULTS = {
     "expectations-resumed": r"replaced at 12[23] s",
     "expectations-dead": r"^pods that ran: 3",
     "expectations-revived": r"^150 s: .* timed out.*\npods that ran: 1",
+    "startup-paths": r"networkpolicys.*\n.*namespaces/node-1.*\n.*/b/secrets/db\n",
+    "closing-right-paths": r"networkpolicies.*\n/api/v1/nodes/node-1\n.*is not a name",
+    "closing-custom": r"shop/acme\n.*: 0\n.*False",
+    "closing-custom-works": r": acme\n.*: 1\n.*True",
+    "closing-timers": r"^500 syncs",
+    "closing-one-timer": r"^10 syncs",
+    "closing-skew": r" 1\.0 s  manager-2  Became(?s:.*)12\.0 s  manager-1  Lost",
+    "closing-one-leader": r"manager-2  Standing by.*\n$",
     "closing-stories": r"(\d+) of \1 stories",
     "closing-ttl-run": r"Job for 40 s. Your manager kept it for 40 s",
     "operator-first-run": r"2/2.*\n\d{3,} writes",
@@ -188,9 +203,8 @@ def test_the_experiments_match_the_text_and_the_solutions_pass(chapter):
             assert re.search(RESULTS[cell.id], shown(cell)), (cell.id, shown(cell))
     exercises = [printed(cell) for cell in tagged(notebook, "exercise")]
     assert all(text.startswith("Passed") for text in exercises), exercises
-    if chapter != "7_run_your_manager":
-        assert len(exercises) >= (1 if chapter == NOTEBOOKS[-1] else 2)
-        assert len(tagged(notebook, "widget")) == 1
+    assert exercises or chapter == NOTEBOOKS[0]  # which has only its blank
+    assert len(tagged(notebook, "widget")) == 1
 
 
 def test_every_expected_result_has_a_cell():

@@ -120,7 +120,6 @@ def test_released_drafts_survive_when_their_cells_move_or_change(reader, tmp_pat
     for text in moved.code.input_value(), (project / "my_manager/connection.py").read_text():
         assert "8 * 2**20" in text and "pod_settings()" in text
     assert moved.notice.filter(has_text="has changed").count() == 0
-    reader.open(1)
     for text in (
         reader.cell("elector").code.input_value(),
         (project / "my_manager/leaderelection.py").read_text(),
@@ -180,11 +179,12 @@ def test_a_widget_shows_errors_in_place_and_follows_its_own_edits(reader):
 def test_a_replacement_is_marked_and_a_temporary_edit_is_flagged(reader):
     (old,) = (old for old, new in replacements(read_cells()) if new.cell.id == "slow-start")
     reader.open(3)
+    reader.show_book_version()
     cell = reader.cell("slow-start")
 
     def marks():
         numbers = cell.root.locator(".kcm-editor-gutter").inner_text().split("\n")
-        marked = [number.endswith("+") for number in numbers]
+        marked = [number.endswith("+") for number in numbers if number != "\N{MINUS SIGN}"]
         assert cell.root.locator(".kcm-changed").count() == sum(marked)
         return marked
 
@@ -196,7 +196,7 @@ def test_a_replacement_is_marked_and_a_temporary_edit_is_flagged(reader):
     assert not any(marks())
 
     badge = cell.root.locator(".kcm-export")
-    assert badge.inner_text().startswith("pods.py · replaces create_pods from")
+    assert badge.inner_text().startswith("pods.py · the book's version · replaces create_pods from")
     badge.get_by_role("link").click()
     earlier = reader.cell(old.cell.id)
     expect(earlier.root).to_be_in_viewport()
@@ -212,10 +212,12 @@ def test_a_replacement_is_marked_and_a_temporary_edit_is_flagged(reader):
 def test_the_package_is_visible_and_editable_on_a_phone(reader, chapter):
     reader.page.set_viewport_size({"width": 380, "height": 800})
     reader.open(chapter)
+    if chapter <= 6:
+        reader.show_book_version()
     cells = [cell for cell in read_cells() if cell.chapter == chapter]
     runnable = [cell for cell in cells if {"setup", "needs-kernel"}.isdisjoint(cell.tags)]
     assert reader.page.locator(".kcm-editor").count() == len(runnable)
-    visible = reader.page.locator(".kcm-exported textarea:visible")
+    visible = reader.page.locator(":is(.kcm-exported, .kcm-blank) textarea:visible")
     assert visible.count() == sum(bool(cell.module) for cell in cells)
     assert reader.page.locator(".kcm-notice:visible").count() == 0
     assert reader.page.evaluate("document.documentElement.scrollWidth") <= 380

@@ -316,6 +316,35 @@ def test_the_steps_of_a_chapter_follow_the_keyboard(page, run_all):
     expect(film.locator(".kcm-current")).to_be_visible()
 
 
+RUN_CELL = """
+async ([id, old, replacement]) => {
+  const notebook = jupyterapp.shell.currentWidget.content;
+  notebook.activeCellIndex = notebook.widgets.findIndex(({ model }) => model.id === id);
+  notebook.deselectAll();
+  const { sharedModel } = notebook.activeCell.model;
+  if (old) sharedModel.source = sharedModel.source.replace(old, replacement);
+  await jupyterapp.commands.execute("notebook:run-cell");
+  return sharedModel.outputs.map(({ text }) => text).join("");
+}
+"""
+
+
+def test_an_answer_is_used_until_one_click_selects_the_books_version(page, run_all):
+    run_all("2_options_to_config.ipynb")
+    assert page.get_by_text("a debt, so later requests").filter(visible=True).count() == 0
+    edit = ["your-token-bucket", "raise NotImplementedError", "pass"]
+    assert "Not yet: a request is sent too early" in page.evaluate(RUN_CELL, edit)
+    assert "6 answered at 0.06" in page.evaluate(RUN_CELL, ["options-bucket"])
+    page.get_by_role("button", name="Use the book's version").click()
+    page.locator(".widget-html", has_text="a debt, so later requests").wait_for()
+    assert "6 answered at 1.51" in page.evaluate(RUN_CELL, ["options-bucket"])
+    page.get_by_role("button", name="Use my version").click()
+    page.get_by_role("button", name="Use the book's version").wait_for()
+    assert "6 answered at 0.06" in page.evaluate(RUN_CELL, ["options-bucket"])
+    page.evaluate(RUN_CELL, [edit[0], "    pass", f"    {edit[1]}"])  # JupyterLab may have saved it
+    page.evaluate("jupyterapp.shell.currentWidget.context.save()")
+
+
 @pytest.mark.parametrize("name", NOTEBOOKS)
 def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
     page: Page, run_all: Callable[[str], None], site: Path, name: str
@@ -328,6 +357,8 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
         first, second = shown(cell.outputs), shown(outputs)
         if cell.source.startswith("#| export mini.") and outputs:  # the site highlights these
             assert re.fullmatch(r"((Replaced .*:|[+-] .*)\n?)+", second[0]["stdout"]), cell.id
+        elif cell.source.startswith("#| answer"):  # the site has its own buttons
+            assert "your package has the book's version" in second[0]["stdout"]
         elif "download" in cell.metadata.get("tags", ()):  # the book's build skips this cell
             name = "my-operator.zip" if "download_project" in cell.source else "my_manager-"
             with page.expect_download() as download:

@@ -68,6 +68,8 @@ def test_pods_are_on_the_first_screen_of_a_phone(watched: Watched) -> None:
     # The film plays by itself, so a long wait could accept a much later moment.
     expect(pod).to_have_text("v1", timeout=5_000)
     expect(pod).to_be_in_viewport(ratio=0.99, timeout=5_000)
+    for part in (".kcm-say", ".kcm-play"):
+        expect(watched.page.locator(part)).to_be_in_viewport(ratio=0.99)
     watched.check()
 
 

@@ -45,7 +45,7 @@ def test_chapter_1_adds_the_parts_one_by_one(reader):
     reader.open(1)
     films = reader.page.locator(".kcm-film").all()
     parts = [film.locator(".kcm-inner:visible > .kcm-name").all_inner_texts() for film in films]
-    assert parts == [[], ["cache"], ["cache", "queue", "workers"]]
+    assert parts == [[], ["informer", "tasks"], ["informer", "queue", "workers"]]
 
 
 def test_an_edit_to_manage_replicas_and_its_effect_are_in_the_steps(reader):
@@ -90,3 +90,24 @@ def test_a_chapter_ends_with_its_finished_files(reader):
     assert listing.locator("pre").is_hidden()
     source = assemble(cell for cell in read_cells() if cell.chapter <= 4)["tracking"].source()
     assert listing.locator("pre").text_content() == source
+
+
+def test_a_diff_shows_indented_and_removed_lines(reader):
+    reader.open(5)
+    cell = reader.cell("deployment-pauses")
+    expect(cell.root.locator(".kcm-changed", has_text="await roll_out")).to_be_visible()
+    expect(cell.root.locator('.kcm-removed[data-text^="    await roll_out"]')).to_be_visible()
+    reader.edit("deployment-pauses", "    old = [rs for rs in sets if rs not in new]\n", "")
+    cell.root.get_by_text("Removed lines: 8").click()
+    expect(cell.root.locator(".kcm-removed-list")).to_contain_text("old = [rs for")
+
+
+def test_a_rename_gets_a_warning_and_a_long_run_says_how_to_stop(reader):
+    reader.open(3)
+    cell = reader.edit("slow-start", "def create_pods", "def make_pods")
+    assert "its callers now use the earlier version" in cell.run()
+    cell.code.fill("while True: pass")
+    cell.button("Run").click()
+    expect(cell.root.get_by_role("status")).to_contain_text("press Stop")
+    cell.button("Stop").click()
+    expect(cell.root.get_by_role("status")).to_have_text("Stopped.")

@@ -42,7 +42,6 @@ OMITTED = (
     "deployment.kubernetes.io/desired-replicas",
     "deployment.kubernetes.io/max-replicas",
     "deployment.kubernetes.io/revision-history",
-    "lease transitions",
     "message",
     "terminating",
     "terminatingReplicas",

@@ -16,7 +16,7 @@ from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import workload
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._exercises import evaluate
-from kcm_lite.notebook._exercises.mini import EXERCISES, values
+from kcm_lite.notebook._exercises.mini import values
 from kcm_lite.sim import Sandbox, _sandbox
 
 MODULES = "objects client controller leaderelection ownership pods job deployment options manager"
@@ -246,7 +246,7 @@ VARIANTS = {
         ("{unknown}", "{entries}; choose from {known}", "which is valid"),
         ('removeprefix("-")', 'replace("-", "")', "leading '-'"),
         ('removeprefix("-") not in known', 'removeprefix("-") not in str(known)', "ValueError"),
-        (FIRST, 'f"-{n}" not in entries and (n in entries or "*" in entries)', "been corrected"),
+        (FIRST, 'f"-{n}" not in entries and (n in entries or "*" in entries)', "enables job"),
         (FIRST, 'n in entries or ("*" in entries and f"-{n}" not in entries)', "earlier '-name'"),
         ("reversed(entries)", "entries", "A later entry"),
         (FIRST, 'n in entries or "*" in entries', "disables"),
@@ -514,7 +514,7 @@ def grade(copied_package, monkeypatch):
     return grade
 
 
-@pytest.mark.parametrize("name", EXERCISES)
+@pytest.mark.parametrize("name", SOLUTIONS)
 def test_the_solution_passes(grade, name):
     feedback = grade(name, SOLUTIONS[name])
     assert feedback.passed, feedback.message + feedback.traceback
@@ -523,7 +523,7 @@ def test_the_solution_passes(grade, name):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "old", "new", "diagnosis"),
-    [(name, *variant) for name in EXERCISES for variant in VARIANTS[name]],
+    [(name, *variant) for name in SOLUTIONS for variant in VARIANTS[name]],
 )
 def test_a_variant_passes_or_gets_its_diagnosis(grade, name, old, new, diagnosis):
     assert old in SOLUTIONS[name]
@@ -538,7 +538,7 @@ def with_body(name, body):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", EXERCISES)
+@pytest.mark.parametrize("name", SOLUTIONS)
 def test_starters_errors_and_constants_fail(grade, name):
     assert grade(name, with_body(name, "raise NotImplementedError")).message.startswith("replace")
     feedback = grade(name, with_body(name, "int('many')"))
@@ -628,3 +628,20 @@ def test_the_rejected_requests_are_those_of_the_real_controller(missing, room):
         end = min((time for time, _, text in sandbox.log if "failed" in text), default=sandbox.now)
         rejected = sum(r.code == 403 and r.time <= end for r in sandbox.requests)
     assert rejected == values.rejected_requests(missing, room)
+
+
+def test_only_one_hyphen_disables_a_controller(grade):
+    source = SOLUTIONS["select_controllers"].replace("removeprefix", "lstrip")
+    assert "only one leading" in grade("select_controllers", source).message
+
+
+def test_a_fraction_is_a_number(grade):
+    source = SOLUTIONS["throttle_time"].replace("return max", "return Fraction(max").rstrip()
+    assert grade("throttle_time", f"from fractions import Fraction\n{source})").passed
+
+
+@pytest.mark.slow
+def test_a_hard_coded_namespace_is_named(grade):
+    pod = 'changed(new_pod(rs), "metadata", namespace="default")'
+    message = grade("named_pods", SOLUTIONS["named_pods"].replace("new_pod(rs)", pod)).message
+    assert "Use the ReplicaSet's namespace" in message and "tightened" not in message

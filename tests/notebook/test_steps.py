@@ -91,24 +91,50 @@ def test_each_step_shows_the_line_that_explains_it(steps, edited):
     texts = [text for _, text, _ in steps.chips("creates pod a")]
     assert "replicaset.py: worker > sync_replica_set > manage_replicas" in texts
     assert {"# here, missing = 2", "default/web", "a · not here yet"} <= set(texts)
-    assert steps.absent == set()
+    assert steps.absent == {"tasks"}
 
 
 def test_the_same_story_differs_before_and_after_expectations(steps, edited):
     create_web(edited(5), lag=0.2)
-    assert steps.absent == {"expectations"}
+    assert steps.absent == {"expectations", "tasks"}
     assert [t for _, t, _ in steps.chips("creates pod c")].count("a · not here yet") == 1
     create_web(edited(6), lag=0.2)
-    assert "A worker skips default/web, because it still expects 2 creations." in steps.sentences
+    assert steps.chips("A worker skips default/web, because it still expects 2 creations.")
     assert not any("pod c" in sentence for sentence in steps.sentences)
     (line,) = [text for _, text, tone in steps.chips("skips") if "kcm-current" in tone]
     assert "satisfied(key)" in line
 
 
+@pytest.mark.parametrize("factor", [1, 2])
+def test_the_cause_and_the_outcome_have_the_numbers_of_the_run(steps, edited, factor):
+    create_web(edited(5, ("new_pod(rs), missing)", f"new_pod(rs), {factor} * missing)")), lag=0.2)
+    counts = f"0 active pods, against {2 * factor} on the API server"
+    waiting = [text for place, text, _ in steps.chips(f"it has {counts}") if place == "watch"]
+    assert waiting == [f"pod {name} · added" for name in "abcd"[: 2 * factor]]
+    assert steps.chips(f"stale cache had {counts}. To get to 2, your manager creates")
+    drawn = [t for place, t, _ in steps.chips("Outcome") if "api-" in place and "pending" in t]
+    assert f"has {len(drawn)} active pods instead of 2" in steps.sentences[-1]
+    assert {"Stale cache", "Acts on it", "Outcome"} < {beat.label for beat in steps.run.beats}
+
+
+def test_a_stale_object_shows_its_difference_and_others_are_not_marked(steps, edited):
+    create_web(edited(6), lag=0.2, seconds=1.9)
+    texts = {change[3] for picture in steps.pictures for change in picture.values() if change[3:]}
+    marked = {text for text in texts if "stale" in text}
+    assert marked == {f"{name} · pending (stale; server: running)" for name in "ab"}
+
+
+def test_the_code_has_no_line_that_did_not_run(steps, edited):
+    create_web(edited(5), lag=0.2)
+    code = "\n".join(c[3] for picture in steps.pictures for c in picture.values() if c[1] == "code")
+    assert "queue.done(key)" in code and "if missing > 0" in code
+    assert not [text for text in ("except", "log_failure", "elif", "return\n") if text in code]
+
+
 def test_renamed_classes_are_found_and_a_part_that_is_not_recognized_is_left_out(steps, edited):
 
     create_web(edited(3, ("WorkQueue", "Line"), ("manage_replicas", "balance")))
-    assert steps.absent == {"expectations"}
+    assert steps.absent == {"expectations", "tasks"}
     assert any(text.endswith("> balance") for _, text, _ in steps.chips("creates pod"))
     create_web(edited(3, ("self.dirty", "self.needed")))
     assert steps.absent == {"expectations", "queue", "workers"}
@@ -145,9 +171,13 @@ def test_a_crash_empties_the_manager_and_the_next_process_is_followed(steps):
             sandbox.apply(workload("ReplicaSet", "web", replicas=2))
             sandbox.run_for(1.5)
     places = {place.partition("-")[0] for place, _, tone in steps.chips("stops") if tone != "kind"}
-    assert places == {"api", "code"}
+    assert places == {"api"}
     after = steps.sentences[steps.sentences.index("A new manager process starts.") :]
     assert "Your manager creates pod b." in after
+    assert ("informer", "list: pod a", "list") in steps.chips(
+        "list arrives. The cache receives pod"
+    )
+    assert ("informer", "event: pod b · added", "event") in steps.chips("receives pod b")
 
 
 @pytest.mark.parametrize("password", [PASSWORD, "pw1"])

@@ -11,7 +11,8 @@ import yaml
 from kcm_lite._workbook.cells import CellError, read_cells
 from kcm_lite._workbook.upgrade import released_cells
 from kcm_lite.notebook import download_manager, download_project
-from kcm_lite.notebook._chapters import download, library
+from kcm_lite.notebook._chapters import download, library, wheel
+from tests.book import guides
 from tests.support.controlplane import control_plane
 from tests.support.operator import add_unrelated_config_maps, install, running
 from tests.support.project import unpack
@@ -155,3 +156,45 @@ def test_on_a_real_server_with_100_mb_of_other_config_maps(project, tmp_path):
     log = (folder / "operator.log").read_text()
     assert f"INFO PATCH {child}\n" in log and "DEBUG Syncing Website default/blog\n" in log
     assert "forbidden" not in log and "Traceback" not in log
+
+
+@pytest.mark.slow
+def test_the_readmes_outside_service_leaks_a_record_until_it_is_fixed(project):
+    folder = project()
+    (code,) = [text for _, text in guides.blocks(folder / "README.md") if "FakeDNS" in text]
+    (path := folder / "tests/test_dns.py").write_text(code)
+    with pytest.raises(AssertionError, match=r"dns\.records/\* is extra"):
+        python(folder, "-m", "pytest", path)
+    path.write_text(code.replace("return dns.create", "return dns.find(host) or dns.create"))
+    python(folder, "-m", "pytest", path)
+
+
+@pytest.mark.slow
+def test_the_new_operator_takes_over_from_the_released_one(project, tmp_path):
+    new, old = project(), tmp_path / "old"
+    (old / "my_manager").mkdir(parents=True)
+    for name, content in wheel.package_files(list(released_cells(2).values())).items():
+        (old / name).write_bytes(content)
+    website = "/apis/example.com/v1/namespaces/default/websites/blog"
+    deployment = "/apis/apps/v1/namespaces/default/deployments/blog"
+    record = "/api/v1/namespaces/my-operator/configmaps/default.blog"
+    with control_plane(tmp_path) as api:
+        kubeconfig = install(api, new)
+        command = "my_manager.operator", "--kubeconfig", kubeconfig, "--leader-elect=false"
+        api.request(
+            "POST",
+            website.removesuffix("/blog"),
+            yaml.safe_load((new / "example.yaml").read_text()),
+        )
+        with running(old, kubeconfig, *command):
+            api.wait_for(record, lambda response: "my-operator/fingerprint" in response.text)
+        before = api.request("GET", deployment).json()["spec"]
+        with running(new, kubeconfig, *command):
+            api.wait_for(record, lambda response: "my-operator/fingerprint" not in response.text)
+            assert api.request("GET", deployment).json()["spec"] == before
+            patch = {"spec": {"pages": {"about.html": None}}}
+            api.request("PATCH", website, patch, {"Content-Type": "application/merge-patch+json"})
+            api.wait_for(
+                "/api/v1/namespaces/default/configmaps/blog", lambda r: "about" not in r.text
+            )
+    assert "WARNING" not in (new / "operator.log").read_text()

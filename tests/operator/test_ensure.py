@@ -94,6 +94,41 @@ async def test_no_request_is_sent_while_all_is_well(rig, container, after_restar
     assert await rig.sync(desired) == before and rig.sent == after_restart
 
 
+@pytest.mark.parametrize("name", [{}, {"name": "http"}])
+@with_rig
+async def test_an_edited_port_is_repaired_and_can_be_removed_later(rig, name):
+    def service(port):
+        return rig.child("Service", spec={"ports": [{"port": port, **name}]})
+
+    await rig.sync(service(80))
+    await rig.edit("Service", {"spec": service(81)["spec"] | {"sessionAffinity": "ClientIP"}})
+    for port in (80, 82):
+        spec = (await rig.sync(service(port)))["spec"]
+        assert [each["port"] for each in spec["ports"]] == [port]
+        assert spec["sessionAffinity"] == "ClientIP"
+
+
+@with_rig
+async def test_fields_that_cannot_coexist_with_ours_are_reset_and_no_others(rig):
+    ours = {"env": [{"name": "A", "value": "1"}], "readinessProbe": {"tcpSocket": {"port": 1}}}
+    await rig.sync(rig.child("Deployment", spec=deployment_spec(ours)))
+    env = [{"name": "A", "valueFrom": {"fieldRef": {"fieldPath": "spec.nodeName"}}}, {"name": "B"}]
+    spec = deployment_spec({"env": env, "readinessProbe": {"httpGet": {"port": 1}}}, replicas=10)
+    spec["template"]["spec"]["containers"].append({"name": "sidecar", "image": "x"})
+    await rig.edit("Deployment", {"spec": spec})
+    spec = deployment_spec(ours, strategy={"type": "Recreate"})  # it clashes with a default
+    spec = (await rig.sync(rig.child("Deployment", spec=spec)))["spec"]
+    app, _ = spec["template"]["spec"]["containers"]
+    assert app["env"] == [*ours["env"], {"name": "B"}] and "tcpSocket" in app["readinessProbe"]
+    assert (spec["replicas"], spec["strategy"]) == (10, {"type": "Recreate"})
+    before = await rig.sync(rig.child("Deployment", spec=deployment_spec()))
+    app, _ = before["spec"]["template"]["spec"]["containers"]
+    assert app["env"] == [{"name": "B"}] and "readinessProbe" not in app
+    with pytest.raises(rig.reader.APIError, match=r"is invalid.*image: Required"):
+        await rig.sync(rig.child("Deployment", spec=deployment_spec({"image": ""})))
+    assert await rig.read("Deployment") == before
+
+
 @with_rig
 async def test_string_data_is_repaired_and_removed(rig):
     await rig.sync(desired := rig.child("Secret", stringData={"a": "1", "b": "2"}))

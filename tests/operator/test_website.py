@@ -246,7 +246,7 @@ def test_a_leader_that_cannot_list_exits_with_the_cause(reader, sandbox):
     )
     start_blog(reader, sandbox)
     with pytest.raises(
-        reader.ConfigError, match=r"ConfigMap cache did not sync in 120 s: Internal error"
+        reader.ConfigError, match=r"ConfigMap cache did not sync in 120 s: an error on the server"
     ):
         sandbox.run_until(121)
 

@@ -50,8 +50,13 @@ class Reader:
     def cell(self, cell_id):
         return Cell(self.page, {"id": cell_id})
 
+    def show_book_version(self):
+        self.page.get_by_role("button", name="Show the book's version").click()
+
     def edit(self, cell_id, old, new):
         cell = self.cell(cell_id)
+        if cell.root.is_hidden():
+            self.show_book_version()
         if cell.code.is_hidden():
             cell.root.locator("summary").click()
         assert old in cell.code.input_value()

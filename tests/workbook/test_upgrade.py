@@ -10,6 +10,7 @@ from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, Cell, read_cells
 from kcm_lite._workbook.edits import edited_cells, header, merged_drafts, replacements, with_drafts
 from kcm_lite._workbook.merge import merge
 from kcm_lite._workbook.modules import assemble, parse
+from kcm_lite._workbook.moved import MOVED, cells_in_effect
 from kcm_lite._workbook.upgrade import EARLIER_FORMATS, outdated_chapters, released_cells, upgrade
 from kcm_lite.notebook._chapters import package
 from tests.workbook.support import released_notebooks, released_source
@@ -89,8 +90,9 @@ def test_the_record_has_the_exported_cells_of_the_released_notebooks(released, f
 
 
 def test_every_released_cell_still_exists_because_drafts_are_stored_by_id(released):
-    assert [cell.id for cell in released if cell.id not in CURRENT] == []
-    assert [cell.id for cell in released if cell.module != CURRENT[cell.id].module] == []
+    removed = ["options-exercise-throttle", "replicaset-exercise-waste"]  # see kcm_edits.js
+    assert [cell.id for cell in released if cell.id not in CURRENT] == removed
+    assert [cell.id for cell in released if cell.module != CURRENT.get(cell.id, cell).module] == []
 
 
 def test_no_definition_that_reached_the_download_is_now_replaced_by_a_later_cell(released, formats):
@@ -147,7 +149,7 @@ def test_a_cell_stays_as_it_was_saved_if_the_book_changed_the_edited_line(releas
 def test_a_draft_of_a_changed_cell_gets_the_books_changes(version, cell_id, load):
     """The edit changes a line that the book has kept, and adds a function."""
     base, current = released_source(cell_id, version), CURRENT[cell_id]
-    lines = base.split("\n")
+    lines = base.split("\n")[:-1]
     kept = [line for line in lines if f"\n{line}\n" in current.source and lines.count(line) == 1]
     line = max(reversed(kept), key=lambda line: line.endswith((":", ")")))
     code = base.replace(f"{line}\n", f"{line}  # mine\n") + "\n\n\ndef mine():\n    return 1"
@@ -163,3 +165,25 @@ def test_a_draft_of_a_changed_cell_gets_the_books_changes(version, cell_id, load
 def test_a_draft_of_an_unchanged_cell_is_left_alone():
     base = released_source("work-queue")
     assert merged_drafts(BOOK, {"work-queue": "A = 1"}, {"work-queue": base}) == {}
+
+
+@pytest.mark.parametrize(
+    ("cell_id", "added"),
+    [
+        *((i, "MINE = 1") for moved in MOVED.values() for i in moved if i in released_cells(2)),
+        ("list-and-watch", 'MINE = PLURALS["Cactus"] = len(PLURALS)'),
+    ],
+)
+def test_an_edit_that_depends_on_a_move_still_applies_in_the_chapters(cell_id, added, load):
+    base = released_source(cell_id, 2)
+    drafts = {cell_id: f"{base}\n\n{added}"}
+    drafts |= {i: d.code for i, d in merged_drafts(BOOK, drafts, {cell_id: base}).items()}
+    cells = with_drafts(BOOK, drafts)
+    for position in ("job-works", "closing-stories", "operator-first-run"):
+        assert load(cells_in_effect(BOOK, cells, list(CURRENT).index(position)))["MINE"] == 1
+
+
+def test_an_edit_can_still_use_a_helper_that_the_book_has_dropped(load):
+    code = "from .desired import contains, merged\nMINE = contains({'a': 1, 'b': 2}, {'a': 1})"
+    assert load([*BOOK, Cell(8, "mine", f"#| export mini.website\n{code}")])["MINE"]
+    assert "contains" not in load(BOOK)

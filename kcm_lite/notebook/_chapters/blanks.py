@@ -32,7 +32,8 @@ def report(blank: Cell) -> bool:
         print("Until then, your package has the book's version.")
         return False
     (feedback := check_answer(blank)).show()
-    print(f"Your package {'now has' if feedback.passed else 'still uses'} your {blank.target}.")
+    advice = "" if feedback.passed else " Correct it, or use the book's version."
+    print(f"Your package now runs this code.{advice}")
     return feedback.passed
 
 
@@ -68,7 +69,7 @@ def show_in_jupyter(blank: Cell, book_version: Cell) -> None:
         report(blank)
     show(_is_set_aside(blank))
     button.on_click(switch)
-    display(ipywidgets.VBox([button, text]))
+    display(button, text)
 
 
 def _path(blank: Cell) -> Path:

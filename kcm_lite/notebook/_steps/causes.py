@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from kcm_lite.mini.objects import controller_of
+from kcm_lite.mini.objects import annotation, controller_of
 from kcm_lite.mini.pods import has_finished, is_active
 from kcm_lite.mini.tracking import is_tracked
-from kcm_lite.notebook._steps.facts import Names, counted, difference, verb_of
+from kcm_lite.notebook._steps.facts import COST, Names, counted, difference, verb_of
 from kcm_lite.notebook._steps.moments import Json, Moment, Objects, View
 from kcm_lite.notebook._steps.parts import key_of
 
@@ -40,6 +40,10 @@ def cause_of(step: Moment, names: Names) -> Cause:
             return Cause("Syncs overlap", after=f"{text} Neither knows what the other will create.")
         case "event" | "enqueue" if step.keys and set(step.keys) <= set(view.syncing):
             return Cause(DIRTY)
+        case "done" if set(step.keys) <= set(view.queued or ()):
+            return Cause(DIRTY)
+        case "take" if stale := _stale_count(view, None):
+            return Cause("Stale cache", after=f"The cache is stale: it has {stale}.")
         case "idle" if step.keys[0] in (view.expecting or {}):
             stale = _stale_count(view, None)
             return Cause("Sync skipped", f"The cache is stale: it has {stale}." if stale else "")
@@ -60,8 +64,14 @@ def _cause_of_write(step: Moment, basis: View, names: Names) -> Cause:
         if stale := _stale_count(basis, owner):
             goal = owner and owner["spec"].get("replicas")
             aim = "So" if goal is None else f"To get to {goal},"
-            return Cause("Stale cache", f"This sync read a stale cache, which had {stale}. {aim}")
-        if not old and owner and owner["kind"] == "Job":
+            return Cause(
+                "Acts on it",
+                f"When this sync began, its stale cache had {stale}. {aim}",
+                _choice(old, basis),
+            )
+        if old:
+            return Cause("Deletion", after=_choice(old, basis))
+        if owner and owner["kind"] == "Job":
             job = step.view.stored.get(key_of(owner), owner)
             actual, recorded = _succeeded(step.view.stored, job)
             if actual > recorded:
@@ -75,12 +85,20 @@ def _cause_of_write(step: Moment, basis: View, names: Names) -> Cause:
             text = (
                 f"This sync read a stale cache, which had {subject}. The API server had: {theirs}."
             )
-            return Cause("Stale cache", text)
+            return Cause("Acts on it", text)
     if old and new and is_tracked(old) and not is_tracked(new):
         return Cause("Finalizer removed")
     if old and new and obj["kind"] != "Pod" and difference(old, new):
         return Cause("Status written" if old.get("spec") == new.get("spec") else "Scaled")
     return Cause()
+
+
+def _choice(deleted: Json | None, basis: View) -> str:
+    """Mention the deletion cost if it sets a deleted pod apart in the cache."""
+    costs = {key_of(pod): annotation(pod, COST) for pod in _pods(basis.cached or {}, None)}
+    own = costs.pop(key_of(deleted), 0) if deleted else 0
+    is_lowest = deleted is not None and own < min(costs.values(), default=own)
+    return "That pod now has the lowest deletion cost in the cache." * is_lowest
 
 
 def _stale_count(view: View, owner: Json | None) -> str:
@@ -121,7 +139,7 @@ def outcome(first: View, steps: Sequence[Moment], desired: int | None) -> str:
             actual, recorded = _succeeded(stored, obj)
             needed = counted(obj["spec"].get("completions", 1), "successful pod")
             sentences.append(
-                f"{name} needs {needed}. {actual} succeeded, and its status counts {recorded}."
+                f"{name} needs {needed}. It has had {actual}, and its status counts {recorded}."
             )
         elif kind == "Deployment" or (kind == "ReplicaSet" and not owner):
             replicas = obj["spec"]["replicas"]
@@ -141,7 +159,8 @@ def _compare(subject: str, counts: Sequence[int], desired: int) -> str:
     surplus = counts[-1] - desired
     text = f"{subject} has {counted(counts[-1], 'active pod')}"
     if surplus:
-        return f"{text} instead of {desired}. That is {abs(surplus)} too {'many' if surplus > 0 else 'few'}."
+        error = f"{abs(surplus)} too {'many' if surplus > 0 else 'few'}"
+        return f"{text} instead of {desired}. That is {error}."
     if (min(counts), max(counts)) == tuple(sorted((counts[0], desired))):
         return f"{text}, as desired."
     return f"{text}, as desired. On the way, it had between {min(counts)} and {max(counts)}."

@@ -8,6 +8,8 @@ from kcm_lite.mini.objects import condition, controller_of, is_terminating
 from kcm_lite.notebook._steps.moments import Change, Json
 
 COST = "controller.kubernetes.io/pod-deletion-cost"
+LOST = {"orphan": "adopted", "UID": "UIDs cleared"}
+"""The words for some facts that no longer hold."""
 
 
 class Names:
@@ -52,7 +54,7 @@ def facts_of(obj: Json) -> dict[str, str]:
         facts["ready pods"] = f"{ready} ready"
     if obj["kind"] == "Job":
         recorded = sum(map(len, status.get("uncountedTerminatedPods", {}).values()))
-        facts["UID recorded"] = f"{counted(recorded, 'UID')} recorded" * bool(recorded)
+        facts["UID"] = f"{counted(recorded, 'pod UID')} recorded" * bool(recorded)
         facts["succeeded"] = (
             f"{status.get('succeeded', 0)} of {spec.get('completions', 1)} succeeded"
         )
@@ -70,7 +72,7 @@ def difference(old: Json, new: Json) -> str:
     """Return the facts of the new version that differ from those of the old one."""
     before, after = facts_of(old), facts_of(new)
     gained = [text for subject, text in after.items() if before.get(subject) != text]
-    lost = ["adopted" if s == "orphan" else f"no {s}" for s in before if s not in after]
+    lost = [LOST.get(s, f"no {s}") for s in before if s not in after]
     return ", ".join(gained + lost)
 
 

@@ -18,6 +18,7 @@ HELPERS = ("client.py", "controller.py", "desired.py", "pods.py")
 """These modules send requests for others, so the line that calls them explains more."""
 CONTEXT = 4  # earlier statements
 FUNCTION = ast.FunctionDef | ast.AsyncFunctionDef
+LARGE = 1e8  # such numbers come from Unix times, and explain nothing
 GAP = "⋯"
 
 
@@ -80,7 +81,11 @@ def source_of(stack: Sequence[Call]) -> Source:
         previous = number
     text = "\n".join(quoted)
     used = dict.fromkeys(re.findall(r"(?<![.\"'])\b[^\W_]\w*", text))
-    values = [f"{name} = {_shown(last.numbers[name])}" for name in used if name in last.numbers]
+    values = [
+        f"{name} = {_shown(last.numbers[name])}"
+        for name in used
+        if abs(last.numbers.get(name, LARGE)) < LARGE
+    ]
     title = f"{last.file}: {' > '.join(call.code.co_name for call in stack[-3:])}"
     lines = tuple(line[:200] for line in textwrap.dedent(text).split("\n"))
     return Source(title, lines, current, ", ".join(values))

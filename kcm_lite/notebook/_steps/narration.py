@@ -171,7 +171,7 @@ def _event(step: Moment, names: Names) -> str:
     if step.then_idle:
         return f"{text}, and the resulting sync finds nothing to do."
     if step.keys and set(step.keys) <= set(step.view.syncing):
-        return f"{text}. The sync is still running, so its key is only marked as dirty."
+        return f"{text}. The sync is still running, so its key is only marked as dirty, for later."
     return f"{text}, and a handler queues {_listed(step.keys)}." if step.keys else f"{text}."
 
 

@@ -33,6 +33,12 @@ ACTIVE = {
 }
 
 
+class Step(Beat, omit_defaults=True):
+    """A label makes it a key step, which has a button."""
+
+    label: str = ""
+
+
 def draw(
     title: str,
     first: View,
@@ -59,7 +65,7 @@ def draw(
             report = report[0].lower() + report[1:]
         say = hide(f"{before} {report} {after}".strip())
         seconds = max(SECONDS, len(say.split()) / WORDS_PER_SECOND)
-        beats.append(Beat(round(step.time, 3), seconds, say, changes=changes, label=label))
+        beats.append(Step(round(step.time, 3), seconds, say, changes=changes, label=label))
         shown = picture
     if {beat.label for beat in beats} - {"", DIRTY, "Outcome"}:
         for beat in beats:
@@ -154,6 +160,8 @@ class Painter:
             case "write" if not step.agent:
                 verb = "delete" if step.detail else verb_of(step.changes[0])
                 return "requests", f"{verb} {objects_of(step.changes, self.names)}", "request"
+            case "idle" if step.keys[0] in (step.view.expecting or {}):
+                return "workers", f"{step.keys[0]} (skipped)", "object kcm-missing"
             case "failure":
                 method, _, reason = step.detail.split(" ", 2)
                 return "requests", f"{method}: {reason}", "request kcm-failed"

@@ -37,7 +37,6 @@ class Beat(msgspec.Struct, omit_defaults=True):
         say: The narration. If empty, the previous narration remains.
         flights: The messages to animate concurrently.
         changes: The changes to apply after the messages arrive.
-        label: Makes this a key step, which has a button.
     """
 
     t: float
@@ -45,7 +44,6 @@ class Beat(msgspec.Struct, omit_defaults=True):
     say: str = ""
     flights: Sequence[Flight] = ()
     changes: Sequence[Change] = ()
-    label: str = ""
 
 
 class Run(msgspec.Struct, omit_defaults=True):

@@ -62,7 +62,7 @@ async def check_wait_for_token(connection: Any, wait: Answer) -> None:
         (2, 1, [0, 0, 0, 0], "Requests that wait concurrently each need their own token."),
         (2, 2, [0, 0, 1, 1], "The bucket gains `qps` tokens per second while nobody uses it."),
         (2, 2, [60, 60, 60], "The bucket holds at most `burst` tokens, and gains each only once."),
-        (2, 1, [0, 0.3, 0.6, 0.9], "Keep fractions of a token, and the time of the last refill."),
+        (2, 1, [0, 0.3, 0.6, 0.9], "Keep the exact count, including fractions and debts."),
     ]
     for _ in range(20):
         times = sorted(round(random.uniform(0, 4), 1) for _ in range(8))
@@ -119,7 +119,5 @@ async def check_creations_satisfied(connection: Any, satisfied: Answer) -> None:
             raise Mistake(f"requeue the key only if it waits, and only for its deadline.\n{case}")
         await asyncio.sleep(1.5)
         if not expected and queue.dirty != {"web"}:
-            problem = (
-                "no event marks the deadline, so requeue the key with the seconds that remain."
-            )
+            problem = "no event marks the deadline, so requeue the key with `deadline - now`."
             raise Mistake(f"{problem}\n{case}")

@@ -1,6 +1,7 @@
 """The blanks in the controllers: slow start, counting a Job's pods, and a rolling update."""
 
 import asyncio
+import inspect
 import math
 from collections import Counter, defaultdict
 from copy import deepcopy
@@ -23,6 +24,7 @@ class Server:
 
     def __init__(self, allowed: float, *objects: Object) -> None:
         self.allowed, self.now = allowed, asyncio.get_running_loop().time
+        self.rejects_pods = False
         self.objects = {obj["metadata"]["name"]: obj for obj in objects}
         self.sent, self.in_flight, self.writes = Counter[float](), 0, list[str]()
 
@@ -31,7 +33,7 @@ class Server:
             return deepcopy(self.objects[path.rpartition("/")[2]])
         self.sent[self.now()] += 1
         self.allowed, self.in_flight = self.allowed - 1, self.in_flight + 1
-        is_allowed = self.allowed >= 0
+        is_allowed = self.allowed >= 0 and not (self.rejects_pods and "/pods/" in path)
         await asyncio.sleep(1 if is_allowed else 0.5)
         self.in_flight -= 1
         if not is_allowed or method == "POST":
@@ -50,10 +52,16 @@ class Server:
     async def call(self, function: Answer, *args: Any) -> Any:
         """Return the result of ``function(controller, *args)``, or `REJECTED`."""
         parts = lookup("Client")(self), defaultdict[str, Any](lookup("Informer")), "Job", None
+        cached, before = deepcopy(args), deepcopy(args)
         try:
-            return await function(lookup("Controller")(*parts), *deepcopy(args))
+            result = await function(lookup("Controller")(*parts), *cached)
         except lookup("APIError"):
-            return REJECTED
+            result = REJECTED
+        if cached != before:
+            raise Mistake(
+                "your function modified a cached object. Copy a list before you add to it."
+            )
+        return result
 
 
 @in_virtual_time("the batches double, and stop after a rejection or at 500 pods.")
@@ -80,6 +88,26 @@ async def check_create_pods(connection: Any, create_pods: Answer) -> None:
             raise Mistake(
                 f"wait for the whole batch after an error, as `concurrently` does.\n{case}"
             )
+    await _check_helper(create_pods, "create_pod", {"metadata": {"namespace": "default"}}, 1)
+
+
+async def _check_helper(function: Answer, name: str, *args: Any) -> None:
+    """Chapter 6 adds expectations to some helpers, so an answer must not bypass them."""
+    variables, calls = inspect.unwrap(function).__globals__, []
+    helper = variables.get(name)
+
+    async def spy(*arguments: Any, **keywords: Any) -> Any:
+        calls.append(name)
+        return await helper(*arguments, **keywords)
+
+    variables[name] = spy
+    try:
+        objects = [args[0], *args[1]] if isinstance(args[1], list) else []
+        await Server(math.inf, *objects).call(function, *args)
+    finally:
+        variables[name] = helper
+    if not calls:
+        raise Mistake(f"send the requests with `{name}`, because chapter 6 adds to that function.")
 
 
 @in_virtual_time("each pod is counted once, whichever write the manager crashes after.")
@@ -103,17 +131,25 @@ async def check_count_pods(connection: Any, count_pods: Answer) -> None:
             await asyncio.sleep(2)
             case += f"; a crash after writing {', then '.join(server.writes)}"
             if later:
-                case += "; pods without a finalizer disappear, and one more succeeds"
+                case += "; pods without a finalizer disappear, and a new pod succeeds"
+                case += ", as does the terminating one" * ("terminating" in states)
                 _let_time_pass(server)
                 expected["succeeded"] += 1
             server.allowed = math.inf
             result = await sync(server)
         actual = Counter({name: job["status"].get(name, 0) for name in ("succeeded", "failed")})
         if problem := _diagnose_counts(server, actual, expected, result):
-            raise Mistake(f"{problem}\n{case}\nExpected: {dict(expected)}\nActual: {job['status']}")
+            totals = f"\nExpected: {dict(expected)}\nActual: {job['status']}"
+            raise Mistake(f"{problem}\n{case}{totals * (actual != expected)}")
         server.allowed = 0
         if await sync(server) != job:
             raise Mistake("if there is nothing to count, return the Job without a write.")
+    server = Server(math.inf, job := _object("Job", "job", {}), _pod("pod", "Succeeded"))
+    server.rejects_pods = True
+    if await sync(server) is not REJECTED or "succeeded" in job["status"]:
+        raise Mistake("if removing a finalizer fails, let the error escape before you count.")
+    for name in ("remove_finalizer", "update_status"):
+        await _check_helper(count_pods, name, _object("Job", "job", {}), [_pod("pod", "Failed")])
 
 
 def _object(kind: str, name: str, status: Object, **metadata: Any) -> Object:
@@ -143,7 +179,7 @@ def _diagnose_counts(
     if actual.total() > expected.total():
         return "too many pods are counted. Record a UID once, and remove it as you count it."
     if actual.total() < expected.total():
-        return "a pod is missing from the totals. Add every recorded UID, even an earlier sync's."
+        return "a pod is missing from the totals. Add all recorded UIDs to the old totals."
     if actual != expected:
         return "a pod counts as succeeded if that was its phase when it was first recorded."
     if any(is_tracked(pod) != lookup("is_active")(pod) for pod in pods):

@@ -1,0 +1,76 @@
+"""The reader writes a chapter's central fix on the site, or reads on with the book's."""
+
+import json
+import zipfile
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.support.livecell import Reader
+
+pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
+
+WRONG = "def creations_satisfied(self, key):\n    return True"
+RIGHT = """def creations_satisfied(self, key):
+    my_wait = self.deadlines.get(key, 0) - asyncio.get_running_loop().time()
+    if my_wait <= 0 or self.creations.get(key, 0) <= 0:
+        return True
+    self.queue.add_after(key, my_wait)
+    return False"""
+
+
+@pytest.fixture
+def reader(watched):
+    yield Reader(watched)
+    watched.check()
+
+
+def outcome(root):
+    root.locator(".kcm-jumps").get_by_text("Outcome").click()
+    return root.locator(".kcm-say").inner_text()
+
+
+def test_a_wrong_answer_shows_in_the_player_and_the_corrected_one_is_downloaded(reader, tmp_path):
+    reader.open(6)
+    blank, book = reader.cell("your-expectations"), reader.cell("expect-creations")
+    assert "Not yet: the key must wait" in blank.run(WRONG)
+    assert "4 active pods instead of 2" in outcome(blank.result) and book.root.is_hidden()
+
+    blank.button("Use the book's version").click()
+    assert "your package has the book's version" in blank.run() and book.root.is_visible()
+    assert "as desired" in outcome(blank.result)
+    blank.button("Undo reset").click()
+    assert blank.code.input_value() == WRONG
+
+    assert blank.run(RIGHT).startswith("Passed") and "as desired" in outcome(blank.result)
+    reader.open(7)
+    with reader.page.expect_download() as download:
+        reader.cell("closing-download").button("Download").click()
+    download.value.save_as(wheel := tmp_path / "download.whl")
+    source = zipfile.Path(wheel, "my_manager/expectations.py").read_text()
+    assert "        self.queue.add_after(key, my_wait)\n" in source and "remaining" not in source
+
+
+def test_a_reader_who_writes_nothing_needs_no_python(reader):
+    requests = []
+    reader.page.on("request", lambda request: requests.append(request.url))
+    reader.open(1)
+    assert "3 too many" in outcome(reader.cell("startup-eager").root)
+    assert "as desired" in outcome(reader.cell("startup-queued").root)
+    expect(reader.cell("work-queue").root).to_be_hidden()
+    reader.cell("your-queue-add").button("Show the book's version").click()
+    expect(reader.cell("work-queue").root).to_be_visible()
+    reader.page.wait_for_timeout(1000)
+    assert not reader.page.workers and not [url for url in requests if "/live/" in url]
+    assert reader.notice.is_hidden()
+    assert reader.page.locator('.cell .copybtn:not([tabindex="-1"])').count() == 0
+
+
+def test_an_answer_to_a_removed_exercise_can_still_be_read(reader):
+    reader.open(3)
+    draft = json.dumps({"code": "my_answer = '<b>'", "base": ""})
+    key = f"kcm-draft:{reader.folder}#replicaset-exercise-waste"
+    reader.page.evaluate("(args) => localStorage.setItem(...args)", [key, draft])
+    reader.page.reload()
+    reader.page.get_by_text("Your answer to an earlier exercise").click()
+    expect(reader.page.get_by_text("my_answer = '<b>'")).to_be_visible()

@@ -1,0 +1,169 @@
+"""An answer in a blank is checked, and takes the place of the book's function from there on."""
+
+import ast
+import textwrap
+
+import pytest
+
+from kcm_lite._workbook.cells import CellError, read_cells
+from kcm_lite._workbook.edits import header, lost_edits, reverted_definitions, with_drafts
+from kcm_lite._workbook.modules import assemble
+from kcm_lite.notebook import download_manager
+from kcm_lite.notebook._chapters import blanks, download, package
+
+BOOK = read_cells()
+BLANKS = {cell.chapter: cell for cell in BOOK if cell.target}
+
+
+def book_answer(chapter):
+    blank = BLANKS[chapter]
+    source, name = BOOK[BOOK.index(blank) + 1].source, blank.target.rpartition(".")[2]
+    (node,) = (n for n in ast.walk(ast.parse(source)) if getattr(n, "name", "") == name)
+    return textwrap.dedent(ast.get_source_segment(source, node, padded=True))
+
+
+def answered(chapter, code):
+    return with_drafts(BOOK, {BLANKS[chapter].id: code})
+
+
+def feedback(chapter, code, whole_book=False):
+    end = None if whole_book else BOOK.index(BLANKS[chapter]) + 2
+    with package.loaded(answered(chapter, code)[:end]):
+        return blanks.check_answer(BLANKS[chapter])
+
+
+@pytest.mark.parametrize("chapter", range(1, 7))
+def test_the_books_version_passes_and_an_answer_reaches_the_finished_package(chapter):
+    code = f"import cmath\n\nMINE = cmath.pi\n\n\n{book_answer(chapter)}  # mine"
+    assert feedback(chapter, code).passed and feedback(chapter, code, whole_book=True).passed
+    blank, cells = BLANKS[chapter], answered(chapter, code)
+    mine, book = (assemble(each)[blank.module].source().split("\n") for each in (cells, BOOK))
+    added = [line for line in mine if line not in book]
+    assert added[:2] == ["import cmath", "MINE = cmath.pi"] and len(added) == 3
+    assert added[2].removesuffix("  # mine") in book and lost_edits(BOOK, cells) == []
+    with package.loaded(cells):
+        assert eval(blank.target, dict(package.current)).__code__.co_filename == blank.filename
+
+
+RECORD = "job = await update_status(controller, job, uncountedTerminatedPods=uids)"
+REMOVE = "await concurrently(remove_finalizer(controller, pod) for pod in finished)"
+BATCH = "await concurrently(create_pod(controller, pod) for _ in range(batch))"
+WRONG = [
+    (1, " and key not in self.processing", "", "a second worker"),
+    (1, "key not in self.dirty and ", "", "already waiting"),
+    (1, "    self.dirty.add", "        self.dirty.add", "is lost"),
+    (1, "self.ready.put_nowait(key)", "pass", "the end of `ready`"),
+    (1, "def add", "async def add", "with `def`"),
+    (2, "min(self.tokens + refill, self.burst)", "self.tokens + refill", "at most `burst`"),
+    (2, "-self.tokens / self.qps", "1 / self.qps", "concurrently"),
+    (2, "self.refilled_at = now", "pass", "only once"),
+    (2, "+ refill", "+ int(refill)", "fractions"),
+    (2, "+ refill", "", "gains `qps`"),
+    (2, "asyncio.sleep(-self.tokens / self.qps)", "asyncio.Event().wait()", "does not return"),
+    (3, "min(count, 500)", "count", "at most 500"),
+    (3, "min(batch, remaining)", "batch", "still missing"),
+    (3, "2 * batch", "batch + 1", "then four"),
+    (3, BATCH, "for _ in range(batch): await create_pod(controller, pod)", "concurrently"),
+    (3, BATCH, f"try: {BATCH}\n        except Exception: return", "let the error escape"),
+    (3, BATCH, f"try: {BATCH}\n        except Exception: pass", "stop after"),
+    (3, BATCH, BATCH.replace("concurrently(", "asyncio.gather(*(") + ")", "whole batch"),
+    (3, "create_pod(controller, pod)", 'controller.client.create("Pod", pod)', "with `create_pod`"),
+    (4, REMOVE, f"try: {REMOVE}\n    except Exception: pass", "let the error escape"),
+    (4, "list(recorded.get(name, []))", "recorded.get(name, [])", "modified a cached"),
+    (4, RECORD, "pass", "missing from the totals"),
+    (4, f"{RECORD}\n    {REMOVE}", f"{REMOVE}\n    {RECORD}", "missing from the totals"),
+    (4, RECORD, RECORD.removeprefix("job = "), "outdated object"),
+    (4, "not in known", "", "too many"),
+    (4, "not in known", "not in uids[name]", "too many"),
+    (4, "not any(uids.values())", "not finished", "missing from the totals"),
+    (4, "uncountedTerminatedPods={}, ", "", "remove the UIDs"),
+    (4, REMOVE, REMOVE.replace("finished", "pods"), "from no others"),
+    (4, "return await", "await", "return the Job"),
+    (5, "available(new)", "size(new)", "the minimum is"),
+    (5, "maximum - sum(sizes)", "maximum", "the maximum is"),
+    (5, "min(size(deployment),", "min(maximum,", "never exceed"),
+    (5, "(True, False)", "(False,)", "the minimum is"),
+    (5, "sum(sizes) + available", "sum(map(available, old)) + available", "stuck"),
+    (6, "> 0 and", "!= 0 and", "negative"),
+    (6, " and remaining > 0", "", "beyond its deadline"),
+    (6, "remaining > 0", "remaining >= 0", "over by then"),
+    (6, "self.queue.add_after(key, remaining)", "pass", "requeue the key with"),
+    (6, "(key, remaining)", "(key, 300)", "requeue the key with"),
+    (6, "(key, remaining)", "(key, 1)", "only for its deadline"),
+    (6, "creations.get(key, 0)", "creations[key]", "KeyError"),
+]
+
+
+@pytest.mark.parametrize(("chapter", "old", "new", "message"), WRONG)
+def test_a_wrong_answer_gets_its_diagnosis(chapter, old, new, message):
+    result = feedback(chapter, book_answer(chapter).replace(old, new))
+    assert not result.passed and message in result.message
+
+
+UNUSUAL = {
+    1: """def add(queue, item):
+    for new in {item} - queue.dirty - queue.processing:
+        queue.ready.put_nowait(new)
+    queue.dirty = queue.dirty | {item}""",
+    2: """async def wait_for_token(self):
+    while True:
+        now = asyncio.get_running_loop().time()
+        self.tokens = min(self.burst, self.tokens + (now - self.refilled_at) * self.qps)
+        self.refilled_at = now
+        if self.tokens >= 1:
+            self.tokens -= 1
+            return
+        await asyncio.sleep((1 - self.tokens) / self.qps)""",
+    3: """async def create_pods(controller, pod, count, batch=1):
+    if (count := min(count, 500)) > 0:
+        await concurrently([create_pod(controller, pod) for _ in range(count)[:batch]])
+        await create_pods(controller, pod, count - batch, batch * 2)""",
+    4: book_answer(4)
+    .replace(REMOVE, "for pod in finished[::-1]: await remove_finalizer(controller, pod)")
+    .replace("Pods={}", 'Pods={"succeeded": [], "failed": []}'),
+    5: """def rolling_update(deployment, old, new):
+    low, high = limits(deployment)
+    spare, sizes = sum(map(available, [*old, new])) - low, []
+    for rs in reversed(old):
+        sizes.insert(0, max(available(rs) - max(spare, 0), 0))
+        spare -= available(rs)
+    return [*sizes, min(size(deployment), max(size(new), high - sum(sizes)))]""",
+    6: """def creations_satisfied(self, key):
+    now = asyncio.get_running_loop().time()
+    if key not in self.creations or self.creations[key] < 1 or now >= self.deadlines[key]:
+        self.creations.pop(key, None)
+        return True
+    self.queue.add_after(key, self.deadlines[key] - now + 0.01)
+    return False""",
+}
+
+
+@pytest.mark.parametrize("chapter", UNUSUAL)
+def test_an_unusual_answer_passes(chapter):
+    assert (result := feedback(chapter, UNUSUAL[chapter])).passed, result.message
+
+
+def test_a_renamed_answer_is_an_error():
+    with pytest.raises(CellError, match="must define add"):
+        assemble(answered(1, "def put(self, key):\n    pass"))
+
+
+def edited(cells, cell_id, old, new):
+    cell = next(cell for cell in cells if cell.id == cell_id)
+    return with_drafts(cells, {cell_id: cell.source[len(header(cell)) :].replace(old, new)})
+
+
+def test_the_download_warns_of_a_wrong_answer_and_of_the_edit_it_hides(
+    tmp_path, monkeypatch, capsys
+):
+    cells = edited(answered(1, "def add(self, key):\n    pass"), "work-queue", "Ask for", "Request")
+    monkeypatch.setattr(download, "reader_cells", lambda: cells)
+    download_manager(tmp_path)
+    text = " ".join(capsys.readouterr().out.split())
+    assert "your WorkQueue.add fails the check" in text and "your edit to WorkQueue in" in text
+
+
+def test_renaming_a_replacement_warns_that_callers_use_the_earlier_version():
+    assert reverted_definitions(BOOK, BOOK) == []
+    (warning,) = reverted_definitions(BOOK, edited(BOOK, "slow-start", "create_pods", "make_pods"))
+    assert "no longer defines create_pods" in warning and "cell pod-requests" in warning
