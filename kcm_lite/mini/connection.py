@@ -6,6 +6,7 @@ import json
 import os
 import socket
 import ssl
+import sys
 import tempfile
 import time
 import urllib.parse
@@ -39,6 +40,11 @@ def content_type(method: str, path: str) -> str:
     if "?force=" in path or "&force=" in path:
         return "application/apply-patch+yaml"  # JSON is valid YAML
     return "application/merge-patch+json"
+
+
+def with_shared_keys(obj: Object) -> Object:
+    """Return an equal dictionary that needs less memory."""
+    return {sys.intern(name): value for name, value in obj.items()}
 
 
 class HTTPConnection:
@@ -75,7 +81,7 @@ class HTTPConnection:
                 if response.status >= 400:
                     yield await failure_in(response)
                 async for line in response.content:
-                    yield json.loads(line)
+                    yield json.loads(line, object_hook=with_shared_keys)
         except (aiohttp.ClientError, TimeoutError, json.JSONDecodeError) as error:
             reason = str(error) or "it timed out"
             raise ConnectionError(f"the watch broke: {reason}") from error

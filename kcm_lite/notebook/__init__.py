@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 
 from kcm_lite import _edits
 from kcm_lite.notebook import _exercises, _export, _live
+from kcm_lite.notebook._chapters import blanks as _blanks
 from kcm_lite.notebook._chapters import download as _download
 from kcm_lite.notebook._chapters.download import download_manager, download_project
 from kcm_lite.notebook._chapters.figures import explore
@@ -45,6 +46,7 @@ __all__ = [
 ]
 
 _T = TypeVar("_T")
+_blanks.evaluate = _exercises.evaluate
 
 
 def restore() -> None:

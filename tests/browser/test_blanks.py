@@ -35,6 +35,9 @@ def test_a_wrong_answer_shows_in_the_player_and_the_corrected_one_is_downloaded(
     blank, book = reader.cell("your-expectations"), reader.cell("expect-creations")
     assert "Not yet: the key must wait" in blank.run(WRONG)
     assert "4 active pods instead of 2" in outcome(blank.result) and book.root.is_hidden()
+    expect(blank.result.get_by_role("button", name="queue", exact=True)).to_have_css(
+        "background-color", "rgba(0, 0, 0, 0)"
+    )
 
     blank.button("Use the book's version").click()
     assert "your package has the book's version" in blank.run() and book.root.is_visible()

@@ -175,7 +175,7 @@ async def test_a_child_does_not_come_back_after_its_owner_is_deleted(rig, policy
             await rig.reader.ensure(rig.controller, rig.child("ConfigMap", data={"a": "b"}))
         assert await rig.read("ConfigMap") is None
         await rig.refresh("ConfigMap")
-    assert not rig.reader.last_applied(rig.controller.informers["ConfigMap"])
+    assert not rig.reader.HISTORIES[rig.controller.informers["ConfigMap"]].applied
 
 
 @with_rig

@@ -232,12 +232,12 @@ def test_syncs_that_never_return_do_not_stop_other_keys(reader, sandbox, monkeyp
         lambda *parts: reader.Controller(*parts, "Website", sync),
     )
     sandbox.apply(reader.CRD)
-    for number in range(5):
+    for number in range(10):
         sandbox.apply(reader.EXAMPLE.replace("blog", f"a{number}"))
     start_blog(reader, sandbox)
     sandbox.run_until(61)
     assert served == [pytest.approx(60, abs=1)]
-    assert sum("cancelled after 60 s" in text for *_, text in sandbox.log) == 5
+    assert sum("cancelled after 60 s" in text for *_, text in sandbox.log) == 10
 
 
 def test_a_leader_that_cannot_list_exits_with_the_cause(reader, sandbox):

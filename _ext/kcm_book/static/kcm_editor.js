@@ -114,6 +114,7 @@
       for (const [next, text] of find(lines).removed) {
         const line = Object.assign(document.createElement("span"), { className: "kcm-removed" });
         line.dataset.text = text;
+        line.style.setProperty("--kcm-indent", `${text.search(/\S/)}ch`);
         this.#pre.insertBefore(line, this.#lines[next] ?? null);
         this.#removals.push(next);
       }

@@ -2,26 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import reduce
 from html import escape
 from pathlib import Path
+from typing import Any
 
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.edits import header
 from kcm_lite._workbook.modules import answer_in
 from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._exercises import Feedback, evaluate
 
 SET_ASIDE = Path(".unused-answers")
 """A button cannot edit a cell, so this folder has a copy of each answer that is not to be used."""
+evaluate: Callable[[str, Any], Any] | None = None
+"""Returns a checker's feedback. `kcm_lite.notebook` sets it, as the checkers import this folder."""
 
 
-def check_answer(blank: Cell) -> Feedback:
+def check_answer(blank: Cell) -> Any:
     """Check the answer in the package that was loaded last."""
     name, *method = blank.target.split(".")
     function = reduce(getattr, method, package.namespace_of(blank.module)[name])
+    assert evaluate is not None
     return evaluate(f"mini.{blank.target}", function)
 
 

@@ -6,10 +6,9 @@ import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-import yaml
-
 from kcm_lite._workbook.cells import Cell, CellError
 from kcm_lite._workbook.modules import assemble, imported_from
+from kcm_lite.api._codec.yaml import ManifestError, load_documents
 from kcm_lite.notebook._chapters import archives, library, names, package, wheel
 
 TEMPLATE = Path(__file__).with_name("template")
@@ -86,11 +85,10 @@ def _is_manifest(name: str, text: str) -> bool:
     """Tell a manifest from another string, such as an image, and reject a broken manifest."""
     problem = "has a document without an apiVersion or a kind"
     try:
-        documents = [each for each in yaml.safe_load_all(text) if each is not None]
-    except yaml.YAMLError as error:  # its message could quote a Secret
-        mark = getattr(error, "problem_mark", None)
-        documents, problem = [], "is not valid YAML" + (f" at line {mark.line + 1}" if mark else "")
-    if documents and all(isinstance(d, dict) and {"apiVersion", "kind"} <= {*d} for d in documents):
+        documents = load_documents(text, name)
+    except ManifestError as error:
+        documents, problem = [], f"is not a valid manifest ({error})"
+    if documents and all({"apiVersion", "kind"} <= each.raw.keys() for each in documents):
         if not (placeholder := re.search(r"<(operator|group|namespace)>", text)):
             return True
         problem = f"has the placeholder {placeholder[0]}, but does not call with_names"
