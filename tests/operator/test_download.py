@@ -90,7 +90,7 @@ def test_only_manifests_become_files(project):
     ("added", "message"),
     [
         ("del RBAC", r"no string named RBAC.*2-rbac\.yaml"),
-        ('RBAC += "a: b: c"', "RBAC in manifests.py is not a valid manifest .RBAC:4"),
+        ('RBAC += "a: b: c"', "RBAC in manifests.py is not a valid manifest .*line 4"),
         ('MORE = "kind: Secret"', "MORE .* without an apiVersion"),
         ('MORE = "{apiVersion: <group>/v1, kind: A}"', "does not call with_names"),
     ],

@@ -37,7 +37,7 @@ def report(blank: Cell) -> bool:
     (feedback := check_answer(blank)).show()
     advice = "" if feedback.passed else " Correct it, or use the book's version."
     print(f"Your package now runs this code.{advice}")
-    return feedback.passed
+    return bool(feedback.passed)
 
 
 def without_unused_answers(cells: Sequence[Cell]) -> list[Cell]:
