@@ -301,7 +301,7 @@ def with_list_options(request: Request, query: Mapping[str, str]) -> Request:
     match, watch = query.get("resourceVersionMatch", ""), request.verb == "watch"
     causes = validate_initial_events("sendInitialEvents" in query, match, watch=watch)
     reject_options("ListOptions", causes)
-    return replace(
+    request = replace(
         request,
         limit=integer(query, "limit") or 0,
         continue_token=query.get("continue", ""),
@@ -309,6 +309,9 @@ def with_list_options(request: Request, query: Mapping[str, str]) -> Request:
         resource_version_match=match,
         **selectors(query, request.api_version),
     )
+    if not watch:
+        check_options(request)  # or a long-running server would report an expired list instead
+    return request
 
 
 def with_write_options(request: Request, query: Mapping[str, str]) -> Request:
