@@ -66,6 +66,8 @@ def visit(browser: Browser, url: str, selector: str, pause: float | None) -> Vis
     with browser.new_context() as context:
         page = context.new_page()
         page.goto(url)
+        for button in page.get_by_role("button", name="Show the book's version").all():
+            button.click()
         root = page.locator(selector).first
         root.scroll_into_view_if_needed()
         page.wait_for_load_state("networkidle")

@@ -78,7 +78,7 @@ def test_a_swipe_does_not_load_python_but_a_tap_does(browser, address):
     with new_context(browser, has_touch=True, viewport={"width": 380, "height": 800}) as context:
         page = context.new_page()
         page.goto(address + CHAPTER)
-        code = page.locator("#cell-slow-start .kcm-editor")
+        code = page.locator("#cell-deletion-rank .kcm-editor")
         code.scroll_into_view_if_needed()
         box, top = code.bounding_box(), page.evaluate("scrollY")
         touch = context.new_cdp_session(page)
@@ -113,7 +113,7 @@ def test_a_click_loads_all_that_the_run_needs_and_moves_nothing(visit):
 
 def test_loading_does_not_run_the_readers_code(visit):
     visit.open()
-    Cell(visit.page, {"id": "slow-start"}).code.fill("while True: pass")
+    Cell(visit.page, {"id": "deletion-rank"}).code.fill("while True: pass")
     visit.wait_until_loaded()
     assert Cell(visit.page, {"id": "replicaset-spec"}).run("6 * 7") == "42\n"
     assert visit.files.count(WASM) == 1
