@@ -97,8 +97,8 @@ def check_writable(path: str) -> None:
         raise OSError(code, os.strerror(code), path or '""')
 
 
-def write_file(path: str, text: str) -> None:
-    """Write a file atomically.
+def write_file(path: str, text: str, mode: int = 0o666) -> None:
+    """Write a file atomically. A new file gets the permissions of ``mode`` that the umask allows.
 
     Raises:
         OSError: The file cannot be written.
@@ -113,6 +113,7 @@ def write_file(path: str, text: str) -> None:
         # In a new directory, the partial file cannot collide with one of the user's.
         with tempfile.TemporaryDirectory(prefix=".kcm-lite-", dir=target.parent) as directory:
             part = Path(directory, target.name)
+            part.touch(mode)
             part.write_bytes(data)
             if target.exists():
                 shutil.copymode(target, part)

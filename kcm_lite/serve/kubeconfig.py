@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from base64 import b64encode
 from pathlib import Path
 from typing import Any
 
-from kcm_lite._files import is_stream, open_stream
+from kcm_lite._files import is_stream, write_file
 from kcm_lite.api._codec.yaml import dump
 
 NAME = "kcm-lite"
@@ -37,11 +36,10 @@ def kubeconfig(url: str, authority: bytes, token: str, namespace: str = "default
 
 def write_private(path: Path, text: str) -> None:
     """Write a file that only its owner can read. A device or pipe keeps its permissions."""
-    if is_stream(path):
-        with open_stream(path) as stream:
-            stream.write(text.encode())
-        return
-    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    with os.fdopen(descriptor, "w", encoding="utf-8") as file:
-        path.chmod(0o600)  # an existing file may be readable by others
-        file.write(text)
+    if path.exists() and not is_stream(path):
+        # In place, because the file may be mounted into a container.
+        path.chmod(0o600)
+        path.write_text(text, encoding="utf-8")
+    else:
+        # Scripts wait for the file to exist, and then read it immediately.
+        write_file(str(path), text, mode=0o600)

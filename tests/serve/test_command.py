@@ -96,6 +96,24 @@ def test_our_kubeconfig_is_replaced_after_kubectl_has_rewritten_it(tmp_path):
     assert read_access(path).token != "old-token"
 
 
+@pytest.mark.parametrize("name", ["config", "link"])
+def test_a_new_kubeconfig_is_complete_and_private_as_soon_as_it_exists(tmp_path, name):
+    (tmp_path / "link").symlink_to("config")
+    path, observed = tmp_path / name, set()
+
+    def observe(*_):
+        if path.exists():
+            observed.add((path.read_text(), path.stat().st_mode & 0o777))
+
+    sys.setprofile(observe)  # before and after every call
+    try:
+        write_private(path, OURS)
+    finally:
+        sys.setprofile(None)
+    assert observed == {(OURS, 0o600)}
+    assert sorted(os.listdir(tmp_path)) == ["config", "link"]
+
+
 def test_a_pipe_keeps_its_permissions(tmp_path):
     os.mkfifo(path := tmp_path / "pipe")
     path.chmod(0o666)
