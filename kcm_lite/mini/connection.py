@@ -6,7 +6,6 @@ import json
 import os
 import socket
 import ssl
-import sys
 import tempfile
 import time
 import urllib.parse
@@ -14,6 +13,7 @@ import urllib.request
 import uuid
 from collections.abc import AsyncIterator
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 
 import aiohttp
@@ -42,9 +42,19 @@ def content_type(method: str, path: str) -> str:
     return "application/merge-patch+json"
 
 
-def with_shared_keys(obj: Object) -> Object:
+shared_string, shared_json = lru_cache(1000)(str), lru_cache(100)(json.loads)
+
+
+def with_shared_parts(obj: Object) -> Object:
     """Return an equal dictionary that needs less memory."""
-    return {sys.intern(name): value for name, value in obj.items()}
+    result = {}
+    for name, value in obj.items():
+        if isinstance(value, str) and len(value) < 100:
+            value = shared_string(value)
+        elif name == "fieldsV1" and isinstance(value, dict):
+            value = {key: shared_json(json.dumps(value[key])) for key in value}
+        result[shared_string(name)] = value
+    return result
 
 
 class HTTPConnection:
@@ -81,7 +91,7 @@ class HTTPConnection:
                 if response.status >= 400:
                     yield await failure_in(response)
                 async for line in response.content:
-                    yield json.loads(line, object_hook=with_shared_keys)
+                    yield json.loads(line, object_hook=with_shared_parts)
         except (aiohttp.ClientError, TimeoutError, json.JSONDecodeError) as error:
             reason = str(error) or "it timed out"
             raise ConnectionError(f"the watch broke: {reason}") from error

@@ -62,7 +62,7 @@ async def run_informer(client: Client, kind: str, informer: Informer) -> None:
         try:
             objects, since = await list_all(client, kind)
             for key in informer.cache | objects:
-                informer.store(key, objects.get(key))
+                informer.store(key, objects.pop(key, None))
             informer.synced.set()
             await follow(client, kind, informer, since)
         except Exception as error:

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import random
 import ssl
 from base64 import b64encode
 from contextlib import asynccontextmanager
@@ -16,7 +17,7 @@ from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.mini import client as client_module
 from kcm_lite.mini import connection as connection_module
 from kcm_lite.mini.client import APIError, Client, list_all, watch
-from kcm_lite.mini.connection import connect, pod_settings
+from kcm_lite.mini.connection import connect, pod_settings, with_shared_parts
 from kcm_lite.mini.objects import changed
 from kcm_lite.notebook import workload
 from tests.mini.workloads import crd
@@ -237,3 +238,25 @@ def test_the_api_servers_warnings_are_logged(against, caplog):
 
     against(handler, lambda client: client.create("Pod", POD))
     assert 'POST /api/v1/namespaces/default/pods: "unknown field spec.replica"' in caplog.text
+
+
+def test_sharing_parts_changes_no_value_and_no_type():
+    rng = random.Random(0)
+
+    def value(depth):
+        if depth == 0 or rng.random() < 0.3:
+            return rng.choice([0, 1, 1.0, True, False, None, "", "1", "é", "x" * 200])
+        names = rng.sample(["fieldsV1", "f:spec", "1", ""], rng.randint(0, 3))
+        children = {name: value(depth - 1) for name in names}
+        return children if rng.random() < 0.8 else list(children.values())
+
+    for text in (json.dumps(value(4)) for _ in range(500)):
+        assert json.dumps(json.loads(text, object_hook=with_shared_parts)) == text
+
+
+def test_events_share_what_repeats_but_nothing_that_a_controller_edits():
+    text = '{"kind": "Pod", "labels": {}, "fieldsV1": {"f:spec": {"f:image": {}}}}'
+    first, second = (json.loads(text, object_hook=with_shared_parts) for _ in range(2))
+    assert first["kind"] is second["kind"]
+    assert first["fieldsV1"]["f:spec"] is second["fieldsV1"]["f:spec"]
+    assert first["labels"] is not second["labels"]

@@ -1,9 +1,13 @@
 """Watches that end, die or expire, and retries that must not wait too long."""
 
+import asyncio
+import sys
+
 import pytest
 
+from kcm_lite.mini.client import Client
 from kcm_lite.mini.expectations import EXPECTATIONS_TIMEOUT
-from kcm_lite.mini.informer import WATCH_TIMEOUT
+from kcm_lite.mini.informer import WATCH_TIMEOUT, Informer, run_informer
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import workload
@@ -87,3 +91,18 @@ def test_a_deployment_with_a_long_name_gets_pods(sandbox, name):
     sandbox.apply(workload("Deployment", "web", replicas=2) | {"metadata": {"name": name}})
     sandbox.run_for(10)
     assert sandbox.read(f"deployment/{name}")["status"]["availableReplicas"] == 2
+
+
+def test_a_listed_object_is_not_kept_in_memory_after_it_has_changed(sandbox):
+    async def story(connection):
+        client, informer = Client(connection), Informer()
+        await client.create("ConfigMap", {"metadata": {"namespace": "default", "name": "a"}})
+        task = asyncio.create_task(run_informer(client, "ConfigMap", informer))
+        await informer.synced.wait()
+        listed, unreferenced = informer.cache["default/a"], {}
+        await client.update(listed | {"data": {"new": "value"}})
+        await asyncio.sleep(1)
+        task.cancel()
+        return sys.getrefcount(listed) - sys.getrefcount(unreferenced)
+
+    assert sandbox.call(story) == 0
