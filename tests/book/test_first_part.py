@@ -169,6 +169,8 @@ RESULTS = {
     "operator-first-run": r"2/2.*\n\d{3,} writes",
     "operator-defaults": r"^(?s:(?!imagePullPolicy).)*stored:(?s:.*)imagePullPolicy",
     "operator-settles": r"2/2.*\n2 writes\n.*: 10\n.*: 10\n",
+    "operator-takeover": r"^ConfigMaps: default/blog\n",
+    "operator-no-takeover": r"^ConfigMaps: default/blog default/shop\n",
     "operator-autoscaler": r": 10\n.*: 1\n",
     "operator-owners": r"image belongs to my-operator, and the 10 replicas belong to autoscaler",
     "operator-rejected": r"False +2 +ConfigMapInvalid\n.*docs/a.html",

@@ -159,6 +159,22 @@ def test_on_a_real_server_with_100_mb_of_other_config_maps(project, tmp_path):
 
 
 @pytest.mark.slow
+def test_without_the_list_rule_the_leader_exits_and_releases_its_lease(project, tmp_path):
+    folder = project({"start-filtered-informers": "CACHE_SYNC_TIMEOUT = 2"})
+    rules = folder / "manifests/2-rbac.yaml"
+    rules.write_text(rules.read_text().replace("list, ", ""))
+    lease = "/apis/coordination.k8s.io/v1/namespaces/my-operator/leases/my-operator"
+    with control_plane(tmp_path) as api:
+        kubeconfig = install(api, folder)
+        command = "my_manager.operator", "--kubeconfig", kubeconfig
+        with running(folder, kubeconfig, *command) as process:
+            assert process.wait(120) == 2
+        assert not api.request("GET", lease).json()["spec"].get("holderIdentity")
+    last = (folder / "operator.log").read_text().splitlines()[-1]
+    assert last.startswith("error: the Website cache did not sync") and "cannot list" in last
+
+
+@pytest.mark.slow
 def test_the_readmes_outside_service_leaks_a_record_until_it_is_fixed(project):
     folder = project()
     (code,) = [text for _, text in guides.blocks(folder / "README.md") if "FakeDNS" in text]

@@ -1,6 +1,7 @@
 """The operator of the last page, and the statements of its README, in a sandbox."""
 
 import asyncio
+import threading
 import base64
 import secrets
 import textwrap
@@ -238,6 +239,32 @@ def test_syncs_that_never_return_do_not_stop_other_keys(reader, sandbox, monkeyp
     sandbox.run_until(61)
     assert served == [pytest.approx(60, abs=1)]
     assert sum("cancelled after 60 s" in text for *_, text in sandbox.log) == 10
+
+
+def test_a_thread_outlives_its_cancelled_sync(reader, monkeypatch):
+    monkeypatch.setitem(reader.supervised.__globals__, "SYNC_TIMEOUT", 0)
+    started, released, finished = (threading.Event() for _ in range(3))
+
+    def call_sdk():
+        started.set()
+        released.wait(60)
+        finished.set()
+
+    async def sync(controller, key):
+        call = asyncio.get_running_loop().run_in_executor(None, call_sdk)
+        started.wait()
+        await call
+
+    async def story():
+        build = reader.supervised(lambda *given: reader.Controller(*given, "Website", sync))
+        controller = build(reader.Client(SimpleNamespace(now=None)), {"Website": reader.Informer()})
+        with pytest.raises(TimeoutError, match="cancelled after"):
+            await controller.sync(controller, "default/blog")
+        assert not finished.is_set()
+        released.set()
+        assert finished.wait(60)
+
+    asyncio.run(story())
 
 
 def test_a_leader_that_cannot_list_exits_with_the_cause(reader, sandbox):
