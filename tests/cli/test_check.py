@@ -150,13 +150,27 @@ def test_a_sub_path_loses_the_key_of_a_secret(volume):
     assert check(both, b).code == 0
 
 
+NAMESPACE, ELSEWHERE = manifest("v1", "Namespace"), edited(config_map(), "metadata", namespace="b")
+EARLY_WIDGET = helm_hook(widget("a"), "pre-upgrade")
+UNNAMED = job() | {"metadata": {"generateName": "seed-"}}
+
+
 @pytest.mark.parametrize(
     ("old", "new", "warns"),
     [
         ([config_map()], [crd("a", {}), widget("a")], True),
         ([widget("a")], [crd("a", {}), widget("a")], False),
-        ([config_map()], [manifest("v1", "Namespace")], True),
-        ([edited(config_map(), "metadata", namespace="b")], [manifest("v1", "Namespace")], False),
+        ([config_map()], [helm_hook(crd("a", {}), "post-upgrade"), EARLY_WIDGET], True),
+        (
+            [config_map()],
+            [helm_hook(crd("a", {}), "pre-upgrade", weight="-1"), EARLY_WIDGET],
+            False,
+        ),
+        ([config_map()], [NAMESPACE], True),
+        ([ELSEWHERE], [NAMESPACE], False),
+        ([ELSEWHERE, config_map("b")], [NAMESPACE], True),
+        ([ELSEWHERE], [manifest("v1", "Namespace", "default")], True),
+        ([ELSEWHERE, helm_hook(NAMESPACE, "pre-install", "hook-succeeded")], [NAMESPACE], False),
     ],
 )
 def test_helm_only_warns_if_the_input_cannot_decide(old, new, warns):
@@ -165,12 +179,20 @@ def test_helm_only_warns_if_the_input_cannot_decide(old, new, warns):
 
 
 def test_a_hook_without_a_name_is_rejected_and_can_be_accepted():
-    new = [config_map(), helm_hook(job() | {"metadata": {"generateName": "seed-"}}, "pre-upgrade")]
+    new = [config_map(), helm_hook(UNNAMED, "pre-upgrade")]
     report = check([config_map()], new, *HELM)
     assert "Job/seed- (new.yaml: document 2, line 3) has only generateName" in report.err
     entry = re.search(r"- \{finding.*", report.out)[0]
     Path(".kcm-lite-accept.yaml").write_text(entry.replace('""', "intended"))
     assert check([config_map()], new, *HELM).code == 0
+
+
+@pytest.mark.parametrize("raw", [UNNAMED, helm_hook(UNNAMED, "pre-install,pre-upgrade")])
+def test_an_unnamed_object_that_already_runs_does_not_stop_the_check(raw):
+    old, new = ([raw, container(stateful_set(1), image=image)] for image in ("app:1", "app:2"))
+    report = check(old, new, *HELM)
+    assert report.code == 0 and "restarts: StatefulSet/db" in report.out
+    assert report.out.count("has only generateName") == 1
 
 
 def test_warnings_are_summarized_by_kind_except_in_json_and_with_all():

@@ -47,7 +47,10 @@ def restart_steps(run: Run) -> Iterator[Step]:
             # This release has the old one's hooks, and marks the time of the change.
             release = step.args["release"]
             plan = release.helm and release.helm._replace(
-                added=(), removed=(), absent=(), obstacles=()
+                added=(),
+                removed=(),
+                absent=(),
+                obstacles=tuple(o for o in release.helm.obstacles if not o.certain),
             )
             services = (item for item in release.items if isinstance(item[0], Service))
             added = tuple(item for item in services if key_of(item[0])[1:] not in before)

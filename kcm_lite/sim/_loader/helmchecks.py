@@ -1,4 +1,4 @@
-"""Find the custom resources and Namespaces that make Helm give up before it changes anything.
+"""Find the objects that make Helm give up before it changes anything.
 
 Rendered manifests do not always show enough, so such a problem may only be a warning.
 """
@@ -11,10 +11,19 @@ from collections.abc import Iterator, Sequence
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.apiserver.extensions import DEFINITIONS
+from kcm_lite.apiserver.server import NAMESPACES
 from kcm_lite.sim._manifests.reading import key_of
-from kcm_lite.sim.scenario._actions.helm import annotations_of, is_hook, release_of, runs_at
+from kcm_lite.sim.scenario._actions.helm import (
+    annotations_of,
+    delete_policies,
+    is_hook,
+    release_of,
+    runs_at,
+    unnamed_key,
+)
 from kcm_lite.sim.scenario._actions.release import Item, Obstacle, is_export
 
+_INSTALL = "pre-install", "post-install"
 _SOURCE = re.compile(r"^# Source: [^/\n]+/(charts/[^/\n]+/)*templates/", re.MULTILINE)
 
 
@@ -28,7 +37,9 @@ def unknown_kinds(old: Sequence[Item], new: Sequence[Item]) -> Iterator[Obstacle
         key = api_version, kind, _, name = key_of(obj)
         if (crd := added.get((api_version, kind))) is None:
             continue
-        if is_hook(document) and (is_hook(crd) or not runs_at(document, "pre-upgrade")):
+        if is_hook(document) and (
+            runs_at(crd, "pre-upgrade") or not runs_at(document, "pre-upgrade")
+        ):
             continue  # Helm looks up the kind of a hook only when it runs
         del added[api_version, kind]
         certain = complete and _is_template(crd) and not is_hook(crd)
@@ -64,14 +75,19 @@ def _is_template(document: Document) -> bool:
 def unowned_namespaces(old: Sequence[Item], new: Sequence[Item]) -> Iterator[Obstacle]:
     """Yield the Namespaces that the upgrade starts to define, although they may exist."""
     defined = {key_of(obj): d for obj, d in old}
-    used = {key[2] for key in defined}
-    anywhere = old and not any(value_at(d.raw, "metadata.namespace") for _, d in old)
+    used = {*NAMESPACES, *(key[2] for key in defined)}
+    # An object without a namespace is in that of the release, which can have any name.
+    anywhere = any(
+        key[2] and not value_at(d.raw, "metadata.namespace") for key, d in defined.items()
+    )
     for obj, document in new:
         if (key := key_of(obj))[:2] != ("v1", "Namespace") or is_hook(document):
             continue
         remedy = "remove it from the chart, or upgrade with --take-ownership"
         if (before := defined.get(key)) is not None:
-            exists = is_export(before.raw) or runs_at(before, "pre-install", "post-install")
+            exists = is_export(before.raw) or (
+                runs_at(before, *_INSTALL) and "hook-succeeded" not in delete_policies(before)
+            )
             if exists and not release_of(annotations_of(before)):
                 text = f"invalid ownership metadata: Namespace/{key[3]} exists outside the release"
                 yield Obstacle(key, f"{text}; {remedy}", certain=True)
@@ -79,5 +95,20 @@ def unowned_namespaces(old: Sequence[Item], new: Sequence[Item]) -> Iterator[Obs
             text = (
                 f"Helm rejects Namespace/{key[3]} if it exists without the release's ownership "
                 f"metadata, as it does after --create-namespace; in that case, {remedy}"
+            )
+            yield Obstacle(key, text, certain=False)
+
+
+def already_unnamed(old: Sequence[Item], *, server_side: bool) -> Iterator[Obstacle]:
+    """Yield the objects without a name that would have stopped the old version's installation.
+
+    That version runs, so rejecting them would fail every change to the chart.
+    """
+    for item in old:
+        installed = not is_hook(item[1]) or runs_at(item[1], *_INSTALL)
+        if installed and (key := unnamed_key(item, server_side=server_side)):
+            text = (
+                f"Helm rejects {key[1]}/{key[3]}, which has only generateName; the old version has "
+                "it, so another tool, such as Argo CD, is assumed to create it"
             )
             yield Obstacle(key, text, certain=False)

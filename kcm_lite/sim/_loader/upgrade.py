@@ -12,7 +12,7 @@ from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.meta import Object
 from kcm_lite.api.validation.content import is_dns1123_label
-from kcm_lite.sim._loader.helmchecks import unknown_kinds, unowned_namespaces
+from kcm_lite.sim._loader.helmchecks import already_unnamed, unknown_kinds, unowned_namespaces
 from kcm_lite.sim._manifests.exported import owners_of
 from kcm_lite.sim._manifests.files import HELM_HOOK
 from kcm_lite.sim._manifests.reading import (
@@ -151,6 +151,7 @@ def with_helm(release: Release, running: Sequence[Item], *, server_side: bool) -
         obstacles=(
             *unknown_kinds(running, release.items),
             *unowned_namespaces(running, release.items),
+            *already_unnamed(running, server_side=server_side),
         ),
     )
     if idle := [

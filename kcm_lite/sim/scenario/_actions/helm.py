@@ -139,8 +139,18 @@ def _values(document: Document, annotation: str, default: str = "") -> set[str]:
     return {value.strip().lower() for value in text.split(",")}
 
 
-def _delete_policies(document: Document) -> set[str]:
+def delete_policies(document: Document) -> set[str]:
+    """Return when Helm deletes a hook."""
     return _values(document, "helm.sh/hook-delete-policy", "before-hook-creation")
+
+
+def unnamed_key(item: Item, *, server_side: bool) -> Key | None:
+    """Return the key of an object by its ``generateName``, if Helm needs a name that it lacks."""
+    obj, document = item
+    only_created = is_hook(document) and "before-hook-creation" not in delete_policies(document)
+    if (meta := document.raw["metadata"]).get("name") or (only_created and not server_side):
+        return None
+    return *key_of(obj)[:3], meta["generateName"]
 
 
 def runs_at(document: Document, *events: str) -> bool:
@@ -348,11 +358,10 @@ class _Helm:
 
     def _require_name(self, item: Item) -> str:
         """Reject an object that has only a ``generateName``, because Helm cannot address it."""
-        obj, document = item
-        if (meta := document.raw["metadata"]).get("name"):
+        key = unnamed_key(item, server_side=self.plan.server_side)
+        if key is None or any(o.key == key and not o.certain for o in self.plan.obstacles):
             return ""
-        key = *key_of(obj)[:3], meta["generateName"]
-        text = f"resource name may not be empty: {_name(key)} ({document.where}) has only"
+        text = f"resource name may not be empty: {_name(key)} ({item[1].where}) has only"
         return self._reject(CommandError(f"{text} generateName; set metadata.name"), key)
 
     def _reject(self, error: Exception, key: Key) -> str:
@@ -443,8 +452,7 @@ class _Helm:
         return error
 
     def _run_hook(self, hook: Hook, item: Item) -> Steps:
-        by_name = self.plan.server_side or "before-hook-creation" in _delete_policies(item[1])
-        if by_name and (error := self._require_name(item)):
+        if error := self._require_name(item):
             hook.key = *hook.key[:3], item[1].raw["metadata"]["generateName"]
             hook.state = "rejected"
             return f"was rejected: {error}"
@@ -478,7 +486,7 @@ class _Helm:
 
     def _clean_up(self, hook: Hook, document: Document, policy: str) -> Steps:
         """Delete a hook's object if it has the policy, and wait for that. CRDs always remain."""
-        if policy not in _delete_policies(document) or hook.key[1] == DEFINITIONS.kind:
+        if policy not in delete_policies(document) or hook.key[1] == DEFINITIONS.kind:
             return ""
         if error := self._delete(hook.key):
             return f"could not be deleted: {error}"
