@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from kcm_lite.api._codec.redaction import redact_patch
 from kcm_lite.cli._terminal import escape
-from kcm_lite.cli._warnings import summarized
+from kcm_lite.cli._warnings import summarized, summarized_findings
 from kcm_lite.sim._analysis.changes import changes_of
 from kcm_lite.sim._analysis.checks import check
 from kcm_lite.sim._analysis.results import (
@@ -34,12 +34,13 @@ def summary(run: Run) -> str:
     found = verdicts(run)
     result = check(run, found)
     changes = changes_of(run.cluster)
-    reasons = [f"{failure.check}: {failure.message}" for failure in result.failed]
+    reasons = [failure.line for failure in result.failed]
     reasons += [f"assertion: {o.expectation.text}" for o in run.outcomes if not o.ok]
     reported = {failure.message for failure in result.failed} | {*input_warnings(run)}
+    reported |= {f.message for own in result.excused.values() for f in own}
     warnings = [*input_warnings(run), *(f for c in changes for f in c.facts if "warning:" in f)]
     sections = {
-        **result.excused,
+        **{heading: [*summarized_findings(own)] for heading, own in result.excused.items()},
         "changes": [line for c in changes for line in (c.line, *c.facts) if line not in warnings],
         "workloads": ["; ".join((outcome.line.rstrip("."), *outcome.facts)) for outcome in found],
         "other findings": [*summarized(f for f in findings(run, found) if f not in reported)],

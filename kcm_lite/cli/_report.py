@@ -10,7 +10,7 @@ from textwrap import wrap
 from typing import TextIO
 
 from kcm_lite.cli._terminal import Styled, escape
-from kcm_lite.cli._warnings import summarized
+from kcm_lite.cli._warnings import summarized, summarized_findings
 from kcm_lite.sim._analysis.changes import changes_of, upgrade_time
 from kcm_lite.sim._analysis.checks import CheckResult, check, is_upgrade
 from kcm_lite.sim._analysis.results import (
@@ -156,16 +156,13 @@ def _result_lines(run: Run, result: CheckResult, every_line: bool, style: Output
     """Return whether the checks passed and the reasons, followed by an empty line."""
     if not result.headline:
         return []
-    lines = truncate([f"  {f.check}: {f.message}" for f in result.failed], every_line)
+    lines = truncate([f"  {f.line}" for f in result.failed], every_line)
     if result.entries:  # at the margin, so that the lines can be pasted
         lines += [f"{how_to_accept(run)}:", *truncate(result.entries, every_line)]
     for heading, texts in result.acceptances.items():
         lines += [f"{heading}:", *(f"  {text}" for text in texts)]
     for heading, others in result.excused.items():
-        # Many charts have a gap in several Services at every restart.
-        hidden = [] if every_line else [t for t in others if t.startswith("outage")][MAX_DETAILED:]
-        shown = truncate([text for text in others if text not in hidden], every_line)
-        shown += [omitted(len(hidden), "outages")] if hidden else []
+        shown = (f.line for f in others) if every_line else summarized_findings(others)
         lines += [f"{heading}:", *(f"  {text}" for text in shown)]
     headline = style.paint(result.headline, GREEN if result.passed else RED)
     return [headline, *_wrap_all(lines, style), ""]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator
 
+from kcm_lite.sim._analysis.findings import Finding
 from kcm_lite.sim.report._common.wording import MAX_NAMES
 from kcm_lite.sim.scenario._actions.running import ABSENT
 
@@ -25,13 +26,30 @@ SUBJECTS = {
     "is ignored, because": "ignored fields",
     "no load is defined": "autoscalers without a load",
     "is ReadWriteOnce": "shared PVCs",
+    "which has only generateName": "objects without a name",
+    "is not due until": "CronJobs that are not due",
+    "is assumed to run forever": "containers that never exit",
+    ": its owner ": "missing owners",
+    ": its node ": "missing nodes",
 }
 """A phrase that identifies each kind of warning, and what its summary calls it."""
 
 
 def summarized(lines: Iterable[str]) -> Iterator[str]:
     """Keep the first warnings of each kind and count the rest. Other lines are unchanged."""
-    rows = [(line, next((s for p, s in SUBJECTS.items() if p in line), "")) for line in lines]
+    kinds = {phrase: f"warnings about {subject}" for phrase, subject in SUBJECTS.items()}
+    return _first_of_each(
+        [(line, next((kinds[p] for p in kinds if p in line), "")) for line in lines]
+    )
+
+
+def summarized_findings(findings: Iterable[Finding]) -> Iterator[str]:
+    """Keep the first findings with each name and count the rest."""
+    return _first_of_each([(f.line, f'"{f.name}" findings') for f in findings])
+
+
+def _first_of_each(rows: list[tuple[str, str]]) -> Iterator[str]:
+    """Shorten pairs of a line and its subject. A line without a subject is always kept."""
     total, seen = Counter(subject for _, subject in rows), Counter[str]()
     for line, subject in rows:
         seen[subject] += 1
@@ -40,4 +58,4 @@ def summarized(lines: Iterable[str]) -> Iterator[str]:
             yield line
         elif seen[subject] == MAX_NAMES + 1:
             indent = line.removesuffix(line.lstrip())
-            yield f"{indent}... {more} more warnings about {subject}; use --all to show them"
+            yield f"{indent}... {more} more {subject}; use --all to show them"

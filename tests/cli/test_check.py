@@ -11,6 +11,7 @@ from tests.support.manifests import (
     autoscaler,
     config_map,
     crd,
+    cron_job,
     daemon_set,
     deployment,
     helm_hook,
@@ -71,6 +72,12 @@ def claim(mode, size="1Gi"):
 )
 def test_a_rejection_names_only_the_immutable_fields(old, new, fields):
     assert check([old], [new]).err.endswith(f"; changed: {fields}\n")
+
+
+def test_a_rejection_counts_the_fields_of_a_long_list():
+    args = [*map(str, range(30))]
+    report = check([container(job(), args=args)], [container(job(), args=args[::-1])])
+    assert report.err.endswith(".args[9], and 20 more\n")
 
 
 def test_another_unit_in_a_claim_template_starts_no_rollout():
@@ -204,6 +211,16 @@ def test_warnings_are_summarized_by_kind_except_in_json_and_with_all():
         assert re.findall(r"(\d+) more warnings", text) == ["5", "42"]
     assert len(report.data["changes"][0]["warnings"]) == 8
     assert check(old, new, "--all").out.count("no running pod uses it") == 8
+
+
+def test_inherited_findings_and_notes_are_summarized():
+    tiny = container(cron_job(schedule="0 0 1 6 *"), resources={"limits": {"memory": "512m"}})
+    chart = [deployment(1), *(edited(tiny, "metadata", name=f"c{i}") for i in range(5))]
+    report = check(chart, chart, "--markdown", "out.md")
+    for text in (report.out, Path("out.md").read_text("utf-8")):
+        assert text.count("is not due until") == text.count("damage: ") == 3
+        assert '2 more "next-pod" findings' in text
+    assert len(report.data["damage"]) == 5
 
 
 def test_each_summarized_warning_still_has_its_phrase():

@@ -33,7 +33,7 @@ def test_the_report_on_a_chart_fits_on_a_screen_and_all_has_the_rest():
     brief = upgrade(chart(1), chart(2), "--apply-with", "helm").out
     assert len(brief.splitlines()) <= 24
     assert "  changed only in labels: 15 objects\n" in brief
-    assert "  ... 7 outages omitted; use --all to show them\n" in brief
+    assert '  ... 7 more "outage" findings; use --all to show them\n' in brief
     assert "stored, not simulated: 5 objects (Secret)\n" in brief
     full = upgrade(chart(1), chart(2), "--apply-with", "helm", "--all").out
     assert full.startswith("PASSED (regression)\n") and full.count("  outage: ") == 10

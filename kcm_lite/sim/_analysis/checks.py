@@ -38,7 +38,7 @@ class CheckResult(NamedTuple):
         failed: The findings that fail the checks.
         accepted: The findings that would fail them, but that the user has accepted.
         unused: A warning for each acceptance that has no effect.
-        excused: A heading for each group of the remaining findings, and their messages.
+        excused: A heading for each group of the remaining findings, and those findings.
         entries: The lines that would accept the findings in ``failed``.
     """
 
@@ -47,20 +47,20 @@ class CheckResult(NamedTuple):
     failed: list[Finding]
     accepted: list[Finding]
     unused: list[str]
-    excused: dict[str, list[str]]
+    excused: dict[str, list[Finding]]
     entries: list[str]
 
     @property
     def acceptances(self) -> dict[str, list[str]]:
         """The accepted findings and the unused acceptances, under their headings."""
-        accepted = [f"{f.check}: {f.message} (reason: {f.reason})" for f in self.accepted]
+        accepted = [f"{f.line} (reason: {f.reason})" for f in self.accepted]
         groups = {"accepted": accepted, "acceptances that match no failing finding": self.unused}
         return {heading: lines for heading, lines in groups.items() if lines}
 
     @property
     def others(self) -> dict[str, list[str]]:
         """Everything that does not fail the checks, under its heading."""
-        return self.acceptances | self.excused
+        return self.acceptances | {h: [f.line for f in own] for h, own in self.excused.items()}
 
 
 def check(run: Run, found: Sequence[WorkloadOutcome]) -> CheckResult:
@@ -68,7 +68,7 @@ def check(run: Run, found: Sequence[WorkloadOutcome]) -> CheckResult:
     checks = run.scenario._checks or ((REGRESSION,) if is_upgrade(run) else ())
     if not checks:
         return CheckResult(run.ok, "", [], [], [], {}, [])
-    failed, accepted, excused = list[Finding](), list[Finding](), dict[str, list[str]]()
+    failed, accepted, excused = list[Finding](), list[Finding](), dict[str, list[Finding]]()
     for f in findings_of(run, found):
         if f.check in checks or (REGRESSION in checks and not f.excuse):
             (accepted if f.reason else failed).append(f)
@@ -76,7 +76,7 @@ def check(run: Run, found: Sequence[WorkloadOutcome]) -> CheckResult:
         heading = "found by checks that are not selected"
         if REGRESSION in checks:
             heading = f"not a regression, because {f.excuse}"
-        excused.setdefault(heading, []).append(f"{f.check}: {f.message}")
+        excused.setdefault(heading, []).append(f)
     reasons = [counted(len(failed), "finding")] if failed else []
     if not run.ok:
         reasons.append(counted(sum(not o.ok for o in run.outcomes), "failed assertion"))

@@ -37,6 +37,11 @@ class Finding(NamedTuple):
         """The check that the finding fails."""
         return "damage" if self.name in DAMAGE else self.name
 
+    @property
+    def line(self) -> str:
+        """The check and the message, as a report lists them."""
+        return f"{self.check}: {self.message}"
+
     def as_json(self) -> dict[str, str]:
         """Return the finding as JSON-compatible data."""
         return {"check": self.check, "message": self.message}

@@ -30,6 +30,8 @@ Item = tuple[Loaded, Document]
 Put = Callable[[Cluster, Loaded, Mapping[str, Any]], Object | None]
 """Writes an object, given its manifest."""
 
+MAX_FIELDS = 10  # in one rejection, because reordering a list changes all of its items
+
 
 class Obstacle(NamedTuple):
     """Why Helm rejects an object. Unless the input makes that certain, it is only a warning."""
@@ -247,6 +249,8 @@ def refusal_of(
 def _explained(error: Exception) -> str:
     """Return kubectl's error, followed by the immutable fields that have changed."""
     paths = changes_in(error.causes) if isinstance(error, StatusError) else []
+    if (more := len(paths) - MAX_FIELDS) > 1:
+        paths[MAX_FIELDS:] = [f"and {more} more"]
     return complaint(error) + (f"; changed: {', '.join(paths)}" if paths else "")
 
 
