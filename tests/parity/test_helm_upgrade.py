@@ -310,3 +310,13 @@ def test_an_object_has_no_name(new, tool, code, control_plane, namespace, tmp_pa
     assert helm(client, namespace, "install", [BEFORE], tmp_path, flag) == 0
     assert helm(client, namespace, "upgrade", [AFTER, new], tmp_path) == code
     assert check_chart([BEFORE], tmp_path, "--apply-with", tool).code == code
+
+
+@pytest.mark.parametrize("tool", ["helm", "helm3"])
+def test_a_key_that_leaves_string_data_is_kept(tool, control_plane, namespace, tmp_path):
+    client, old, new = prepared(control_plane, namespace), secret(a="1", b="2"), secret(a="1")
+    flag = f"--server-side={str(tool == 'helm').lower()}"
+    assert helm(client, namespace, "install", [old], tmp_path, flag) == 0
+    assert helm(client, namespace, "upgrade", [new], tmp_path) == 0
+    assert "b" in client.request("GET", f"{collection_of(new, namespace)}/a").json()["data"]
+    assert "unchanged: Secret/a" in upgrade([old], [new], "--apply-with", tool).out
