@@ -31,6 +31,9 @@ SUBJECTS = {
     "is assumed to run forever": "containers that never exit",
     ": its owner ": "missing owners",
     ": its node ": "missing nodes",
+    "so all pods with its template": "exported pods that were failing",
+    "so new pods are assumed": "exported Jobs that were failing",
+    "had exceeded its progress deadline": "Deployments that were exported without their pods",
 }
 """A phrase that identifies each kind of warning, and what its summary calls it."""
 
