@@ -56,6 +56,12 @@ def test_another_unit_restarts_only_a_stateful_set(raw):
     assert (rollout["started"] >= 30) == rolls and rollout["seconds"] > 1
 
 
+def test_another_unit_does_not_repair_a_cron_job():
+    slow = container(cron_job(concurrencyPolicy="Replace"), command=["sleep", "999"])
+    old, new = (container(slow, resources={"limits": {"memory": q}}) for q in ("1Gi", 2**30))
+    assert "each Job is replaced" in check([old], [new], "--at", "130", "--until", "140").out
+
+
 def claim(mode, size="1Gi"):
     spec = {"accessModes": [mode], "resources": {"requests": {"storage": size}}}
     return manifest("v1", "PersistentVolumeClaim", spec=spec)

@@ -16,6 +16,7 @@ import msgspec
 
 from kcm_lite.api._objects.conditions import has_condition
 from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api._objects.semantic import POD_SPEC, semantic_equal
 from kcm_lite.api.apps import REPLICA_FAILURE, DaemonSet, Deployment, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
@@ -462,7 +463,11 @@ def _why_failing(cron_job: CronJob, runs: CronRuns, cluster: Cluster) -> str:
     Replace``, the Job may never get that far.
     """
     pod = pod_from_template(cron_job.spec.job_template.spec.template, cron_job.metadata.namespace)
-    jobs = {uid: job for uid, job in runs.jobs.items() if job.spec.template.spec == pod.spec}
+    jobs = {
+        uid: job
+        for uid, job in runs.jobs.items()
+        if semantic_equal(job.spec.template.spec, pod.spec, POD_SPEC)
+    }
     if "Complete" in map(finished_condition, jobs.values()):
         return ""
     if why := _template_mistake(cluster, pod):
