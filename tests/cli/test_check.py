@@ -11,6 +11,7 @@ from tests.support.manifests import (
     autoscaler,
     config_map,
     crd,
+    cron_job,
     daemon_set,
     deployment,
     helm_hook,
@@ -55,6 +56,12 @@ def test_another_unit_restarts_only_a_stateful_set(raw):
     assert (rollout["started"] >= 30) == rolls and rollout["seconds"] > 1
 
 
+def test_another_unit_does_not_repair_a_cron_job():
+    slow = container(cron_job(concurrencyPolicy="Replace"), command=["sleep", "999"])
+    old, new = (container(slow, resources={"limits": {"memory": q}}) for q in ("1Gi", 2**30))
+    assert "each Job is replaced" in check([old], [new], "--at", "130", "--until", "140").out
+
+
 def claim(mode, size="1Gi"):
     spec = {"accessModes": [mode], "resources": {"requests": {"storage": size}}}
     return manifest("v1", "PersistentVolumeClaim", spec=spec)
@@ -71,6 +78,12 @@ def claim(mode, size="1Gi"):
 )
 def test_a_rejection_names_only_the_immutable_fields(old, new, fields):
     assert check([old], [new]).err.endswith(f"; changed: {fields}\n")
+
+
+def test_a_rejection_counts_the_fields_of_a_long_list():
+    args = [*map(str, range(30))]
+    report = check([container(job(), args=args)], [container(job(), args=args[::-1])])
+    assert report.err.endswith(".args[9], and 20 more\n")
 
 
 def test_another_unit_in_a_claim_template_starts_no_rollout():
@@ -150,13 +163,27 @@ def test_a_sub_path_loses_the_key_of_a_secret(volume):
     assert check(both, b).code == 0
 
 
+NAMESPACE, ELSEWHERE = manifest("v1", "Namespace"), edited(config_map(), "metadata", namespace="b")
+EARLY_WIDGET = helm_hook(widget("a"), "pre-upgrade")
+UNNAMED = job() | {"metadata": {"generateName": "seed-"}}
+
+
 @pytest.mark.parametrize(
     ("old", "new", "warns"),
     [
         ([config_map()], [crd("a", {}), widget("a")], True),
         ([widget("a")], [crd("a", {}), widget("a")], False),
-        ([config_map()], [manifest("v1", "Namespace")], True),
-        ([edited(config_map(), "metadata", namespace="b")], [manifest("v1", "Namespace")], False),
+        ([config_map()], [helm_hook(crd("a", {}), "post-upgrade"), EARLY_WIDGET], True),
+        (
+            [config_map()],
+            [helm_hook(crd("a", {}), "pre-upgrade", weight="-1"), EARLY_WIDGET],
+            False,
+        ),
+        ([config_map()], [NAMESPACE], True),
+        ([ELSEWHERE], [NAMESPACE], False),
+        ([ELSEWHERE, config_map("b")], [NAMESPACE], True),
+        ([ELSEWHERE], [manifest("v1", "Namespace", "default")], True),
+        ([ELSEWHERE, helm_hook(NAMESPACE, "pre-install", "hook-succeeded")], [NAMESPACE], False),
     ],
 )
 def test_helm_only_warns_if_the_input_cannot_decide(old, new, warns):
@@ -165,12 +192,20 @@ def test_helm_only_warns_if_the_input_cannot_decide(old, new, warns):
 
 
 def test_a_hook_without_a_name_is_rejected_and_can_be_accepted():
-    new = [config_map(), helm_hook(job() | {"metadata": {"generateName": "seed-"}}, "pre-upgrade")]
+    new = [config_map(), helm_hook(UNNAMED, "pre-upgrade")]
     report = check([config_map()], new, *HELM)
     assert "Job/seed- (new.yaml: document 2, line 3) has only generateName" in report.err
     entry = re.search(r"- \{finding.*", report.out)[0]
     Path(".kcm-lite-accept.yaml").write_text(entry.replace('""', "intended"))
     assert check([config_map()], new, *HELM).code == 0
+
+
+@pytest.mark.parametrize("raw", [UNNAMED, helm_hook(UNNAMED, "pre-install,pre-upgrade")])
+def test_an_unnamed_object_that_already_runs_does_not_stop_the_check(raw):
+    old, new = ([raw, container(stateful_set(1), image=image)] for image in ("app:1", "app:2"))
+    report = check(old, new, *HELM)
+    assert report.code == 0 and "restarts: StatefulSet/db" in report.out
+    assert report.out.count("has only generateName") == 1
 
 
 def test_warnings_are_summarized_by_kind_except_in_json_and_with_all():
@@ -182,6 +217,16 @@ def test_warnings_are_summarized_by_kind_except_in_json_and_with_all():
         assert re.findall(r"(\d+) more warnings", text) == ["5", "42"]
     assert len(report.data["changes"][0]["warnings"]) == 8
     assert check(old, new, "--all").out.count("no running pod uses it") == 8
+
+
+def test_inherited_findings_and_notes_are_summarized():
+    tiny = container(cron_job(schedule="0 0 1 6 *"), resources={"limits": {"memory": "512m"}})
+    chart = [deployment(1), *(edited(tiny, "metadata", name=f"c{i}") for i in range(5))]
+    report = check(chart, chart, "--markdown", "out.md")
+    for text in (report.out, Path("out.md").read_text("utf-8")):
+        assert text.count("is not due until") == text.count("damage: ") == 3
+        assert '2 more "next-pod" findings' in text
+    assert len(report.data["damage"]) == 5
 
 
 def test_each_summarized_warning_still_has_its_phrase():
