@@ -34,9 +34,9 @@ Json = dict[str, Any]
 VERBS = {"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
 _PARAMETERS = {
     "GET": ["labelSelector"],
-    "POST": ["fieldManager"],
-    "PUT": ["fieldManager"],
-    "PATCH": ["fieldManager", "force"],
+    "POST": ["fieldManager", "dryRun"],
+    "PUT": ["fieldManager", "dryRun"],
+    "PATCH": ["fieldManager", "dryRun", "force"],
 }
 _LOGGER = logging.getLogger("controller-manager")
 
@@ -253,6 +253,8 @@ class Connection:
             raise BadRequest(
                 f"{method} {path}: the sandbox does not support {subject}; use kcm-lite serve"
             )
+        if (dry_run := parameters.get("dryRun", "All")) != "All":
+            raise BadRequest(f'dryRun: got "{dry_run}", want "All"')
         root, *parts = path.strip("/").split("/")
         length = 1 if root == "api" else 2
         version, parts = "/".join(parts[:length]), parts[length:]
@@ -284,6 +286,7 @@ class Connection:
             subresource=subresource,
             agent=self.identity,
             field_manager=parameters.get("fieldManager", ""),
+            dry_run="dryRun" in parameters,
             label_selector=_label_selector(parameters),
             **details,
         )

@@ -114,3 +114,15 @@ def test_the_figures_show_a_sandboxs_trace(sandbox):
     assert rollout_figure(trace, measure(trace, "default/web"), start=10, end=end).data
     assert "web-" in whole_cluster(trace, start=10)._repr_html_()
     assert "web-" in str(sandbox.timeline())
+
+
+def test_a_dry_run_is_not_stored(sandbox):
+    body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}
+
+    async def create(connection, mode):
+        path = f"/api/v1/namespaces/default/configmaps?dryRun={mode}"
+        return await connection.request("POST", path, body)
+
+    assert sandbox.call(create, "All")["kind"] == "ConfigMap"
+    assert sandbox.call(create, "true")["message"] == 'dryRun: got "true", want "All"'
+    assert sandbox.read_all("configmaps") == []

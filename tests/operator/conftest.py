@@ -24,6 +24,9 @@ def reader():
             NetworkPolicy="networking.k8s.io/v1",
             RoleBinding="rbac.authorization.k8s.io/v1",
             PersistentVolumeClaim="v1",
+            StatefulSet="apps/v1",
+            HorizontalPodAutoscaler="autoscaling/v2",
+            PodDisruptionBudget="policy/v1",
             ServiceAccount="v1",
             StorageClass="storage.k8s.io/v1",
         )

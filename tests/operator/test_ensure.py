@@ -130,6 +130,13 @@ async def test_fields_that_cannot_coexist_with_ours_are_reset_and_no_others(rig)
 
 
 @with_rig
+async def test_a_cluster_scoped_child_with_a_namespace_is_rejected(rig):
+    with pytest.raises(ValueError, match="Namespace is cluster-scoped; remove its namespace"):
+        await rig.sync(rig.child("Namespace"))
+    assert rig.sent == []
+
+
+@with_rig
 async def test_string_data_is_repaired_and_removed(rig):
     await rig.sync(desired := rig.child("Secret", stringData={"a": "1", "b": "2"}))
     await rig.edit("Secret", {"data": {"a": "eA=="}})

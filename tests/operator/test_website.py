@@ -183,6 +183,9 @@ def test_a_rejection_is_reported_once_and_cleared(reader, sandbox):
     (event,) = [e for e in sandbox.read_all("events") if e["involvedObject"]["kind"] == "Website"]
     failed = ready(reader, sandbox)
     assert event["reason"] == failed["reason"] == "ConfigMapInvalid"
+    sandbox.scale("deployment/blog", 1)
+    sandbox.run_for(60)
+    assert sandbox.read("website/blog")["status"]["readyReplicas"] == 1  # true, but not repaired
     assert sum("/events" in request.path for request in sandbox.requests) == 1
     sandbox.patch("website/blog", {"spec": {"pages": {"docs/a.html": None}}})
     sandbox.run_for(10)
