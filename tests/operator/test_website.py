@@ -1,10 +1,10 @@
 """The operator of the last page, and the statements of its README, in a sandbox."""
 
 import asyncio
-import threading
 import base64
 import secrets
 import textwrap
+import threading
 from contextlib import closing
 from types import SimpleNamespace
 
