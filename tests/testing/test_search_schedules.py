@@ -2,19 +2,16 @@
 
 import re
 import secrets
-from datetime import datetime
+from datetime import UTC, datetime
 
 import pytest
 
 from kcm_lite.mini.client import ignoring
 from kcm_lite.mini.objects import timestamp
 from tests.support.widget_search import CREATE, KEY, change, create, delete, report, search
+from tests.testing.cronjob_operator import search_cronjobs, seconds
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:kcm-lite. only")]
-
-
-def seconds(text):
-    return datetime.fromisoformat(text).timestamp()
 
 
 def backups(period, bug="", style="cron", duration=10):
@@ -71,6 +68,28 @@ def test_a_correct_schedule_passes(period, style):
 def test_a_bug_is_reported_with_its_fault(period, bug, fault, cause):
     text = report(backups(period, bug), [CREATE, delete], replay=fault, controllers=["job"])
     assert text.startswith("1 of 1 faults changed") and cause in text
+
+
+def test_a_cronjob_operator_that_catches_up_and_keeps_one_job():
+    assert "Work on timers" in search_cronjobs(420)
+    for bug, fault in (("status", "crash-before:6"), ("timer", "crash:2")):
+        with pytest.raises(AssertionError, match="Job was not written on schedule"):
+            search_cronjobs(420, bug, replay=fault)
+
+
+@pytest.mark.parametrize(("period", "has_history"), [(420, False), (420, True), (660, False)])
+def test_a_delayed_activation_can_record_its_time_in_any_format(period, has_history):
+    async def sync(controller, widget):
+        now, status = controller.client.now(), widget.get("status", {})
+        due, date = int(now // period * period), datetime.fromtimestamp(now, UTC)
+        controller.queue.add_after(KEY, due + period - now)
+        if status.get("last") != timestamp(due):
+            await create(controller, "ConfigMap", f"a-{due}")
+            new = {"last": timestamp(due), "at": [int(now), date.ctime(), f"{date:%d/%H%M%S}.tgz"]}
+            new |= {timestamp(due): "done"} if has_history else {}
+            await controller.client.update(widget | {"status": status | new})
+
+    assert "Work on timers" in search(sync)
 
 
 def test_a_daily_schedule_does_not_renew_its_lease_all_day():

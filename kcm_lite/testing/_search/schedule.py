@@ -8,6 +8,7 @@ activations.
 from __future__ import annotations
 
 import math
+from bisect import bisect
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from itertools import pairwise
@@ -137,11 +138,11 @@ def _work_done(player: Player) -> int:
 
 def _activations(player: Player, start: float) -> list[float]:
     """Return the times at which the operator began to write although nothing had just changed."""
-    found, written = [start], {time for time, _ in player.run.wire.write_times}
+    found, written = [start], [time for time, _ in player.run.wire.write_times]
     for before, time in pairwise([start, *(t for t in player.changes if t > start)]):
         is_separate = time - before > _REACTION and time - found[-1] > _shortest_pause(player)
         # The first write can be a timestamp, such as the annotation that restarts a Deployment.
-        if is_separate and any(0 <= time - write < _REACTION for write in written):
+        if is_separate and bisect(written, time - _REACTION) < bisect(written, time):
             found.append(time)
     return found[1:]
 

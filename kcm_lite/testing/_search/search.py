@@ -26,6 +26,7 @@ from kcm_lite.testing._search.generated import step_name
 from kcm_lite.testing._search.runs import Run
 from kcm_lite.testing._search.schedule import Timetable
 from kcm_lite.testing._search.states import SETUP, Baseline, Snapshots
+from kcm_lite.testing._search.timers import LATENESS
 from kcm_lite.testing._search.workload import Limits, Player, RunFailed, Step, longest_fault
 
 Map = Callable[[Callable[[int], Any], Iterable[int]], Iterable[Any]]
@@ -37,8 +38,11 @@ _ATTEMPTS = 3
 _SHIFT = timedelta(days=1, seconds=3661)
 """How much later the second run starts, so that each part of a timestamp differs."""
 
-_SCHEDULE_SHIFTS = (timedelta(days=35), timedelta())
-"""The shifts to try instead for a schedule, whose period must divide the shift."""
+_SCHEDULE_SHIFTS = (timedelta(days=35, seconds=LATENESS), timedelta(seconds=LATENESS))
+"""The shifts to try instead for a schedule, whose period must divide the days.
+
+The second run does its work slightly late, which shows the values that record the time of day.
+"""
 
 
 class Inconclusive(Exception):
@@ -98,12 +102,16 @@ class Search:
         for shift in _SCHEDULE_SHIFTS if self.timetable.windows else [_SHIFT]:
             self._shift = shift
             second = self._without_faults(1, copies=1 if run_all is map else 2, run_all=run_all)
-            if _have_the_same_phase(first, second):
+            self.kinds = first.kinds | second.kinds
+            self.baseline = Baseline(first.snapshots, second.snapshots, ignored)
+            found = [
+                self._compare(second, _until(second.snapshots, step))
+                for step in range(len(steps) + 1)
+            ]
+            if _have_the_same_phase(first, second) and not any(found):
                 break
-        self.kinds = first.kinds | second.kinds
-        self.baseline = Baseline(first.snapshots, second.snapshots, ignored)
-        for step in range(len(steps) + 1):
-            self._require_expected(step, self._compare(second, _until(second.snapshots, step)))
+        for step, differences in enumerate(found):
+            self._require_expected(step, differences)
         self.fakes = [fake.name for fake in first.run.fakes]
         self._staged_steps = {step for step, each in first.activity.items() if each.has_stages}
         self._writes = _crash_points(first)
@@ -127,6 +135,8 @@ class Search:
             player = Player(run, limits, restarts=restarts)
             if self.timetable.windows:
                 player.follow(self.timetable.windows)
+            if seed:
+                run.timers.late_for = [t for window in player.windows for t in window.activations]
             yield player
             self._has_timers |= player.had_timers
 

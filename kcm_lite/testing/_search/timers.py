@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from asyncio import Future
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from functools import partial
 from typing import Any
@@ -14,6 +14,9 @@ from kcm_lite.eventloop import Handle
 
 PROCESS: ContextVar[int | None] = ContextVar("process", default=None)
 """The operator's process whose code is running, if any."""
+
+LATENESS = 1.0
+"""The seconds by which a late timer is delayed."""
 
 _WRAPPERS = ("asyncio.", "kcm_lite.sim.faults.process")
 _RARE_RENEWALS = 3600.0
@@ -26,10 +29,12 @@ class Timers:
         count: How many it has set.
         renews_rarely: Whether the small manager renews its Lease only once per hour. It has no
             rival, and a renewal every two seconds takes 98% of the CPU time of an idle day.
+        late_for: The times just before which a timer is late.
     """
 
     def __init__(self, clock: VirtualClock) -> None:
         self.count, self.renews_rarely = 0, False
+        self.late_for: Sequence[float] = ()
         self._clock = clock
         self._timers: list[Any] = []
         for name in ("call_at", "call_later", "sleep"):
@@ -51,10 +56,14 @@ class Timers:
         caller = f"{module}.{frame.f_code.co_name}"
         if self.renews_rarely and is_sleep and caller.endswith(".leaderelection.renew"):
             args = (_RARE_RENEWALS, *args[1:])
-        timer = method(*args, **options)
-        if _can_start_work(module):
-            self.count += 1
-            self._timers.append(timer)
+        if not _can_start_work(module):
+            return method(*args, **options)
+        if self.late_for and args:
+            due = args[0] + (0 if method.__name__ == "call_at" else self._clock.time())
+            if any(0.5 < (time - due) / LATENESS < 1.5 for time in self.late_for):
+                args = (args[0] + LATENESS, *args[1:])
+        self.count += 1
+        self._timers.append(timer := method(*args, **options))
         return timer
 
 
