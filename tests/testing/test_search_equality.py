@@ -93,3 +93,11 @@ def test_an_empty_field_of_a_built_in_kind(obj, path, value, is_stored):
 def test_a_generated_value_cannot_be_empty():
     first, second, empty = (widget("a", spec={"id": v}) for v in ("abcdefg", "hijklmn", ""))
     assert differences(first, empty, second) == ['Widget/a: spec.id="", not <generated>']
+
+
+def test_a_generated_string_can_look_like_a_number():
+    ids = ("3fa85f64", "b7e1c09d", "12345678")
+    first, second, third = (widget("a", spec={"id": v, "url": f"https://db/{v}"}) for v in ids)
+    assert differences(first, third, second) == []
+    first, second, third = (manifest("v1", "ConfigMap", data={"shard": v}) for v in "120")
+    assert differences(first, third, second) == []

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import time
 from collections.abc import Iterable, Iterator, Mapping
@@ -25,11 +24,6 @@ TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)?"
 _CLOCK_TIME = re.compile(r"\b\d\d:\d\d:\d\d(\.\d+)?")
 _UNIX_TIME = re.compile(r"(?<![\w.])(\d{10})(\d{3}){0,3}(\.\d+)?(?!\w)")
 _MONTH = 30 * 86400
-
-EMPTY = frozenset(['""', "0", "false", "null", "[]", "{}"])
-"""The empty values, as `compared_fields` returns them."""
-
-_LIKE_JSON = re.compile(r'-?\d{1,9}(\.\d+)?|true|false|null|\[]|{}|".*"')
 
 _ALWAYS_IGNORED = (
     "status.conditions[*].message",
@@ -67,7 +61,7 @@ def object_name(obj: Object) -> str:
     return f"{obj.KIND}/{namespace}{name}" if name else obj.KIND
 
 
-def compared_fields(obj: Object) -> Iterator[tuple[str, str]]:
+def compared_fields(obj: Object) -> Iterator[tuple[str, Any]]:
     """Yield the path and value of each field that is compared."""
     content, type_name = _content(obj), type_of(obj.API_VERSION, obj.KIND)
     stored = content.pop("metadata", {})
@@ -80,13 +74,8 @@ def compared_fields(obj: Object) -> Iterator[tuple[str, str]]:
     for path, value in _flatten(content) if content else ():
         if path.endswith(".observedGeneration"):
             yield path, "current" if value == obj.metadata.generation else "outdated"
-        elif isinstance(value, str):
-            # Only a field without a fixed type can be either "1" or 1.
-            is_ambiguous = value == '""' or (not type_name and _LIKE_JSON.fullmatch(value))
-            yield path, f'"{value}"' if is_ambiguous or not value else value
         else:
-            is_whole = isinstance(value, float) and value.is_integer()
-            yield path, json.dumps(int(value) if is_whole else value)
+            yield path, int(value) if isinstance(value, float) and value.is_integer() else value
 
 
 def _without_unset(value: Any, type_name: str) -> Any:

@@ -6,6 +6,7 @@ field or name, so this module learns them from two runs.
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections import Counter, defaultdict
@@ -13,17 +14,19 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
+from kcm_lite.api._codec.fieldtable import type_of
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.api.services import Service
 from kcm_lite.testing._search.differences import Difference, Objects, compare
-from kcm_lite.testing._search.fields import EMPTY, TIME, Ignored, compared_fields, object_name
+from kcm_lite.testing._search.fields import TIME, Ignored, compared_fields, object_name
 from kcm_lite.testing._search.generated import Generated, Place
 
 SETUP = -1
 """The number of the snapshot from before the operator's startup, which is step 0."""
 
 _NODE = "<node>"
+_LIKE_JSON = re.compile(r'-?\d+(\.\d+)?|true|false|null|\[]|{}|".*"')
 
 
 class Snapshot(NamedTuple):
@@ -47,12 +50,15 @@ class _Field(NamedTuple):
     """A field, with aliases in place of generated identities.
 
     Attributes:
+        value: What is compared, unless the field is generated.
+        text: The same without quotes, or an empty string for an empty value of any type.
         entry: If a key in the path has an alias, the path up to that key, without the alias.
         group: The same with the alias, which the other entries of that map can share.
     """
 
     path: str
     value: str
+    text: str
     entry: str
     group: str
 
@@ -115,7 +121,7 @@ class Baseline:
             for label, fields in states[step]:
                 if _kind(label) in kinds:
                     described = [
-                        f._replace(value=texts.get((Place(step, label, f.path), f.value), f.value))
+                        f._replace(value=texts.get((Place(step, label, f.path), f.text), f.value))
                         for f in fields
                         if not (moved and _NODE in f.path)
                     ]
@@ -196,13 +202,19 @@ class Baseline:
         resolve = partial(reference.sub, lambda match: aliases[match[0]])
 
         def fields(obj: Object) -> list[_Field]:
-            found, ignored = [], self._ignored
+            found, ignored, is_typed = [], self._ignored, type_of(obj.API_VERSION, obj.KIND)
             for path, value in compared_fields(obj):
-                if path in ignored or (value in ("{}", "[]") and ignored.has_field_in(path)):
+                if path in ignored or (value in ({}, [], ()) and ignored.has_field_in(path)):
                     continue
                 entry = path[: key.end()] if (key := reference.search(path)) else ""
-                text = TIME.sub("<time>", resolve(value))
-                found.append(_Field(resolve(path), text, entry, resolve(entry)))
+                is_string = isinstance(value, str)
+                text = TIME.sub("<time>", resolve(value if is_string else json.dumps(value)))
+                # Only a field without a fixed type can be either "1" or 1.
+                is_ambiguous = text in ("", '""') or (not is_typed and _LIKE_JSON.fullmatch(text))
+                shown = f'"{text}"' if is_string and is_ambiguous else text
+                found.append(
+                    _Field(resolve(path), shown, text if value else "", entry, resolve(entry))
+                )
             return found
 
         return [
@@ -250,6 +262,6 @@ def _values(states: Mapping[int, State]) -> dict[Place, list[str]]:
     for step, state in states.items():
         for label, fields in state:
             for field in fields:
-                if field.value not in EMPTY:  # an empty password is not just another password
-                    values[Place(step, label, field.path)].append(field.value)
+                if field.text:  # an empty password is not just another password
+                    values[Place(step, label, field.path)].append(field.text)
     return dict(values)
