@@ -2,8 +2,10 @@
 
 import asyncio
 import threading
+from contextlib import contextmanager
 from dataclasses import dataclass
 from types import SimpleNamespace
+from typing import ClassVar
 from uuid import uuid4
 
 import pytest
@@ -56,7 +58,7 @@ def test_a_leak():
         "(call cloud.create), after step 1:\n  cloud.volumes/vol-* is extra: value.name=a" in text
     )
     buggy = False
-    assert "entries: cloud\n" in search(sync, **OPTIONS)
+    assert "entries: cloud.volumes, cloud.reads\n" in search(sync, **OPTIONS)
     assert vars(CLOUD) == before and CLOUD.volumes == {}
 
 
@@ -80,6 +82,44 @@ def test_a_method_is_one_write_and_a_step_is_none():
     summary = search(sync, [CREATE, lambda cluster: CLOUD.create("b")], **OPTIONS)
     assert "crashes: 1," in summary
     assert "not used as crash points: call cloud.find" in summary
+
+
+def test_a_transaction_that_adds_a_nested_id_to_a_class_attribute():
+    class DNS:
+        zones: ClassVar = {"example.com": {}}
+
+        @contextmanager
+        def transaction(self):
+            records = dict(self.zones["example.com"])
+            yield records
+            self.zones["example.com"] = records
+
+    async def sync(controller, widget):
+        if "status" not in widget:
+            with dns.transaction() as records:
+                if buggy or not records:
+                    records[uuid4().hex] = "a"
+            await controller.client.update(widget | {"status": {"record": [*records][-1]}})
+
+    buggy, dns = True, DNS()
+    text = report(sync, replay="crash:1", outside={"dns": dns})
+    assert "(change dns), after step 1:\n  dns.zones/example.com: with value.*#2=a" in text
+    buggy = False
+    assert "crashes: 2," in search(sync, outside={"dns": dns})
+    assert dns.zones == {"example.com": {}}
+
+
+def test_fakes_that_refer_to_each_other():
+    async def sync(controller, widget):
+        if not other.find("a"):
+            other.create("a")
+            other._peer.create("a")
+
+    other = Cloud()
+    other._peer = CLOUD
+    outside = {"other": other, "cloud": CLOUD}
+    text = report(sync, replay="crash:1", outside=outside, ignore="other.reads")
+    assert "cloud.volumes/vol-* is missing" in text
 
 
 def test_a_key_that_is_the_value_of_a_secret_is_hidden():

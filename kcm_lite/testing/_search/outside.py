@@ -26,36 +26,54 @@ _REMEDY = "keep the state in dictionaries, lists, sets and dataclasses"
 _in_call = ContextVar("in_call", default=False)
 
 
-class Fake:
-    """Attaches a fake to one run, and restores it afterward.
-
-    Attributes:
-        was_called: Whether the operator has called a method.
-    """
-
-    def __init__(self, name: str, fake: object, wire: OperatorWire, cleanup: ExitStack) -> None:
-        self.name, self.was_called = name, False
-        self._fake, self._wire = fake, wire
+def attach(fakes: Mapping[str, object], wire: OperatorWire, cleanup: ExitStack) -> list[Fake]:
+    """Give the fakes a copy of their state for one run. What they share stays shared."""
+    copies: dict[int, Any] = {id(fake): fake for fake in fakes.values()}
+    for name, fake in fakes.items():
         attributes = getattr(fake, "__dict__", {})
-        if isinstance(fake, type) or not _public(attributes):
+        containers = inspect.getmembers(type(fake), lambda v: isinstance(v, dict | list | set))
+        state = _public(dict(containers)) | dict(attributes)
+        if isinstance(fake, type) or not hasattr(fake, "__dict__") or not _public(state):
             raise ValueError(
                 f"outside[{name!r}]: got {type(fake).__name__}, want an instance that keeps its"
                 " state in public attributes, such as self.records"
             )
         cleanup.callback(attributes.update, dict(attributes))
         cleanup.callback(attributes.clear)
-        copies: dict[int, Any] = {id(fake): fake}
-        for key, value in attributes.items():
-            if not isinstance(value, _LOCKS):
-                try:
-                    attributes[key] = deepcopy(value, copies)
-                except TypeError as error:
-                    raise ValueError(
-                        f"outside[{name!r}]: each run needs a copy of {key} ({error}); {_REMEDY}"
-                    ) from None
+        for key, value in state.items():
+            try:
+                attributes[key] = value if isinstance(value, _LOCKS) else deepcopy(value, copies)
+            except TypeError as error:
+                raise ValueError(
+                    f"outside[{name!r}]: each run needs a copy of {key} ({error}); {_REMEDY}"
+                ) from None
+    return [Fake(name, fake, wire) for name, fake in fakes.items()]
+
+
+class Fake:
+    """Counts the operator's changes to a fake as writes.
+
+    Attributes:
+        was_called: Whether the operator has called a method.
+    """
+
+    def __init__(self, name: str, fake: object, wire: OperatorWire) -> None:
+        self.name, self.was_called = name, False
+        self._fake, self._wire = fake, wire
+        self._known, self._open_calls = self._state(), 0
+        wire.before_request.append(self._record_other_changes)
         for key, _ in inspect.getmembers(type(fake), inspect.isfunction):
             if not key.startswith("_"):
-                attributes[key] = self._intercepted(key, getattr(fake, key))
+                vars(fake)[key] = self._intercepted(key, getattr(fake, key))
+
+    @property
+    def compared(self) -> list[str]:
+        """The attributes that hold the state."""
+        return [f"{self.name}.{attribute}" for attribute in self._known]
+
+    def accept_changes(self) -> None:
+        """Do not attribute the changes so far to the operator."""
+        self._known = self._state()
 
     def _intercepted(self, name: str, method: Callable[..., Any]) -> Callable[..., Any]:
         def call(*args: Any, **options: Any) -> Any:
@@ -72,21 +90,34 @@ class Fake:
     def _calling(self, method: str) -> Iterator[None]:
         process, wire = PROCESS.get(), self._wire
         if process is None or _in_call.get():  # the caller is a step, or a fake
+            self.was_called |= process is not None
             yield
             return
+        self._record_other_changes()
         if process != wire.process:  # a killed process cannot clean up in a finally block
             raise CancelledError
-        self.was_called, before, token = True, self._state(), _in_call.set(True)
+        self.was_called, token = True, _in_call.set(True)
+        self._open_calls += 1
         try:
             yield
         finally:
+            self._open_calls -= 1
             _in_call.reset(token)
-            if process == wire.process and (after := self._state()) != before:
-                self._record(method, before, after)
+            if process == wire.process:
+                self._record(f"call {self.name}.{method}")
             if process != wire.process:
                 raise CancelledError
 
-    def _record(self, method: str, before: Mapping[str, Any], after: Mapping[str, Any]) -> None:
+    def _record_other_changes(self) -> None:
+        """Count what changed outside of a call, such as at the end of a transaction."""
+        if self._wire.process and not self._open_calls:
+            self._record(f"change {self.name}")
+
+    def _record(self, description: str) -> None:
+        before, after = self._known, self._state()
+        if before == after:
+            return
+        self._known = after
         ignored, now = self._wire.ignored, self._wire.clock.now().timestamp()
         old, new = (
             [
@@ -98,16 +129,24 @@ class Fake:
             ]
             for state in (before, after)
         )
-        self._wire.record(self.name, f"call {self.name}.{method}", is_heartbeat=old == new)
+        self._wire.record(self.name, description, is_heartbeat=old == new)
 
     def objects(self) -> list[Object]:
         """Return an object for each entry of each attribute, so that its key can be generated."""
         return list(self._objects(self._state()))
 
+    def inner_keys(self) -> list[Object]:
+        """Return an empty object for each key within an entry, which can be generated too."""
+        return [
+            _kind(f"{obj.KIND} key")(metadata=ObjectMeta(name=key))
+            for obj in self._objects(self._state())
+            for key in _keys(obj.extra["value"])
+        ]
+
     def _state(self) -> dict[str, Any]:
         return {k: _plain(v, f"{self.name}.{k}") for k, v in _public(vars(self._fake)).items()}
 
-    def _objects(self, state: Mapping[str, Any]) -> Iterator[Object]:
+    def _objects(self, state: Mapping[str, Any]) -> Iterator[OpenObject]:
         for attribute, content in state.items():
             kind = _kind(f"{self.name}.{attribute}")
             if isinstance(content, dict):
@@ -121,6 +160,15 @@ class Fake:
 @cache
 def _kind(name: str) -> type[OpenObject]:
     return type(name, (OpenObject,), {})
+
+
+def _keys(value: Any) -> Iterator[str]:
+    if isinstance(value, dict):
+        yield from value
+        value = list(value.values())
+    if isinstance(value, list):
+        for item in value:
+            yield from _keys(item)
 
 
 def _public(attributes: Mapping[str, Any]) -> dict[str, Any]:

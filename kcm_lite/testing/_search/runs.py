@@ -14,7 +14,7 @@ from kcm_lite.sim._manifests.kinds import controllers_named
 from kcm_lite.sim._sandbox import Sandbox
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import ManagerProcess
-from kcm_lite.testing._search.outside import Fake
+from kcm_lite.testing._search.outside import Fake, attach
 from kcm_lite.testing._search.timers import PROCESS, Timers
 from kcm_lite.testing._search.wire import OperatorWire
 
@@ -105,7 +105,7 @@ class VirtualRun(Run):
             super().__init__(cluster, cluster.transport.latency, cleanup)
             cluster.manager.wire = self.wire
             self._start = partial(cluster.start, operator)
-        self.fakes = [Fake(name, fake, self.wire, restore) for name, fake in outside.items()]
+        self.fakes = attach(outside, self.wire, restore)
 
     def start(self) -> None:
         """Start the operator with empty caches and work queues."""

@@ -112,7 +112,7 @@ class Search:
                 break
         for step, differences in enumerate(found):
             self._require_expected(step, differences)
-        self.fakes = [fake.name for fake in first.run.fakes]
+        self.fakes = [name for fake in first.run.fakes for name in fake.compared]
         self._staged_steps = {step for step, each in first.activity.items() if each.has_stages}
         self._writes = _crash_points(first)
         self.faults = find_faults(first, second, self._writes)
@@ -163,7 +163,7 @@ class Search:
             if not fake.was_called:
                 raise Inconclusive(
                     f"the operator called no method of outside[{fake.name!r}]; give it that same"
-                    " object, and not a copy or one of its methods"
+                    " object, and not a copy, an attribute or a method"
                 )
         return first
 

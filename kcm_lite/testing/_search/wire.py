@@ -39,6 +39,7 @@ class OperatorWire(FaultyWire):
         crashed_at: The description of the last write before the crash, once that has happened.
         hold_after_write: The resource whose events are held back once the operator writes to it.
         has_held: Whether any event has been held back.
+        before_request: Called before the server handles a request. They can crash the operator.
     """
 
     def __init__(self, cluster: Cluster, latency: Latency, crash: Callable[[], None]) -> None:
@@ -56,6 +57,7 @@ class OperatorWire(FaultyWire):
         self.process: int | None = None
         self.crash_point, self.crash_before, self.crashed_at = 0, False, ""
         self.hold_after_write, self.has_held = "", False
+        self.before_request: list[Callable[[], None]] = []
         self._crash, self._records = crash, cluster.trace.records
         self._last_heartbeat: float | None = None
         self._holding = ""
@@ -73,6 +75,9 @@ class OperatorWire(FaultyWire):
         return await super().call(request, handler)
 
     def _record_write(self, sender: int | None, answer: Answer, request: Request) -> Any:
+        if request.type.KIND not in ROUTINE:
+            for callback in self.before_request:
+                callback()
         if sender is None or sender != self.process:
             raise InternalError("the request was lost, because the operator has crashed")
         revision, position = self.server.store.revision, len(self._records)

@@ -166,6 +166,8 @@ class Player:
             elif iscoroutine(result := step(self.run.cluster)):
                 result.close()
                 raise ValueError(f"a step cannot be asynchronous, but {step!r} is")
+        for fake in self.run.fakes:
+            fake.accept_changes()
 
     def _wait_for_webhook(self, error: str, waited: float) -> None:
         """Let the operator start to listen. It can also crash between two writes of a step."""
@@ -378,6 +380,7 @@ class Player:
         objects = [o for t in tables if t.resource.kind not in ROUTINE for o in t.objects.values()]
         outside = [obj for fake in self.run.fakes for obj in fake.objects()]
         self.kinds.update(obj.KIND for obj in outside)
+        outside += [key for fake in self.run.fakes for key in fake.inner_keys()]
         return Snapshot(objects + outside, dict(self._created), dict(self._deleted))
 
 
