@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import socket
 import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
+from traceback import walk_stack
 from typing import Any, NoReturn
 
 _offline = ContextVar("offline", default=False)
@@ -20,6 +22,9 @@ _ADDRESSES = {
     "socket.gethostbyname": 0,
 }
 """The audit events that reach the network, and which of their arguments is the address."""
+
+_OBSERVERS = frozenset(["logging", "bdb", "pdb", "debugpy", "pydevd", "_pydevd_bundle"])
+"""The packages that only report on a run, so that their connections cannot change it."""
 
 
 def reject_socket(address: object = None) -> NoReturn:
@@ -48,10 +53,22 @@ def offline_thread() -> Iterator[None]:
         _offline_threads.remove(threading.get_ident())
 
 
+def _is_for_an_observer() -> bool:
+    for frame, _ in walk_stack(sys._getframe()):
+        module = frame.f_globals.get("__name__", "")
+        if module == "kcm_lite.eventloop":  # a debugger may have started the whole program
+            break
+        if module.partition(".")[0] in _OBSERVERS:
+            return True
+    return False
+
+
 @cache  # an audit hook cannot be removed
 def _install_hook() -> None:
     def check(event: str, args: tuple[Any, ...]) -> None:
         if event in _ADDRESSES and (_offline.get() or threading.get_ident() in _offline_threads):
-            reject_socket(args[_ADDRESSES[event]])
+            address = args[_ADDRESSES[event]]
+            if address != socket.gethostname() and not _is_for_an_observer():
+                reject_socket(address)
 
     sys.addaudithook(check)
