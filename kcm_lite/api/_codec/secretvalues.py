@@ -6,7 +6,7 @@ import json
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Iterable
-from urllib.parse import quote, quote_plus
+from urllib.parse import quote, quote_plus, unquote_plus
 
 from kcm_lite.api._codec.redaction import REDACTED
 from kcm_lite.api._codec.serial import encode
@@ -45,6 +45,8 @@ def redact(text: str, secrets: Iterable[str]) -> str:
     for value in sorted(values, key=lambda value: (-len(value), value)):
         for form in encodings(value):
             text = text.replace(form, REDACTED)
-        if ("%" in text or "+" in text) and 0 < len(value.strip()) <= len(text):
-            text = re.sub(_url_pattern(value.strip()), REDACTED, text)
+        # Compiling the pattern of a large value takes seconds.
+        trimmed = value.strip()
+        if trimmed and trimmed.replace("+", " ") in unquote_plus(text).replace("+", " "):
+            text = re.sub(_url_pattern(trimmed), REDACTED, text)
     return text
