@@ -3,7 +3,6 @@
 import asyncio
 import json
 import os
-import socket
 import subprocess
 import sys
 import threading
@@ -45,29 +44,30 @@ def search_kopf(bug, workload, fault):
 @pytest.fixture(scope="module")
 def kopf_searches():
     """Run the searches concurrently, because they spend most of their time waiting."""
-    bugs = {
+    searches = {
         "not-idempotent": ([CREATE], "crash:2"),
         "no-finalizer": ([CREATE, delete], "drop:widgets"),
+        "none": ([CREATE, delete], "crash:2,drop:widgets"),
     }
-    with ProcessPoolExecutor(4, get_context("spawn")) as pool:
-        yield {
-            bug: [pool.submit(search_kopf, version, *arguments) for version in (bug, "none")]
-            for bug, arguments in bugs.items()
-        }
+    with ProcessPoolExecutor(3, get_context("spawn")) as pool:
+        yield {bug: pool.submit(search_kopf, bug, *rest) for bug, rest in searches.items()}
 
 
 def test_a_kopf_handler_that_is_not_idempotent(kopf_searches):
-    (passed, text), corrected = (search.result() for search in kopf_searches["not-idempotent"])
+    passed, text = kopf_searches["not-idempotent"].result()
     assert not passed
     assert "a crash after write 2 (create Secret/a)" in text and "ConfigMap/a is missing" in text
     assert "already exists" in text  # from the operator's log
-    assert corrected[0] and corrected[1].endswith("faults:\n  Secret/a data.password"), corrected
 
 
 def test_a_kopf_operator_without_a_finalizer(kopf_searches):
-    (passed, text), corrected = (search.result() for search in kopf_searches["no-finalizer"])
+    passed, text = kopf_searches["no-finalizer"].result()
     assert not passed and "after step 2:\n  ConfigMap/a is extra" in text, text
-    assert corrected[0], corrected
+
+
+def test_a_correct_kopf_operator(kopf_searches):
+    passed, text = kopf_searches["none"].result()
+    assert passed and text.endswith("faults:\n  Secret/a data.password"), text
 
 
 # ---- faults over HTTP
@@ -117,7 +117,7 @@ def test_a_watch_that_resumes_gets_410_gone(planted_searches):
     assert "Watching Secrets failed: too old resource version" in text, text
 
 
-def test_runs_are_concurrent_if_asked():
+def test_runs_are_concurrent_if_asked(tmp_path):
     def wait_for_the_others(cluster):
         runs.append(cluster)
         if len(runs) > 3:  # after those without faults
@@ -125,25 +125,39 @@ def test_runs_are_concurrent_if_asked():
 
     runs, barrier = [], threading.Barrier(3)
     summary = assert_fault_tolerant(
-        [sys.executable, PLANTED, "SkipsTheList", "correct", "1"],
-        CREATE,
+        [sys.executable, "-c", WRITER, tmp_path / "pids"],
+        [CREATE, delete],
         setup=[CRD, wait_for_the_others],
-        replay="crash:1, down:1, drop:widgets",
-        quiet=2,
+        replay="crash:8, down:1, down:2",
+        quiet=0.1,
         parallel=3,
     )
-    assert summary.startswith(
-        "No fault changed the outcome (crashes: 1, outages: 1, watch faults: 1"
-    )
+    assert summary.startswith("No fault changed the outcome (crashes: 1, outages: 2,")
 
 
-def test_an_operator_with_a_fixed_port_cannot_run_in_parallel(tmp_path):
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
-    listen = f"import socket; server = socket.create_server(('127.0.0.1', {port}))"
-    command = [sys.executable, "-c", f"{listen}\n{WRITER}", tmp_path / "pids"]
+LOCKER = """
+import fcntl, sys
+try:
+    fcntl.flock(lock := open(sys.argv[2], "ab", buffering=0), fcntl.LOCK_EX | fcntl.LOCK_NB)
+except BlockingIOError:
+    lock.write(b"x")
+    sys.exit("already in use")
+"""
+
+
+def test_an_operator_with_a_fixed_file_cannot_run_in_parallel(tmp_path):
+    def wait_until_the_copy_has_failed(cluster):
+        deadline = time.monotonic() + 120
+        while lock.stat().st_size < len(runs) // 2:  # the first run has no copy
+            assert time.monotonic() < deadline
+            time.sleep(0.05)
+
+    runs, lock = [], tmp_path / "lock"
+    command = [sys.executable, "-c", LOCKER + WRITER, tmp_path / "pids", lock]
     with pytest.raises(AssertionError, match=r"(?s)already in use.*remove parallel"):
-        assert_fault_tolerant(command, [], quiet=2, parallel=2)
+        assert_fault_tolerant(
+            command, wait_until_the_copy_has_failed, setup=runs.append, quiet=0.1, parallel=2
+        )
 
 
 # ---- processes
