@@ -12,7 +12,7 @@ from kcm_lite.api._codec.secretvalues import secret_data
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import Object
+from kcm_lite.api.meta import Object, replace
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED, REVISION_HISTORY
 from kcm_lite.reconcile.servicepods import TRIGGER_TIME
 from kcm_lite.trace import ApiWrite
@@ -115,7 +115,7 @@ def classify(write: ApiWrite, ignored: Ignored, now: float) -> Change:
         return change
     if old is None or new is None:
         return Change([""], [])
-    before, after = _all_fields(old), _all_fields(new)
+    before, after = _fields_of_changed_sections(old, new)
     if before == after:  # only the owners of fields have changed
         return Change([""], [])
     for path in before | after:
@@ -136,15 +136,23 @@ def without_times(value: object, now: float) -> str:
 
 
 def _content(obj: Object) -> dict[str, Any]:
+    if obj.metadata.managed_fields:  # never compared, and often larger than all the rest
+        obj = replace(obj, metadata=replace(obj.metadata, managed_fields=()))
     content = {k: v for k, v in encode(obj).items() if k not in ("apiVersion", "kind")}
     return content | {"data": secret_data(obj)} if obj.KIND == "Secret" else content
 
 
-def _all_fields(obj: Object) -> dict[str, object]:
-    content = _content(obj)
-    metadata = content["metadata"]
-    content["metadata"] = {k: v for k, v in metadata.items() if k not in _UPDATED_BY_THE_SERVER}
-    return dict(_flatten(content))
+def _fields_of_changed_sections(old: Object, new: Object) -> list[dict[str, object]]:
+    """Return the fields of both versions, in the sections that differ, such as the status."""
+    both = before, after = _content(old), _content(new)
+    for content in both:
+        metadata = content["metadata"]
+        content["metadata"] = {k: v for k, v in metadata.items() if k not in _UPDATED_BY_THE_SERVER}
+    same = {name for name in before if name in after and before[name] == after[name]}
+    return [
+        dict(field for name in each if name not in same for field in _flatten(each[name], name))
+        for each in both
+    ]
 
 
 def _flatten(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
