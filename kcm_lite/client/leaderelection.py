@@ -22,7 +22,7 @@ from typing import Any, Protocol
 
 import msgspec
 
-from kcm_lite.api.errors import NotFound, StatusError
+from kcm_lite.api.errors import Conflict, NotFound, StatusError
 from kcm_lite.api.names import new_uid
 from kcm_lite.client.resourcelock import LeaderElectionRecord, Lock, timeout
 from kcm_lite.clock import Clock
@@ -303,9 +303,12 @@ async def release(elector: LeaderElector) -> bool:
             if not elector.is_leader:
                 return True
             now = clock.now()
-            return await _write(
-                elector, LeaderElectionRecord("", 1, now, now, found.leader_transitions)
-            )
+            free = LeaderElectionRecord("", 1, now, now, found.leader_transitions)
+            try:
+                return await _write(elector, free)
+            except Conflict:  # a renewal that was cancelled can still reach the API server
+                is_ours = (await lock.get()).holder_identity == lock.identity
+                return is_ours and await _write(elector, free)
     except (StatusError, OSError):
         return False
 

@@ -75,7 +75,7 @@ async def renew(elector: Elector) -> None:
         log.error("Lost the Lease")
 
 
-async def release_lease(elector: Elector) -> None:
+async def release_lease(elector: Elector, may_retry: bool = True) -> None:
     """Free the Lease if this manager holds it. Its controllers must have stopped."""
     try:
         async with asyncio.timeout(5):
@@ -87,4 +87,7 @@ async def release_lease(elector: Elector) -> None:
                     await elector.client.update(free)
                     log.info("Released the Lease")
     except Exception as error:
+        # A renewal that was cancelled can still reach the API server after our read.
+        if may_retry and getattr(error, "reason", "") == "Conflict":
+            return await release_lease(elector, may_retry=False)
         log_failure("Releasing the Lease", error)  # it will expire instead

@@ -10,6 +10,7 @@ import pytest
 
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Event
+from kcm_lite.api.meta import replace
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.transport import InMemoryTransport
@@ -189,6 +190,26 @@ def test_release_lets_the_next_one_in_at_its_next_attempt() -> None:
     rig.clock.run_for(4.4)
     assert len(b.said("started")) == 1
     assert rig.lease().spec.lease_transitions == 1
+
+
+@pytest.mark.parametrize(("writer", "holder"), [("a", ""), ("b", "b")])
+def test_release_survives_its_own_late_renewal_but_not_a_takeover(writer, holder) -> None:
+    rig = Rig()
+    a = Candidate(rig, "a", release_on_cancel=True)
+    rig.clock.run_for(1)
+    call = a.wire.call
+
+    async def write_first(request):
+        if request.type is Lease and request.verb == "update":
+            a.wire.call = call
+            spec = replace(rig.lease().spec, holder_identity=writer, renew_time=rig.clock.now())
+            await call(replace(request, body=replace(rig.lease(), spec=spec)))
+        return await call(request)
+
+    a.wire.call = write_first
+    a.task.cancel()
+    rig.clock.run_for(1)
+    assert rig.lease().spec.holder_identity == holder
 
 
 def test_without_release_the_lease_runs_out() -> None:

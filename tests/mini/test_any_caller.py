@@ -6,7 +6,9 @@ import pytest
 
 from kcm_lite.mini.client import Client
 from kcm_lite.mini.controller import Controller
+from kcm_lite.mini.leaderelection import Elector, release_lease
 from kcm_lite.mini.manager import run
+from kcm_lite.mini.objects import changed
 from kcm_lite.mini.options import new_config
 from kcm_lite.mini.workqueue import RetryQueue
 from kcm_lite.notebook import workload
@@ -75,3 +77,22 @@ def test_only_a_takeover_changes_the_acquire_time_and_the_transitions(sandbox):
     sandbox.inject({"fault": "crashManager"})
     second = lease_after(30)
     assert lease_after(10) == second and second[0] > first[0] and second[1] == 1
+
+
+@pytest.mark.parametrize("successor", ["", "other"])
+def test_a_release_survives_its_own_late_renewal_but_not_a_takeover(sandbox, successor):
+    async def story(connection):
+        await (elector := Elector(client := Client(connection))).try_acquire()
+
+        async def write_first(lease):
+            del client.update
+            holder = successor or elector.identity
+            await client.update(changed(lease, "spec", holderIdentity=holder, leaseTransitions=9))
+            return await client.update(lease)
+
+        client.update = write_first
+        await release_lease(elector)
+
+    sandbox.call(story)
+    (lease,) = sandbox.read_all("leases", namespace="kube-system")
+    assert lease["spec"].get("holderIdentity", "") == successor
