@@ -4,6 +4,7 @@
 import base64
 import json
 import os
+import re
 import socket
 import ssl
 import tempfile
@@ -13,7 +14,7 @@ import urllib.request
 import uuid
 from collections.abc import AsyncIterator
 from contextlib import suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 
 import aiohttp
@@ -38,11 +39,18 @@ def content_type(method: str, path: str) -> str:
     if method != "PATCH":
         return "application/json"
     if "?force=" in path or "&force=" in path:
-        return "application/apply-patch+yaml"  # JSON is valid YAML
+        return "application/apply-patch+yaml"
     return "application/merge-patch+json"
 
 
-shared_string, shared_json = lru_cache(1000)(str), lru_cache(100)(json.loads)
+def to_json(body: Object | None) -> str:
+    """Return JSON that has the same meaning when it is read as YAML."""
+    text = json.dumps(body, ensure_ascii=False, separators=(",", ":"))
+    special = r"[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]"
+    return re.sub(special, lambda match: f"\\u{ord(match[0]):04x}", text)
+
+
+_shared_string, _shared_json = lru_cache(1000)(str), lru_cache(100)(json.loads)
 
 
 def with_shared_parts(obj: Object) -> Object:
@@ -50,10 +58,10 @@ def with_shared_parts(obj: Object) -> Object:
     result = {}
     for name, value in obj.items():
         if isinstance(value, str) and len(value) < 100:
-            value = shared_string(value)
+            value = _shared_string(value)
         elif name == "fieldsV1" and isinstance(value, dict):
-            value = {key: shared_json(json.dumps(value[key])) for key in value}
-        result[shared_string(name)] = value
+            value = {key: _shared_json(json.dumps(value[key])) for key in value}
+        result[_shared_string(name)] = value
     return result
 
 
@@ -69,16 +77,18 @@ class HTTPConnection:
     async def request(self, method: str, path: str, body: Object | None) -> Object:
         """Send a request and return the response, even if it reports an error."""
         url, limit = self.server + path, aiohttp.ClientTimeout(60)
-        text = json.dumps(body, ensure_ascii=False, separators=(",", ":"))
-        payload = aiohttp.StringPayload(text, content_type=content_type(method, path))
+        media_type = content_type(method, path)
+        payload = aiohttp.StringPayload(to_json(body), content_type=media_type)
         data = None if body is None else payload
+        hook = with_shared_parts if method == "GET" else None
+        loads = partial(json.loads, object_hook=hook)
         try:
             response = await self.session.request(method, url, data=data, timeout=limit)
             for warning in response.headers.getall("Warning", []):
                 log.warning("%s %s: %s", method, path, warning.removeprefix("299 - "))
             if response.status >= 400:
                 return await failure_in(response)
-            return dict(await response.json())
+            return dict(await response.json(loads=loads))
         except (aiohttp.ClientError, TimeoutError, json.JSONDecodeError) as error:
             reason = str(error) or "it timed out"
             raise ConnectionError(f"no valid response for {path}: {reason}") from error

@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 
 import aiohttp
 import pytest
+import yaml
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
@@ -17,7 +18,7 @@ from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.mini import client as client_module
 from kcm_lite.mini import connection as connection_module
 from kcm_lite.mini.client import APIError, Client, list_all, watch
-from kcm_lite.mini.connection import connect, pod_settings, with_shared_parts
+from kcm_lite.mini.connection import connect, pod_settings, to_json, with_shared_parts
 from kcm_lite.mini.objects import changed
 from kcm_lite.notebook import workload
 from tests.mini.workloads import crd
@@ -260,3 +261,18 @@ def test_events_share_what_repeats_but_nothing_that_a_controller_edits():
     assert first["kind"] is second["kind"]
     assert first["fieldsV1"]["f:spec"] is second["fieldsV1"]["f:spec"]
     assert first["labels"] is not second["labels"]
+
+
+def test_listed_objects_share_what_repeats(against):
+    async def handler(request):
+        items = [changed(POD, "metadata", name=name) for name in "ab"]
+        return web.json_response({"metadata": {"resourceVersion": "1"}, "items": items})
+
+    first, second = against(handler, lambda client: list_all(client, "Pod"))[0].values()
+    assert first["metadata"]["namespace"] is second["metadata"]["namespace"]
+
+
+def test_a_body_means_the_same_as_json_and_as_yaml():
+    characters = map(chr, [*range(0x2100), *range(0xFE00, 0x10100)])
+    body = {"text": " ".join(characters), "after a backslash": "\\\x85"}
+    assert json.loads(to_json(body)) == yaml.safe_load(to_json(body)) == body
