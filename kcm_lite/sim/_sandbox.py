@@ -265,6 +265,11 @@ class Connection:
         resource = self.sandbox.server.kinds.at(version, plural)
         if resource is None:
             raise NotFound(f"the server has no resource at {path}")
+        if namespace and not resource.namespaced:
+            raise NotFound(
+                f"the server could not find the requested resource at {path}, because {plural} "
+                "are cluster-scoped; remove the namespace"
+            )
         verb, details = VERBS[method], dict[str, Any]()
         if verb in ("create", "update"):
             details["body"] = decode(body, resource.type)

@@ -24,6 +24,8 @@ def reader():
             NetworkPolicy="networking.k8s.io/v1",
             RoleBinding="rbac.authorization.k8s.io/v1",
             PersistentVolumeClaim="v1",
+            ClusterRole="rbac.authorization.k8s.io/v1",
+            CronJob="batch/v1",
             StatefulSet="apps/v1",
             HorizontalPodAutoscaler="autoscaling/v2",
             PodDisruptionBudget="policy/v1",

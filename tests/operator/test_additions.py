@@ -121,3 +121,23 @@ async def test_nothing_is_written_if_our_own_label_is_invalid(rig):
     with pytest.raises(rig.reader.APIError, match=r"metadata\.labels"):
         await rig.sync(rig.child("ConfigMap", metadata={"labels": {"a": "?"}}, data={"a": "2"}))
     assert await rig.read("ConfigMap") == before
+
+
+@pytest.mark.parametrize(
+    ("failure", "raised"), [("Conflict", "Conflict"), ("Forbidden", "Invalid")]
+)
+@with_rig
+async def test_a_failed_dry_run_does_not_hide_its_cause(rig, failure, raised, monkeypatch):
+    async def update(obj, suffix):
+        raise rig.reader.APIError({"reason": failure, "message": "the dry run's own problem"})
+
+    kind, warnings = "PodDisruptionBudget", []
+    await rig.sync(desired := rig.child(kind, spec={"minAvailable": 1}))
+    await rig.edit(kind, {"spec": {"minAvailable": None, "maxUnavailable": 1}})
+    await rig.refresh(kind)
+    rig.controller.client.update = update
+    monkeypatch.setattr(rig.reader.log, "warning", lambda *parts, **_: warnings.append(parts))
+    with pytest.raises(rig.reader.APIError) as error:
+        await rig.reader.ensure(rig.controller, desired)
+    assert error.value.reason == raised
+    assert ("own problem" in str(warnings)) == (failure == "Forbidden")
