@@ -102,7 +102,8 @@ def test_a_long_run_can_be_stopped(watched: Watched) -> None:
     page = watched.page
     watched.open("book/guides/paste_your_deployment.html")
     page.get_by_label("More options").fill("--until 365d")
-    page.get_by_label("Your manifest").fill(MANIFEST.replace("4", "3000"))
+    # Half a million Jobs, so that even a fast machine cannot finish before the click.
+    page.get_by_label("Your manifest").fill(CRON_JOB.replace("0 9 * * *", "* * * * *"))
     run(page)
     page.get_by_role("status").get_by_text("Running").wait_for()
     page.get_by_role("button", name="Stop").click()

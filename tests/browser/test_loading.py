@@ -2,11 +2,14 @@
 
 import json
 import re
+import time
+from contextlib import contextmanager
 
 import pytest
 from playwright.sync_api import expect
 
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
+from tests.browser.conftest import Watched
 from tests.support.browser import new_context, run, says
 from tests.support.livecell import Cell
 
@@ -36,18 +39,26 @@ class Visit:
 
     def hold(self, name):
         """Delay a file, and return a function that lets it through."""
-        routes = []
-        self.page.context.route(f"**/{name}", lambda route: routes.append(route), times=1)
+        routes, held = [], True
+        self.page.context.route(
+            f"**/{name}", lambda route: routes.append(route) if held else route.continue_()
+        )
 
         def release():
-            while not routes:
-                self.page.wait_for_timeout(50)
-            routes[0].continue_()
+            nonlocal held
+            held = False
+            for route in routes:
+                route.continue_()
 
         return release
 
-    def wait_until_loaded(self):
+    @contextmanager
+    def loading(self):
+        """Check that the block starts to load Python, and wait until it has loaded."""
+        release = self.hold(WASM)  # or the progress bar could disappear before the test sees it
+        yield
         self.progress.wait_for()
+        release()
         self.progress.wait_for(state="detached")
 
 
@@ -76,32 +87,36 @@ def test_reading_does_not_load_python(visit):
 
 def test_a_swipe_does_not_load_python_but_a_tap_does(browser, address):
     with new_context(browser, has_touch=True, viewport={"width": 380, "height": 800}) as context:
-        page = context.new_page()
-        page.goto(address + CHAPTER)
+        visit = Visit(Watched(context.new_page(), address))
+        page = visit.page
+        visit.open()
         code = page.locator("#cell-deletion-rank .kcm-editor")
         code.scroll_into_view_if_needed()
         box, top = code.bounding_box(), page.evaluate("scrollY")
         touch = context.new_cdp_session(page)
-        for kind, distance in ("Start", 0), ("Move", 40), ("Move", 80), ("End", 80):
+        # A fast swipe ends in a fling, and a tap during a fling only stops it. These timestamps
+        # make the swipe slow, however quickly its events are sent.
+        now = time.time()
+        swipe = ("Start", 0, 3), ("Move", 40, 2), ("Move", 80, 1), ("End", 80, 0)
+        for kind, distance, age in swipe:
             point = {"x": box["x"] + 100, "y": box["y"] + 100 - distance}
-            touch.send("Input.dispatchTouchEvent", {"type": f"touch{kind}", "touchPoints": [point]})
+            event = {"type": f"touch{kind}", "touchPoints": [point], "timestamp": now - age}
+            touch.send("Input.dispatchTouchEvent", event)
         page.wait_for_function("(top) => scrollY > top", arg=top)
-        assert page.get_by_role("progressbar").count() == 0
-        code.tap()
-        page.get_by_role("progressbar").wait_for()
+        assert visit.progress.count() == 0 and visit.files == []
+        with visit.loading():
+            code.tap()
 
 
 def test_a_click_loads_all_that_the_run_needs_and_moves_nothing(visit):
-    release = visit.hold(WASM)
     visit.open()
     visit.cell.code.scroll_into_view_if_needed()
     height = visit.cell.root.bounding_box()["height"]
-    visit.cell.code.click()
-    expect(visit.progress).to_have_attribute("aria-valuenow", re.compile(r"^[1-9]\d$"))
-    expect(visit.progress).to_be_in_viewport()
-    assert visit.cell.root.bounding_box()["height"] == height
-    release()
-    visit.wait_until_loaded()
+    with visit.loading():
+        visit.cell.code.click()
+        expect(visit.progress).to_have_attribute("aria-valuenow", re.compile(r"^[1-9]\d$"))
+        expect(visit.progress).to_be_in_viewport()
+        assert visit.cell.root.bounding_box()["height"] == height
     assert visit.cell.root.bounding_box()["height"] == height and visit.status.inner_text() == ""
 
     before = [*visit.files]
@@ -113,14 +128,14 @@ def test_a_click_loads_all_that_the_run_needs_and_moves_nothing(visit):
 
 def test_loading_does_not_run_the_readers_code(visit):
     visit.open()
-    Cell(visit.page, {"id": "deletion-rank"}).code.fill("while True: pass")
-    visit.wait_until_loaded()
+    with visit.loading():
+        Cell(visit.page, {"id": "deletion-rank"}).code.fill("while True: pass")
     assert Cell(visit.page, {"id": "replicaset-spec"}).run("6 * 7") == "42\n"
     assert visit.files.count(WASM) == 1
 
 
 def test_a_run_takes_over_the_progress_and_can_be_stopped(visit):
-    visit.hold(WASM)
+    release = visit.hold(WASM)
     visit.open()
     visit.cell.code.fill("6 * 7")
     visit.cell.button("Run").click()
@@ -129,7 +144,6 @@ def test_a_run_takes_over_the_progress_and_can_be_stopped(visit):
     visit.cell.button("Stop").click()
     says(visit.status, "Stopped.")
 
-    release = visit.hold(WASM)
     visit.cell.code.fill("6 * 8")
     visit.progress.wait_for()
     visit.cell.button("Run").click()
@@ -197,8 +211,8 @@ def test_the_second_part_loads_on_an_edit(visit):
     visit.open("book/kubernetes/09_replicaset_in_depth.html")
     cell_id = visit.page.locator(".tag_exercise [data-id]").first.get_attribute("data-id")
     cell = Cell(visit.page, {"id": cell_id})
-    cell.code.fill("6 * 7")
-    visit.wait_until_loaded()
+    with visit.loading():
+        cell.code.fill("6 * 7")
     before = [*visit.files]
     assert cell.run() == "42\n" and visit.files == before
     visit.check()
@@ -206,8 +220,8 @@ def test_the_second_part_loads_on_an_edit(visit):
 
 def test_the_form_loads_on_a_key(visit):
     visit.open("book/guides/paste_your_deployment.html")
-    visit.page.get_by_label("Your manifest").press("ArrowDown")
-    visit.wait_until_loaded()
+    with visit.loading():
+        visit.page.get_by_label("Your manifest").press("ArrowDown")
     before = [*visit.files]
     run(visit.page)
     says(visit.page.locator(".kcm-verdict"), "finished")
