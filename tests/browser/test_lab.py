@@ -5,6 +5,7 @@ import re
 import secrets
 import subprocess
 import sys
+import tempfile
 import time
 import zipfile
 from collections.abc import Callable, Iterator
@@ -82,6 +83,12 @@ FILM = [
     )
 ]
 
+SETTINGS = {
+    "notebook-extension/tracker": '{"windowingMode": "none"}',  # keep every cell in the page
+    # A slow test would otherwise leave its edits and outputs in the files that later tests read.
+    "docmanager-extension/plugin": '{"autosave": false}',
+}
+
 
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
@@ -94,9 +101,10 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     write_notebook(notebooks / "scratch/edit.ipynb", EDIT)
     write_notebook(notebooks / "film.ipynb", FILM)
     token = secrets.token_hex(8)
-    settings = home / "settings/@jupyterlab/notebook-extension/tracker.jupyterlab-settings"
-    settings.parent.mkdir(parents=True)
-    settings.write_text('{"windowingMode": "none"}')  # keep every cell in the page
+    for plugin, content in SETTINGS.items():
+        settings = home / f"settings/@jupyterlab/{plugin}.jupyterlab-settings"
+        settings.parent.mkdir(parents=True)
+        settings.write_text(content)
     environment = {**os.environ, "HOME": str(home), "JUPYTER_NO_CONFIG": "1"}
     environment["JUPYTERLAB_SETTINGS_DIR"] = str(home / "settings")
     environment["PYTHONHASHSEED"] = "12345"  # another than that of the book's build
@@ -108,8 +116,11 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         "--LabApp.check_for_updates_class=jupyterlab.NeverCheckForUpdate",
         "--LabApp.news_url=None",
         f"--LabApp.app_settings_dir={ROOT / 'binder'}",  # as in make lab
+        # Another process can take a TCP port after the server picks it and before a kernel binds.
+        "--KernelManager.transport=ipc",
     ]
-    with (home / "log").open("w") as log:
+    with (home / "log").open("w") as log, tempfile.TemporaryDirectory(dir="/tmp") as sockets:
+        environment["JUPYTER_RUNTIME_DIR"] = sockets  # a socket path has at most about 100 bytes
         server = subprocess.Popen(command, env=environment, stdout=log, stderr=log)
         try:
             port = wait_for_port(server, home)
@@ -140,6 +151,7 @@ def page(browser: Browser, lab: str) -> Iterator[Page]:
         page = context.new_page()
         page.goto(lab)
         page.locator(".jp-Launcher").wait_for()
+        page.evaluate("async () => void await jupyterapp.restored")
         yield page
 
 
@@ -149,7 +161,7 @@ def run_all(page: Page) -> Iterator[Callable[[str], None]]:
 
     def run(name: str) -> None:
         page.evaluate(OPEN, name)
-        page.locator(".jp-NotebookPanel").wait_for()
+        page.wait_for_function(READY, arg=name)
         assert page.evaluate(RUN) == []
 
     yield run
@@ -168,6 +180,13 @@ async (path) => {
   await panel.context.ready;
   await panel.sessionContext.ready;
   jupyterapp.shell.activateById(panel.id);
+}
+"""
+# Commands apply to the current widget, and activation takes effect in a later task.
+READY = """
+(path) => {
+  const { context, sessionContext } = jupyterapp.shell.currentWidget ?? {};
+  return context?.path === path && sessionContext.session?.kernel?.connectionStatus === "connected";
 }
 """
 RUN = """
@@ -308,6 +327,7 @@ def test_a_film_plays_in_a_notebook(page: Page, run_all: Callable[[str], None]) 
 def test_the_steps_of_a_chapter_follow_the_keyboard(page, run_all):
     run_all("2_options_to_config.ipynb")
     film = page.locator(".kcm-film")
+    film.locator(".kcm-steps button").first.wait_for(state="attached")
     sentences = film.locator(".kcm-steps button").all_text_contents()
     film.get_by_role("button", name="One step forward").click()
     for key, number in ("ArrowRight", 1), ("ArrowRight", 2), ("ArrowLeft", 1):
@@ -341,8 +361,6 @@ def test_an_answer_is_used_until_one_click_selects_the_books_version(page, run_a
     page.get_by_role("button", name="Use my version").click()
     page.get_by_role("button", name="Use the book's version").wait_for()
     assert "6 answered at 0.06" in page.evaluate(RUN_CELL, ["options-bucket"])
-    page.evaluate(RUN_CELL, [edit[0], "    pass", f"    {edit[1]}"])  # JupyterLab may have saved it
-    page.evaluate("jupyterapp.shell.currentWidget.context.save()")
 
 
 @pytest.mark.parametrize("name", NOTEBOOKS)
@@ -409,8 +427,9 @@ CELLS = """
 
 def check_explorers(page: Page) -> None:
     """Every Explorer redraws its plot, or its readout if it has no plot."""
-    for number in range(page.evaluate(WIDGETS)):
-        explorer = page.locator(".jp-OutputArea .widget-vbox").nth(number)
+    explorers = page.locator(".jp-OutputArea .widget-vbox")
+    expect(explorers).to_have_count(page.evaluate(WIDGETS))  # they can render in any order
+    for explorer in explorers.all():
         explorer.scroll_into_view_if_needed()
         explorer.locator(".widget-html em").wait_for(state="attached")  # the caption comes last
         before = result(explorer)
