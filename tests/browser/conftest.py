@@ -61,6 +61,12 @@ def built_with_python(site: Path) -> None:
         unavailable("the site was built without Python for the browser: no package registry")
 
 
+class FileServer(http.server.ThreadingHTTPServer):
+    # Chromium opens six connections per context, and the default backlog is five. A connection
+    # that does not fit is retried with exponential backoff.
+    request_queue_size = 128
+
+
 class QuietHandler(http.server.SimpleHTTPRequestHandler):
     """A file server that does not log."""
 
@@ -72,7 +78,7 @@ class QuietHandler(http.server.SimpleHTTPRequestHandler):
 def address(site: Path) -> Iterator[str]:
     """The book, served on this machine."""
     handler = functools.partial(QuietHandler, directory=str(site))
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+    with FileServer(("127.0.0.1", 0), handler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         yield f"http://127.0.0.1:{server.server_address[1]}/"
         server.shutdown()

@@ -64,6 +64,7 @@ def test_an_edit_in_chapter_3_reaches_chapter_5_and_the_download(reader, tmp_pat
     assert "chapter 3, cell slow-start in pods.py" in cell.result.inner_text()
 
     reader.notice.get_by_role("link", name="slow-start").click()
+    reader.page.wait_for_url("**/3_replicaset.html#cell-slow-start")  # it scrolls again on load
     expect(reader.cell("slow-start").root).to_be_in_viewport()
     reader.cell("slow-start").button("Reset").click()
     assert ONE_TOO_FEW[0] in reader.cell("slow-start").code.input_value()

@@ -10,7 +10,7 @@ from playwright.sync_api import Browser, BrowserContext, Page, expect
 
 from kcm_lite.viz.film.pokes import POKES
 from kcm_lite.viz.film.show import first_screen
-from tests.support.browser import new_context
+from tests.support.browser import current_url, new_context, stop_clock
 
 pytestmark = pytest.mark.book
 
@@ -54,15 +54,19 @@ def pods(page: Page, state: str) -> int:
 
 def test_it_moves_by_itself_and_stops_on_request(browser: Browser, address: str) -> None:
     with new_context(browser, viewport={"width": 1280, "height": 900}) as context:
+        stop_clock(context)  # the first message is shown for only two seconds
         page = opened(context, address)
+        page.get_by_role("button", name="Pause").wait_for()
+        context.clock.run_for(500)
         page.locator(".kcm-message", has_text="delete pod").wait_for()
-        page.wait_for_function("document.querySelector('.kcm-time').value > 0")
+        assert float(page.locator(".kcm-time").input_value()) > 0
         page.get_by_role("button", name="Pause").click()
         at = page.locator(".kcm-time").input_value()
-        page.wait_for_timeout(100)
+        context.clock.run_for(100)
         assert page.locator(".kcm-time").input_value() == at
         page.locator(".kcm-speed").select_option("4")
         page.get_by_role("button", name="Play").click()
+        context.clock.resume()
         page.get_by_text("Six pods are ready again.").first.wait_for()
         page.locator(".kcm-runs [data-hint]", has_text="New image").wait_for()
         assert page.evaluate("window.wrong") is None
@@ -121,7 +125,7 @@ def test_a_link_leads_to_a_moment(page: Page, address: str) -> None:
     page.get_by_role("button", name="New image").click()
     for _ in range(5):
         page.get_by_role("button", name="One step forward").click()
-    link, said = page.url, page.locator(".kcm-say").text_content()
+    link, said = current_url(page), page.locator(".kcm-say").text_content()
     assert re.search(r"#run=rollout&t=[\d.]+$", link)
     page.goto("about:blank")
     page.goto(link)

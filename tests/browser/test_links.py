@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import BrowserContext, expect
 
 from tests.browser.conftest import Watched
-from tests.support.browser import readout, settings
+from tests.support.browser import current_url, readout, settings
 
 pytestmark = pytest.mark.book
 
@@ -42,8 +42,9 @@ def test_a_page_with_several_explorers(watched: Watched) -> None:
         ("deadline-or-backoff-limit&backoffLimit=0", 1),
     ):
         watched.page.goto(f"{page}#explorer={name}")
+        expect(explorers[changed].locator("input, select").first).to_have_value("0")
         expect(explorers[changed]).to_be_in_viewport()
-        assert settings(explorers[changed])[0] == "0" != start[changed][0]
+        assert start[changed][0] != "0"
     assert settings(explorers[0])[1] == "3"
     assert settings(explorers[1])[1] == start[1][1]
     watched.check()
@@ -92,8 +93,12 @@ def test_a_button_copies_the_link(
     context: BrowserContext, address: str, site: Path, served: bool
 ) -> None:
     """By keyboard, and it says so; from a server and from the file system."""
+    if served:  # the other case tests the fallback for browsers that deny access
+        context.grant_permissions(["clipboard-read", "clipboard-write"])
     watched = Watched(context.new_page(), address if served else site.as_uri() + "/")
-    watched.page.goto(f"{watched.origin}{LAB}")
+    # The fallback works only within five seconds of the key press. Drawing the plots can take
+    # longer, so it has to finish first.
+    watched.open(LAB)
     explorer = watched.page.locator(".kcm-explorer")
     explorer.get_by_role("slider", name="ready after").press("Home")
     button = explorer.get_by_role("button", name="Copy link")
@@ -103,6 +108,6 @@ def test_a_button_copies_the_link(
     watched.page.evaluate("document.body.prepend(document.createElement('textarea'))")
     field = watched.page.locator("body > textarea")
     field.press("Control+v")
-    assert field.input_value() == watched.page.url
-    assert "&readyAfter=2s&" in watched.page.url
+    assert field.input_value() == current_url(watched.page)
+    assert "&readyAfter=2s&" in field.input_value()
     watched.check()

@@ -58,9 +58,9 @@ def test_on_a_phone(phone: Watched, page_path: str) -> None:
         phone.page.wait_for_function(
             "(scheme) => document.documentElement.dataset.theme === scheme", arg=scheme
         )
-        phone.page.wait_for_timeout(300)  # colours fade in
         labels = ".kcm-controls label", ".xtick text", ".kcm-tinted .heatmap-label text"
         for selector in ("article p", "article pre", *labels):
+            phone.page.wait_for_function(FADED_IN, arg=selector)
             for ratio in phone.page.evaluate(CONTRASTS, selector):
                 assert ratio >= 4.5, f"{selector} ({scheme})"
     phone.check()
@@ -100,6 +100,11 @@ MISLABELLED = """
   const [text, label] = [words(node.innerText), words(node.ariaLabel ?? "")];
   return label ? !label.includes(text) : node.matches("summary") && !text;
 }).map((node) => node.outerHTML.slice(0, 200))
+"""
+# Only ancestors count besides the elements themselves, because a film keeps starting transitions.
+FADED_IN = """
+(selector) => !document.getAnimations().some(({ playState, effect: { target } }) =>
+  playState === "running" && (target.matches(selector) || target.querySelector(selector)))
 """
 CONTRASTS = """
 (selector) => {

@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import BrowserContext, Page, expect
 
 from tests.browser.conftest import Watched
-from tests.support.browser import MANIFEST, readout, run, says, settings
+from tests.support.browser import MANIFEST, current_url, readout, run, says, settings, stop_clock
 
 pytestmark = pytest.mark.book
 
@@ -22,12 +22,14 @@ def follow(page: Page, name: str) -> None:
 
 
 def test_a_new_reader_finds_the_way(watched: Watched, context: BrowserContext, site: Path) -> None:
+    # Without these, copying works only within five seconds of the click.
+    context.grant_permissions(["clipboard-read", "clipboard-write"])
     page = watched.page
     page.goto(watched.origin)
     page.wait_for_url("**/book/index.html")
     page.get_by_role("button", name="Kill a node").click()
     page.locator(".kcm-time").press("End")
-    assert "run=" in page.url
+    assert "run=" in current_url(page)
 
     page.locator("article").get_by_role("link", name=START).click()
     page.wait_for_load_state()
@@ -41,7 +43,7 @@ def test_a_new_reader_finds_the_way(watched: Watched, context: BrowserContext, s
     explorer.get_by_role("button", name="Copy link").click()
     expect(explorer.get_by_role("status").filter(has_text="Link copied")).to_be_visible()
     colleague = Watched(context.new_page(), watched.origin)
-    colleague.page.goto(page.url)
+    colleague.page.goto(current_url(page))
     shown = colleague.page.locator(".kcm-explorer").first
     assert (settings(shown), readout(shown)) == (settings(explorer), readout(explorer))
     colleague.check()
@@ -62,12 +64,12 @@ def test_a_new_reader_finds_the_way(watched: Watched, context: BrowserContext, s
 
 
 def test_pods_are_on_the_first_screen_of_a_phone(watched: Watched) -> None:
+    stop_clock(watched.page.context)  # or a wait could accept a much later moment of the film
     watched.page.set_viewport_size({"width": 380, "height": 660})
     watched.page.goto(f"{watched.origin}book/index.html")
     pod = watched.page.locator(".kcm-pod").first
-    # The film plays by itself, so a long wait could accept a much later moment.
-    expect(pod).to_have_text("v1", timeout=5_000)
-    expect(pod).to_be_in_viewport(ratio=0.99, timeout=5_000)
+    expect(pod).to_have_text("v1")
+    expect(pod).to_be_in_viewport(ratio=0.99)
     for part in (".kcm-say", ".kcm-play"):
         expect(watched.page.locator(part)).to_be_in_viewport(ratio=0.99)
     watched.check()

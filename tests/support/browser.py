@@ -15,6 +15,17 @@ def new_context(browser: Browser, **options) -> BrowserContext:
     return context
 
 
+def stop_clock(context: BrowserContext) -> None:
+    """Hold timers and animation frames until the test advances ``context.clock``."""
+    context.clock.install(time=0)
+    context.clock.pause_at(3600)  # the clock is already running, and cannot go back
+
+
+def current_url(page: Page) -> str:
+    """Ask the page for its address, because ``page.url`` can lag behind ``replaceState``."""
+    return str(page.evaluate("location.href"))
+
+
 def moved_pages() -> dict[str, str]:
     config = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))
     return dict(config["sphinx"]["config"]["kcm_moved"])
