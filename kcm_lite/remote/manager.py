@@ -51,11 +51,12 @@ class Pause:
         """Block until the loop is paused."""
         self._one.acquire()
         held = threading.Event()
-        self._go.clear()
+        # The loop may not have observed the previous reader's event yet, so that one stays set.
+        go = self._go = threading.Event()
 
         def hold() -> None:
             held.set()
-            self._go.wait()
+            go.wait()
 
         self.loop.call_soon_threadsafe(hold)
         held.wait()

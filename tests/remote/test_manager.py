@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import socket
+import threading
 import time
 from base64 import b64decode, urlsafe_b64decode
 from collections.abc import Callable
 from pathlib import Path
+from queue import SimpleQueue
+from types import SimpleNamespace
 from typing import Any, cast
 
 import pytest
@@ -281,3 +284,28 @@ def test_a_loop_stands_still_while_another_thread_reads() -> None:
         task.cancel()
 
     asyncio.run(main_loop())
+
+
+def test_a_second_reader_does_not_undo_the_end_of_the_first_pause(monkeypatch) -> None:
+    """The loop's thread is preempted before it waits, until the second reader has arrived."""
+    callbacks, resumed, wait = SimpleQueue(), [], threading.Event.wait
+    pause = Pause(SimpleNamespace(call_soon_threadsafe=callbacks.put))
+    loop_thread, later = threading.current_thread(), []
+
+    def read_twice() -> None:
+        for _ in range(2):
+            with pause:
+                pass
+
+    def wait_late(event, timeout=None):
+        if threading.current_thread() is not loop_thread or later:
+            return wait(event, timeout)
+        later.append(callbacks.get(timeout=60))
+        resumed.append(event.is_set())
+
+    (reader := threading.Thread(target=read_twice, daemon=True)).start()
+    monkeypatch.setattr(threading.Event, "wait", wait_late)
+    callbacks.get(timeout=60)()
+    later[0]()
+    reader.join()
+    assert resumed == [True]
