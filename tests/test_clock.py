@@ -999,12 +999,14 @@ class TestRealClock:
                 await clock.sleep(0.001, background=True)
                 seen.append("worker")
 
+            # The worker's sleep starts late after a pause, so it must not compete with the timers.
+            task = clock.spawn(worker(), name="worker")
+            clock.call_soon(seen.append, "soon")
+            await task
             begin = clock.time()
-            clock.spawn(worker(), name="worker")
             clock.call_later(0.06, seen.append, "later")
             clock.call_at(begin + 0.03, seen.append, "at")
             clock.call_later(0.03, seen.append, "cancelled").cancel()
-            clock.call_soon(seen.append, "soon")
             await clock.sleep(0.1)
             assert clock.time() >= begin + 0.1
             return seen

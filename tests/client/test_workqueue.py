@@ -684,8 +684,11 @@ def test_a_queue_in_real_time() -> None:
         from kcm_lite.clock import RealClock
 
         queue: DelayingQueue[str] = DelayingQueue(clock=RealClock())
-        queue.add_after("b", 0.002)
+        queue.add_after("b", 60)  # longer than any pause before the next line
         queue.add_after("a", 0.001)
-        return [await queue.get(), await queue.get()]
+        first = await queue.get()
+        assert len(queue) == 0
+        queue.add_after("b", 0.001)
+        return [first, await queue.get()]
 
     assert asyncio.run(main()) == ["a", "b"]

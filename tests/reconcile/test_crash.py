@@ -19,15 +19,18 @@ from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import RealClock
 from kcm_lite.reconcile.worker import start_workers
 
-servers = []
+servers, attempts = [], []
 
 async def main():
-    clock = RealClock()
+    clock, manager = RealClock(), asyncio.current_task()
     servers.append(APIServer(clock))
     queue = RateLimitingQueue(clock=clock)
 
     async def sync(key):
         if key == "default/bad":
+            attempts.append(key)
+            if len(attempts) == 3:
+                manager.cancel()
             raise ERROR
 
     async def lead():
@@ -42,16 +45,16 @@ async def main():
     await run(new_leader_elector(config, clock))
 
 try:
-    asyncio.run(asyncio.wait_for(main(), SECONDS))
-except TimeoutError:
+    asyncio.run(main())
+except asyncio.CancelledError:
     print("went on")
 finally:
     print("held by", repr(servers[0].get(Lease, "default", "lock").spec.holder_identity))
 """
 
 
-def outcome(error: str, seconds: float) -> tuple[int, str, str]:
-    program = PROGRAM.replace("ERROR", error).replace("SECONDS", str(seconds))
+def outcome(error: str) -> tuple[int, str, str]:
+    program = PROGRAM.replace("ERROR", error)
     done = subprocess.run(
         [sys.executable, "-c", program], capture_output=True, text=True, timeout=120
     )
@@ -59,7 +62,7 @@ def outcome(error: str, seconds: float) -> tuple[int, str, str]:
 
 
 def test_a_bug_in_a_sync_ends_the_process_and_keeps_the_lease() -> None:
-    code, said, log = outcome('KeyError("spec")', 60)
+    code, said, log = outcome('KeyError("spec")')
     assert (code, said) == (2, "held by 'me'"), log
     assert "worker 'web/worker-" in log and "KeyError: 'spec'" in log
     assert "in the sync of 'default/bad' by web" in log
@@ -67,7 +70,7 @@ def test_a_bug_in_a_sync_ends_the_process_and_keeps_the_lease() -> None:
 
 
 def test_an_error_is_tried_again_and_ends_nothing() -> None:
-    code, said, log = outcome('ConnectionError("refused")', 1)
+    code, said, log = outcome('ConnectionError("refused")')
     assert (code, said) == (0, "went on\nheld by ''")
     lines = log.splitlines()
     assert len(lines) > 1 and set(lines) == {"web: failed to sync default/bad: refused"}

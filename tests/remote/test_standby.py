@@ -16,12 +16,8 @@ from tests.support.remote import manager, read_until
 
 pytestmark = pytest.mark.slow
 
-SHORT_LEASE = (
-    "--controllers=deployment",
-    "--leader-elect-lease-duration=6s",
-    "--leader-elect-renew-deadline=5s",
-    "--leader-elect-retry-period=500ms",
-)
+# The Lease keeps its default duration, because a busy machine could cost the leader a shorter one.
+FLAGS = "--controllers=deployment", "--leader-elect-retry-period=500ms"
 OURS = own_identity(random.Random(0))
 
 
@@ -68,9 +64,9 @@ def test_only_a_lease_that_is_being_renewed_is_refused(identity, stops, skew, el
 
 def test_a_second_replica_waits_and_takes_over():
     async def run(kubeconfig):
-        async with manager(kubeconfig, *SHORT_LEASE) as first:
+        async with manager(kubeconfig, *FLAGS) as first:
             leader = (await read_until(first, "leading as")).split()[2].rstrip(",")
-            async with manager(kubeconfig, *SHORT_LEASE) as second:
+            async with manager(kubeconfig, *FLAGS) as second:
                 assert leader in await read_until(second, "waiting for the lease")
                 first.terminate()
                 assert await first.wait() == 0

@@ -26,6 +26,9 @@ KOPF = Path(__file__).parents[1] / "support" / "kopf_operator.py"
 CRD = json.dumps(crd("a", {"x-kubernetes-preserve-unknown-fields": True}))
 CREATE = json.dumps(widget("a"))
 
+QUIET = 4
+"""An operator that gets no CPU time for this many seconds, less its timer's period, looks idle."""
+
 
 def delete(cluster):
     cluster.delete("widget/a")
@@ -33,7 +36,7 @@ def delete(cluster):
 
 def search_kopf(bug, workload, fault):
     """Return whether the search passed, and its report. A finding has to outlast the timeout."""
-    options = {"replay": fault, "quiet": 2, "timeout": 30 if bug == "none" else 5}
+    options = {"replay": fault, "quiet": QUIET, "timeout": 30 if bug == "none" else 5}
     try:
         command = [sys.executable, KOPF, bug]
         return True, assert_fault_tolerant(command, workload, setup=CRD, **options)
@@ -85,7 +88,7 @@ def search_planted(name, version, fault=None):
     workload = [CREATE, delete] if name == "WatchesFromNow" else [CREATE]
     options = {
         "replay": fault or FAULTS[name][0],
-        "quiet": 2,
+        "quiet": QUIET,
         "timeout": 30 if version == "correct" else 5,
     }
     try:
