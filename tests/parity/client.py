@@ -77,6 +77,13 @@ class Client:
             time.sleep(0.05)
         return response
 
+    def watch(self, path, at_least):
+        """Return the response to a watch with ``timeoutSeconds`` that has some number of events.
+
+        On a busy machine, a watch can time out before it has sent the events that already exist.
+        """
+        return self.wait_for(path, lambda r: r.status == 200 and r.text.count("\n") >= at_least)
+
 
 def comparable(response):
     """Return the status code, media type and body, without the values that a server generates."""

@@ -107,7 +107,7 @@ def test_a_watch_and_deletions(widgets):
     assert released["spec"]["replicas"] == 2
     assert [item["spec"]["replicas"] for item in widgets.send("DELETE", "v2")["items"]] == [1]
     query = f"?watch=1&resourceVersion={start}&timeoutSeconds=2"
-    lines = widgets.api.request("GET", widgets.path("v2", query)).text.splitlines()
+    lines = widgets.api.watch(widgets.path("v2", query), at_least=4).text.splitlines()
     events = [(e["type"], e["object"]["spec"]["replicas"]) for e in map(json.loads, lines)]
     assert events == [("ADDED", 2), ("MODIFIED", 2), ("DELETED", 2), ("DELETED", 1)]
 

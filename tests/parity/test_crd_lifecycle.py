@@ -62,6 +62,8 @@ def test_deprecated_versions_and_their_order(both, namespace):
     group = f"/apis/{namespace}.example.com"
     for one in versions:
         path = f"{group}/{one['name']}/widgets"
+        # Each version has its own watch cache, and a list gets 429 until that is ready.
+        both.real.wait_for(path, lambda response: response.status == 200)
         _, warnings, _ = outcome(both.compare("GET", path, view=outcome))
         assert len(warnings) == one.get("deprecated", False)
     both.real.wait_for(group, lambda response: response.status == 200)

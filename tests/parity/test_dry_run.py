@@ -187,6 +187,8 @@ def test_quota_is_not_charged(api, namespace):
     api.request("PATCH", f"{quota}/status", {"status": hard | {"used": {"configmaps": "0"}}}, MERGE)
     url = f"{collection_of(config_map(), namespace)}?dryRun=All"
     api.wait_for(f"{quota}?resourceVersion=0", lambda response: "used" in response.json()["status"])
+    # Admission has its own cache, and rejects requests while the quota in it has no status.
+    api.wait_for(quota, lambda _: api.request("POST", url, config_map()).status == 201)
     dry_run(api, quota, "POST", url, config_map())
 
 

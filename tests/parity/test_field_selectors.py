@@ -44,6 +44,6 @@ def test_a_watch_on_events(both, namespace):
             server.create(manifest("v1", "Event", name, involvedObject=about), namespace)
     path = f"/apis/events.k8s.io/v1/namespaces/{namespace}/events?watch=1&timeoutSeconds=1"
     for server in both:
-        event = server.request("GET", f"{path}&fieldSelector=regarding.name=web").json()
+        event = server.watch(f"{path}&fieldSelector=regarding.name=web", at_least=1).json()
         assert event["object"]["regarding"]["name"] == "web"
     assert both.compare("GET", f"{path}&fieldSelector=source=a", view=outcome).status == 400

@@ -102,6 +102,17 @@ CASES = {
 }
 
 
+def wait_for_discovery(client, namespace):
+    """If the test's CRD exists, wait until Helm can discover it. Helm itself does not wait."""
+    definition = crd(namespace, {})
+    path = f"{collection_of(definition)}/{definition['metadata']['name']}"
+    if client.request("GET", path).status == 200:
+        group = definition["spec"]["group"]
+        accept = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
+        client.using(Accept=accept).wait_for("/apis", lambda r: f'"group":"{group}"' in r.text)
+        client.wait_for("/openapi/v3", lambda response: f"apis/{group}/v1" in response.text)
+
+
 def finish_hooks(client, namespace):
     """Stand in for the kubelet and the Job controller."""
     now, merge = "2026-01-01T00:00:00Z", {"Content-Type": "application/merge-patch+json"}
@@ -111,6 +122,7 @@ def finish_hooks(client, namespace):
     client.request("PATCH", path, {"status": complete}, merge)
     path = f"{collection_of(pod(), namespace)}/task"
     if (found := client.request("GET", path)).status == 200:
+        wait_for_discovery(client, namespace)
         command = found.json()["spec"]["containers"][0]["command"][0]
         phase = {"true": "Succeeded", "false": "Failed"}.get(command, "Running")
         client.request("PATCH", f"{path}/status", {"status": {"phase": phase}}, merge)
@@ -137,9 +149,12 @@ def helm(client, namespace, verb, documents, folder, *options, release="demo"):
 
 def real_writes(client, namespace, documents, since):
     events = []
-    for path in {collection_of(document, namespace) for document in documents}:
+    for path, document in {collection_of(each, namespace): each for each in documents}.items():
+        # This last write shows that the watch did not time out before it had sent all the others.
+        client.create(document | {"metadata": {"name": "last-write"}}, namespace)
         query = f"watch=1&resourceVersion={since}&timeoutSeconds=1"
-        events += map(json.loads, client.request("GET", f"{path}?{query}").text.splitlines())
+        response = client.wait_for(f"{path}?{query}", lambda r: "last-write" in r.text)
+        events += map(json.loads, response.text.splitlines())
     # All kinds share one etcd, so their resource versions are comparable.
     events.sort(key=lambda event: int(event["object"]["metadata"]["resourceVersion"]))
     return [(e["type"], e["object"]["kind"], e["object"]["metadata"]["name"]) for e in events]
@@ -255,7 +270,7 @@ def test_a_crd_arrives_with_its_resource(case, control_plane, namespace, tmp_pat
     client, v1, resource = prepared(control_plane, namespace), crd(namespace, {}), widget(namespace)
     (first,) = v1["spec"]["versions"]
     v2 = edited(v1, "spec", versions=[first, first | {"name": "v2", "storage": False}])
-    # The server needs a moment to serve a new CRD, which an earlier hook provides.
+    # This earlier hook finishes only when the server serves the new CRD.
     pause = hook(task("true"), case, weight="-1")
     old, new = {
         "kind": ([BEFORE], [v1, resource]),
@@ -264,6 +279,7 @@ def test_a_crd_arrives_with_its_resource(case, control_plane, namespace, tmp_pat
         "crds": ([BEFORE], [resource]),
     }.get(case, ([BEFORE], [v1, pause, hook(resource, case)]))
     assert helm(client, namespace, "install", old, tmp_path) == 0
+    wait_for_discovery(client, namespace)
     if case == "crds":
         save("chart/crds/widget.yaml", [v1])
     failed = helm(client, namespace, "upgrade", new, tmp_path)

@@ -160,6 +160,10 @@ def test_warn_admits_the_pod(both, namespace):
 def test_raising_the_level_warns_about_existing_pods(both, namespace):
     for client in both:
         paths = [client.create(pod(name, hostPID=True), namespace) for name in "ab"]
+    # Admission reads the existing pods from a cache.
+    patch = {"metadata": {"labels": {f"{PREFIX}enforce": "baseline"}}}
+    probe = "PATCH", f"/api/v1/namespaces/{namespace}?dryRun=All", patch, MERGE
+    both.real.wait_for("/version", lambda _: "other pod" in str(both.real.request(*probe).headers))
     assert "a (and 1 other pod)" in str(label(both, namespace, enforce="baseline").headers)
     relabel = {"metadata": {"labels": {"a": "b"}}}
     assert both.compare("PATCH", paths[0], relabel, MERGE, view=admitted).status == 200

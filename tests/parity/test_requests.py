@@ -24,7 +24,7 @@ def events(response):
 @pytest.mark.parametrize("value", ["True", "no", ""])
 def test_any_other_value_starts_a_watch(api, namespace, config_maps, value):
     api.create(config_map(), namespace)
-    response = api.request("GET", f"{config_maps}?watch={value}&timeoutSeconds=1")
+    response = api.watch(f"{config_maps}?watch={value}&timeoutSeconds=1", at_least=1)
     assert events(response) == [("ADDED", "a")]
 
 
@@ -35,7 +35,7 @@ def test_false_and_zero_do_not(api, config_maps, value):
 
 def test_initial_events_in_pythons_spelling(simulated_server):
     query = "sendInitialEvents=True&allowWatchBookmarks=True&resourceVersionMatch=NotOlderThan"
-    response = simulated_server.request("GET", f"/api/v1/nodes?watch=1&timeoutSeconds=1&{query}")
+    response = simulated_server.watch(f"/api/v1/nodes?watch=1&timeoutSeconds=1&{query}", at_least=1)
     assert events(response)[-1] == ("BOOKMARK", None)
 
 
@@ -43,8 +43,8 @@ def test_deprecated_watch_paths(api, namespace):
     for name in "ab":
         api.create(config_map(name), namespace)
     path = f"/api/v1/watch/namespaces/{namespace}/configmaps"
-    assert len(events(api.request("GET", f"{path}?timeoutSeconds=1"))) == 2
-    assert events(api.request("GET", f"{path}/b?timeoutSeconds=1")) == [("ADDED", "b")]
+    assert len(events(api.watch(f"{path}?timeoutSeconds=1", at_least=2))) == 2
+    assert events(api.watch(f"{path}/b?timeoutSeconds=1", at_least=1)) == [("ADDED", "b")]
     assert api.request("DELETE", f"{path}/b").status == 405
 
 

@@ -10,17 +10,35 @@ import yaml
 
 def install(api, project, extra_rules=()):
     """Create the CRD and the RBAC rules, and return a kubeconfig for the ServiceAccount."""
+    roles = []
     for name in ("1-crd", "2-rbac"):
         for obj in yaml.safe_load_all((project / f"manifests/{name}.yaml").read_text()):
             if obj["kind"] == "ClusterRole":
                 obj["rules"] += extra_rules
             path = api.create(obj, obj["metadata"].get("namespace", ""))
+            if "rules" in obj:
+                roles.append(obj)
             if obj["kind"] == "ServiceAccount":
                 token = api.request("POST", f"{path}/token", {}).json()["status"]["token"]
+    for role in roles:
+        wait_until_granted(api.using(token), role)
     config = yaml.safe_load(api.kubeconfig.read_text())
     config["users"][0]["user"] = {"token": token}
     (kubeconfig := project / "operator.kubeconfig").write_text(yaml.safe_dump(config))
     return kubeconfig
+
+
+def wait_until_granted(account, role):
+    """Wait until the authorizer, which reads from a cache, has observed a role and its binding."""
+    path = "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews"
+    review = {"spec": {"namespace": role["metadata"].get("namespace", "default")}}
+
+    def is_granted(_):
+        response = account.request("POST", path, review)
+        rules = response.json()["status"]["resourceRules"] if response.status == 201 else []
+        return role["rules"][0] in rules
+
+    account.wait_for("/version", is_granted)
 
 
 def add_unrelated_config_maps(api, count, size=20_000):
