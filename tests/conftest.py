@@ -11,6 +11,7 @@ import pytest
 from hypothesis import HealthCheck, is_hypothesis_test, settings
 
 from kcm_lite import Cluster
+from tests.support.ports import reserved_port
 from tests.support.tools import ROOT
 
 settings.register_profile(
@@ -42,6 +43,13 @@ def control_plane(tmp_path_factory):
 
     with control_plane(tmp_path_factory.mktemp("control-plane")) as client:
         yield client
+
+
+@pytest.fixture
+def free_port():
+    """A port on 127.0.0.1 that is reserved for the test's server."""
+    with reserved_port() as port:
+        yield port
 
 
 @pytest.fixture

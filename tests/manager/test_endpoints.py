@@ -202,11 +202,8 @@ def test_without_profiling_there_is_nothing_to_debug() -> None:
 
 
 @pytest.fixture
-def server() -> Iterator[Server]:
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
-    completed = config(f"--secure-port={port}")
+def server(free_port: int) -> Iterator[Server]:
+    completed = config(f"--secure-port={free_port}")
     secure = completed.config.secure_serving
     assert secure is not None
     told = endpoints(completed)

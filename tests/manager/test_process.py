@@ -40,9 +40,8 @@ def kubeconfig():
 
 
 @pytest.fixture
-def port():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
+def port(free_port):
+    return free_port
 
 
 @pytest.fixture
@@ -86,8 +85,12 @@ def test_a_command_is_healthy_until_a_signal_stops_it(command, number, start, po
     process = start(command)
     assert get(port, "/healthz") == "ok"
     if command != "serve":
-        checks = get(port, "/healthz?verbose").splitlines()
-        assert checks[0] == "[+]leaderElection ok" and "[+]job-controller ok" in checks
+        # A simulated manager prints its address before it has won the election.
+        deadline = time.monotonic() + 60
+        while "[+]job-controller ok" not in (checks := get(port, "/healthz?verbose").splitlines()):
+            assert time.monotonic() < deadline, checks
+            time.sleep(0.05)
+        assert checks[0] == "[+]leaderElection ok"
     process.send_signal(number)
     assert result(process) == (0, "" if command == "serve" else TERMINATED)
 
@@ -110,7 +113,8 @@ def test_the_feature_gate_releases_the_lease_on_exit(release, start, port, kubec
 
 
 def test_a_real_manager_exits_when_it_loses_the_lease(start, port, kubeconfig):
-    process = start("real", "--leader-elect-renew-deadline=1s", "--leader-elect-retry-period=200ms")
+    # A shorter renew deadline also shortens the timeout of requests, whose failures are logged.
+    process = start("real", "--leader-elect-retry-period=200ms")
     patch = {"spec": {"holderIdentity": "other"}}
     Client(kubeconfig).request("PATCH", f"{LEASES}/lease-{port}", patch, MERGE)
     assert result(process) == (1, "kcm-lite: leaderelection lost/stopped\n")

@@ -61,7 +61,7 @@ def get(port, path, token="", certificate=None):
         connection.close()
 
 
-def test_tokens_and_certificates_are_reviewed(control_plane, tmp_path):
+def test_tokens_and_certificates_are_reviewed(control_plane, tmp_path, free_port):
     def create(path, body):
         response = control_plane.request("POST", path, body)
         assert response.status == 201, response.text
@@ -81,14 +81,13 @@ def test_tokens_and_certificates_are_reviewed(control_plane, tmp_path):
         subjects=[{"kind": "ServiceAccount", "name": "scraper", "namespace": "default"}],
     )
     create(f"/apis/{RBAC}/v1/clusterrolebindings", binding)
+    # The authorizer reads bindings from a cache.
+    control_plane.using(scraper).wait_for("/metrics", lambda response: response.status == 200)
     ca = issue(tmp_path / "ca", "CN=ca")
     issue(tmp_path / "monitor", "CN=ann,O=system:monitoring", ca)
     issue(tmp_path / "user", "CN=bob", ca)
     issue(tmp_path / "untrusted", "CN=eve,O=system:masters", issue(tmp_path / "ca2", "CN=ca"))
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port = probe.getsockname()[1]
-    kubeconfig = control_plane.kubeconfig
+    kubeconfig, port = control_plane.kubeconfig, free_port
     flags = [
         *(f"--{what}-kubeconfig={kubeconfig}" for what in ("authentication", "authorization")),
         *(f"--client-ca-file={tmp_path}/ca", f"--secure-port={port}", "--token=own"),

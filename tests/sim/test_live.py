@@ -2,11 +2,11 @@ from __future__ import annotations
 
 import os
 import signal
-import socket
 import ssl
 import subprocess
 import sys
 import threading
+import time
 import urllib.error
 import urllib.request
 from pathlib import Path
@@ -59,24 +59,26 @@ def get(url: str, token: str = "") -> tuple[int, str]:
             return error.code, ""
 
 
-def free_port() -> int:
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        return int(free.getsockname()[1])
+def wait_for(text: str, url: str, token: str = "") -> None:
+    deadline = time.monotonic() + 60
+    while text not in (body := get(url, token)[1]):
+        assert time.monotonic() < deadline, body
+        time.sleep(0.05)
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_manager_in_real_time_serves_and_ends_on_a_signal(
-    cluster: str, number: signal.Signals
+    cluster: str, number: signal.Signals, free_port: int
 ) -> None:
-    port = free_port()
-    with run(cluster, f"--secure-port={port}") as process:
+    with run(cluster, f"--secure-port={free_port}") as process:
         try:
             assert process.stdout is not None
             url, _, token = process.stdout.readline().strip().partition(", token ")
-            assert url == f"https://127.0.0.1:{port}" and len(token) > 20
-            while "[+]replicaset-controller ok" not in get(f"{url}/healthz?verbose")[1]:
-                assert process.poll() is None
+            assert url == f"https://127.0.0.1:{free_port}" and len(token) > 20
+            wait_for("[+]replicaset-controller ok", f"{url}/healthz?verbose")
+            # A controller is healthy as soon as it is built, before its workers have started.
+            graph = f"{url}/debug/controllers/garbage-collector-controller/graph"
+            wait_for('kind="Pod"', graph, token)
             assert get(f"{url}/metrics")[0] == 403
             assert get(f"{url}/metrics", "wrong")[0] == 401
             families = {
@@ -96,17 +98,16 @@ def test_a_manager_in_real_time_serves_and_ends_on_a_signal(
             ):
                 assert name in families
             assert get(f"{url}/configz", token)[0] == 200
-            graph = f"{url}/debug/controllers/garbage-collector-controller/graph"
             assert get(graph)[0] == 403
             code, dot = get(graph, token)
             assert code == 200 and dot.startswith("strict digraph full {") and 'kind="Pod"' in dot
             tasks = get(f"{url}/debug/pprof/goroutine", token)[1]
             assert "task kube-controller-manager: replicaset-controller/worker-0" in tasks
             assert "process_next_work_item (reconcile/worker.py:" in tasks
-            with run(cluster, f"--secure-port={port}") as second:
+            with run(cluster, f"--secure-port={free_port}") as second:
                 out, err = second.communicate(timeout=60)
             assert (second.returncode, out) == (1, "")
-            assert err.startswith(f"kcm-lite: --secure-port={port}: failed to create listener")
+            assert err.startswith(f"kcm-lite: --secure-port={free_port}: failed to create listener")
             process.send_signal(number)
             out, err = process.communicate(timeout=60)
         finally:
@@ -122,10 +123,10 @@ def test_an_address_of_another_machine_is_refused_by_its_name(cluster: str) -> N
 
 
 def test_a_key_that_cannot_be_read_stops_the_manager_before_anything_is_said(
-    cluster: str,
+    cluster: str, free_port: int
 ) -> None:
     flag = "--service-account-private-key-file=/nowhere"
-    with run(cluster, flag, f"--secure-port={free_port()}", "--until=1s") as process:
+    with run(cluster, flag, f"--secure-port={free_port}", "--until=1s") as process:
         out, err = process.communicate(timeout=60)
     assert (process.returncode, out) == (1, "")
     assert err == f"kcm-lite: {flag}: open /nowhere: no such file or directory\n"
@@ -161,7 +162,7 @@ def test_a_lost_lease_ends_the_process_with_1(tmp_path: Path) -> None:
     assert (process.returncode, out, err) == (1, "", "kcm-lite: leaderelection lost/stopped\n")
 
 
-def test_no_thread_is_left(cluster: str) -> None:
+def test_no_thread_is_left(cluster: str, free_port: int) -> None:
     from datetime import UTC, datetime
 
     from kcm_lite.manager.command import answer
@@ -169,7 +170,7 @@ def test_no_thread_is_left(cluster: str) -> None:
     from kcm_lite.sim.manager.realtime import live
 
     before = signal.getsignal(signal.SIGTERM)
-    flags = [f"--secure-port={free_port()}", "--leader-elect=false"]
+    flags = [f"--secure-port={free_port}", "--leader-elect=false"]
     config = answer(flags, now=datetime.now(UTC)).config
     assert config is not None
     said: list[str] = []
@@ -180,10 +181,12 @@ def test_no_thread_is_left(cluster: str) -> None:
     assert signal.getsignal(signal.SIGTERM) is before
 
 
-def test_a_bug_in_a_controller_ends_the_process_as_a_panic_does(cluster: str) -> None:
+def test_a_bug_in_a_controller_ends_the_process_as_a_panic_does(
+    cluster: str, free_port: int
+) -> None:
     module = "kcm_lite.controllers.replicaset.sync"
     bug = f"import {module} as m; m.sync_replica_set = lambda rsc, key: rsc.missing"
-    with run(cluster, f"--secure-port={free_port()}", before=bug) as process:
+    with run(cluster, f"--secure-port={free_port}", before=bug) as process:
         try:
             _, said = process.communicate(timeout=120)
         finally:

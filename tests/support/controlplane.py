@@ -1,7 +1,6 @@
 """A real etcd and kube-apiserver, with RBAC and without controllers or nodes."""
 
 import secrets
-import socket
 import subprocess
 import time
 from contextlib import ExitStack, contextmanager, suppress
@@ -10,6 +9,7 @@ from datetime import UTC, datetime
 from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.serve.kubeconfig import kubeconfig
 from tests.parity.client import Client
+from tests.support.ports import reserved_port
 from tests.support.programs import require
 
 STARTUP_TIMEOUT = 180
@@ -21,15 +21,17 @@ def control_plane(folder, *apiserver_flags, address="127.0.0.1", port=0):
 
     The API server listens on ``address`` and ``port``. By default, the system chooses a free port.
     """
+    with reserved_port(address, port) as port:
+        yield from _run(folder, apiserver_flags, address, port)
+
+
+def _run(folder, apiserver_flags, address, port):
     etcd, apiserver = require("etcd"), require("kube-apiserver")
     token = secrets.token_hex()
     chain, key = self_signed("localhost", [address], datetime.now(UTC), elliptic=True)
     (folder / "server.crt").write_bytes(chain)
     (folder / "server.key").write_bytes(key)
     (folder / "tokens.csv").write_text(f"{token},admin,1,system:masters\n")
-    with socket.socket() as probe:
-        probe.bind((address, port))
-        port = probe.getsockname()[1]
     (folder / "kubeconfig").write_text(kubeconfig(f"https://{address}:{port}", chain, token))
     # etcd has no authentication, so it listens on Unix sockets in the test's private folder.
     clients, peers = "unix://clients:0", "unix://peers:0"
@@ -87,10 +89,13 @@ def kube_scheduler(folder):
 
 
 def _wait_until_ready(client, processes, folder):
+    # The server creates its namespaces in the background, and /readyz does not wait for that.
+    namespaces = "default", "kube-node-lease", "kube-public", "kube-system"
+    paths = ["/readyz", *(f"/api/v1/namespaces/{name}" for name in namespaces)]
     deadline = time.monotonic() + STARTUP_TIMEOUT
     while time.monotonic() < deadline and all(p.poll() is None for p in processes):
         with suppress(OSError):
-            if client.request("GET", "/readyz").status == 200:
+            if all(client.request("GET", path).status == 200 for path in paths):
                 return
         time.sleep(0.2)
     logs = "\n".join(log.read_text(errors="replace")[-2000:] for log in folder.glob("*.log"))
