@@ -34,6 +34,11 @@ def pytest_itemcollected(item):
 
 def pytest_collection_finish():
     gc.freeze()  # later collections skip the modules and the test items
+    if settings().derandomize:
+        # Hypothesis also tries the constants in the modules that have been imported so far. Those
+        # depend on which tests a worker has run, and there is no setting to turn this off.
+        is_local = "hypothesis.internal.conjecture.providers.is_local_module_file"
+        pytest.MonkeyPatch().setattr(is_local, lambda path: False)
 
 
 @pytest.fixture(scope="session")
