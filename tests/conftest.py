@@ -11,6 +11,7 @@ import pytest
 from hypothesis import HealthCheck, is_hypothesis_test, settings
 
 from kcm_lite import Cluster
+from tests.support.ports import reserved_port
 from tests.support.tools import ROOT
 
 settings.register_profile(
@@ -33,6 +34,11 @@ def pytest_itemcollected(item):
 
 def pytest_collection_finish():
     gc.freeze()  # later collections skip the modules and the test items
+    if settings().derandomize:
+        # Hypothesis also tries the constants in the modules that have been imported so far. Those
+        # depend on which tests a worker has run, and there is no setting to turn this off.
+        is_local = "hypothesis.internal.conjecture.providers.is_local_module_file"
+        pytest.MonkeyPatch().setattr(is_local, lambda path: False)
 
 
 @pytest.fixture(scope="session")
@@ -42,6 +48,13 @@ def control_plane(tmp_path_factory):
 
     with control_plane(tmp_path_factory.mktemp("control-plane")) as client:
         yield client
+
+
+@pytest.fixture
+def free_port():
+    """A port on 127.0.0.1 that is reserved for the test's server."""
+    with reserved_port() as port:
+        yield port
 
 
 @pytest.fixture
