@@ -70,7 +70,8 @@ async def renew(elector: Elector) -> None:
     try:
         while True:
             await asyncio.sleep(RETRY_PERIOD)
-            await asyncio.wait_for(acquire(elector), RENEW_DEADLINE)
+            async with asyncio.timeout(RENEW_DEADLINE):
+                await acquire(elector)
     except TimeoutError:
         log.error("Lost the Lease")
 

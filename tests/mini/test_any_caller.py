@@ -6,7 +6,7 @@ import pytest
 
 from kcm_lite.mini.client import Client
 from kcm_lite.mini.controller import Controller
-from kcm_lite.mini.leaderelection import Elector, release_lease
+from kcm_lite.mini.leaderelection import Elector, release_lease, renew
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.objects import changed
 from kcm_lite.mini.options import new_config
@@ -96,3 +96,21 @@ def test_a_release_survives_its_own_late_renewal_but_not_a_takeover(sandbox, suc
     sandbox.call(story)
     (lease,) = sandbox.read_all("leases", namespace="kube-system")
     assert lease["spec"].get("holderIdentity", "") == successor
+
+
+def test_a_cancellation_at_the_end_of_a_renewal_is_not_lost(sandbox):
+    """`asyncio.wait_for` loses it in Python 3.11, so the manager would ignore SIGTERM."""
+
+    async def story(connection):
+        async def finish_and_cancel():
+            del elector.try_acquire
+            asyncio.get_running_loop().call_soon(task.cancel)
+            return True
+
+        elector = Elector(Client(connection))
+        elector.try_acquire = finish_and_cancel
+        task = asyncio.create_task(renew(elector))
+        await asyncio.sleep(5)
+        return task.cancelled()
+
+    assert sandbox.call(story)
