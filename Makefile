@@ -71,8 +71,9 @@ lint: $(VENV)/dev-ready
 	$(STRIP) --verify
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
-	$(BIN)/ruff format --check --isolated --line-length 88 book/[1-8]_*.ipynb kcm_lite/mini
+	$(BIN)/ruff format --check --isolated --line-length 88 book/[1-9]_*.ipynb kcm_lite/mini
 	$(BIN)/mypy
+	$(BIN)/python tools/check_project.py
 	$(BIN)/lint-imports --no-logo
 
 export: $(VENV)/dev-ready

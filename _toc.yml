@@ -13,6 +13,7 @@ parts:
       - file: book/6_expectations
       - file: book/7_run_your_manager
       - file: book/8_write_an_operator
+      - file: book/9_make_your_operator_reliable
   - caption: How Kubernetes does it
     chapters:
       - file: book/kubernetes/00_overview
@@ -66,6 +67,7 @@ parts:
           - file: book/guides/paste_your_deployment
           - file: book/guides/edit_and_export_the_code
           - file: book/guides/use_the_sandbox
+          - file: book/guides/the_operator_toolkit
           - file: book/guides/simulate_your_manifests
           - file: book/guides/simulate_an_upgrade
           - file: book/guides/check_a_pull_request
@@ -77,6 +79,7 @@ parts:
           - file: book/guides/use_the_python_library
           - file: book/guides/run_on_a_real_api_server
           - file: book/guides/build_and_publish_the_book
+          - file: book/guides/upgrade_your_operator
       - file: book/reference/index
         sections:
           - file: book/reference/command_line

@@ -7,6 +7,7 @@
 - ``folding``: which code is folded, and the labels of the folds
 - ``part_one``: the badges and controls of the first part's cells
 - ``finished_files``: the listings at the end of its chapters
+- ``appendix``: a section that is folded
 - ``opening``: a copy of a chapter's main Explorer at the top of its page
 - ``moved``: old addresses of pages
 - ``navigation``: the list of pages in the sidebar
@@ -35,6 +36,7 @@ from sphinx.config import Config
 
 import kcm_lite
 from kcm_book import (
+    appendix,
     cache,
     cells,
     execute,
@@ -102,6 +104,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_post_transform(folding.FoldCode)
     app.add_post_transform(part_one.MarkChapter)
     app.add_post_transform(finished_files.ShowFinishedFiles)
+    app.add_post_transform(appendix.FoldAppendix)
     app.add_post_transform(cells.ExportBadge)
     app.add_post_transform(cells.BreakLongNames)
     app.add_html_math_renderer("kcm_mathml", (mathml.inline, None), (mathml.block, None))

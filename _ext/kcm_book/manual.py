@@ -29,6 +29,8 @@ from kcm_lite import cli
 from kcm_lite.cli._controllermanager import own_flag_help
 from kcm_lite.cli._simulate import simulate
 from kcm_lite.manager.command import answer
+from kcm_lite.notebook._chapters import project
+from kcm_lite.notebook._chapters.names import DEFAULTS
 from kcm_lite.sim._analysis.results import as_json
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.cluster import Cluster
@@ -222,6 +224,17 @@ def assertion_functions() -> Iterator[str]:
             yield from python_object(f"{assertions.__name__}.{name}")
 
 
+# ---- the reader's project
+
+
+def operator_toolkit() -> Iterator[str]:
+    """Return the project's reference without its title."""
+    text = (project.TEMPLATE / "TOOLKIT.md.txt").read_text(encoding="utf-8").partition("\n\n")[2]
+    for placeholder, argument in ("<operator>", "name"), ("<namespace>", "namespace"):
+        text = text.replace(placeholder, DEFAULTS[argument])
+    yield text
+
+
 # ---- Sphinx
 
 GENERATORS: dict[str, Callable[..., Iterator[str]]] = {
@@ -240,6 +253,7 @@ GENERATORS: dict[str, Callable[..., Iterator[str]]] = {
     "cluster-arguments": cluster_arguments,
     "python-object": python_object,
     "assertion-functions": assertion_functions,
+    "operator-toolkit": operator_toolkit,
 }
 
 

@@ -13,11 +13,12 @@ from typing import Any
 from docutils import nodes
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
+import kcm_lite
 from kcm_book.cells import data_html
 from kcm_lite._workbook.cells import BOOK_VERSION, NOTEBOOKS, Cell, read_cells
 from kcm_lite._workbook.edits import header, replacements
 from kcm_lite._workbook.modules import Statement
-from kcm_lite.notebook._chapters import wheel
+from kcm_lite.notebook._chapters import toolkit, wheel
 from kcm_lite.notebook._steps.show import LABEL
 from kcm_lite.viz.film.beats import Beat, Run
 from kcm_lite.viz.film.page import Film
@@ -43,7 +44,7 @@ def digest(source: Path) -> str:
 
 
 def pack(source: Path, target: Path) -> None:
-    """Write the archive that gives the browser the code cells, and the licenses for a download."""
+    """Write the archive that gives the browser the code cells, the toolkit and the licenses."""
     if not (cells := cells_of(source)):
         return
     with zipfile.ZipFile(target, "w", zipfile.ZIP_DEFLATED) as archive:
@@ -54,6 +55,9 @@ def pack(source: Path, target: Path) -> None:
                 if c.chapter == chapter
             ]
             archive.writestr(f"kcm_lite/chapters/{name}.ipynb", json.dumps({"cells": content}))
+        folder = toolkit.FOLDER.relative_to(Path(kcm_lite.__file__).parents[1]).as_posix()
+        for name, text in toolkit.sources().items():  # the other archives have compiled modules
+            archive.writestr(f"{folder}/{name}.py", text)
         for name in wheel.LICENSES:
             archive.writestr(f"kcm_lite/{name}", wheel.license_text(name))
     # After a run, the page fills this player with the data of the reader's steps.

@@ -17,9 +17,10 @@ NOTEBOOKS = (
     "6_expectations",
     "7_run_your_manager",
     "8_write_an_operator",
+    "9_make_your_operator_reliable",
 )
 SHIPPED_CHAPTERS = 7
-"""The last notebook builds the reader's operator, which ``kcm_lite.mini`` does not have."""
+"""The last two notebooks build the reader's operator, which ``kcm_lite.mini`` does not have."""
 
 FOLDER = Path(__file__).parents[1] / "chapters"
 if not FOLDER.is_dir():  # in a checkout or an editable install, the book is next to the package

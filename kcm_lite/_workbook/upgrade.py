@@ -2,6 +2,9 @@
 
 ``format_N.json`` has the exported cells of each earlier format, which tells a reader's edits apart
 from the book's later changes. Format 1 has no version in its metadata. Files are never rewritten.
+
+Until format 3, page 8 built the whole operator from cells. Its edits have no place in the current
+pages, so such a page keeps building the operator of format 3, on the current chapters before it.
 """
 
 from __future__ import annotations
@@ -12,10 +15,11 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
-from kcm_lite._workbook.cells import NOTEBOOKS, Cell
+from kcm_lite._workbook.cells import NOTEBOOKS, SHIPPED_CHAPTERS, Cell
 from kcm_lite._workbook.merge import merge
 
-EARLIER_FORMATS = (1, 2)
+EARLIER_FORMATS = (1, 2, 3)
+OPERATOR_PAGE = 8
 
 
 @cache
@@ -42,6 +46,17 @@ def outdated_chapters(folder: Path) -> dict[int, int]:
     return found
 
 
+def has_released_operator(cells: Sequence[Cell]) -> bool:
+    """Return whether the operator comes from a page 8 of format 2 or 3."""
+    return any(cell.id == "first-ensure" for cell in cells)
+
+
+def with_released_operator(book: Sequence[Cell]) -> list[Cell]:
+    """Return the book with the page 8 of format 3 in place of its pages about the operator."""
+    released = [cell for cell in released_cells(3).values() if cell.chapter == OPERATOR_PAGE]
+    return [cell for cell in book if cell.chapter <= SHIPPED_CHAPTERS] + released
+
+
 def unmerged_cells(book: Sequence[Cell], cells: Sequence[Cell]) -> list[Cell]:
     """Return the edited cells that have none of the lines that the book has added to them."""
     current = {cell.id: set(cell.source.split("\n")) for cell in book}
@@ -60,6 +75,9 @@ def upgrade(saved: Sequence[Cell], outdated: Mapping[int, int], book: Sequence[C
     The reader's edits follow their cells, even into another chapter, and so do the cells that the
     reader has added below them. If the book has changed an edited line, that cell stays as saved.
     """
+    if OPERATOR_PAGE in outdated:
+        book = with_released_operator(book)
+        saved = [cell for cell in saved if cell.chapter <= OPERATOR_PAGE]
     old = [cell for cell in saved if cell.chapter in outdated]
     deleted = {
         cell.id

@@ -5,18 +5,20 @@ import asyncio
 import logging
 import signal
 import sys
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 
 from . import log
-from .client import APIError, Client, UnknownKindError
+from .client import APIError, Client, Connection, UnknownKindError
 from .leaderelection import LEASE, Elector, release_lease
 from .manager import run
 from .options import Config, ConfigError, new_config
 
+Run = Callable[[Connection, Config], Awaitable[None]]
 
-async def connect_and_run(config: Config) -> None:
+
+async def connect_and_run(config: Config, run: Run = run) -> None:
     """Check that the API server accepts our credentials, and then run the manager."""
     try:
         from .connection import connect, pod_settings  # --help works without aiohttp
@@ -36,7 +38,7 @@ async def connect_and_run(config: Config) -> None:
             hint = f"Check it with: kubectl --kubeconfig {config.kubeconfig} get pods"
             if "is not supported" in str(error):  # kubectl does support it
                 hint = "To get a token, run: kubectl create token SERVICE_ACCOUNT\n"
-                hint += 'See "Run it with a token" in the README of your project.'
+                hint += 'See "Run it with a token" in TOOLKIT.md in your project.'
             raise ConfigError(f"cannot use the kubeconfig: {error}\n{hint}") from None
         log.info("Connected to %s", connection.server)
         if config.lease == LEASE:  # we may be taking kube-controller-manager's place
@@ -47,10 +49,10 @@ async def connect_and_run(config: Config) -> None:
         await run(connection, config)
 
 
-async def run_until_terminated(config: Config) -> None:
+async def run_until_terminated(config: Config, run: Run = run) -> None:
     """Run the manager, and cancel it on SIGTERM."""
     log.setLevel(config.log_level.upper())
-    manager = asyncio.create_task(connect_and_run(config))
+    manager = asyncio.create_task(connect_and_run(config, run))
     with suppress(RuntimeError):  # there are no signals on Windows, or in a thread
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, manager.cancel)
     try:
@@ -62,11 +64,11 @@ async def run_until_terminated(config: Config) -> None:
         raise error from None
 
 
-def main(configure: Callable[..., Config] = new_config) -> int:
+def main(configure: Callable[..., Config] = new_config, run: Run = run) -> int:
     """Return the exit status: 2 for bad settings, or 1 after losing the Lease."""
     logging.basicConfig(level="INFO", format="%(asctime)s %(levelname)s %(message)s")
     try:
-        asyncio.run(run_until_terminated(configure(*sys.argv[1:])))
+        asyncio.run(run_until_terminated(configure(*sys.argv[1:]), run))
     except (ConfigError, UnknownKindError) as error:
         sys.stderr.write(f"error: {error}\n")
         return 2

@@ -147,7 +147,7 @@ def log_failure(action: str, error: Exception) -> None:
         log.debug("%s failed: %s", action, error)  # a routine race
     else:
         is_bug = not isinstance(error, APIError | OSError)
-        log.warning("%s failed: %s", action, error, exc_info=is_bug)
+        log.warning("%s failed: %s", action, str(error) or repr(error), exc_info=is_bug)
 
 
 @contextmanager

@@ -21,6 +21,7 @@ import aiohttp
 import yaml
 
 from . import log
+from .login import Login
 from .objects import Object
 
 
@@ -121,7 +122,7 @@ def read_context(path: Path) -> Object:
         raise ValueError(f"{error} is missing; check the current context") from None
     except (yaml.YAMLError, TypeError, ValueError):  # the message could quote a token
         raise ValueError("it is invalid YAML or has the wrong structure") from None
-    for name in ("exec", "auth-provider", "username", "as", "proxy-url"):
+    for name in ("auth-provider", "username", "as", "proxy-url"):
         if settings.get(name):
             raise ValueError(f"{name} is not supported; use a token or a certificate")
     return settings
@@ -150,6 +151,9 @@ def read_token(settings: Object, folder: Path) -> str:
 
 def authenticator(settings: Object, folder: Path) -> aiohttp.ClientMiddlewareType:
     """Return a middleware that adds the current token and the server's TLS name."""
+    preferred = "token", "tokenFile", "client-certificate", "client-certificate-data"
+    has_login = settings.get("exec") and not any(map(settings.get, preferred))
+    login = Login(settings, folder) if has_login else None
 
     async def authenticate(
         request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
@@ -157,6 +161,14 @@ def authenticator(settings: Object, folder: Path) -> aiohttp.ClientMiddlewareTyp
         if request.url.scheme == "https":
             request.server_hostname = settings.get("tls-server-name") or None
             if token := read_token(settings, folder):
+                request.headers["Authorization"] = f"Bearer {token}"
+            elif login:
+                token = await login.get_token()
+                request.headers["Authorization"] = f"Bearer {token}"
+                if (response := await send(request)).status != 401:
+                    return response
+                response.release()
+                token = await login.get_token(rejected=token)
                 request.headers["Authorization"] = f"Bearer {token}"
         return await send(request)
 
@@ -201,6 +213,7 @@ def connect(path: Path | None) -> HTTPConnection:
         raise ValueError(f"invalid or encrypted certificate or key: {error}") from None
     session = aiohttp.ClientSession(
         connector=aiohttp.TCPConnector(ssl=tls),
+        headers={"User-Agent": "my-manager"},  # managedFields records this name
         middlewares=[authenticator(settings, folder)],
         read_bufsize=4 * 2**20,  # a watch event is one line, and objects can be large
     )

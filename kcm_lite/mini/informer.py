@@ -2,11 +2,13 @@
 """A local cache of one kind of object, kept up to date by a list and a watch."""
 
 import asyncio
+import re
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
+from urllib.parse import urlencode
 
 from . import log
-from .client import Client, list_all, log_failure, watch
+from .client import Client, Connection, list_all, log_failure, watch
 from .objects import Object, key_of, owner_key
 
 Handler = Callable[[Object | None, Object | None], None]
@@ -71,3 +73,31 @@ async def run_informer(client: Client, kind: str, informer: Informer) -> None:
 
 
 Informers = defaultdict[str, Informer]  # by kind
+
+
+class InformerConnection:
+    """Adds a label selector and bookmarks to the requests of one informer."""
+
+    def __init__(self, inner: Connection, labels: dict[str, str]) -> None:
+        self.inner, self.identity, self.now = inner, inner.identity, inner.now
+        selector = ",".join(f"{name}={value}" for name, value in labels.items())
+        self.query = {"labelSelector": selector} if labels else {}
+        self.bookmark = ""  # its resourceVersion, if it was the last event
+
+    async def request(self, method: str, path: str, body: Object | None) -> Object:
+        """Send a list request."""
+        self.bookmark = ""
+        path += ("&" if "?" in path else "?") + urlencode(self.query)
+        return await self.inner.request(method, path.rstrip("?&"), body)
+
+    async def stream(self, path: str) -> AsyncIterator[Object]:
+        """Send a watch request, and yield all of its events but the bookmarks."""
+        if self.bookmark:
+            path = re.sub(r"(?<=resourceVersion=)[^&]*", self.bookmark, path)
+        query = urlencode(self.query | {"allowWatchBookmarks": "true"})
+        async for event in self.inner.stream(f"{path}&{query}"):
+            if event.get("type") == "BOOKMARK":
+                self.bookmark = event["object"]["metadata"]["resourceVersion"]
+            else:
+                self.bookmark = ""
+                yield event

@@ -7,7 +7,7 @@ from collections import defaultdict
 from . import log
 from .client import Client, Connection, RateLimitedClient, path_of
 from .controller import Controller, worker
-from .informer import Informer, Informers, run_informer
+from .informer import Informer, InformerConnection, Informers, run_informer
 from .leaderelection import Elector, acquire, renew
 from .options import Config
 
@@ -46,6 +46,8 @@ async def start_informers(
 ) -> None:
     """Start the informers, and wait until their caches have synced."""
     for kind, informer in informers.items():
-        tasks.create_task(run_informer(Client(connection), kind, informer))
+        labels = getattr(informer, "labels", {})  # an operator's informers have these
+        client = Client(InformerConnection(connection, labels))
+        tasks.create_task(run_informer(client, kind, informer))
     for informer in informers.values():
         await informer.synced.wait()

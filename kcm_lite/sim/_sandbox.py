@@ -8,16 +8,19 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from copy import deepcopy
 from typing import Any, NamedTuple, Self, cast
 from urllib.parse import parse_qsl
+
+import msgspec
 
 from kcm_lite._offline import go_offline
 from kcm_lite.api._codec.serial import convert, decode, encode
 from kcm_lite.api._codec.wire import read_object
+from kcm_lite.api._kinds.conversion import from_storage_version, to_storage_version
 from kcm_lite.api.errors import BadRequest, NotFound, StatusError
 from kcm_lite.api.meta import DeleteOptions, Object
 from kcm_lite.api.request import ObjectList, Request, WatchClosed
+from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.selectors import SelectorError, parse_selector
 from kcm_lite.apiserver._plugins.chain import enable
 from kcm_lite.apiserver.registry import key_of
@@ -204,7 +207,7 @@ class Connection:
                 and key_of(request.namespace, request.name) not in objects
             ):
                 code = 201
-            response = _encode(await self._process.transport.call(request))
+            response = _encode(await self._process.transport.call(request), request)
         except StatusError as error:
             response, code = _failure(error), error.code
         sent = SentRequest(self.sandbox.now, self.identity, method, path.partition("?")[0], code)
@@ -214,6 +217,7 @@ class Connection:
     async def stream(self, path: str) -> AsyncIterator[Json]:
         path, _, query = path.partition("?")
         parameters = dict(parse_qsl(query))
+        has_bookmarks = parameters.get("allowWatchBookmarks") == "true"
         try:
             request, selector = self._parse("GET", path, None), _label_selector(parameters)
             watch = self._process.transport.watch(
@@ -233,8 +237,8 @@ class Connection:
                     for event in await watch.next():
                         if event is end:
                             return
-                        if event.type != "BOOKMARK":
-                            yield {"type": event.type, "object": encode(event.object)}
+                        if event.type != "BOOKMARK" or has_bookmarks:
+                            yield {"type": event.type, "object": _encode(event.object, request)}
             finally:
                 watch.stop()
                 if timer:
@@ -271,6 +275,8 @@ class Connection:
                 "are cluster-scoped; remove the namespace"
             )
         verb, details = VERBS[method], dict[str, Any]()
+        sent = msgspec.to_builtins(body, str_keys=True)  # in JSON, a key such as 80 is a string
+        body = to_storage_version(resource, version, sent)
         if verb in ("create", "update"):
             details["body"] = decode(body, resource.type)
             for warning in read_object(body, resource.type, "Warn", version)[1]:
@@ -278,7 +284,7 @@ class Connection:
             name = name or details["body"].metadata.name
         elif "force" in parameters:  # a connection has no content type, and only apply has force
             force = parameters["force"].lower() not in ("0", "false")
-            details = {"body": deepcopy(body), "patch_type": "apply", "force": force}
+            details = {"body": body, "patch_type": "apply", "force": force}
         elif verb == "patch":
             details = {"body": body, "patch_type": "merge"}
         elif verb == "delete":
@@ -290,6 +296,7 @@ class Connection:
             name=name,
             subresource=subresource,
             agent=self.identity,
+            api_version="" if version == resource.api_version else version,
             field_manager=parameters.get("fieldManager", ""),
             dry_run="dryRun" in parameters,
             label_selector=_label_selector(parameters),
@@ -310,11 +317,13 @@ def _timeout(text: str) -> int:
     return int(text)
 
 
-def _encode(result: object) -> Json:
+def _encode(result: object, request: Request) -> Json:
     if isinstance(result, ObjectList):
-        items = [encode(item) for item in result.items]
+        items = [_encode(item, request) for item in result.items]
         return {"metadata": {"resourceVersion": result.resource_version}, "items": items}
-    return encode(result) if isinstance(result, Object) else {"status": "Success"}
+    if not isinstance(result, Object):
+        return {"status": "Success"}
+    return from_storage_version(resource_of(request.type), request.api_version, encode(result))
 
 
 def _failure(error: StatusError) -> Json:

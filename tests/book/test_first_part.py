@@ -19,7 +19,7 @@ FILES = {p.stem: p.read_text(encoding="utf-8") for p in sorted(ROOT.glob("kcm_li
 
 
 def test_the_package_is_small():
-    assert sum(text.count("\n") for text in FILES.values()) <= 1900
+    assert sum(text.count("\n") for text in FILES.values()) <= 2000
 
 
 def imports_and_other_lines(source):
@@ -166,26 +166,19 @@ RESULTS = {
     "closing-one-leader": r"manager-2  Standing by.*\n$",
     "closing-stories": r"(\d+) of \1 stories",
     "closing-ttl-run": r"Job for 40 s. Your manager kept it for 40 s",
-    "operator-first-run": r"2/2.*\n\d{3,} writes",
-    "operator-defaults": r"^(?s:(?!imagePullPolicy).)*stored:(?s:.*)imagePullPolicy",
-    "operator-settles": r"2/2.*\n2 writes\n.*: 10\n.*: 10\n",
-    "operator-takeover": r"^ConfigMaps: default/blog\n",
-    "operator-no-takeover": r"^ConfigMaps: default/blog default/shop\n",
-    "operator-autoscaler": r": 10\n.*: 1\n",
-    "operator-owners": r"image belongs to my-operator, and the 10 replicas belong to autoscaler",
-    "operator-rejected": r"False +2 +ConfigMapInvalid\n.*docs/a.html",
-    "operator-memory": r"ConfigMaps: 101\n",
-    "operator-small-cache": r"ConfigMaps: 1\n.*managed-by",
-    "operator-hangs": r"^0 of 6 .*\n$",
-    "operator-recovers": r"^6 of 6 .*\n60 s: .*cancelled after 60 s",
-    "operator-edit": r"0/0(?s:.*)\nblog\n",
-    "operator-repairs": r"2/2(?s:.*)\nblog +True +2",
-    "operator-steps": r"a handler queues default/blog(?s:.*)Deployment blog: replicas 2",
-    "operator-restart": r"^4 pods",
-    "operator-search": r"1 of \d+ faults(?s:.*)crash after write \d+ \(patch ConfigMap/blog\)",
-    "operator-survives": r"^No fault changed",
-    "operator-leak": r"running: 0 records.*\n.*restarting: 1 record",
-    "operator-cleans-up": r"running: 0 records.*\n.*restarting: 0 records.*\nNo fault changed",
+    "operator-blog": r"blog +2 (?s:.*)blog +2/2(?s:.*)(blog-.* Running.*\n){2}",
+    "operator-repair-steps": r"a handler queues default/blog(?s:.*)Deployment blog: replicas 2",
+    "reliable-update": r"^\d{3,} writes",
+    "reliable-autoscaler": r": 1\n",
+    "reliable-apply": r"^2 writes\n.*: 10\n",
+    "reliable-owners": r"image belongs to my-operator again, and the 10 replicas belong to autosc",
+    "reliable-silent": r"^(NAME.*\nblog\n){2}There is no message",
+    "reliable-reported": r"True +2 +RolledOut(?s:.*)False +2 +Invalid\n.*docs/a.html",
+    "reliable-restart": r"^2 pods were replaced",
+    "reliable-search": r" of \d+ faults(?s:.*)crash after write \d+ \(patch ConfigMap/blog\)",
+    "reliable-survives": r"^2 pods were replaced\nNo fault changed",
+    "reliable-leak": r"running, records left: 0\n.*restarting, records left: 1",
+    "reliable-cleans-up": r"running, .*: 0\n.*restarting, .*: 0\nNo fault changed",
 }
 """What the text says about each experiment, as a pattern for its output or its plot's caption."""
 
@@ -205,8 +198,13 @@ def test_the_experiments_match_the_text_and_the_solutions_pass(chapter):
             assert re.search(RESULTS[cell.id], shown(cell)), (cell.id, shown(cell))
     exercises = [printed(cell) for cell in tagged(notebook, "exercise")]
     assert all(text.startswith("Passed") for text in exercises), exercises
-    assert exercises or chapter == NOTEBOOKS[0]  # which has only its blank
-    assert len(tagged(notebook, "widget")) == 1
+    assert exercises or tagged(notebook, "book-version")
+    assert len(tagged(notebook, "widget")) == (chapter not in NOTEBOOKS[7:])
+
+
+@pytest.mark.parametrize(("chapter", "limit"), [(8, 200), (9, 350)])
+def test_the_pages_about_the_operator_are_short(chapter, limit):
+    assert sum(c.source.count("\n") + 1 for c in read_cells() if c.chapter == chapter) <= limit
 
 
 def test_every_expected_result_has_a_cell():

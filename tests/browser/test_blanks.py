@@ -69,11 +69,14 @@ def test_a_reader_who_writes_nothing_needs_no_python(reader):
     assert reader.page.locator('.cell .copybtn:not([tabindex="-1"])').count() == 0
 
 
-def test_an_answer_to_a_removed_exercise_can_still_be_read(reader):
-    reader.open(3)
-    draft = json.dumps({"code": "my_answer = '<b>'", "base": ""})
-    key = f"kcm-draft:{reader.folder}#replicaset-exercise-waste"
-    reader.page.evaluate("(args) => localStorage.setItem(...args)", [key, draft])
+def test_an_edit_to_a_cell_that_no_longer_exists_is_shown(reader):
+    reader.open(8)
+    assert reader.page.locator(".kcm-orphans").count() == 0
+    for cell_id in "replicaset-exercise-waste", "ensure", "slow-start":
+        draft = json.dumps({"code": f"mine = '<b>{cell_id}'", "base": ""})
+        key = f"kcm-draft:{reader.folder}#{cell_id}"
+        reader.page.evaluate("(args) => localStorage.setItem(...args)", [key, draft])
     reader.page.reload()
-    reader.page.get_by_text("Your answer to an earlier exercise").click()
-    expect(reader.page.get_by_text("my_answer = '<b>'")).to_be_visible()
+    reader.page.get_by_text("You have edited 2 cells that are no longer in the book").click()
+    for cell_id in "replicaset-exercise-waste", "ensure":
+        expect(reader.page.get_by_text(f"mine = '<b>{cell_id}'")).to_be_visible()

@@ -12,7 +12,7 @@ from playwright.sync_api import expect
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from kcm_lite._workbook.edits import replacements
 from kcm_lite.notebook import workload
-from kcm_lite.notebook._chapters import library
+from kcm_lite.notebook._chapters import library, toolkit
 from tests.support.livecell import Reader
 from tests.support.programs import require, unavailable
 from tests.support.serveprocess import serve
@@ -22,6 +22,10 @@ pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
 ONE_TOO_FEW = "min(count, 500)", "min(count - 1, 500)"
 """An edit to slow start that leaves every ReplicaSet one pod short."""
+MY_SYNC = """async def sync_children(controller, key):
+    if (mine := controller.cache.get(key)) and not is_terminating(mine):
+        for child in new_config_map(mine), new_deployment(mine):
+            await ensure(controller, child)"""
 
 
 @pytest.fixture
@@ -89,8 +93,13 @@ def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader,
     reader.open(8)
     reader.edit("website-crd", "nginx:1.27", "httpd:2.4")
     reader.edit("website-children", '"server"', '"apache"')
-    assert "No fault changed the outcome" in reader.cell("operator-survives").run()
-    project, output = download_project(reader, "operator-download", tmp_path)
+    assert reader.cell("your-sync").run(MY_SYNC).startswith("Passed")
+    reader.open(9)
+    assert "No fault changed the outcome" in reader.cell("reliable-survives").run()
+    project, output = download_project(reader, "reliable-download", tmp_path)
+    assert MY_SYNC in (project / "my_manager/website.py").read_text()
+    assert (project / "my_manager/desired.py").read_text() == toolkit.sources()["desired"]
+    assert "Warning" not in output
     assert "chapter 3, cell slow-start" in output and "chapter 8, cell website-crd" in output
     assert ONE_TOO_FEW[1] in (project / "my_manager/pods.py").read_text()
     assert '"apache"' in (project / "my_manager/website.py").read_text()
@@ -111,6 +120,7 @@ def test_released_drafts_survive_when_their_cells_move_or_change(reader, tmp_pat
             [f"kcm-draft:{reader.folder}#{cell_id}", draft],
         )
     reader.page.reload()
+    reader.page.get_by_text("Show the appendix").click()
     moved = reader.cell("connect")
     assert moved.code.input_value() == released_source("connect").replace(*edits["connect"])
     moved.button("Reset").click()
@@ -213,8 +223,10 @@ def test_a_replacement_is_marked_and_a_temporary_edit_is_flagged(reader):
 def test_the_package_is_visible_and_editable_on_a_phone(reader, chapter):
     reader.page.set_viewport_size({"width": 380, "height": 800})
     reader.open(chapter)
-    if chapter <= 6:
-        reader.show_book_version()
+    for button in reader.page.get_by_role("button", name="Show the book's version").all():
+        button.click()
+    if chapter == 7:
+        reader.page.get_by_text("Show the appendix").click()
     cells = [cell for cell in read_cells() if cell.chapter == chapter]
     runnable = [cell for cell in cells if {"setup", "needs-kernel"}.isdisjoint(cell.tags)]
     assert reader.page.locator(".kcm-editor").count() == len(runnable)
@@ -224,3 +236,11 @@ def test_the_package_is_visible_and_editable_on_a_phone(reader, chapter):
     assert reader.page.evaluate("document.documentElement.scrollWidth") <= 380
     title = reader.page.locator(".bd-sidenav a.current").text_content()
     assert title.startswith(f"{chapter}. ") == (chapter <= 6)
+
+
+def test_the_appendix_is_folded_until_a_link_leads_into_it(reader):
+    reader.open(7)
+    expect(reader.cell("closing-download").root).to_be_visible()
+    expect(reader.cell("connect").root).to_be_hidden()
+    reader.page.goto(f"{reader.page.url}#cell-connect")
+    expect(reader.cell("connect").root).to_be_in_viewport()

@@ -196,6 +196,8 @@ def test_other_modules_are_downloaded_when_a_cell_imports_them(visit, site):
 @pytest.mark.parametrize("chapter", range(1, len(NOTEBOOKS) + 1))
 def test_the_first_part_needs_no_other_modules(visit, chapter):
     visit.open(f"book/{NOTEBOOKS[chapter - 1]}.html")
+    for appendix in visit.page.locator(".kcm-appendix > summary").all():
+        appendix.click()
     cells = [cell for cell in read_cells() if cell.chapter == chapter and not cell.module]
     for source in cells:
         cell = Cell(visit.page, {"id": source.id})

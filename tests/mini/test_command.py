@@ -117,6 +117,7 @@ def edited(cluster, folder, user, **settings):
     return f"--kubeconfig={folder / 'config'}"
 
 
+LOGIN = {"apiVersion": "client.authentication.k8s.io/v1", "command": "no-such-login"}
 BAD_KEY = "invalid or encrypted certificate or key"
 
 
@@ -126,7 +127,15 @@ BAD_KEY = "invalid or encrypted certificate or key"
         ({"token": TOKEN}, "Unauthorized"),
         ({"token": f"{TOKEN}\nmore"}, "(?i)newline|control character"),
         ({"tokenFile": "gone.token"}, "No such file.*gone.token"),
-        ({"exec": {"command": TOKEN}}, "exec is not supported; use a token or a certificate"),
+        ({"auth-provider": {"name": TOKEN}}, "auth-provider is not supported; use a token or a"),
+        ({"exec": {"command": TOKEN}}, "exec needs apiVersion, command"),
+        ({"exec": TOKEN}, "exec needs apiVersion, command"),
+        (
+            {"exec": LOGIN | {"installHint": "See the wiki."}},
+            "no-such-login was not found. See the",
+        ),
+        ({"exec": LOGIN | {"command": "echo", "args": [TOKEN]}}, "echo did not print a token"),
+        ({"exec": LOGIN | {"command": "false"}}, "false exited with status 1"),
         ({"client-certificate-data": "abcde"}, BAD_KEY),
         ({"client-certificate-data": b64encode(TOKEN.encode()).decode()}, BAD_KEY),
         ({"client-certificate": ["client.crt"]}, BAD_KEY),

@@ -4,6 +4,7 @@ import asyncio
 import json
 import random
 import ssl
+import sys
 from base64 import b64encode
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime
@@ -165,6 +166,84 @@ def test_a_token_file_is_read_again_and_overrides_the_token(against, tmp_path):
     (tmp_path / "token").touch()
     user = {"tokenFile": "token", "token": "outdated"}
     assert against(echo, rotating(tmp_path / "token"), user) == ROTATED
+
+
+LOGIN = """#!{python}
+import json, os, pathlib, sys
+calls = pathlib.Path(__file__).with_name("calls")
+with calls.open("a") as file:
+    variables = map(os.environ.get, ["PROFILE", "KUBERNETES_EXEC_INFO"])
+    print(json.dumps([sys.argv[1:], *variables]), file=file)
+status = {{"token": f"token-{{len(calls.read_text().splitlines())}}"}} | json.loads(sys.argv[1])
+print(json.dumps({{"kind": "ExecCredential", "status": status}}))
+"""
+
+
+@pytest.fixture
+def login(tmp_path):
+    """Return a user whose program, next to the kubeconfig, prints a new token in each call."""
+    (tmp_path / "login").write_text(LOGIN.format(python=sys.executable))
+    (tmp_path / "login").chmod(0o700)
+    program = {"apiVersion": "client.authentication.k8s.io/v1beta1", "command": "./login"}
+    program |= {"env": [{"name": "PROFILE", "value": "test"}], "provideClusterInfo": True}
+    return lambda **status: {"exec": program | {"args": [json.dumps(status)]}}
+
+
+async def three_users(client):
+    first, second = await asyncio.gather(get(client), anext(client.connection.stream("/")))
+    return sorted(each["user"][-1] for each in (first, second, await get(client)))
+
+
+@pytest.mark.parametrize(
+    ("status", "tokens"),
+    [
+        ({}, "111"),
+        ({"expirationTimestamp": "2999-01-01T00:00:00Z"}, "111"),
+        ({"expirationTimestamp": "2020-01-01T00:00:00Z"}, "123"),
+    ],
+)
+def test_a_login_program_runs_again_only_when_its_token_has_expired(against, login, status, tokens):
+    assert against(echo, three_users, login(**status)) == list(tokens)
+
+
+def test_a_login_program_gets_its_arguments_variables_and_cluster(against, login, tmp_path):
+    extension = {"name": "client.authentication.k8s.io/exec", "extension": {"audience": "a"}}
+    against(echo, get, login(), cluster={"extensions": [extension]})
+    arguments, profile, info = json.loads((tmp_path / "calls").read_text())
+    assert (arguments, profile, json.loads(info)["kind"]) == (["{}"], "test", "ExecCredential")
+    cluster = json.loads(info)["spec"]["cluster"]
+    assert cluster["server"].startswith("https://") and cluster["config"] == {"audience": "a"}
+
+
+def test_rejected_requests_share_one_new_login_and_are_repeated_with_their_bodies(against, login):
+    async def handler(request):
+        is_revoked = request.headers["Authorization"] == "Bearer token-1"
+        return web.Response(status=401) if is_revoked else await echo(request)
+
+    async def test(client):
+        return await asyncio.gather(*(client.create("Pod", POD) for _ in range(5)))
+
+    responses = against(handler, test, login())
+    assert {(each["user"], each["size"] > 0) for each in responses} == {("Bearer token-2", True)}
+
+
+def test_a_new_token_that_is_rejected_too_is_an_error(against, login, tmp_path):
+    async def handler(request):
+        return web.Response(status=401)
+
+    with pytest.raises(APIError, match="HTTP 401"):
+        against(handler, get, login())
+    assert len((tmp_path / "calls").read_text().splitlines()) == 2
+
+
+def test_a_token_is_preferred_to_a_login_program(against, login, tmp_path):
+    assert against(echo, get, login() | {"token": "static"})["user"] == "Bearer static"
+    assert not (tmp_path / "calls").exists()
+
+
+def test_a_failure_without_a_message_is_logged_with_its_type(caplog):
+    client_module.log_failure("Releasing the Lease", TimeoutError())
+    assert "Releasing the Lease failed: TimeoutError" in caplog.text
 
 
 @pytest.fixture

@@ -11,20 +11,19 @@ import pytest
 import yaml
 
 from kcm_lite._workbook.cells import read_cells
+from kcm_lite._workbook.upgrade import released_cells
 from kcm_lite.notebook._chapters import project
 from tests.support.node import python_volumes
 from tests.support.project import shell, unpack
 
 pytestmark = pytest.mark.slow
 
-WAIT = "--timeout=5m"
+WAIT, GENERATION = "--timeout=5m", "--output=jsonpath={.metadata.generation}"
 
 
-@pytest.fixture(scope="module")
-def folder(node, tmp_path_factory):
-    """The project, with a folder in place of its image, which has what the Dockerfile installs."""
-    scratch = tmp_path_factory.mktemp("project")
-    folder = unpack(project.build(read_cells(), scratch), scratch)
+def build(cells, scratch):
+    """Return a project, whose folder "image" has what the Dockerfile installs."""
+    folder = unpack(project.build(cells, scratch), scratch)
     image = folder / "image"
     (image / "source").mkdir(parents=True)
     script = [f"python3 -m venv {image}", f"PATH={image}/bin:$PATH"]
@@ -39,7 +38,7 @@ def folder(node, tmp_path_factory):
     deployment = yaml.safe_load(path.read_text())
     pod = deployment["spec"]["template"]["spec"]
     pod["volumes"], mounts = python_volumes(image, sys._base_executable)
-    search_path = {"name": "PATH", "value": f"{image}/bin"}
+    search_path = {"name": "PATH", "value": f"{image}/bin:/bin"}
     pod["containers"][0] |= {"image": "busybox:1", "volumeMounts": mounts, "env": [search_path]}
     path.write_text(json.dumps(deployment))
     return folder
@@ -53,7 +52,9 @@ def eventually(condition):
     return result
 
 
-def test_the_operator_serves_a_website_and_survives_the_loss_of_its_pods(node, folder):
+def test_the_operator_replaces_the_released_one_and_survives_the_loss_of_its_pods(node, tmp_path):
+    folder = build(read_cells(), tmp_path / "new")
+    released = build(list(released_cells(3).values()), tmp_path / "released")
     own = partial(node.kubectl, "--namespace=my-operator")
 
     def holder(namespace="my-operator", name="my-operator"):
@@ -62,6 +63,13 @@ def test_the_operator_serves_a_website_and_survives_the_loss_of_its_pods(node, f
 
     def leader_other_than(*pods):
         return eventually(lambda: (pod := holder().partition("_")[0]) not in pods and pod)
+
+    def pod_names():
+        return set(re.findall(r"pod/(\S+)", own("get", "pods", "--output=name")))
+
+    def deployed():
+        own("rollout", "status", "deployment/my-operator", WAIT)
+        return eventually(lambda: len(names := pod_names()) == 2 and names)
 
     def publish(text):
         spec = {"image": "busybox:1", "pages": {"index.html": text}}
@@ -75,13 +83,33 @@ def test_the_operator_serves_a_website_and_survives_the_loss_of_its_pods(node, f
         )
 
     manager = holder("kube-system", "kube-controller-manager")
-    node.kubectl("apply", "-f", folder / "manifests")
-    own("rollout", "status", "deployment/my-operator", WAIT)
-    first = leader_other_than()
-    (second,) = set(re.findall(r"pod/(\S+)", own("get", "pods", "--output=name"))) - {first}
-    eventually(lambda: f"Standing by, because {first}" in own("logs", second))
+    node.kubectl("apply", "-f", released / "manifests")
+    old = deployed()
     node.kubectl("apply", "-f", folder / "example.yaml")
     publish("first")
+    before = node.kubectl("get", "deployment/blog", GENERATION)
+
+    node.kubectl("apply", "-f", folder / "manifests")
+    pods = deployed()
+    first = leader_other_than(*old)
+    (second,) = pods - {first}
+    eventually(lambda: f"Standing by, because {first}" in own("logs", second))
+    metrics = "wget", "-qO-", "http://127.0.0.1:8080/metrics"
+    eventually(lambda: 'result="success"' in own("exec", first, "--", *metrics))
+    assert node.kubectl("get", "deployment/blog", GENERATION) == before
+
+    # This version starts, but could never do its work, so it must not replace the running one.
+    (website,) = folder.glob("image/lib/*/site-packages/my_manager/website.py")
+    working = website.read_text()
+    website.write_text(working.replace("{GROUP}/v1", "{GROUP}/v2"))
+    own("rollout", "restart", "deployment/my-operator")
+    (broken,) = eventually(lambda: pod_names() - pods)
+    restarts = "--output=jsonpath={.status.containerStatuses[0].restartCount}"
+    eventually(lambda: own("get", f"pod/{broken}", restarts) not in ("", "0"))
+    assert pod_names() == {*pods, broken} and leader_other_than() == first
+    own("rollout", "undo", "deployment/my-operator")
+    assert deployed() == pods
+    website.write_text(working)
 
     # The finalizer keeps the pod, so that we can read how it ended. The cordon keeps its
     # replacement from running, so that only the standby can take over.

@@ -62,7 +62,11 @@ def test_the_readme_installs_kcm_lite_from_the_download_and_passes_the_tests(ins
 
 def test_the_operator_does_not_need_kcm_lite(folder):
     settings = tomllib.loads((folder / "pyproject.toml").read_text())
-    assert settings["project"]["dependencies"] == ["aiohttp>=3.12", "PyYAML>=6"]
+    assert settings["project"]["dependencies"] == [
+        "aiohttp>=3.12",
+        "prometheus-client>=0.24",
+        "PyYAML>=6",
+    ]
     assert not any("kcm_lite" in path.read_text() for path in folder.glob("my_manager/*.py"))
 
 
@@ -70,6 +74,7 @@ def test_the_operator_has_only_its_own_controller_and_lease(folder):
     text = " ".join(shell(".venv/bin/my-operator --help", folder).split())
     assert "usage: my-operator" in text and "(default: website)" in text
     assert "(default: my-operator)" in text and "replicaset" not in text
+    assert "--health-probe-bind-address ADDRESS" in text
 
 
 def test_the_projects_code_is_clean(folder):
@@ -81,11 +86,17 @@ def test_the_projects_code_is_clean(folder):
 @pytest.mark.parametrize(
     ("path", "old", "new", "test", "message"),
     [
-        (RBAC, "[delete]", "[get]", "deletion", "resources: [configmaps], verbs: [delete]"),
+        (RBAC, ", delete]", "]", "deletion", "resources: [configmaps], verbs: [delete]"),
         (RBAC, "watch, ", "", "ready", "resources: [websites], verbs: [watch]"),
         (RBAC, "ServiceAccount, name: my-", "ServiceAccount, name: ", "ready", "[leases]"),
         (RBAC, "[leases]", "[leases], resourceNames: [a]", "ready", "[leases], verbs: [get"),
-        (CODE, "watch_children(controller, kind)", "informers[kind]", "edits", "1 failed"),
+        (
+            CODE,
+            "owns(controller, *CHILD_KINDS)",
+            "[informers[k] for k in CHILD_KINDS]",
+            "edits",
+            "1 failed",
+        ),
         (CODE, '("ConfigMap", "Deployment")', '["ConfigMap"]', "ready", "call watch_children"),
         (CODE, "{GROUP}/v1", "{GROUP}/v2", "ready", "no resource at"),
         (CODE, "{GROUP}/v1", "{GROUP}/v2", "no_crash", "no resource at"),
@@ -135,8 +146,9 @@ def test_the_kubectl_session_of_the_book(archive, folder, tmp_path):
 
 
 def test_the_kubectl_session_of_the_readme(folder):
-    """The operator runs with its ServiceAccount's permissions, as the last block describes."""
-    _, server, operator, _, restricted = sh_blocks(folder / "README.md")
+    """The operator runs with its ServiceAccount's permissions, as TOOLKIT.md describes."""
+    _, server, operator, _ = sh_blocks(folder / "README.md")
+    (restricted,) = sh_blocks(folder / "TOOLKIT.md")
     setup = operator.removesuffix("\n").rpartition("\n")[0]
     follow(folder / "README.md", server, f"{setup}\n{restricted}", folder)
 

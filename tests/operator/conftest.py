@@ -1,9 +1,8 @@
-"""The package of the last page, and three API servers for it."""
+"""The reader's package with its toolkit, and three API servers for it."""
 
 import asyncio
 import itertools
 from contextlib import closing
-from types import SimpleNamespace
 
 import pytest
 
@@ -11,6 +10,7 @@ from kcm_lite._workbook.cells import read_cells
 from kcm_lite.notebook._chapters import package
 from kcm_lite.sim import Sandbox
 from kcm_lite.testing.served import served
+from tests.operator.rig import loaded_names
 
 NUMBERS = itertools.count()
 
@@ -32,7 +32,7 @@ def reader():
             ServiceAccount="v1",
             StorageClass="storage.k8s.io/v1",
         )
-        yield SimpleNamespace(**package.current)
+        yield loaded_names()
 
 
 @pytest.fixture(scope="module")

@@ -1,8 +1,20 @@
 """Call `ensure` next to other clients, with a cache that is updated only on request."""
 
 import functools
+import importlib
 import inspect
 from collections import defaultdict
+from types import SimpleNamespace
+
+from kcm_lite.notebook._chapters import package, toolkit
+
+
+def loaded_names():
+    """Return the names in the package that is loaded, and in its toolkit."""
+    names = {}
+    for module in toolkit.sources().keys() - {"monitoring"}:  # its metrics can be defined only once
+        names |= vars(importlib.import_module(f"{package.NAME}.{module}"))
+    return SimpleNamespace(**names | package.current)
 
 
 class Rig:
@@ -10,8 +22,11 @@ class Rig:
 
     def __init__(self, reader, connection, namespace):
         self.reader, self.connection, self.namespace = reader, connection, namespace
-        self.other, self.now = reader.Client(connection), connection.now
+        self.other, self.skipped = reader.Client(connection), 0
         self.key, self.sent = f"{namespace}/child", []
+
+    def now(self):
+        return self.connection.now() + self.skipped
 
     async def start(self):
         await self.other.create("Namespace", {"metadata": {"name": self.namespace}})

@@ -8,10 +8,10 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from kcm_lite._workbook.cells import CellError, read_cells
+from kcm_lite._workbook.cells import Cell, CellError, read_cells
 from kcm_lite._workbook.upgrade import released_cells
 from kcm_lite.notebook import download_manager, download_project
-from kcm_lite.notebook._chapters import download, library, wheel
+from kcm_lite.notebook._chapters import download, library, toolkit
 from tests.book import guides
 from tests.support.controlplane import control_plane
 from tests.support.operator import add_unrelated_config_maps, install, running
@@ -50,7 +50,7 @@ def test_a_renamed_project_has_no_other_names_and_passes_its_tests(project, caps
     folder = project(**NAMES)
     text = "".join(path.read_text() for path in folder.rglob("*") if path.is_file())
     assert folder.name == "shop" and "Warning" not in capsys.readouterr().out
-    assert "example.com" not in text and "my-operator" not in text.replace("f:my-operator/", "")
+    assert "example.com" not in text and "my-operator" not in text
     assert "kubectl -n platform create token shop" in text
     python(folder, "-m", "pytest", "-k", "not no_crash")
 
@@ -89,15 +89,15 @@ def test_only_manifests_become_files(project):
 @pytest.mark.parametrize(
     ("added", "message"),
     [
-        ("del RBAC", r"no string named RBAC.*2-rbac\.yaml"),
-        ('RBAC += "a: b: c"', "RBAC in manifests.py is not a valid manifest .*line 4"),
+        ("del CRD", r"no string named CRD.*1-crd\.yaml"),
+        ('EXAMPLE += "a: b: c"', "EXAMPLE in manifests.py is not a valid manifest .*line 9"),
         ('MORE = "kind: Secret"', "MORE .* without an apiVersion"),
         ('MORE = "{apiVersion: <group>/v1, kind: A}"', "does not call with_names"),
     ],
 )
 def test_a_broken_manifest_is_rejected(project, added, message):
     with pytest.raises(CellError, match=message):
-        project({"operator-rbac": added})
+        project({"website-crd": added})
 
 
 @pytest.mark.parametrize(
@@ -115,8 +115,33 @@ def test_an_import_for_its_side_effect_is_kept_and_a_new_dependency_is_named(pro
 
 
 def test_a_cell_without_the_books_corrections_is_named(project, capsys):
-    project(cells=[released_cells(2)[c.id] if c.id == "ensure" else c for c in read_cells()])
-    assert "<chapter 8, cell ensure> lacks the book's latest" in capsys.readouterr().out
+    project(cells=[released_cells(3)[c.id] if c.id == "connect" else c for c in read_cells()])
+    assert "<chapter 7, cell connect> lacks the book's latest" in capsys.readouterr().out
+
+
+def test_the_toolkit_is_downloaded_as_it_is(project):
+    folder = project(**NAMES)
+    for module, text in toolkit.sources().items():
+        assert (folder / f"my_manager/{module}.py").read_text(encoding="utf-8") == text
+    assert len((folder / "README.md").read_text().split()) < 650
+
+
+def test_a_cell_cannot_hide_a_module_of_the_toolkit(project):
+    mine = Cell(9, "mine", "#| export mini.status\nMINE = 1")
+    with pytest.raises(CellError, match=r"exports to status\.py, which is a file of the"):
+        project(cells=[*read_cells(), mine])
+
+
+def test_a_missing_import_from_the_toolkit_is_named(project):
+    with pytest.raises(CellError, match=r"Add `from \.status import record_event`"):
+        project({"website-record": "def mine():\n    return record_event"})
+
+
+def test_a_renamed_builder_gets_a_warning(project, capsys):
+    old, new = "new_website_controller", "new_shop_controller"
+    project(cells=[replace(c, source=c.source.replace(old, new)) for c in read_cells()])
+    output = " ".join(capsys.readouterr().out.split())
+    assert f"edit my_manager/operator.py: cannot import name '{old}'" in output
 
 
 def test_a_download_does_not_hide_an_installed_package(project, tmp_path):
@@ -159,58 +184,12 @@ def test_on_a_real_server_with_100_mb_of_other_config_maps(project, tmp_path):
 
 
 @pytest.mark.slow
-def test_without_the_list_rule_the_leader_exits_and_releases_its_lease(project, tmp_path):
-    folder = project({"start-filtered-informers": "CACHE_SYNC_TIMEOUT = 2"})
-    rules = folder / "manifests/2-rbac.yaml"
-    rules.write_text(rules.read_text().replace("list, ", ""))
-    lease = "/apis/coordination.k8s.io/v1/namespaces/my-operator/leases/my-operator"
-    with control_plane(tmp_path) as api:
-        kubeconfig = install(api, folder)
-        command = "my_manager.operator", "--kubeconfig", kubeconfig
-        with running(folder, kubeconfig, *command) as process:
-            assert process.wait(120) == 2
-        assert not api.request("GET", lease).json()["spec"].get("holderIdentity")
-    last = (folder / "operator.log").read_text().splitlines()[-1]
-    assert last.startswith("error: the Website cache did not sync") and "cannot list" in last
-
-
-@pytest.mark.slow
-def test_the_readmes_outside_service_leaks_a_record_until_it_is_fixed(project):
+def test_the_guides_outside_service_leaks_a_record_until_it_is_fixed(project):
     folder = project()
-    (code,) = [text for _, text in guides.blocks(folder / "README.md") if "FakeDNS" in text]
-    (path := folder / "tests/test_dns.py").write_text(code)
+    for step in guides.steps(folder / "TOOLKIT.md"):
+        step.run(folder)
     with pytest.raises(AssertionError, match=r"dns\.records/\* is extra"):
-        python(folder, "-m", "pytest", path)
-    path.write_text(code.replace("return dns.create", "return dns.find(host) or dns.create"))
-    python(folder, "-m", "pytest", path)
-
-
-@pytest.mark.slow
-def test_the_new_operator_takes_over_from_the_released_one(project, tmp_path):
-    new, old = project(), tmp_path / "old"
-    (old / "my_manager").mkdir(parents=True)
-    for name, content in wheel.package_files(list(released_cells(2).values())).items():
-        (old / name).write_bytes(content)
-    website = "/apis/example.com/v1/namespaces/default/websites/blog"
-    deployment = "/apis/apps/v1/namespaces/default/deployments/blog"
-    record = "/api/v1/namespaces/my-operator/configmaps/default.blog"
-    with control_plane(tmp_path) as api:
-        kubeconfig = install(api, new)
-        command = "my_manager.operator", "--kubeconfig", kubeconfig, "--leader-elect=false"
-        api.request(
-            "POST",
-            website.removesuffix("/blog"),
-            yaml.safe_load((new / "example.yaml").read_text()),
-        )
-        with running(old, kubeconfig, *command):
-            api.wait_for(record, lambda response: "my-operator/fingerprint" in response.text)
-        before = api.request("GET", deployment).json()["spec"]
-        with running(new, kubeconfig, *command):
-            api.wait_for(record, lambda response: "my-operator/fingerprint" not in response.text)
-            assert api.request("GET", deployment).json()["spec"] == before
-            patch = {"spec": {"pages": {"about.html": None}}}
-            api.request("PATCH", website, patch, {"Content-Type": "application/merge-patch+json"})
-            api.wait_for(
-                "/api/v1/namespaces/default/configmaps/blog", lambda r: "about" not in r.text
-            )
-    assert "WARNING" not in (new / "operator.log").read_text()
+        python(folder, "-m", "pytest", "tests/test_dns.py")
+    path = folder / "my_manager/dns.py"
+    path.write_text(path.read_text().replace("return dns.cr", "return dns.find(host) or dns.cr"))
+    python(folder, "-m", "pytest", "tests/test_dns.py")

@@ -94,41 +94,6 @@ async def test_no_request_is_sent_while_all_is_well(rig, container, after_restar
     assert await rig.sync(desired) == before and rig.sent == after_restart
 
 
-@pytest.mark.parametrize("name", [{}, {"name": "http"}])
-@with_rig
-async def test_an_edited_port_is_repaired_and_can_be_removed_later(rig, name):
-    def service(port):
-        return rig.child("Service", spec={"ports": [{"port": port, **name}]})
-
-    await rig.sync(service(80))
-    await rig.edit("Service", {"spec": service(81)["spec"] | {"sessionAffinity": "ClientIP"}})
-    for port in (80, 82):
-        spec = (await rig.sync(service(port)))["spec"]
-        assert [each["port"] for each in spec["ports"]] == [port]
-        assert spec["sessionAffinity"] == "ClientIP"
-
-
-@with_rig
-async def test_fields_that_cannot_coexist_with_ours_are_reset_and_no_others(rig):
-    ours = {"env": [{"name": "A", "value": "1"}], "readinessProbe": {"tcpSocket": {"port": 1}}}
-    await rig.sync(rig.child("Deployment", spec=deployment_spec(ours)))
-    env = [{"name": "A", "valueFrom": {"fieldRef": {"fieldPath": "spec.nodeName"}}}, {"name": "B"}]
-    spec = deployment_spec({"env": env, "readinessProbe": {"httpGet": {"port": 1}}}, replicas=10)
-    spec["template"]["spec"]["containers"].append({"name": "sidecar", "image": "x"})
-    await rig.edit("Deployment", {"spec": spec})
-    spec = deployment_spec(ours, strategy={"type": "Recreate"})  # it clashes with a default
-    spec = (await rig.sync(rig.child("Deployment", spec=spec)))["spec"]
-    app, _ = spec["template"]["spec"]["containers"]
-    assert app["env"] == [*ours["env"], {"name": "B"}] and "tcpSocket" in app["readinessProbe"]
-    assert (spec["replicas"], spec["strategy"]) == (10, {"type": "Recreate"})
-    before = await rig.sync(rig.child("Deployment", spec=deployment_spec()))
-    app, _ = before["spec"]["template"]["spec"]["containers"]
-    assert app["env"] == [{"name": "B"}] and "readinessProbe" not in app
-    with pytest.raises(rig.reader.APIError, match=r"is invalid.*image: Required"):
-        await rig.sync(rig.child("Deployment", spec=deployment_spec({"image": ""})))
-    assert await rig.read("Deployment") == before
-
-
 @with_rig
 async def test_a_cluster_scoped_child_with_a_namespace_is_rejected(rig):
     with pytest.raises(ValueError, match="Namespace is cluster-scoped; remove its namespace"):
@@ -151,8 +116,11 @@ async def test_someone_elses_object_is_never_taken_over(rig, owned, cache):
     desired = rig.child("ConfigMap", owned, data={"a": "ours"})
     if cache == "has our earlier one":
         await rig.other.delete(await rig.sync(desired | {"data": {"a": "earlier"}}))
-    labels = {"labels": rig.reader.MANAGED_BY} if cache == "has theirs" else {}
-    theirs = await rig.other.create("ConfigMap", rig.child("ConfigMap", False, labels))
+    metadata = {"annotations": {"my-operator/fingerprint": "1"}}
+    if cache == "has theirs":  # our label does not count if it has another controller
+        other = rig.reader.owner_reference(rig.owner) | {"uid": "other"}
+        metadata = {"labels": rig.reader.MANAGED_BY, "ownerReferences": [other]}
+    theirs = await rig.other.create("ConfigMap", rig.child("ConfigMap", False, metadata))
     if cache == "has our earlier one":
         with pytest.raises(rig.reader.APIError):
             await rig.reader.ensure(rig.controller, desired)
@@ -182,7 +150,6 @@ async def test_a_child_does_not_come_back_after_its_owner_is_deleted(rig, policy
             await rig.reader.ensure(rig.controller, rig.child("ConfigMap", data={"a": "b"}))
         assert await rig.read("ConfigMap") is None
         await rig.refresh("ConfigMap")
-    assert not rig.reader.HISTORIES[rig.controller.informers["ConfigMap"]].applied
 
 
 @with_rig
@@ -195,18 +162,123 @@ async def test_an_immutable_field_needs_a_new_object(rig):
     assert (await rig.sync(desired))["roleRef"]["name"] == "edit"
 
 
-@pytest.mark.slow
-@over_http
-@pytest.mark.parametrize("owned", [True, False])
 @with_rig
-async def test_a_child_of_an_earlier_download_is_converted(rig, owned):
-    marked = {"annotations": {"my-operator/fingerprint": "abc", "my-operator/keys": ""}}
-    spec = deployment_spec(minReadySeconds=5)
-    await rig.other.create("Deployment", rig.child("Deployment", owned, marked, spec=spec))
-    old = await rig.edit("Deployment", {"spec": {"replicas": 10}})
-    new = await rig.sync(rig.child("Deployment", owned, spec=deployment_spec()))
-    assert new["spec"] | {"minReadySeconds": 5} == old["spec"] != new["spec"]
-    assert new["metadata"]["uid"] == old["metadata"]["uid"] and "annotations" not in new["metadata"]
+async def test_an_object_that_we_have_only_updated_is_not_ours(rig):
+    shared = await rig.other.create("ConfigMap", rig.child("ConfigMap", False))
+    await rig.other.update(shared | {"data": {"a": "b"}}, "?fieldManager=my-operator")
+    with pytest.raises(rig.reader.APIError, match="already exists, and is not ours"):
+        await rig.sync(rig.child("ConfigMap"))
+
+
+@pytest.mark.parametrize("lost", ["labels", "managedFields"])
+@with_rig
+async def test_an_orphan_with_our_label_or_fields_is_adopted_with_its_generated_value(rig, lost):
+    before = await rig.sync(rig.child("Secret", data={"password": "MQ=="}))
+    edit = {"ownerReferences": None, lost: [{}] if lost == "managedFields" else None}
+    await rig.edit("Secret", {"metadata": edit})
+    rig.restart()
+    for _ in range(2):
+        await rig.refresh("Secret")
+        actual = rig.reader.find_actual(rig.controller, rig.child("Secret"))
+        data = actual["data"] if actual else {"password": "bmV3"}
+        with rig.reader.ignoring("Conflict"):
+            await rig.reader.ensure(rig.controller, rig.child("Secret", data=data))
+    after = await rig.read("Secret")
+    assert after["metadata"]["ownerReferences"] == before["metadata"]["ownerReferences"]
+    assert after["data"] == before["data"]
+
+
+@pytest.mark.parametrize("deleted", ["owner", "orphan"])
+@with_rig
+async def test_nothing_is_adopted_during_a_deletion(rig, deleted):
+    await rig.sync(desired := rig.child("ConfigMap"))
+    orphan = await rig.edit(
+        "ConfigMap", {"metadata": {"ownerReferences": None, "finalizers": ["a.b/c"]}}
+    )
+    if deleted == "owner":
+        path = rig.other.path("ServiceAccount", f"{rig.namespace}/owner")
+        await rig.other.send("DELETE", path, {"propagationPolicy": "Orphan"})
+    else:
+        await rig.other.delete(orphan)
+    await rig.refresh("ConfigMap")
+    with pytest.raises(rig.reader.APIError, match=r"has been deleted|is terminating"):
+        await rig.reader.ensure(rig.controller, desired)
+    assert "ownerReferences" not in (await rig.read("ConfigMap"))["metadata"]
+
+
+@with_rig
+async def test_ensure_can_remove_its_own_finalizer_from_a_terminating_child(rig):
+    await rig.other.delete(
+        await rig.sync(rig.child("ConfigMap", metadata={"finalizers": ["a.b/c"]}))
+    )
+    await rig.refresh("ConfigMap")
+    await rig.reader.ensure(rig.controller, rig.child("ConfigMap"))
+    assert await rig.read("ConfigMap") is None
+
+
+@with_rig
+async def test_keep_repeats_our_last_value_until_someone_takes_the_field(rig):
+    def deployment(replicas, image):
+        return rig.child("Deployment", spec=deployment_spec({"image": image}, replicas=replicas))
+
+    async def replicas(*arguments):
+        return (await rig.sync(deployment(*arguments)))["spec"]["replicas"]
+
+    assert [await replicas(rig.reader.KEEP, "a"), await replicas(6, "a")] == [1, 6]
+    rig.restart()
+    assert await replicas(rig.reader.KEEP, "b") == 6
+    await rig.edit("Deployment", {"spec": {"replicas": 3}}, "/scale")
+    assert await replicas(rig.reader.KEEP, "c") == 3
+
+
+@pytest.mark.parametrize("container", [{}, {"resources": {"requests": {"cpu": 0.5}}, "args": None}])
+@pytest.mark.parametrize("exact", [False, True])
+@with_rig
+async def test_is_up_to_date_agrees_with_ensure(rig, container, exact):
+    def is_up_to_date(desired):
+        actual = rig.reader.find_actual(rig.controller, desired)
+        return rig.reader.is_up_to_date(actual, desired, exact)
+
+    rig.controller.informers["Deployment"].labels = {"selected": "yes"}
+    await rig.sync(desired := rig.child("Deployment", spec=deployment_spec(container)), exact)
+    assert is_up_to_date(desired)
+    assert not is_up_to_date(rig.reader.changed(desired, "spec", minReadySeconds=1))
+    await rig.edit("Deployment", {"spec": deployment_spec({"image": "edited"})})
+    await rig.refresh("Deployment")
+    assert not is_up_to_date(desired)
+
+
+@pytest.mark.parametrize("attack", ["edit", "unlabel", "delete"])
+@with_rig
+async def test_repeated_repairs_are_delayed_until_it_is_quiet(rig, attack):
+    async def damage_and_sync():
+        if attack == "delete":
+            await rig.other.delete(await rig.read("ConfigMap"))
+        else:
+            edit = {"data": {"a": "theirs"}} if attack == "edit" else {"metadata": {"labels": None}}
+            await rig.edit("ConfigMap", edit)
+        await rig.sync(desired)
+
+    await rig.sync(desired := rig.child("ConfigMap", data={"a": "ours"}))
+    await damage_and_sync()
+    with pytest.raises(rig.reader.APIError, match="keeps changing ConfigMap") as error:
+        for _ in range(5):
+            await damage_and_sync()
+    assert ('"other"' in str(error.value)) == (attack == "edit")
+    rig.skipped += 601
+    await rig.sync(desired)
+    await damage_and_sync()
+    assert (await rig.read("ConfigMap"))["data"] == {"a": "ours"}
+
+
+def test_the_history_of_deleted_objects_is_bounded(reader):
+    informer = reader.Informer()
+    informer.store("default/kept", {"metadata": {"namespace": "default", "name": "kept"}})
+    kept = reader.history_of(informer, "default/kept")
+    for number in range(5000):
+        reader.history_of(informer, f"default/{number}")
+    assert len(reader.HISTORIES[informer]) < 1010
+    assert reader.history_of(informer, "default/kept") is kept
 
 
 def value_at(obj, path):
@@ -258,6 +330,7 @@ async def interleave(rig, kind, seed):
 
     await rig.sync(desired())
     for step in range(1, 20):
+        rig.skipped += 601  # or else the repairs would be delayed
         for number in range(10 * step, 10 * step + rng.randint(1, 3)):
             path = rng.choice(list(fields))
             match rng.choice(["set", "set", "unset", "edit", "remove", "unlabel", "restart"]):
@@ -293,14 +366,74 @@ async def test_set_fields_are_ours_unset_ones_are_removed_and_others_stay(rig, k
     await interleave(rig, kind, seed)
 
 
+def containers(name, **fields):
+    return {"template": {"spec": {"containers": [{"name": name} | fields]}}}
+
+
+VOLUME, MOUNT = {"name": "v", "emptyDir": {}}, {"name": "v", "mountPath": "/v"}
+OUR_CHOICES = [
+    lambda spec, pod, app: pod.update(volumes=[VOLUME]),
+    lambda spec, pod, app: pod.update(dnsConfig={"nameservers": ["192.0.2.1"]}),
+    lambda spec, pod, app: app.update(resources={"limits": {"memory": "1Gi"}}),
+    lambda spec, pod, app: app.update(readinessProbe={"tcpSocket": {"port": 1}}),
+    lambda spec, pod, app: app.update(ports=[{"name": "http", "containerPort": 80}]),
+    lambda spec, pod, app: spec.update(strategy={"type": "Recreate"}),
+]
+THEIR_ADDITIONS = [
+    {"replicas": 7},
+    {"strategy": {"rollingUpdate": {"maxSurge": 3}}},
+    {"template": {"spec": {"dnsPolicy": "None"}}},
+    containers("sidecar", image="x", volumeMounts=[MOUNT]),
+    containers("app", env=[{"name": "THEIRS", "value": "1"}]),
+    containers("app", resources={"requests": {"memory": "2Gi"}}),
+    containers("app", readinessProbe={"timeoutSeconds": 5}),
+    containers("app", ports=[{"name": "http", "containerPort": 81}]),
+]
+"""Some of these are valid only with one of our choices, and others only without one."""
+
+
+def contains(actual, part):
+    if isinstance(part, dict):
+        return all(name in actual and contains(actual[name], part[name]) for name in part)
+    if isinstance(part, list):
+        return all(any(contains(each, item) for each in actual) for item in part)
+    return actual == part
+
+
+@pytest.mark.parametrize("seed", range(trials(3, full=30)))
+@with_rig
+async def test_no_field_of_another_client_is_ever_lost(rig, seed):
+    rng, added, rejections = random.Random(seed), [], 0
+    await rig.sync(rig.child("Deployment", spec=deployment_spec()))
+    for _ in range(30):
+        number = rng.randrange(len(THEIR_ADDITIONS))
+        theirs = rig.child("Deployment", False, apiVersion="apps/v1", spec=THEIR_ADDITIONS[number])
+        path = f"{rig.other.path('Deployment', rig.key)}?fieldManager=other-{number}&force=true"
+        with rig.reader.ignoring("Invalid"):
+            await rig.other.send("PATCH", path, theirs)
+            added.append(theirs["spec"])
+        spec = deployment_spec({"image": f"app:{rng.random()}"})
+        for choose in rng.sample(OUR_CHOICES, rng.randrange(4)):
+            choose(spec, pod := spec["template"]["spec"], pod["containers"][0])
+        before = await rig.read("Deployment")
+        try:
+            assert contains((await rig.sync(rig.child("Deployment", spec=spec)))["spec"], spec)
+        except rig.reader.APIError as error:
+            assert error.reason == "Invalid" and await rig.read("Deployment") == before
+            rejections += 1
+        stored = (await rig.read("Deployment"))["spec"]
+        assert [each for each in added if not contains(stored, each)] == []
+    assert added and rejections
+
+
 @pytest.mark.slow
 @over_http
-@pytest.mark.parametrize(
-    ("kind", "media"), [*zip(KINDS, ["json", "merge-patch+json"] * 2, strict=True)]
-)
+@pytest.mark.parametrize("media", ["json", "merge-patch+json"])
 @with_rig
-async def test_a_connection_that_cannot_apply_follows_the_rule_and_warns(rig, kind, media, caplog):
+async def test_a_connection_that_cannot_apply_gets_an_error_that_names_the_fix(rig, media):
     class OwnConnection:
+        now = rig.connection.now
+
         async def request(self, method, path, body):
             headers = {"Content-Type": f"application/{media if method == 'PATCH' else 'json'}"}
             response = await http.session.request(
@@ -309,5 +442,5 @@ async def test_a_connection_that_cannot_apply_follows_the_rule_and_warns(rig, ki
             return await response.json()
 
     http, rig.connection = rig.connection, OwnConnection()
-    await interleave(rig, kind, 0)
-    assert "This Connection cannot apply" in caplog.text
+    with pytest.raises(rig.reader.APIError, match=r"cannot apply.*content_type\(method, path\)"):
+        await rig.sync(rig.child("ConfigMap"))

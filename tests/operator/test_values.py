@@ -1,4 +1,4 @@
-"""Values that an apply treats specially, and the limits that the project's README states."""
+"""Values that an apply treats specially, and the limits that the toolkit's guide states."""
 
 from copy import deepcopy
 
@@ -109,3 +109,26 @@ async def test_a_stored_object_is_rejected_as_a_desired_one(rig):
 async def test_a_cluster_role_with_a_namespace_is_rejected(rig):
     with pytest.raises(rig.reader.APIError, match="could not find the requested resource"):
         await rig.sync(rig.child("ClusterRole", owned=False))
+
+
+@with_rig
+async def test_a_key_that_is_a_number_is_a_string(rig):
+    await rig.sync(desired := rig.child("ConfigMap", data={9000: "shop/web:80"}))
+    rig.restart()
+    rig.sent.clear()
+    assert (await rig.sync(desired))["data"] == {"9000": "shop/web:80"} and rig.sent == []
+    await rig.other.update(await rig.read("ConfigMap") | {"data": {9001: "updated"}})
+    assert (await rig.read("ConfigMap"))["data"] == {"9001": "updated"}
+
+
+@with_rig
+async def test_a_child_in_another_version_than_the_stored_one(rig, monkeypatch):
+    kind, target = "HorizontalPodAutoscaler", {"apiVersion": "apps/v1", "kind": "Deployment"}
+    monkeypatch.setitem(rig.reader.API_VERSIONS, kind, "autoscaling/v1")
+    spec = {"scaleTargetRef": target | {"name": "web"}, "maxReplicas": 5}
+    for percent in (50, 70):
+        spec["targetCPUUtilizationPercentage"] = percent
+        stored = await rig.sync(desired := rig.child(kind, spec=spec))
+        assert spec.items() <= stored["spec"].items()
+    await rig.edit(kind, {"spec": {"targetCPUUtilizationPercentage": 10}})
+    assert (await rig.sync(desired))["spec"] == stored["spec"]

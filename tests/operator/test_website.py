@@ -1,4 +1,4 @@
-"""The operator of the last page, and the statements of its README, in a sandbox."""
+"""The Website operator, and the statements of its guide, in a sandbox."""
 
 import asyncio
 import base64
@@ -6,6 +6,7 @@ import secrets
 import textwrap
 import threading
 from contextlib import closing
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -16,6 +17,7 @@ from kcm_lite.notebook._chapters import package, project
 from kcm_lite.sim import Sandbox
 from tests.book import guides
 from tests.mini.workloads import crd
+from tests.operator.rig import loaded_names
 
 POLICY = {
     "podSelector": {},
@@ -63,7 +65,7 @@ def test_a_label_that_is_no_longer_desired_is_removed_and_those_of_others_stay(r
     sandbox.patch("tenancy/acme", {"spec": {"labels": {"tier": None}}})
     sandbox.run_for(10)
     labels = sandbox.read("namespace/acme")["metadata"]["labels"]
-    assert labels.keys() == {"team", "theirs", "kubernetes.io/metadata.name"}
+    assert labels.keys() == {"team", "theirs", "kubernetes.io/metadata.name", *reader.MANAGED_BY}
 
 
 @pytest.mark.parametrize("exact", [False, True])
@@ -110,8 +112,8 @@ def test_a_deleted_record_is_published_again(reader, sandbox):
     assert sandbox.read("configmap/default.www.blog", namespace="my-operator")
 
 
-def test_the_recipes_of_the_readme(reader, sandbox):
-    blocks = guides.blocks(project.TEMPLATE / "README.md.txt")
+def test_the_recipes_of_the_guide(reader, sandbox):
+    blocks = guides.blocks(project.TEMPLATE / "TOOLKIT.md.txt")
     body = "".join(text for language, text in blocks if language == "python" and "def " not in text)
     body = reader.with_names(body)
     names = vars(reader) | {"base64": base64, "secrets": secrets}
@@ -123,18 +125,13 @@ def test_the_recipes_of_the_readme(reader, sandbox):
     sandbox.apply(
         {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"a": "b"}}
     )
-    start(reader, sandbox, "Website", names["sync"], "Secret", "Deployment")
+    start(reader, sandbox, "Website", names["sync"], "Secret")
     password = sandbox.read("secret/blog")["data"]
     sandbox.inject({"fault": "crashManager"})
-    sandbox.patch("website/blog", {"spec": {"replicas": None}})
     sandbox.run_for(10)
     assert sandbox.read("secret/blog")["data"] == password
     shared = sandbox.read("configmap/shared", namespace="my-operator")["data"]
     assert sorted(shared.values()) == ["b", "default/blog"]
-    assert sandbox.read("deployment/blog")["spec"]["replicas"] == 2
-    sandbox.scale("deployment/blog", 5)
-    sandbox.run_for(10)
-    assert sandbox.read("deployment/blog")["spec"]["replicas"] == 5
 
 
 def ready(reader, sandbox):
@@ -169,7 +166,7 @@ def test_someone_elses_record_survives_the_website(reader, sandbox):
     metadata = {"namespace": "my-operator", "name": "default.blog"}
     sandbox.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
     start_blog(reader, sandbox)
-    assert ready(reader, sandbox)["reason"] == "ConfigMapAlreadyExists"
+    assert ready(reader, sandbox)["reason"] == "AlreadyExists"
     sandbox.delete("website/blog")
     sandbox.run_for(10)
     assert not sandbox.read_all("websites")
@@ -182,7 +179,7 @@ def test_a_rejection_is_reported_once_and_cleared(reader, sandbox):
     sandbox.run_for(300)
     (event,) = [e for e in sandbox.read_all("events") if e["involvedObject"]["kind"] == "Website"]
     failed = ready(reader, sandbox)
-    assert event["reason"] == failed["reason"] == "ConfigMapInvalid"
+    assert event["reason"] == failed["reason"] == "Invalid"
     sandbox.scale("deployment/blog", 1)
     sandbox.run_for(60)
     assert sandbox.read("website/blog")["status"]["readyReplicas"] == 1  # true, but not repaired
@@ -270,15 +267,33 @@ def test_a_thread_outlives_its_cancelled_sync(reader, monkeypatch):
     asyncio.run(story())
 
 
-def test_a_leader_that_cannot_list_exits_with_the_cause(reader, sandbox):
-    sandbox.inject(
-        {"fault": "callError", "error": "internal", "verb": "list", "resource": "configmaps"}
-    )
+def test_a_message_that_differs_each_time_does_not_bypass_the_backoff(reader, sandbox):
+    async def sync(controller, key):
+        async with reader.reporting(controller, controller.cache[key], reader.website_status):
+            raise reader.APIError({"reason": "Forbidden", "message": f"request {sandbox.now}"})
+
+    sandbox.apply(reader.CRD)
+    sandbox.apply(reader.EXAMPLE)
+    start(reader, sandbox, "Website", sync, "Deployment")
+    before, first = len(sandbox.requests), ready(reader, sandbox)["message"]
+    sandbox.run_for(600)
+    assert len(sandbox.requests) - before < 20 and ready(reader, sandbox)["message"] != first
+
+
+def test_ready_is_never_true_for_a_spec_that_has_not_rolled_out(reader):
+    with closing(Sandbox(controllers=["deployment", "replicaset"], lag=1)) as sandbox:
+        start_blog(reader, sandbox)
+        sandbox.patch("website/blog", {"spec": {"image": "nginx:1.28"}})
+        while ready(reader, sandbox)["observedGeneration"] == 1:
+            sandbox.run_for(0.01)
+        assert ready(reader, sandbox)["reason"] == "RollingOut"
+
+
+def test_a_paused_deployment_that_has_rolled_out_is_ready(reader, sandbox):
     start_blog(reader, sandbox)
-    with pytest.raises(
-        reader.ConfigError, match=r"ConfigMap cache did not sync in 120 s: an error on the server"
-    ):
-        sandbox.run_until(121)
+    sandbox.rollout.pause("deployment/blog")
+    sandbox.run_for(10)
+    assert ready(reader, sandbox)["status"] == "True"
 
 
 def test_a_selector_is_not_added_to_an_informer_that_is_in_use(reader):
@@ -289,25 +304,49 @@ def test_a_selector_is_not_added_to_an_informer_that_is_in_use(reader):
 def test_the_lease_and_the_records_follow_the_pods_namespace(sandbox, monkeypatch):
     monkeypatch.setenv("OPERATOR_NAMESPACE", "moved")
     with package.loaded(read_cells()):
-        start_blog(SimpleNamespace(**package.current), sandbox)
+        start_blog(loaded_names(), sandbox)
     assert sandbox.read("lease/my-operator", namespace="moved")
     assert sandbox.read("configmap/default.blog", namespace="moved")
 
 
-NEW_PARAMETER = "parse-flags", "config"  # only an edit to a signature keeps these as they were
+NEW_PARAMETER = (
+    (2, "parse-flags"),
+    (2, "config"),
+)  # only an edit to a signature keeps these as they were
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "cell_id",
+    ("version", "cell_id"),
     [
-        c.id
+        (version, c.id)
+        for version in (2, 3)
         for c in read_cells()
-        if released_cells(2).get(c.id, c).source != c.source and c.id not in NEW_PARAMETER
+        if released_cells(version).get(c.id, c).source != c.source
+        and (version, c.id) not in NEW_PARAMETER
     ],
 )
-def test_the_operator_works_if_an_edit_keeps_a_cell_as_it_was_released(sandbox, cell_id):
-    old = released_cells(2)[cell_id]
-    with package.loaded(old if cell.id == cell_id else cell for cell in read_cells()):
-        start_blog(reader := SimpleNamespace(**package.current), sandbox)
+def test_the_operator_works_if_an_edit_keeps_a_cell_as_it_was_released(sandbox, version, cell_id):
+    old = released_cells(version)[cell_id]
+    cells = [replace(c, source=old.source) if c.id == cell_id else c for c in read_cells()]
+    with package.loaded(cells):
+        start_blog(reader := loaded_names(), sandbox)
+    assert ready(reader, sandbox)["status"] == "True"
+
+
+@pytest.mark.parametrize("version", [2, 3])
+def test_a_released_controller_works_on_the_toolkit(sandbox, version):
+    """The upgrade guide tells readers to copy theirs. Version 2 calls `is_up_to_date`."""
+    cells = [cell for cell in read_cells() if cell.module != "website"]
+    cells += [cell for cell in released_cells(version).values() if cell.module == "website"]
+    with package.loaded(cells):
+        reader = loaded_names()
+
+        def build(client, informers):
+            for kind in ("ConfigMap", "Deployment"):
+                reader.cache_only(informers, kind, reader.MANAGED_BY)
+            return reader.new_website_controller(client, informers)
+
+        reader.OPERATOR_CONTROLLERS["website"] = build
+        start_blog(reader, sandbox)
     assert ready(reader, sandbox)["status"] == "True"

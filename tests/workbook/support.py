@@ -42,7 +42,7 @@ def save(folder, cells):
 
 def released_notebooks(folder, *names, version=1):
     """Write some or all of the notebooks of an earlier format into a folder, and return it."""
-    commit = {1: "6816c2e", 2: "937e4b2"}[version]
+    commit = {1: "6816c2e", 2: "937e4b2", 3: "ad94f52"}[version]
     with zipfile.ZipFile(ROOT / f"tests/data/released/first_part-{commit}.zip") as archive:
         archive.extractall(folder, names or None)
     return folder

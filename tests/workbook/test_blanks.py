@@ -12,7 +12,7 @@ from kcm_lite.notebook import download_manager
 from kcm_lite.notebook._chapters import blanks, download, package
 
 BOOK = read_cells()
-BLANKS = {cell.chapter: cell for cell in BOOK if cell.target}
+BLANKS = {cell.chapter if cell.chapter <= 6 else cell.target: cell for cell in BOOK if cell.target}
 
 
 def book_answer(chapter):
@@ -32,7 +32,7 @@ def feedback(chapter, code, whole_book=False):
         return blanks.check_answer(BLANKS[chapter])
 
 
-@pytest.mark.parametrize("chapter", range(1, 7))
+@pytest.mark.parametrize("chapter", BLANKS)
 def test_the_books_version_passes_and_an_answer_reaches_the_finished_package(chapter):
     code = f"import cmath\n\nMINE = cmath.pi\n\n\n{book_answer(chapter)}  # mine"
     assert feedback(chapter, code).passed and feedback(chapter, code, whole_book=True).passed
@@ -48,6 +48,10 @@ def test_the_books_version_passes_and_an_answer_reaches_the_finished_package(cha
 RECORD = "job = await update_status(controller, job, uncountedTerminatedPods=uids)"
 REMOVE = "await concurrently(remove_finalizer(controller, pod) for pod in finished)"
 BATCH = "await concurrently(create_pod(controller, pod) for _ in range(batch))"
+FILES, PODS = (f"ensure(controller, new_{kind}(website))" for kind in ("config_map", "deployment"))
+PAGES = 'fingerprint(website["spec"]["pages"])'
+FINALIZER = "await with_finalizer(controller, key, CLEANUP, delete_record)"
+RECORD_ENSURE = "ensure(controller, new_record(key))"
 WRONG = [
     (1, " and key not in self.processing", "", "a second worker"),
     (1, "key not in self.dirty and ", "", "already waiting"),
@@ -91,6 +95,32 @@ WRONG = [
     (6, "(key, remaining)", "(key, 300)", "requeue the key with"),
     (6, "(key, remaining)", "(key, 1)", "only for its deadline"),
     (6, "creations.get(key, 0)", "creations[key]", "KeyError"),
+    ("sync_children", "controller.cache.get(key)", "controller.cache[key]", "KeyError"),
+    ("sync_children", " or is_terminating(website)", "", "for a terminating Website"),
+    ("sync_children", "website is None or ", "", "TypeError"),
+    ("sync_children", f"await {FILES}", "pass", "there is no ConfigMap"),
+    ("sync_children", f"await {PODS}", "pass", "there is no Deployment"),
+    ("sync_children", f"await {FILES}", f"await {PODS}; await {FILES}", "ensure those first"),
+    (
+        "sync_children",
+        f"await {PODS}",
+        f"key in controller.informers['Deployment'].cache or await {PODS}",
+        "the edit stays",
+    ),
+    ("pod_metadata", PAGES, '"constant"', "old pods keep running"),
+    ("pod_metadata", PAGES, 'fingerprint(list(website["spec"]["pages"]))', "edits a page"),
+    ("pod_metadata", PAGES, 'fingerprint(website["spec"])', "scales the Website"),
+    ("pod_metadata", PAGES, 'str(website["metadata"]["generation"])', "scales the Website"),
+    ("pod_metadata", PAGES, 'fingerprint(str(website["spec"]["pages"]))', "another order"),
+    ("pod_metadata", PAGES, 'website["spec"]["pages"]', "values are strings"),
+    ("pod_metadata", PAGES, 'str(sorted(website["spec"]["pages"].items()))', "256 kB"),
+    ("pod_metadata", PAGES, f"str(hash({PAGES}))", "differs in each process"),
+    ("pod_metadata", '},\n        "annotations": {', ", ", "selector is immutable"),
+    ("sync_website", FINALIZER, "controller.cache.get(key)", "before the Website had a finalizer"),
+    ("sync_website", "delete_record)", "lambda *_: sync_children(controller, key))", "leaks"),
+    ("sync_website", "await sync_children(controller, key)", "pass", "Call `sync_children`"),
+    ("sync_website", f"await {RECORD_ENSURE}", "pass", "there is no record"),
+    ("sync_website", f"    await {RECORD_ENSURE}", f"await {RECORD_ENSURE}", "inside the"),
 ]
 
 
@@ -135,6 +165,25 @@ UNUSUAL = {
         return True
     self.queue.add_after(key, self.deadlines[key] - now + 0.01)
     return False""",
+    "sync_children": """async def sync_children(controller, key):
+    if key in controller.cache and not is_terminating(website := controller.cache[key]):
+        spec = {"ports": [{"port": 80}]}
+        service = {"kind": "Service", "metadata": child_metadata(website), "spec": spec}
+        for child in new_config_map(website), service, new_deployment(website):
+            await ensure(controller, child)""",
+    "sync_website": """from .desired import set_finalizer
+
+async def sync_website(controller, key):
+    if not (website := controller.cache.get(key)):
+        return
+    if is_terminating(website):
+        await delete_record(controller.client, key)
+        await set_finalizer(controller.client, website, "example.com/mine", False)
+        return
+    website = await set_finalizer(controller.client, website, "example.com/mine", True)
+    async with reporting(controller, website, website_status):
+        await ensure(controller, new_record(key))
+        await sync_children(controller, key)""",
 }
 
 

@@ -11,7 +11,13 @@ from kcm_lite._workbook.edits import edited_cells, header, merged_drafts, replac
 from kcm_lite._workbook.merge import merge
 from kcm_lite._workbook.modules import assemble, parse
 from kcm_lite._workbook.moved import MOVED, cells_in_effect
-from kcm_lite._workbook.upgrade import EARLIER_FORMATS, outdated_chapters, released_cells, upgrade
+from kcm_lite._workbook.upgrade import (
+    EARLIER_FORMATS,
+    outdated_chapters,
+    released_cells,
+    upgrade,
+    with_released_operator,
+)
 from kcm_lite.notebook._chapters import package
 from tests.workbook.support import released_notebooks, released_source
 
@@ -21,7 +27,7 @@ CHANGED = [
     (version, cell.id)
     for version in EARLIER_FORMATS
     for cell in released_cells(version).values()
-    if cell.source != CURRENT[cell.id].source
+    if cell.source != CURRENT.get(cell.id, cell).source
 ]
 only_format_1 = pytest.mark.parametrize("version", [1], indirect=True)
 
@@ -85,13 +91,13 @@ def test_a_merge_has_every_line_that_either_side_added_and_none_that_it_removed(
 
 
 def test_the_record_has_the_exported_cells_of_the_released_notebooks(released, formats, version):
-    exported = [cell for cell in released if cell.module and cell.chapter in formats]
+    exported = [replace(c, tags=()) for c in released if c.module and c.chapter in formats]
     assert list(released_cells(version).values()) == exported
 
 
-def test_every_released_cell_still_exists_because_drafts_are_stored_by_id(released):
-    removed = ["options-exercise-throttle", "replicaset-exercise-waste"]  # see kcm_edits.js
-    assert [cell.id for cell in released if cell.id not in CURRENT] == removed
+def test_every_released_cell_of_the_manager_still_exists_because_drafts_are_stored_by_id(released):
+    removed = {cell.id for cell in released if cell.id not in CURRENT and cell.chapter <= 7}
+    assert removed <= {"options-exercise-throttle", "replicaset-exercise-waste"}
     assert [cell.id for cell in released if cell.module != CURRENT.get(cell.id, cell).module] == []
 
 
@@ -108,21 +114,22 @@ def test_only_the_released_notebooks_are_outdated(tmp_path, formats, version):
     assert outdated_chapters(FOLDER) == {}
     for name in NOTEBOOKS:
         metadata = json.loads((FOLDER / f"{name}.ipynb").read_bytes())["metadata"]
-        assert metadata["kcm_lite"] == {"format": 3}
+        assert metadata["kcm_lite"] == {"format": 4}
 
 
 def test_unedited_notebooks_become_the_book(released, formats, version):
     for outdated in formats, *({chapter: version} for chapter in formats):
         saved = [cell for cell in released if cell.chapter in outdated]
         saved += [cell for cell in BOOK if cell.chapter not in outdated]
-        assert upgrade(sorted(saved, key=lambda cell: cell.chapter), outdated, BOOK) == BOOK
+        expected = with_released_operator(BOOK) if 8 in outdated else BOOK
+        assert upgrade(sorted(saved, key=lambda cell: cell.chapter), outdated, BOOK) == expected
 
 
 @pytest.mark.parametrize("version", [2], indirect=True)
 def test_the_first_texts_of_format_2_are_not_edits(released, formats):
     first = json.loads((FOLDER.parent / "kcm_lite/_workbook/format_2_first.json").read_bytes())
     saved = [replace(cell, source=first.get(cell.id, cell.source)) for cell in released]
-    assert saved != released and upgrade(saved, formats, BOOK) == BOOK
+    assert saved != released and upgrade(saved, formats, BOOK) == with_released_operator(BOOK)
 
 
 @only_format_1
@@ -179,11 +186,12 @@ def test_an_edit_that_depends_on_a_move_still_applies_in_the_chapters(cell_id, a
     drafts = {cell_id: f"{base}\n\n{added}"}
     drafts |= {i: d.code for i, d in merged_drafts(BOOK, drafts, {cell_id: base}).items()}
     cells = with_drafts(BOOK, drafts)
-    for position in ("job-works", "closing-stories", "operator-first-run"):
+    for position in ("job-works", "closing-stories", "operator-blog"):
         assert load(cells_in_effect(BOOK, cells, list(CURRENT).index(position)))["MINE"] == 1
 
 
 def test_an_edit_can_still_use_a_helper_that_the_book_has_dropped(load):
     code = "from .desired import contains, merged\nMINE = contains({'a': 1, 'b': 2}, {'a': 1})"
-    assert load([*BOOK, Cell(8, "mine", f"#| export mini.website\n{code}")])["MINE"]
-    assert "contains" not in load(BOOK)
+    book = with_released_operator(BOOK)
+    assert load([*book, Cell(8, "mine", f"#| export mini.website\n{code}")])["MINE"]
+    assert "contains" not in load(book)

@@ -16,6 +16,14 @@
     try { return readDraft(keyOf(id)); } catch { /* storage is blocked */ }
   }
 
+  function storedIds() {
+    try {
+      return Object.keys(localStorage).filter((key) => key.startsWith(keyOf(""))).map((key) => key.slice(keyOf("").length));
+    } catch {
+      return []; // storage is blocked
+    }
+  }
+
   // The edits that affect this page. Answers to exercises are not edits to the book's code.
   const isEdited = ({ id }) => draftOf(id) && !draftOf(id).reset;
   const edits = (entries = index) => entries
@@ -28,7 +36,7 @@
   }
 
   // Splits text into strings, and links in place of "<chapter 3, cell slow-start>".
-  const withLinks = (text) => text.split(/(<chapter [1-8], cell [\w-]+>)/).map((part, i) =>
+  const withLinks = (text) => text.split(/(<chapter [1-9], cell [\w-]+>)/).map((part, i) =>
     (i % 2 ? link(part.slice(1, -1), ...part.match(/(\d), cell (.*)>/).slice(1)) : part));
 
   // The markup is the site's own. The reader's run is only data, which the player inserts as text.
@@ -256,5 +264,5 @@
     if (draft) store(id, { ...draft, reset });
   }
 
-  window.kcmChapter = { index, edits, draftOf, link, setReset, announce, cells: here };
+  window.kcmChapter = { index, edits, draftOf, storedIds, link, setReset, announce, cells: here };
 })();

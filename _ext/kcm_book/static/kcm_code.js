@@ -1,7 +1,21 @@
-// One switch for a page's folded code. What the reader chose holds on every page.
+// Opens a page's folds: an appendix for a link into it, and all code with one switch. What the
+// reader chose for that switch holds on every page.
 (() => {
   "use strict";
   const KEY = "kcm-all-code";
+
+  // Not every browser opens a fold for a link into it, and none does for printing.
+  function openAppendix() {
+    const target = document.getElementById(location.hash.slice(1));
+    const appendix = target?.closest(".kcm-appendix:not([open])");
+    if (!appendix) return;
+    appendix.open = true;
+    target.scrollIntoView();
+  }
+  openAppendix();
+  addEventListener("hashchange", openAppendix);
+  addEventListener("beforeprint", () => document.querySelectorAll(".kcm-appendix").forEach((fold) => { fold.open = true; }));
+
   const folds = [...document.querySelectorAll("details.hide.above-input")]
     .filter((fold) => !fold.closest(".tag_solution"));
   const title = document.querySelector("article h1");

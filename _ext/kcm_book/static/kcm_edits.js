@@ -2,7 +2,7 @@
 (() => {
   "use strict";
   const { make } = window.kcmLive;
-  const { index, edits, draftOf, link, setReset, announce, cells } = window.kcmChapter;
+  const { index, edits, draftOf, storedIds, link, setReset, announce, cells } = window.kcmChapter;
   const root = make("div", undefined, "kcm-edits", "d-print-none");
   const text = make("p");
   const button = make("button");
@@ -47,15 +47,22 @@
     announce();
   });
 
-  // A blank has taken the place of each of these exercises, but the reader keeps their answer.
-  for (const [id, blank] of [["options-exercise-throttle", "your-token-bucket"], ["replicaset-exercise-waste", "your-slow-start"]]) {
-    if (!cells.has(blank) || !draftOf(id)) continue;
-    const saved = make("details");
-    saved.append(make("summary", "Your answer to an earlier exercise, which still runs in any experiment's cell"), make("pre", draftOf(id).code));
-    document.querySelector(".tag_exercise").parentElement.append(saved);
+  // The book can drop a cell, but the reader's edit to it is still their work.
+  function showOrphans() {
+    const ids = storedIds().filter((id) => draftOf(id) && !index.some((entry) => entry.id === id)).sort();
+    if (!ids.length) return;
+    const fold = make("details", undefined, "kcm-orphans", "d-print-none");
+    const count = ids.length === 1 ? "1 cell that is" : `${ids.length} cells that are`;
+    fold.append(
+      make("summary", `You have edited ${count} no longer in the book`),
+      make("p", "These edits have no effect, and are not in your download. Copy what you still need into a current cell, or into the files of your project."),
+    );
+    for (const id of ids) fold.append(make("p", id, "kcm-export"), make("pre", draftOf(id).code));
+    root.after(fold);
   }
 
   document.querySelector("article h1").after(root);
+  showOrphans();
   document.addEventListener("kcm-drafts", update);
   update();
 })();

@@ -17,7 +17,13 @@ import kcm_lite
 from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, SHIPPED_CHAPTERS, Cell, read_cells
 from kcm_lite._workbook.edits import edited_cells, lost_edits, reverted_definitions
 from kcm_lite._workbook.modules import answer_in, assemble
-from kcm_lite._workbook.upgrade import outdated_chapters, unmerged_cells, upgrade
+from kcm_lite._workbook.upgrade import (
+    has_released_operator,
+    outdated_chapters,
+    unmerged_cells,
+    upgrade,
+    with_released_operator,
+)
 from kcm_lite.notebook._chapters import blanks, kernel, package, project, wheel
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH
@@ -42,7 +48,7 @@ def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
     """Build a wheel of ``my_manager``, the package of the first part, with your edits.
 
     In JupyterLab, save the other chapters first. The wheel does not depend on kcm-lite, and lacks
-    the operator of the last page; see `download_project`.
+    the operator; see `download_project`.
 
     Args:
         directory: Where to write the wheel.
@@ -77,14 +83,14 @@ def download_project(
 ) -> Path:
     """Build a ZIP file with a project for your operator, including your edits from all chapters.
 
-    It has ``my_manager`` with the operator of the last page, tests, a Dockerfile, manifests and a
+    It has ``my_manager`` with the operator and its toolkit, tests, a Dockerfile, manifests and a
     README. It also has a wheel of kcm-lite, which only the tests need. In JupyterLab, save the
     other chapters first.
 
     Args:
         directory: Where to write the file.
         name: The name of the project, its command and its Lease. The defaults of all three names
-            are in the first package cell of the last page, where this one is ``my-operator``.
+            are in the first package cell of page 8, where this one is ``my-operator``.
         group: The API group of its CRD, in place of ``example.com``.
         namespace: The namespace in which it runs, in place of ``my-operator``.
 
@@ -105,6 +111,8 @@ def download_project(
 
 def _print_edits(cells: Sequence[Cell]) -> None:
     book = _unedited_cells()
+    if has_released_operator(cells):
+        book = with_released_operator(book)
     edited = {*edited_cells(book, cells), *(_not_shipped(cells) if _in_clone() else ())}
     answers = [cell for cell in cells if cell.target and answer_in(cell)]
     edited = {cell for cell in edited if not cell.target}.union(answers)

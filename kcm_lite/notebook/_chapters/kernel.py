@@ -25,7 +25,7 @@ from kcm_lite._workbook.cells import (
 from kcm_lite._workbook.edits import lost_edits, reverted_definitions
 from kcm_lite._workbook.modules import assemble, parse
 from kcm_lite._workbook.moved import MOVED, cells_in_effect
-from kcm_lite._workbook.upgrade import outdated_chapters, upgrade
+from kcm_lite._workbook.upgrade import OPERATOR_PAGE, outdated_chapters, upgrade
 from kcm_lite.notebook._chapters import blanks, package
 from kcm_lite.notebook._live import NOT_APPLIED
 from kcm_lite.notebook._live.kernel import LOOKS_EXPORTED, call_of
@@ -199,6 +199,12 @@ def _read_saved(number: int) -> list[Cell]:
     saved = read_cells(Path.cwd())
     if not (outdated := outdated_chapters(Path.cwd())):
         return saved
+    if OPERATOR_PAGE in outdated and number > OPERATOR_PAGE:
+        raise CellError(
+            f"This page continues the current {NOTEBOOKS[OPERATOR_PAGE - 1]}.ipynb, but the one in "
+            "this folder is from an earlier release. Move that one to another folder, where it "
+            "still runs, and put the book's current version here."
+        )
     cells = upgrade(saved, outdated, read_cells())
     ids = {each for group in MOVED.values() for each in group} if number in outdated else set()
     moved = [cell for cell in cells if cell.chapter == number and cell.id in ids]

@@ -21,6 +21,7 @@ from kcm_lite._workbook.modules import (
     defined_names,
     replaced_by_answer,
 )
+from kcm_lite.notebook._chapters import toolkit
 from kcm_lite.notebook._live.source import undefined_globals
 
 NAME = "my_manager"
@@ -45,6 +46,7 @@ def load(cells: tuple[Cell, ...]) -> dict[str, Any]:
     for cell in cells:  # so that tracebacks can quote the cells
         lines = f"{cell.source}\n".splitlines(keepends=True)
         linecache.cache[cell.filename] = (len(cell.source), None, lines, cell.filename)
+    toolkit.check_module_names(cells)
     modules = {"__init__": Module()} | assemble(cells)
     previous = _unload()
     try:
@@ -117,7 +119,7 @@ def _import(name: str, modules: dict[str, Module]) -> ModuleType:
     module = sys.modules[full_name] = ModuleType(full_name)
     module.__package__ = NAME
     if name == "__init__":
-        module.__path__ = []
+        module.__path__ = [str(toolkit.FOLDER)]  # for the modules that no cell defines
     try:
         for cell, node in modules[name].imports():
             if isinstance(node, ast.ImportFrom) and node.level:
@@ -166,6 +168,8 @@ def _advice(name: str, defined: Collection[str], modules: dict[str, Module]) -> 
         if any(statement.name == name for statement in module.body):
             origin = other.replace("__init__", "")
             return f"Add `from .{origin} import {name}` to the cell."
+    if "names" in modules and (origin := toolkit.module_of(name) or ""):
+        return f"Add `from .{origin} import {name}` to the cell."
     if matches := difflib.get_close_matches(name, defined, n=1, cutoff=0.75):
         return f"Did you mean {matches[0]!r}?"
     return "Define or import it in the cell. Exported code cannot see the notebook's variables."

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import importlib
+import json
 import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from kcm_lite._workbook.cells import Cell, CellError
 from kcm_lite._workbook.modules import assemble, imported_from
+from kcm_lite._workbook.upgrade import has_released_operator
 from kcm_lite.api._codec.yaml import ManifestError, load_documents
-from kcm_lite.notebook._chapters import archives, library, names, package, wheel
+from kcm_lite.notebook._chapters import archives, library, names, package, toolkit, wheel
 
 TEMPLATE = Path(__file__).with_name("template")
-"""Its files have the extra suffix ``.txt``, so that they do not count as our own code."""
+"""Apart from the toolkit, its files have placeholders for names, and the extra suffix ``.txt``."""
+RELEASED_TEMPLATE = Path(__file__).with_name("template_format_3.json")
+"""The files that belong to the operator of an earlier page 8."""
 MANIFESTS = {
     "CRD": "manifests/1-crd.yaml",
     "RBAC": "manifests/2-rbac.yaml",
@@ -21,6 +26,10 @@ MANIFESTS = {
 }
 """The file for each manifest in ``manifests.py``. kubectl applies a folder in this order."""
 HIDDEN = {"gitignore": ".gitignore"}
+EARLIER_OPERATOR = (
+    "page 8 is from an earlier release, so this project has that release's `ensure`, which can "
+    "delete other people's fields. See the book's guide \"Upgrade your operator\"."
+)
 
 
 def build(
@@ -41,8 +50,11 @@ def build(
         Exception: The package does not load (see `package.load`), or a manifest or name is bad.
     """
     cells = names.renamed(cells, chosen)
+    is_released = has_released_operator(cells)
     with package.loaded(cells):
         constants, manifests = package.namespace_of("names"), package.namespace_of("manifests")
+        if not is_released:
+            _check_command(warn)
     values = {key: constants.get(constant, "") for key, constant in names.CONSTANTS.items()}
     for argument, value in values.items():
         names.check(argument, value)
@@ -53,10 +65,21 @@ def build(
         del files[f"{package.NAME}/manifests.py"]
     for warning in names.outdated_mentions(files, values):
         warn(warning)
-    for path in sorted(TEMPLATE.rglob("*.txt")):
-        name = path.relative_to(TEMPLATE).with_suffix("").as_posix()
-        text = path.read_text(encoding="utf-8").replace("KCM_LITE_WHEEL", library.NAME)
-        files[HIDDEN.get(name, name)] = constants["with_names"](text).encode()
+    if is_released:
+        warn(EARLIER_OPERATOR)
+        template = json.loads(RELEASED_TEMPLATE.read_bytes())
+    else:
+        files |= {f"{package.NAME}/{m}.py": text.encode() for m, text in toolkit.sources().items()}
+        template = _read_template()
+    for name, text in template.items():
+        text = constants["with_names"](text.replace("KCM_LITE_WHEEL", library.NAME))
+        files.setdefault(HIDDEN.get(name, name), text.encode())  # a cell can replace a manifest
+    for constant, name in MANIFESTS.items():
+        if name not in files:
+            raise CellError(
+                f"manifests.py has no string named {constant}, so the project would lack {name}. "
+                "Define it in a cell of page 8, or reset that cell."
+            )
     files |= {name: wheel.license_text(name).encode() for name in wheel.LICENSES}
     files[f"wheels/{library.NAME}"] = library.build()
     directory.mkdir(parents=True, exist_ok=True)
@@ -66,14 +89,25 @@ def build(
     return path
 
 
+def _read_template() -> dict[str, str]:
+    return {
+        path.relative_to(TEMPLATE).with_suffix("").as_posix(): path.read_text(encoding="utf-8")
+        for path in sorted(TEMPLATE.rglob("*.txt"))
+    }
+
+
+def _check_command(warn: Callable[[str], None]) -> None:
+    """The command is a file, so it does not follow when the reader renames what it imports."""
+    try:
+        importlib.import_module(f"{package.NAME}.operator")
+    except ImportError as error:
+        problem = str(error).partition(" (")[0]
+        warn(f"the operator will not start until you edit my_manager/operator.py: {problem}.")
+
+
 def _manifests(module: dict[str, object]) -> dict[str, bytes]:
     """Return a file for each manifest. Those that the reader has added come after the book's."""
     texts = {k: v for k, v in module.items() if k.isupper() and isinstance(v, str)}
-    if missing := [name for name in MANIFESTS if name not in texts]:
-        raise CellError(
-            f"manifests.py has no string named {missing[0]}, so the project would lack "
-            f"{MANIFESTS[missing[0]]}. Define it in a cell of the last page, or reset that cell."
-        )
     return {
         MANIFESTS.get(name, f"manifests/{name.lower()}.yaml"): text.encode()
         for name, text in texts.items()

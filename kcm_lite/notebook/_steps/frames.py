@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from kcm_lite.notebook._steps.moments import Source
 
-HELPERS = ("client.py", "controller.py", "desired.py", "pods.py")
+HELPERS = ("client.py", "controller.py", "desired.py", "fields.py", "pods.py")
 """These modules send requests for others, so the line that calls them explains more."""
 CONTEXT = 4  # earlier statements
 FUNCTION = ast.FunctionDef | ast.AsyncFunctionDef

@@ -9,6 +9,7 @@ from kcm_lite.notebook._exercises.mini import (
     syncs,
     ttl,
     values,
+    website,
 )
 
 EXERCISES = {
@@ -18,6 +19,9 @@ EXERCISES = {
     "count_pods": syncs.check_count_pods,
     "rolling_update": syncs.check_rolling_update,
     "Expectations.creations_satisfied": parts.check_creations_satisfied,
+    "sync_children": website.check_sync_children,
+    "pod_metadata": website.check_pod_metadata,
+    "sync_website": website.check_sync_website,
     "needs_sync": objects.check_needs_sync,
     "release_lease": lease.check_release_lease,
     "select_controllers": values.check_select_controllers,

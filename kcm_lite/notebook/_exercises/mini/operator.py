@@ -1,4 +1,4 @@
-"""The exercise of the operator page."""
+"""The exercise that stored copies of page 8 have, up to format 3."""
 
 from random import Random
 from typing import Any

@@ -36,9 +36,9 @@ def lookup(name: str) -> Any:
     return names[name]
 
 
-def simulated(success: str) -> Callable[[Callable[[Answer], None]], Checker]:
+def simulated(success: str, is_async: bool = True) -> Callable[[Callable[[Answer], None]], Checker]:
     """Make a checker from a function that raises `Mistake`."""
-    return lambda simulate: partial(_check, simulate, success)
+    return lambda simulate: partial(_check, simulate, success, is_async=is_async)
 
 
 def in_virtual_time(

@@ -1,0 +1,70 @@
+# Generated from the book's first part by tools/tangle.py; edit it there.
+"""Get tokens from the login program that a kubeconfig names under `exec`."""
+
+import asyncio
+import json
+import math
+import os
+import shutil
+import time
+from pathlib import Path
+from subprocess import DEVNULL, PIPE
+
+from .objects import Object, parse_time
+
+
+def login_environment(settings: Object) -> dict[str, str]:
+    """Return the variables that the program gets in addition to ours."""
+    program = settings["exec"]
+    spec: Object = {"interactive": False}
+    if program.get("provideClusterInfo"):
+        names = "server", "tls-server-name", "certificate-authority-data"
+        extensions = {e["name"]: e["extension"] for e in settings.get("extensions", [])}
+        cluster = {"config": extensions.get("client.authentication.k8s.io/exec")}
+        spec["cluster"] = cluster | {n: settings[n] for n in names if n in settings}
+    info = {"apiVersion": program["apiVersion"], "kind": "ExecCredential", "spec": spec}
+    variables = {each["name"]: each["value"] for each in program.get("env") or []}
+    return variables | {"KUBERNETES_EXEC_INFO": json.dumps(info)}
+
+
+class Login:
+    """Runs the program when a token is needed, and keeps that until it expires."""
+
+    def __init__(self, settings: Object, folder: Path) -> None:
+        self.token, self.expiry, self.lock = "", 0.0, asyncio.Lock()
+        try:
+            self.program, self.variables = settings["exec"], login_environment(settings)
+            name = self.program["command"]
+            self.command = name if Path(name).name == name else str(folder / name)
+        except (KeyError, TypeError, AttributeError):
+            raise ValueError("exec needs apiVersion, command and a valid env") from None
+
+    async def get_token(self, rejected: str = "") -> str:
+        """Return a token. Log in again if ours has expired or was rejected."""
+        async with self.lock:  # concurrent requests share one login
+            if self.token == rejected or time.time() >= self.expiry:
+                try:
+                    status = json.loads(await self.run_program())["status"]
+                    self.token, end = status["token"], status.get("expirationTimestamp")
+                    self.expiry = parse_time(end) if end else math.inf
+                except (ValueError, KeyError, TypeError):
+                    raise OSError(f"{self.command} did not print a token") from None
+            return self.token
+
+    async def run_program(self) -> bytes:
+        """Return the program's output."""
+        env, args = os.environ | self.variables, self.program.get("args") or []
+        if not (path := shutil.which(self.command)):
+            hint = self.program.get("installHint", "Install it, or correct exec.")
+            raise OSError(f"the login program {self.command} was not found. {hint}")
+        process = await asyncio.create_subprocess_exec(
+            path, *map(str, args), stdin=DEVNULL, stdout=PIPE, env=env
+        )
+        try:
+            output, _ = await process.communicate()
+        finally:
+            if process.returncode is None:  # the request has timed out
+                process.kill()
+        if process.returncode:
+            raise OSError(f"{self.command} exited with status {process.returncode}")
+        return output

@@ -1,0 +1,27 @@
+"""Check the types of the reader's package, because the toolkit imports the modules from cells."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from kcm_lite._workbook.cells import read_cells
+from kcm_lite.notebook._chapters import package, toolkit, wheel
+
+
+def main() -> int:
+    """Run mypy on the package as it is downloaded, and return its exit status."""
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, package.NAME).mkdir()
+        for name, content in wheel.package_files(read_cells()).items():
+            Path(folder, name).write_bytes(content)
+        for module, text in toolkit.sources().items():
+            Path(folder, package.NAME, f"{module}.py").write_text(text, encoding="utf-8")
+        command = [sys.executable, "-m", "mypy", "--strict", package.NAME]
+        return subprocess.run(command, cwd=folder, check=False).returncode
+
+
+if __name__ == "__main__":
+    sys.exit(main())
