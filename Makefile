@@ -8,7 +8,9 @@
 # make differential
 #                compare kcm-lite with kube-controller-manager and the kubelet, on real clusters
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
-# make export    write kcm_lite/ from the notebooks, remove their outputs, and set which cells collapse
+# make export    write kcm_lite/ from the notebooks, set which cells collapse, refresh the first
+#                part's saved outputs, and remove those of all other notebooks
+# make pictures  save the README's plots from the built book
 # make clean     remove what was built; make clean-all removes the environment too
 #
 # PYTHON=python3.14 selects the interpreter when .venv is first created.
@@ -28,7 +30,7 @@ AS_ROOT = $(if $(filter 0,$(shell id -u)),--allow-root)
 # Without cached bytecode, every kernel and subprocess would compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: book serve lab test test-all differential lint export clean clean-all
+.PHONY: book serve lab test test-all differential lint export pictures clean clean-all
 .DELETE_ON_ERROR:
 
 # Sphinx warns only about pages that it reads, so after a failure it must read all of them again.
@@ -63,12 +65,14 @@ differential: $(VENV)/dev-ready
 	$(BIN)/python -m tests.kubelet
 	$(BIN)/pytest -q tests/kubelet/small_manager.py
 
-STRIP := $(BIN)/nbstripout --keep-id --extra-keys metadata.language_info book/*.ipynb book/*/*.ipynb
+STRIP := $(BIN)/nbstripout --keep-id --extra-keys metadata.language_info
+WITHOUT_OUTPUTS := book/index.ipynb book/*/*.ipynb
 
 lint: $(VENV)/dev-ready
 	$(BIN)/python tools/tangle.py --check
 	$(BIN)/python tools/collapse.py --check
-	$(STRIP) --verify
+	$(STRIP) --verify $(WITHOUT_OUTPUTS)
+	$(STRIP) --verify --keep-output book/[1-9]_*.ipynb
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff format --check --isolated --line-length 88 book/[1-9]_*.ipynb kcm_lite/mini
@@ -77,9 +81,14 @@ lint: $(VENV)/dev-ready
 	$(BIN)/lint-imports --no-logo
 
 export: $(VENV)/dev-ready
-	$(STRIP)
+	$(STRIP) $(WITHOUT_OUTPUTS)
+	$(STRIP) --keep-output book/[1-9]_*.ipynb
 	$(BIN)/python tools/tangle.py
 	$(BIN)/python tools/collapse.py
+	$(BIN)/python tools/outputs.py
+
+pictures: book $(VENV)/dev-ready
+	$(BIN)/python tools/pictures.py
 
 clean:
 	rm -rf _build build dist *.egg-info .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis

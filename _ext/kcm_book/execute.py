@@ -11,9 +11,11 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Iterator
 from concurrent.futures import CancelledError, ThreadPoolExecutor, as_completed
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 import nbformat
 from jupyter_cache import get_cache
@@ -31,6 +33,8 @@ from kcm_book.progress import report
 from kcm_lite.viz.sweep import cores
 
 ANSI_COLOR = re.compile(r"\x1b\[[\d;]*m")
+WIDGET_STATE = "application/vnd.jupyter.widget-state+json"
+WIDGET_VIEW = "application/vnd.jupyter.widget-view+json"
 MAX_KERNELS = 4  # limits memory use, because each kernel may start a process per core for a sweep
 
 
@@ -63,6 +67,7 @@ class Execution:
                 self._kernel.transport = "ipc"
                 self._kernel.ip = str(Path(sockets, "kernel"))
             client.execute(cwd=str(self.path.parent), cleanup_kc=True)
+        _unwrap_widgets(self.notebook)
         return time.monotonic() - start
 
     def cancel(self) -> None:
@@ -75,6 +80,27 @@ class Execution:
     def _check_cancelled(self, **_: object) -> None:
         if self._cancelled.is_set():
             raise CancelledError
+
+
+def _unwrap_widgets(notebook: nbformat.NotebookNode) -> None:
+    """Replace each widget with what it has shown, because its controls need a kernel."""
+    models = notebook.metadata.pop("widgets", {}).get(WIDGET_STATE, {}).get("state", {})
+
+    def shown_in(model_id: str) -> Iterator[Any]:
+        state = models[model_id.removeprefix("IPY_MODEL_")]["state"]
+        yield from map(nbformat.from_dict, state.get("outputs", ()))
+        for child in state.get("children", ()):
+            yield from shown_in(child)
+
+    for cell in notebook.cells:
+        if cell.cell_type == "code":
+            outputs, cell.outputs = cell.outputs, []
+            for output in outputs:
+                view = output.get("data", {}).get(WIDGET_VIEW)
+                cell.outputs += shown_in(view["model_id"]) if view else [output]
+            # `interact` catches an error, and shows it in its widget.
+            if error := next((o for o in cell.outputs if o.output_type == "error"), None):
+                raise CellExecutionError.from_cell_and_msg(cell, error)
 
 
 def fill_cache(app: Sphinx, env: BuildEnvironment, docnames: list[str]) -> None:

@@ -15,7 +15,7 @@ from contextlib import redirect_stderr, redirect_stdout
 from types import ModuleType
 from typing import Any
 
-from kcm_lite.notebook import _live, _plots
+from kcm_lite.notebook import _exercises, _live, _plots
 
 CELL, EXPORTED, EXPERIMENT = "<cell>", "<exported cell>", "<experiment>"
 """The file names in tracebacks."""
@@ -23,6 +23,7 @@ CELL, EXPORTED, EXPERIMENT = "<cell>", "<exported cell>", "<experiment>"
 HEAD, TAIL = 16_000, 4_000
 """How many characters are shown from the start and from the end of a long output."""
 MAX_PLOTS = 10
+NEEDS_KERNEL = ("ipywidgets", "numpy", "pandas", "plotly")
 
 
 class Output(io.TextIOBase):
@@ -74,8 +75,8 @@ async def run(code: str, exported: str, send: Callable[[str], None]) -> bool:
         code: The cell's source.
         exported: The source of an exported cell to apply first, or an empty string. Edits from
             earlier runs are discarded.
-        send: Receives each item of output as a JSON object with ``text``, ``traceback``, or
-            ``figure`` and ``caption``.
+        send: Receives each item of output as a JSON object with ``text``, ``traceback``,
+            ``figure`` and ``caption``, or ``verdict``, which says whether an answer has passed.
     """
     output = Output(send)
 
@@ -96,18 +97,24 @@ async def capture(
     explain: Callable[[BaseException], str],
 ) -> bool:
     """Call ``work`` with a fresh namespace, send its output, and return whether it succeeded."""
-    main, renderer = sys.modules["__main__"], _plots.renderer
+    before = sys.modules["__main__"], _plots.renderer, _exercises.show_verdict
     # A real module, because dataclasses and msgspec resolve annotations through sys.modules.
     sys.modules["__main__"] = module = ModuleType("__main__")
     _plots.renderer = output.plot
+    _exercises.show_verdict = lambda passed: output.emit(verdict=passed)
     failure = ""
     try:
         with redirect_stdout(output), redirect_stderr(output):
             await work(vars(module))
     except BaseException as error:  # sys.exit() would otherwise shut down the interpreter
         failure = explain(error)
+        if isinstance(error, ModuleNotFoundError) and error.name in NEEDS_KERNEL:
+            failure += (
+                f"\n{error.name} does not run in this page. To use it, open the notebook on "
+                "Binder, or run `make lab` in a clone. Here, you can use `Plot` and `explore`.\n"
+            )
     finally:
-        sys.modules["__main__"], _plots.renderer = main, renderer
+        sys.modules["__main__"], _plots.renderer, _exercises.show_verdict = before
     output.send_tail()
     if failure:
         output.emit(traceback=failure[-HEAD:])
@@ -139,6 +146,8 @@ async def execute(code: str, filename: str, namespace: dict[str, Any]) -> None:
             value = await value
         if type(value) in (dict, list, tuple):  # IPython wraps these at 79 columns
             pprint.pp(value, width=79)
+        elif isinstance(value, _plots.Plot):
+            value.show()
         elif value is not None:
             sys.stdout.write(f"{value!r}\n")
 

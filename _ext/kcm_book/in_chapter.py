@@ -17,6 +17,7 @@ from kcm_book import in_cell
 from kcm_lite._workbook.cells import Cell, CellError, last_needed, read_cells
 from kcm_lite._workbook.edits import edited_cells, merged_drafts, reverted_definitions, with_drafts
 from kcm_lite._workbook.examples import prerequisites
+from kcm_lite._workbook.modules import answer_in
 from kcm_lite._workbook.moved import cells_in_effect
 from kcm_lite.notebook._chapters import blanks, download, figures, package
 from kcm_lite.notebook._steps import show as steps
@@ -53,7 +54,9 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
                 reached = _position(cells, cell_id)
                 await _run_cell(cells, reached, namespace)
                 if cells[reached].target:
-                    output.emit(passed=blanks.report(cells[reached]))
+                    output.emit(passed=(passed := blanks.report(cells[reached])))
+                    if answer_in(cells[reached]) and not passed:
+                        break  # the next experiment can look fine, and would hide the failing case
             for warning in reverted_definitions(book(), cells[: reached + 1]):
                 output.emit(warning=warning)
 

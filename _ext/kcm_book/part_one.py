@@ -27,7 +27,7 @@ PAGES = tuple(f"book/{name}" for name in NOTEBOOKS)
 SCRIPTS = [
     f"kcm_{name}.js" for name in ("editor", "cells", "changes", "widget", "chapter", "edits")
 ]
-NEEDS_KERNEL = "runs in JupyterLab or on Binder, but not in this page"
+NEEDS_KERNEL = "runs on Binder or with <code>make lab</code>, but not in this page"
 
 Replacements = Sequence[tuple[Statement, Statement]]
 
@@ -74,7 +74,9 @@ def next_example(cells: Sequence[Cell], cell: Cell) -> Cell | None:
     """Return the example that runs after an exported cell, unless the page cannot show it."""
     later = (c for c in cells[cells.index(cell) :] if c.chapter == cell.chapter and not c.module)
     example = next(later, None)
-    return example if example and is_runnable(example) and "download" not in example.tags else None
+    if example and is_runnable(example) and {"download", "scratch"}.isdisjoint(example.tags):
+        return example
+    return None
 
 
 def address(cell: Cell) -> str:
@@ -121,7 +123,7 @@ class MarkChapter(SphinxPostTransform):
 
 
 def _kind(cell: Cell) -> str:
-    tags = (tag for tag in cell.tags if tag in ("widget", "exercise", "download"))
+    tags = (tag for tag in cell.tags if tag in ("widget", "exercise", "download", "scratch"))
     if cell.target:
         return "blank"
     return "package" if cell.module else next(tags, "example")

@@ -112,9 +112,14 @@ def new_job_controller(client: Client, informers: Informers) -> Controller:
     return controller
 
 
+BACKOFF_BASE = 10  # seconds after the first failure
+BACKOFF_CAP = 600  # the longest delay
+
+
 def job_backoff(failures: int) -> int:
     """Return the seconds to wait after consecutive failures: 10, 20, 40, up to 600."""
-    return min(10 << (failures - 1), 600)
+    delay: int = BACKOFF_BASE * 2 ** (failures - 1)
+    return min(delay, BACKOFF_CAP)
 
 
 def finished_at(pod: Object) -> float:

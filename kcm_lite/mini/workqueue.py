@@ -32,9 +32,13 @@ class WorkQueue:
             self.ready.put_nowait(key)
 
 
+RETRY_BASE = 0.005  # seconds after the first failure
+RETRY_CAP = 1000.0  # the longest delay
+
+
 def retry_delay(failures: int) -> float:
-    """Return the backoff in seconds: 5 ms, doubling up to 1,000 seconds."""
-    return min(0.005 * 2.0 ** min(failures - 1, 20), 1000)
+    """Return the backoff in seconds: the base, doubling up to the cap."""
+    return min(RETRY_BASE * 2.0 ** min(failures - 1, 20), RETRY_CAP)
 
 
 class RetryQueue(WorkQueue):
@@ -44,7 +48,7 @@ class RetryQueue(WorkQueue):
         super().__init__()
         self.failures: dict[str, int] = {}
         self.timers: dict[str, asyncio.TimerHandle] = {}
-        self.max_delay = 1000.0  # a controller can lower this
+        self.max_delay = RETRY_CAP  # a controller can lower this
 
     def add_after(self, key: str, delay: float) -> None:
         """Ask for a sync after a delay in seconds."""

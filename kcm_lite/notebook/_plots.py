@@ -150,6 +150,8 @@ class Plot:
         """Display the plot, in a notebook or on the site."""
         renderer(self.figure, self.caption)
 
+    _ipython_display_ = show  # for a cell's last expression
+
 
 def plot_steps(
     series: Series,

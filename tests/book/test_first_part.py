@@ -1,6 +1,7 @@
 """The first part shows all of kcm_lite.mini, in order, and its experiments match its text."""
 
 import ast
+import json
 import re
 from collections import Counter
 from itertools import pairwise
@@ -100,7 +101,13 @@ RESULTS = {
     "options-naive": r"0 workers for job(?s:.*)still taken: True",
     "options-problems": r"^(--.*\n){3}$",
     "options-limited": r"200 requests in 8\.5",
-    "options-steps": r" 1\.0\d+ s .* reads(?s:.*) 2\.0\d+ s .* reads",
+    "startup-lab-table": r"\n9 +2\.655 +500 +10 ",
+    "options-lab-table": r"0 +49\n.*1 +20\n",
+    "replicaset-lab-table": r"\n16 +5\.0 +[1-7]\d\.0",
+    "job-lab-table": r" 3 +1 +NaN\n.* 3 +2 +41\.0\n.* 3 +3 +321\.0$",
+    "deployment-lab-table": r"max +20\.0 +13\.0",
+    "expectations-lab-table": r"\n5 +10 +2\d (?s:.*)\n100 +10 +1\d\d ",
+    "options-steps": r"waits 1\.00 s(?s:.*) 1\.0\d+ s .* reads(?s:.*) 2\.0\d+ s .* reads",
     "options-serve": r"node-1",
     "replicaset-toy": r"AGE\n(web-.*\n){3}$",
     "replicaset-works": r"AGE\n(api-.*\n){2}(web-.*\n){3}$",
@@ -134,7 +141,7 @@ RESULTS = {
     "deployment-why": r"{'app:1': 10}",
     "deployment-downtime": r"took 5 s.* ready pods: 0",
     "deployment-rolling": r"ready pods: 8.* active pods: 13(?s:.*)stuck.* ready pods: 8",
-    "deployment-one": r"Conflict(?s:.*)pod b as ready(?s:.*)for app:1: replicas 0",
+    "deployment-one": r"Conflict.*its status(?s:.*)b as ready(?s:.*)2 available.*app:1: replicas 0",
     "deployment-overlap": r"gone at 13\..* created at 10\.",
     "deployment-no-overlap": r"gone at 13\.05.* created at 13\.06",
     "deployment-no-undo": r"{'app:1': 10}",
@@ -188,6 +195,25 @@ def shown(cell):
     return printed(cell) + "".join(d.get("text/markdown") or d.get("text/plain", "") for d in data)
 
 
+def check_player(html, chapter):
+    """It calls no cache stale for a kind that is not watched, and hides the chapter's solutions."""
+    if not (data := re.search(r'class="kcm-data"[^>]*>(.*?)</script>', html)):
+        assert "kcm-film" not in html
+        return
+    (run,) = json.loads(data[1])["runs"]
+    changes = [*run["start"], *(c for beat in run["beats"] for c in beat.get("changes", ()))]
+    chips = [change[3:] for change in changes if change[0] == "put"]
+    for kind in re.findall(r"(\w+): not watched", str(chips)):
+        stale = [beat["say"] for beat in run["beats"] if "stale" in beat["say"]]
+        assert [text for text in stale if kind.lower() in text.lower()] == []
+    for blank in (c for c in EXPORTED if c.target and NOTEBOOKS[c.chapter - 1] == chapter):
+        name = blank.target.rpartition(".")[2]
+        titles = [
+            tone for text, tone in chips if re.match(rf"{blank.module}\.py: .*\b{name}$", text)
+        ]
+        assert all("kcm-solution" in tone for tone in titles), blank.id
+
+
 @pytest.mark.parametrize("chapter", NOTEBOOKS)
 def test_the_experiments_match_the_text_and_the_solutions_pass(chapter):
     notebook = read(chapter)
@@ -196,6 +222,8 @@ def test_the_experiments_match_the_text_and_the_solutions_pass(chapter):
     for cell in notebook.cells:
         if cell.id in RESULTS:
             assert re.search(RESULTS[cell.id], shown(cell)), (cell.id, shown(cell))
+        for output in cell.get("outputs", ()):
+            check_player(output.get("data", {}).get("text/html", ""), chapter)
     exercises = [printed(cell) for cell in tagged(notebook, "exercise")]
     assert all(text.startswith("Passed") for text in exercises), exercises
     assert exercises or tagged(notebook, "book-version")
@@ -230,3 +258,32 @@ def test_the_table_of_go_names_lists_the_readers_own_names(chapter):
         for name in re.findall(r"`(?:\w+\.)?(\w+)`", ours):
             assert re.search(rf"(def|class) {name}\b|^{name}\b", source, re.MULTILINE), name
         assert all("/blob/v1.36.2/" in link for link in re.findall(r"\]\((.*?)\)", theirs))
+
+
+def test_the_six_chapters_are_short():
+    texts = [c.source for name in NOTEBOOKS[:6] for c in read(name).cells if c.cell_type != "code"]
+    assert len(" ".join(texts).split()) < 11_000
+
+
+@pytest.mark.parametrize("chapter", NOTEBOOKS)
+def test_a_saved_notebook_is_small_and_ends_with_the_readers_own_cell(chapter):
+    content = (ROOT / f"book/{chapter}.ipynb").read_text(encoding="utf-8")
+    assert len(content.encode()) < 300_000 and not re.search(
+        "kcm-film|widget-(view|state)", content
+    )
+    assert read(chapter).cells[-1].metadata.tags == ["scratch"]
+
+
+@pytest.mark.parametrize("blank", [c for c in EXPORTED if "." in c.target], ids=lambda c: c.id)
+def test_a_method_is_shown_in_its_class_with_a_hole(blank):
+    cells = read(NOTEBOOKS[blank.chapter - 1]).cells
+    position = [cell.id for cell in cells].index(blank.id)
+    (listing,) = re.findall(r"```python\n(.*)\n```", cells[position - 1].source, re.DOTALL)
+    owner, method = blank.target.split(".")
+    (book,) = (
+        n for n in ast.parse(cells[position + 1].source).body if getattr(n, "name", "") == owner
+    )
+    next(node for node in book.body if getattr(node, "name", "") == method).body = ast.parse(
+        "..."
+    ).body
+    assert ast.unparse(ast.parse(listing)) == ast.unparse(book)

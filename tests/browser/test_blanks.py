@@ -30,14 +30,39 @@ def outcome(root):
     return root.locator(".kcm-say").inner_text()
 
 
-def test_a_wrong_answer_shows_in_the_player_and_the_corrected_one_is_downloaded(reader, tmp_path):
+def verdict_style(cell):
+    """Return the icon and the color of the feedback."""
+    return cell.result.locator("pre").first.evaluate(
+        "(pre) => ['content', 'color'].map((name) => getComputedStyle(pre, '::before')[name])"
+    )
+
+
+def test_a_failed_exercise_is_not_called_done(reader):
+    reader.open(4)
+    cell = reader.edit("job-exercise-time", "raise NotImplementedError", "return 0")
+    assert cell.run().startswith("Not yet")
+    expect(cell.root.get_by_role("status")).to_have_text("Not yet. See the feedback below.")
+
+
+def test_the_player_hides_the_books_version_until_it_is_asked_for(reader):
+    reader.open(4)
+    film = reader.cell("job-three-writes-plot").root.locator(".kcm-film")
+    film.locator(".kcm-jumps").get_by_text("Status written").first.click()
+    expect(film.locator(".kcm-spoiler")).to_be_visible()
+    expect(film.locator(".kcm-current")).to_be_hidden()
+    reader.show_book_version()
+    expect(film.locator(".kcm-current")).to_be_visible()
+
+
+def test_a_wrong_answer_shows_its_failing_case_and_the_corrected_one_is_downloaded(
+    reader, tmp_path
+):
     reader.open(6)
     blank, book = reader.cell("your-expectations"), reader.cell("expect-creations")
     assert "Not yet: the key must wait" in blank.run(WRONG)
-    assert "4 active pods instead of 2" in outcome(blank.result) and book.root.is_hidden()
-    expect(blank.result.get_by_role("button", name="queue", exact=True)).to_have_css(
-        "background-color", "rgba(0, 0, 0, 0)"
-    )
+    assert "Case: " in blank.result.locator(".kcm-not-passed").inner_text()
+    assert blank.result.locator(".kcm-film").count() == 0 and book.root.is_hidden()
+    failed = verdict_style(blank)
 
     blank.button("Use the book's version").click()
     assert "your package has the book's version" in blank.run() and book.root.is_visible()
@@ -46,6 +71,10 @@ def test_a_wrong_answer_shows_in_the_player_and_the_corrected_one_is_downloaded(
     assert blank.code.input_value() == WRONG
 
     assert blank.run(RIGHT).startswith("Passed") and "as desired" in outcome(blank.result)
+    assert all(one != other for one, other in zip(failed, verdict_style(blank), strict=True))
+    expect(blank.result.get_by_role("button", name="queue", exact=True)).to_have_css(
+        "background-color", "rgba(0, 0, 0, 0)"
+    )
     reader.open(7)
     with reader.page.expect_download() as download:
         reader.cell("closing-download").button("Download").click()

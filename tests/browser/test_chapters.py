@@ -223,8 +223,8 @@ def test_a_replacement_is_marked_and_a_temporary_edit_is_flagged(reader):
 def test_the_package_is_visible_and_editable_on_a_phone(reader, chapter):
     reader.page.set_viewport_size({"width": 380, "height": 800})
     reader.open(chapter)
-    for button in reader.page.get_by_role("button", name="Show the book's version").all():
-        button.click()
+    for blank in reader.page.locator(".kcm-blank").all():
+        blank.get_by_role("button", name="Show the book's version").click()
     if chapter == 7:
         reader.page.get_by_text("Show the appendix").click()
     cells = [cell for cell in read_cells() if cell.chapter == chapter]

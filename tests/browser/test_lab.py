@@ -354,6 +354,7 @@ def test_an_answer_is_used_until_one_click_selects_the_books_version(page, run_a
     assert page.get_by_text("a debt, so later requests").filter(visible=True).count() == 0
     edit = ["your-token-bucket", "raise NotImplementedError", "pass"]
     assert "Not yet: a request is sent too early" in page.evaluate(RUN_CELL, edit)
+    expect(page.get_by_text("✗ Not correct")).to_have_css("background-color", "rgb(207, 34, 46)")
     assert "6 answered at 0.06" in page.evaluate(RUN_CELL, ["options-bucket"])
     page.get_by_role("button", name="Use the book's version").click()
     page.locator(".widget-html", has_text="a debt, so later requests").wait_for()
@@ -377,6 +378,8 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
             assert re.fullmatch(r"((Replaced .*:|[+-] .*)\n?)+", second[0]["stdout"]), cell.id
         elif cell.source.startswith("#| answer"):  # the site has its own buttons
             assert "your package has the book's version" in second[0]["stdout"]
+        elif "interact" in cell.metadata.get("tags", ()):  # the site shows the widget's first plot
+            assert PLOT in cell.outputs[0].data
         elif "download" in cell.metadata.get("tags", ()):  # the book's build skips this cell
             name = "my-operator.zip" if "download_project" in cell.source else "my_manager-"
             with page.expect_download() as download:
@@ -386,6 +389,7 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
         else:
             assert first == second, f"cell {cell.id}: the output depends on chance"
     check_markup_and_answers(page)
+    check_controls(page, name)
     check_explorers(page)
 
 
@@ -427,13 +431,70 @@ CELLS = """
 
 def check_explorers(page: Page) -> None:
     """Every Explorer redraws its plot, or its readout if it has no plot."""
-    explorers = page.locator(".jp-OutputArea .widget-vbox")
+    explorers = page.locator(".jp-OutputArea .widget-vbox:not(.widget-interact)")
     expect(explorers).to_have_count(page.evaluate(WIDGETS))  # they can render in any order
     for explorer in explorers.all():
         explorer.scroll_into_view_if_needed()
         explorer.locator(".widget-html em").wait_for(state="attached")  # the caption comes last
         before = result(explorer)
         assert any(result(explorer) != before for _ in moves(explorer)), explorer.inner_text()
+
+
+INTERACT, EXPLORER = ".widget-interact", ".widget-vbox:not(.widget-interact)"
+# A control, the key to press on it, and a test of the figure's traces. Each move stays in effect.
+CONTROLS = {
+    "1_startup.ipynb": [
+        (INTERACT, "base", "End", "Math.round(y[0][1]) === 5"),
+        (INTERACT, "cap", "Home", "Math.round(Math.max(...y[0].slice(1))) === 10"),
+        (EXPLORER, "base", "End", "y[0].at(-1) === 4"),
+        (EXPLORER, "cap", "Home", "y[0].at(-1) === 15"),
+    ],
+    "2_options_to_config.ipynb": [
+        (INTERACT, "qps", "End", "y[0][2] === undefined && y[0][0] > 100"),
+        (INTERACT, "burst", "End", "String(y[0]) === '200'"),
+    ],
+    "3_replicaset.ipynb": [
+        (INTERACT, "peak", "Home", "Math.max(...y[1]) === 5"),
+        (EXPLORER, "replicas", "Home", "y[0].at(-1) === 3"),
+    ],
+    "4_job.ipynb": [
+        (INTERACT, "base", "End", "y[0][1] === 31"),
+        (INTERACT, "cap", "Home", "y[0].at(-1) === 61"),
+        (INTERACT, "limit", "End", "y[0].length === 11"),
+        (INTERACT, "parallelism", "End", "y[0].length === 3"),
+        (EXPLORER, "base", "End", "x[0][1] === 30"),
+        (EXPLORER, "cap", "Home", "Math.max(...x[0]) === 30"),
+    ],
+    "5_deployment.ipynb": [
+        (INTERACT, "surge", "Home", "Math.max(...y[1]) === 10"),
+        (INTERACT, "shutdown", "Home", "Math.max(...y[0]) <= 12"),
+    ],
+    "6_expectations.ipynb": [
+        (INTERACT, "replicas", "Home", "Math.min(...z[0]) === 1"),
+        (INTERACT, "expectations", "Space", "Math.max(...z[0]) === 1"),
+    ],
+}
+TRACES = """
+(box) => {
+  const traces = box.querySelector(".js-plotly-plot:has(.main-svg)")?._fullData;
+  if (!traces) return false;
+  const flat = (value) => (typeof value === "object" ? [...value] : value);
+  const values = (trace, name) => [...trace[name] ?? []].flatMap(flat);
+  const [x, y, z] = ["x", "y", "z"].map((name) => traces.map((trace) => values(trace, name)));
+  return CONDITION;
+}
+"""
+
+
+def check_controls(page: Page, name: str) -> None:
+    """A control changes its figure as the chapter's code says that it should."""
+    for selector, label, key, condition in CONTROLS.get(name, ()):
+        widget = page.locator(f".jp-OutputArea {selector}")
+        widget.scroll_into_view_if_needed()
+        row = widget.locator(".widget-inline-hbox", has_text=label)
+        row.locator(".noUi-handle, select, input").press(key)
+        page.evaluate(ANSWERED)
+        wait_until(widget, TRACES.replace("CONDITION", condition))
 
 
 def moves(explorer: Locator) -> Iterator[None]:

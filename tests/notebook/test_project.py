@@ -97,7 +97,7 @@ def test_the_projects_code_is_clean(folder):
             "edits",
             "1 failed",
         ),
-        (CODE, '("ConfigMap", "Deployment")', '["ConfigMap"]', "ready", "call watch_children"),
+        (CODE, '("ConfigMap", "Deployment")', '["ConfigMap"]', "ready", "pass it to `owns`"),
         (CODE, "{GROUP}/v1", "{GROUP}/v2", "ready", "no resource at"),
         (CODE, "{GROUP}/v1", "{GROUP}/v2", "no_crash", "no resource at"),
         (CODE, '"mountPath"', '"mountPth"', "no_crash", "not declared in schema"),

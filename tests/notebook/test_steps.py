@@ -1,6 +1,7 @@
 """`step_through` shows the reader's own code, and never changes or hides what it does."""
 
 import random
+import re
 import sys
 from contextlib import closing, nullcontext
 
@@ -247,3 +248,23 @@ def test_recording_does_not_change_the_requests(steps, seed):
 
     assert play(recorded=True) == play(recorded=False)
     assert len(steps.sentences) > 1 and all(text.endswith(".") for text in steps.sentences)
+
+
+def test_a_cache_is_not_called_stale_for_a_kind_that_is_not_watched(steps):
+    async def sync(controller, key):
+        await controller.client.update(controller.cache[key])
+
+    config = new_config(known={"own": lambda *parts: Controller(*parts, "ReplicaSet", sync)})
+    sandbox = Sandbox(controllers=["replicaset"]).start(run, config)
+    with closing(sandbox), step_through(sandbox):
+        sandbox.apply(workload("ReplicaSet", "web", replicas=2))
+        sandbox.run_for(3)
+    assert "Pod: not watched" in steps.html and "A worker takes" in str(steps.sentences)
+    assert not re.search(r"stale.* pod", " ".join(steps.sentences))
+
+
+def test_tokens_are_drawn_only_if_a_request_has_to_wait(steps, edited):
+    create_web(edited(3))
+    assert "tokens:" not in steps.html
+    create_web(edited(3, ('"--kube-api-burst", 30', '"--kube-api-burst", 1')))
+    assert ("requests", "tokens: -0.8 of 1", "object kcm-missing") in steps.chips("bucket is empty")

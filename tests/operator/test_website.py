@@ -114,9 +114,9 @@ def test_a_deleted_record_is_published_again(reader, sandbox):
 
 def test_the_recipes_of_the_guide(reader, sandbox):
     blocks = guides.blocks(project.TEMPLATE / "TOOLKIT.md.txt")
-    body = "".join(text for language, text in blocks if language == "python" and "def " not in text)
-    body = reader.with_names(body)
-    names = vars(reader) | {"base64": base64, "secrets": secrets}
+    function, shared, *_ = (text for language, text in blocks if language == "python")
+    body = f"await ensure_password(controller, website)\n{reader.with_names(shared)}"
+    exec(function, names := vars(reader) | {"base64": base64, "secrets": secrets})
     header = "async def sync(controller, key):\n    website = controller.cache[key]\n"
     exec(header + textwrap.indent(body, "    "), names)
     sandbox.apply(reader.CRD)
@@ -278,6 +278,21 @@ def test_a_message_that_differs_each_time_does_not_bypass_the_backoff(reader, sa
     before, first = len(sandbox.requests), ready(reader, sandbox)["message"]
     sandbox.run_for(600)
     assert len(sandbox.requests) - before < 20 and ready(reader, sandbox)["message"] != first
+
+
+def test_another_error_is_reported_without_its_text(reader, sandbox, monkeypatch):
+    def fail(website):
+        raise ConnectionError("https://user:do-not-show@example.com")
+
+    start_blog(reader, sandbox)
+    with monkeypatch.context() as patch:
+        patch.setitem(reader.sync_children.__globals__, "new_config_map", fail)
+        sandbox.delete("configmap/blog")
+        sandbox.run_for(10)
+    assert ready(reader, sandbox)["message"] == "ConnectionError; see the operator's log"
+    assert ready(reader, sandbox)["status"] == "False"
+    sandbox.run_for(30)
+    assert ready(reader, sandbox)["status"] == "True"
 
 
 def test_ready_is_never_true_for_a_spec_that_has_not_rolled_out(reader):

@@ -168,7 +168,9 @@
           },
           output: (item) => this.show(item),
         });
-        return finished ? undefined : "Failed. See the error below.";
+        if (!finished) return "Failed. See the error below.";
+        if (this.result.querySelector(".kcm-not-passed")) return "Not yet. See the feedback below.";
+        return this.result.querySelector(".kcm-passed") ? "Passed." : undefined;
       } finally {
         this.result.style.minHeight = "";
         this.result.removeAttribute("aria-busy");
@@ -176,9 +178,11 @@
       }
     }
 
-    show({ text, traceback, figure, caption }) {
+    show({ text, traceback, figure, caption, verdict }) {
       const last = this.result.lastElementChild;
-      if (figure) {
+      if (verdict !== undefined) { // the feedback's text follows
+        this.result.appendChild(make("pre", undefined, verdict ? "kcm-passed" : "kcm-not-passed")).append("");
+      } else if (figure) {
         const [root, draw] = makePlot(figure, caption);
         this.result.append(root);
         draw();

@@ -24,10 +24,10 @@
     }
   }
 
-  // The edits that affect this page. Answers to exercises are not edits to the book's code.
+  // The edits that affect this page. Answers and the reader's own cell are not edits to the book's code.
   const isEdited = ({ id }) => draftOf(id) && !draftOf(id).reset;
   const edits = (entries = index) => entries
-    .filter(({ number, kind }) => ["package", "blank"].includes(kind) || (number === chapter && kind !== "exercise"))
+    .filter(({ number, kind }) => ["package", "blank"].includes(kind) || (number === chapter && !["exercise", "scratch"].includes(kind)))
     .filter(isEdited);
 
   function link(text, number, id) {
@@ -89,11 +89,11 @@
       announce();
     }
 
-    message() {
+    message(chosen) {
       const each = (field) => Object.fromEntries(index.filter(isEdited).map(({ id }) => [id, draftOf(id)[field]]));
       const drafts = this.#sent = each("code");
       const ids = [this.id, this.about.example].filter(Boolean);
-      const settings = here.get(ids.at(-1)).widget?.settings;
+      const settings = chosen ?? here.get(ids.at(-1)).widget?.settings;
       const request = JSON.stringify({ cells: ids, drafts, bases: each("base"), settings });
       return { does: "chapter", request, needsLibrary: this.source.includes("download_project") };
     }
@@ -113,12 +113,44 @@
       }
       if (item.warning) return this.result.appendChild(make("p", undefined, "kcm-notice")).append(...withLinks(item.warning));
       if (item.steps) return showSteps(item.steps, this.result.appendChild(make("div")));
+      if (item.controls) return this.#showWidget(item);
       if (!item.file) return super.show(item);
       const bytes = Uint8Array.from(atob(item.content), (character) => character.charCodeAt(0));
       const href = URL.createObjectURL(new Blob([bytes], { type: "application/octet-stream" }));
       const save = Object.assign(make("a", `Save ${item.file} again`), { href, download: item.file });
       this.result.appendChild(make("p")).append(save);
       save.click();
+    }
+
+    // Any cell can call `explore`. A move runs the cell again, and replaces only this figure.
+    #showWidget(first) {
+      const position = this.result.querySelectorAll(".kcm-explorer").length;
+      const problem = make("pre", "", "kcm-problem");
+      let running = false;
+      let moved = false;
+      const follow = async () => {
+        running = true;
+        while (moved) {
+          moved = false;
+          const items = [];
+          await ask(this.message(widget.settings), { started() {}, output: (item) => items.push(item) })
+            .catch((error) => items.push({ traceback: error.message }));
+          const figure = items.filter(({ controls }) => controls)[position];
+          problem.textContent = figure ? "" : items.at(-1)?.traceback ?? "";
+          problem.hidden = !problem.textContent;
+          if (figure) widget.show(figure);
+        }
+        running = false;
+      };
+      const widget = Widget.create(() => {
+        moved = true;
+        if (!running) follow();
+        return true;
+      });
+      problem.hidden = true;
+      this.result.append(widget.root);
+      widget.root.append(problem);
+      widget.show(first);
     }
 
     linkCells() {
@@ -157,6 +189,7 @@
     reveal() {
       if (!this.book.matches(".kcm-concealed")) return;
       this.book.classList.remove("kcm-concealed");
+      for (const box of document.querySelectorAll(".kcm-spoiler input")) box.checked = true;
       this.showDraftState();
     }
 
@@ -170,6 +203,7 @@
     show(item) {
       if (!("passed" in item)) return super.show(item);
       this.#passed = item.passed;
+      if (this.result.querySelector(".kcm-not-passed")) return;
       this.result.append(make("p", "The next experiment, with this code:", "kcm-export"));
     }
 

@@ -23,6 +23,17 @@
     #controls;
     #stored;
 
+    // Returns a widget without stored figures.
+    static create(moved) {
+      const root = make("figure", undefined, "kcm-explorer");
+      const data = Object.assign(make("script", '{"controls": []}'), { type: "application/json" });
+      const plot = make("div", undefined, "kcm-plot");
+      plot.setAttribute("role", "img");
+      plot.style.height = "320px";
+      root.append(make("p", "", "kcm-question"), make("div", undefined, "kcm-controls"), plot, make("figcaption"), data);
+      return new this(root, moved);
+    }
+
     // `moved` is called when a control changes, and returns whether it computes the new figure.
     constructor(root, moved) {
       this.root = root;

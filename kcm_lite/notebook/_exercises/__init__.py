@@ -19,10 +19,29 @@ from kcm_lite._edits import EDITED_MODULES
 from kcm_lite.api.errors import StatusError
 from kcm_lite.notebook._live import SESSION
 from kcm_lite.notebook._plots import Plot
+from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH
 
 CHAPTERS = ("deployment", "expectations", "job", "mini", "options", "replicaset", "startup")
 MAX_CALLS = 100_000
+UNANSWERED = "replace `raise NotImplementedError` with your code."
+BANNER = (
+    '<p style="margin: 0; padding: .3rem .7rem; font-weight: 600; border-radius: .25rem; '
+    'color: white; background: {color}">{text}</p>'
+)
+
+
+def _show_verdict_in_jupyter(passed: bool) -> None:
+    if current_shell() is None:
+        return
+    from IPython.display import display
+
+    text, color = ("✓ Correct", "#1a7f37") if passed else ("✗ Not correct", "#cf222e")
+    display({"text/html": BANNER.format(color=color, text=text), "text/plain": text}, raw=True)
+
+
+show_verdict: Callable[[bool], None] = _show_verdict_in_jupyter
+"""Shows at a glance whether an answer has passed. The static site replaces it."""
 
 
 @dataclass(frozen=True)
@@ -35,6 +54,8 @@ class Feedback:
     traceback: str = ""
 
     def show(self) -> None:
+        if self.message != UNANSWERED:
+            show_verdict(self.passed)
         text = f"{'Passed' if self.passed else 'Not yet'}: {self.message}"
         lines = [textwrap.fill(line, WIDTH, break_on_hyphens=False) for line in text.splitlines()]
         print("\n".join([*lines, *self.traceback.splitlines()]))
@@ -133,7 +154,7 @@ def unwrapped(function: Answer) -> Answer:
 def explain_error(error: Exception, *, raised_by_answer: bool = True) -> Feedback:
     """Describe an exception, with a traceback that shows only the reader's code."""
     if isinstance(error, NotImplementedError):
-        return Feedback(False, "replace `raise NotImplementedError` with your code.")
+        return Feedback(False, UNANSWERED)
     if isinstance(error, _TooManyCalls):
         return Feedback(
             False,

@@ -10,9 +10,11 @@ from typing import NamedTuple
 
 from kcm_lite.mini.objects import annotation, controller_of
 from kcm_lite.mini.pods import has_finished, is_active
+from kcm_lite.mini.rollout import available, limits, size
 from kcm_lite.mini.tracking import is_tracked
 from kcm_lite.notebook._steps.facts import COST, Names, counted, difference, verb_of
 from kcm_lite.notebook._steps.moments import Json, Moment, Objects, View
+from kcm_lite.notebook._steps.narration import name_of
 from kcm_lite.notebook._steps.parts import key_of
 
 DIRTY = "Dirty key"
@@ -50,10 +52,35 @@ def cause_of(step: Moment, names: Names) -> Cause:
         case "crash":
             return Cause("Crash", after=" ".join(_uncounted(view.stored, names)))
         case "failure" if step.detail.endswith(" Conflict"):
-            return Cause("Conflict", after="The object has changed since the manager read it.")
+            return Cause("Conflict", after=_conflict(step))
+        case "wait":
+            return Cause("Bucket empty")
         case "failure" | "error":
             return Cause("Failure")
     return Cause()
+
+
+def _conflict(step: Moment) -> str:
+    if not step.changes:
+        return "The object has changed since the manager read it."
+    old, new = (version or {} for version in step.changes[0])
+    part = "it" if old.get("status") == new.get("status") else "its status"
+    who = name_of(step.agent) if step.agent else "An earlier request"
+    return f"{who} had changed {part} after the cached version."
+
+
+def _rollout_numbers(rs: Json, basis: View) -> str:
+    """State what a Deployment's sync knew when it scaled one of its ReplicaSets."""
+    cached = basis.cached or {}
+    if not (owner := _owner_of(rs, cached)) or owner["kind"] != "Deployment":
+        return ""
+    sets = [obj for obj in cached.values() if _owner_of(obj, cached) is owner]
+    minimum, maximum = limits(owner)
+    return (
+        f"The limits are at least {minimum} available and at most {counted(maximum, 'pod')}. "
+        f"The ReplicaSets have {counted(sum(map(size, sets)), 'pod')} in total, with "
+        f"{sum(map(available, sets))} available. So"
+    )
 
 
 def _cause_of_write(step: Moment, basis: View, names: Names) -> Cause:
@@ -89,7 +116,9 @@ def _cause_of_write(step: Moment, basis: View, names: Names) -> Cause:
     if old and new and is_tracked(old) and not is_tracked(new):
         return Cause("Finalizer removed")
     if old and new and obj["kind"] != "Pod" and difference(old, new):
-        return Cause("Status written" if old.get("spec") == new.get("spec") else "Scaled")
+        if old.get("spec") == new.get("spec"):
+            return Cause("Status written")
+        return Cause("Scaled", _rollout_numbers(new, basis) if obj["kind"] == "ReplicaSet" else "")
     return Cause()
 
 
@@ -98,16 +127,16 @@ def _choice(deleted: Json | None, basis: View) -> str:
     costs = {key_of(pod): annotation(pod, COST) for pod in _pods(basis.cached or {}, None)}
     own = costs.pop(key_of(deleted), 0) if deleted else 0
     is_lowest = deleted is not None and own < min(costs.values(), default=own)
-    return "That pod now has the lowest deletion cost in the cache." * is_lowest
+    return "That pod now has the lowest deletion cost in the cache." if is_lowest else ""
 
 
 def _stale_count(view: View, owner: Json | None) -> str:
-    if view.cached is None:
-        return ""
+    if view.cached is None or not ("Pod" in view.watched or _pods(view.cached, None)):
+        return ""  # a cache cannot be stale for a kind that it does not hold
     cached, stored = _active(view.cached, owner), _active(view.stored, owner)
-    return f"{counted(cached, 'active pod')}, against {stored} on the API server" * (
-        cached != stored
-    )
+    if cached == stored:
+        return ""
+    return f"{counted(cached, 'active pod')}, against {stored} on the API server"
 
 
 def _uncounted(stored: Objects, names: Names) -> Iterator[str]:

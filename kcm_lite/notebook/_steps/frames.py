@@ -8,10 +8,11 @@ import re
 import sys
 import textwrap
 from collections.abc import Collection, Iterator, Sequence
-from functools import lru_cache
+from functools import cache, lru_cache
 from types import CodeType, FrameType
 from typing import NamedTuple
 
+from kcm_lite._workbook.cells import read_cells
 from kcm_lite.notebook._steps.moments import Source
 
 HELPERS = ("client.py", "controller.py", "desired.py", "fields.py", "pods.py")
@@ -88,7 +89,14 @@ def source_of(stack: Sequence[Call]) -> Source:
     ]
     title = f"{last.file}: {' > '.join(call.code.co_name for call in stack[-3:])}"
     lines = tuple(line[:200] for line in textwrap.dedent(text).split("\n"))
-    return Source(title, lines, current, ", ".join(values))
+    is_solution = (last.file, last.code.co_qualname) in _blanks() and "#| export" in source
+    return Source(title, lines, current, ", ".join(values), is_solution)
+
+
+@cache
+def _blanks() -> set[tuple[str, str]]:
+    """Return the file and the name of each function that the reader is invited to write."""
+    return {(f"{cell.module}.py", cell.target) for cell in read_cells() if cell.target}
 
 
 @lru_cache(maxsize=500)

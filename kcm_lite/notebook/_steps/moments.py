@@ -12,7 +12,7 @@ Change = tuple[Json | None, Json | None]
 """The old and the new version of an object."""
 Action = Literal[
     "write", "read", "failure", "event", "enqueue", "expect", "take", "done", "idle",
-    "task", "crash", "start", "error", "cut", "outcome", "silent",
+    "wait", "task", "crash", "start", "error", "cut", "outcome", "silent",
 ]  # fmt: skip
 
 
@@ -24,12 +24,27 @@ class Source(NamedTuple):
         lines: Its statement, after some that ran before it.
         current: The index of that line.
         values: The numbers in the variables that these lines use.
+        is_solution: Whether these lines are the book's version of a blank.
     """
 
     title: str
     lines: tuple[str, ...]
     current: int
     values: str
+    is_solution: bool = False
+
+
+class Bucket(NamedTuple):
+    """A token bucket as it was at its last refill, in the sandbox's time."""
+
+    tokens: float
+    refilled_at: float
+    qps: float
+    burst: float
+
+    def tokens_at(self, time: float) -> float:
+        """Return the count at a later time."""
+        return min(self.tokens + (time - self.refilled_at) * self.qps, self.burst)
 
 
 class Task(NamedTuple):
@@ -48,6 +63,7 @@ class View(NamedTuple):
         expecting: For each key, the number of creations and of changes that it waits for.
         watched: The kinds that have an open watch.
         waiting: The changes whose watch events have not arrived.
+        bucket: The token bucket that has the fewest tokens.
     """
 
     stored: Objects
@@ -59,6 +75,7 @@ class View(NamedTuple):
     watched: frozenset[str] = frozenset()
     waiting: tuple[Change, ...] = ()
     tasks: tuple[Task, ...] = ()
+    bucket: Bucket | None = None
 
 
 @dataclass
@@ -66,12 +83,12 @@ class Moment:
     """One thing that happened. After merging, it can be about several objects or keys.
 
     Attributes:
-        agent: Who sent a write, if it was not the manager.
+        agent: Who sent a write, if it was not the manager. For a conflict, who caused it.
         task: The number of the manager's task that sent a request.
         changes: The old and the new version of each object that was written or observed.
         keys: The keys that entered, or moved within, the queue or the expectations.
         detail: The subject of a read, the reason for a failure, "again" for a repeated deletion,
-            or "list" for a change to the cache that did not come from a watch.
+            the seconds of a wait, or "list" for a change to the cache that is not from a watch.
         basis: For a write, the state when its sync began.
         then_idle: Whether the sync that this event triggered had nothing to do.
     """

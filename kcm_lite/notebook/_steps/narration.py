@@ -12,6 +12,7 @@ from kcm_lite.notebook._steps.moments import Change, Moment
 MAX_STEPS = 60
 TOGETHER = 0.05
 """Similar moments that are this many seconds apart become one step."""
+WRITES_AND_FAILURES = ("write", "failure", "crash", "start", "cut", "error")
 AGENTS = {
     "user": "You",
     "kubelet": "The node",
@@ -20,12 +21,14 @@ AGENTS = {
 }
 
 
-def steps_of(moments: Iterable[Moment]) -> list[Moment]:
+def steps_of(moments: Iterable[Moment], only_writes: bool = False) -> list[Moment]:
     """Return at most `MAX_STEPS` steps, followed by a note of the cut and an exception."""
     steps = list(moments)
     for rule in (_absorb, _join_handler, _absorb_invisible, _join_similar, _join_idle, _join_cause):
         steps = _merge(steps, rule)
     steps = [step for step in steps if step.action != "silent"]
+    if only_writes:
+        steps = [step for step in steps if step.action in WRITES_AND_FAILURES]
     story = [step for step in steps if step.action not in ("cut", "error")]
     if len(story) > MAX_STEPS or any(step.action == "cut" for step in steps):
         story = story[:MAX_STEPS]
@@ -99,6 +102,8 @@ def sentence(step: Moment, names: Names, has_tasks: bool) -> str:
         case "task":
             seen = next(task.seen for task in step.view.tasks if task.number == step.task)
             return f"Task {step.task} starts, and counts {counted(seen, 'pod')} in the cache."
+        case "wait":
+            return f"The bucket is empty, so the request waits {step.detail} s for its token."
         case "read":
             return f"Your manager {_read(step.detail)}."
         case "failure":
@@ -135,10 +140,15 @@ def sentence(step: Moment, names: Names, has_tasks: bool) -> str:
     return f"The run continues, but a recording shows only its first {step.detail} steps."
 
 
+def name_of(agent: str) -> str:
+    """Name a writer other than the reader's manager, at the start of a sentence."""
+    return AGENTS.get(agent, f"Kubernetes' {agent}")
+
+
 def _write(step: Moment, names: Names, manager: str) -> str:
     old, new = step.changes[0]
     objects, facts = objects_of(step.changes, names), changed_facts((old, new))
-    who = AGENTS.get(step.agent, f"Kubernetes' {step.agent}") if step.agent else manager
+    who = name_of(step.agent) if step.agent else manager
     ending = "" if who == "You" else "s"
     if old and new and verb_of((old, new)) == "update":
         if step.agent == "kubelet" and state_of(old) != state_of(new):

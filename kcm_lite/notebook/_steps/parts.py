@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any
 
-from kcm_lite.notebook._steps.moments import Json, Objects
+from kcm_lite.notebook._steps.moments import Bucket, Json, Objects
 
 
 def key_of(obj: Json) -> tuple[str, str]:
@@ -37,6 +37,7 @@ class Parts:
         self._informers: list[Json] = []
         self._queues: list[Json] = []
         self._expectations: list[Json] = []
+        self._buckets: list[Json] = []
         self._kinds: dict[int, str] = {}  # by the ID of a controller's queue
         self._seen: dict[int, object] = {}  # keeps the objects, so that no ID is reused
 
@@ -55,6 +56,7 @@ class Parts:
                 (self._informers, _has(attributes, cache=dict, handlers=list)),
                 (self._queues, _has(attributes, dirty=set, processing=set)),
                 (self._expectations, _has(attributes, creations=dict)),
+                (self._buckets, _has(attributes, **dict.fromkeys(Bucket._fields, int | float))),
             ]:
                 if matches:
                     found.append(attributes)
@@ -74,6 +76,11 @@ class Parts:
         """Return the keys that are ``dirty`` or ``processing``."""
         keys = [self._label(queue, key) for queue in self._queues for key in queue[collection]]
         return tuple(sorted(keys)) if self._queues else None
+
+    def bucket(self) -> Bucket | None:
+        """Return the token bucket that has the fewest tokens."""
+        buckets = (Bucket(*(each[name] for name in Bucket._fields)) for each in self._buckets)
+        return min(buckets, default=None)
 
     def has_failed(self, label: str) -> bool:
         """Return whether a key is waiting for a retry."""

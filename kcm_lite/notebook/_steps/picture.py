@@ -101,6 +101,7 @@ class Painter:
             "workers": has_queue,
             "expectations": any(view.expecting is not None for view in views),
         }
+        self._shows_tokens = any(step.action == "wait" for step in steps)
         self._cached = {kind for view in views for kind, _ in view.cached or ()}
         self._cached.update(*(view.watched for view in views))
         written = {(new or old or {})["kind"] for step in steps for old, new in step.changes}
@@ -112,21 +113,29 @@ class Painter:
         active = ACTIVE.get(step.action, []) if step else []
         active = [*active, "queue"] if step and step.keys and step.action == "event" else active
         for place, exists in (self.parts | {"api": True}).items():
-            yield mark(place, "absent" if not exists else "on" * (place in active))
-        yield mark("manager", "down" * view.is_down)
+            state = "on" if place in active else ""
+            yield mark(place, state if exists else "absent")
+        yield mark("manager", "down" if view.is_down else "")
         for kind in self._kinds:
             yield from self._row("api", kind, view.stored, view.stored)
             if kind in self._cached:
                 yield from self._row("cache", kind, view.cached or {}, view.stored, view.is_down)
             elif self.parts["informer"]:
                 yield put("cache", f"cache-{self._id(kind)}", f"{kind}: not watched", "kind")
+        if self._shows_tokens and view.bucket:
+            tokens = (
+                round(view.bucket.tokens_at(step.time if step else view.bucket.refilled_at), 2)
+                + 0.0
+            )  # never -0
+            tone = "object kcm-missing" if tokens < 0 else "object kcm-plain"
+            yield put("requests", "tokens", f"tokens: {tokens:g} of {view.bucket.burst:g}", tone)
         yield from self._messages(view, step)
         for task in view.tasks[:MAX_CHIPS]:
             text = f"task {task.number}: counted {counted(task.seen, 'pod')}, created {task.writes}"
             tone = "key" if step and step.task == task.number else "object kcm-plain"
-            yield put(
-                "tasks", f"task-{task.number}", text + " (done)" * (not task.is_running), tone
-            )
+            if not task.is_running:
+                text += " (done)"
+            yield put("tasks", f"task-{task.number}", text, tone)
         queued = [f"{key} (dirty)" if key in view.syncing else key for key in view.queued or ()]
         yield from self._keys("queue", queued)
         yield from self._keys("workers", view.syncing)
@@ -214,8 +223,13 @@ def _code(step: Moment | None, suffix: str) -> Iterator[Change]:
     """Each source has its own chips, because a chip that stays flashes when its text changes."""
     if step is None or (source := step.source) is None:
         return
-    yield put("code", f"code-title-{suffix}", source.title, "title")
-    current = "line kcm-current" + " kcm-raises" * (step.action == "error")
+    yield put(
+        "code",
+        f"code-title-{suffix}",
+        source.title,
+        "title kcm-solution" if source.is_solution else "title",
+    )
+    current = "line kcm-current kcm-raises" if step.action == "error" else "line kcm-current"
     for index, line in enumerate(source.lines):
         tone = current if index == source.current else "line"
         yield put("code", f"code-{index}-{suffix}", line, tone)

@@ -181,6 +181,9 @@ class Recorder:
             self._add("enqueue", new, source, keys=queued)
         elif raised := [k for k, n in expecting.items() if n[0] > _creations(old, k)]:
             self._add("expect", new, source, keys=raised)
+        elif new.bucket and new.bucket.tokens < 0 and new.bucket != old.bucket:
+            source = frames.explain(self._stack(actor), self._parts.ids, frames.HELPERS)
+            self._add("wait", new, source, detail=f"{-new.bucket.tokens / new.bucket.qps:.2f}")
         else:
             self._add("silent", new)
 
@@ -198,6 +201,7 @@ class Recorder:
                 queued=parts.keys("dirty"),
                 syncing=parts.keys("processing") or (),
                 expecting=parts.expecting(cached or {}, self._view.stored),
+                bucket=parts.bucket(),
             )
         except (TypeError, KeyError, AttributeError, ValueError):  # a part has other contents
             return self._view
@@ -238,7 +242,8 @@ class Recorder:
         )
         self._work += len(stored) if self._has_started else 0
         if sent:
-            more = {"task": sent.task, "detail": "again" * (sent.method == "DELETE" and old == new)}
+            is_repeated = sent.method == "DELETE" and old == new
+            more = {"task": sent.task, "detail": "again" if is_repeated else ""}
             self._add(
                 "write", view, sent.source, write.t, changes=[(old, new)], basis=sent.basis, **more
             )
@@ -303,8 +308,20 @@ class Recorder:
             return self._on_response
         if (sent := self._sent.pop(frame, None)) and reason:
             detail = f"{sent.method} {sent.path} {reason}"
-            self._add("failure", self._view, sent.source, task=sent.task, detail=detail)
+            more = self._last_write_to(sent.path) if reason == "Conflict" else {}
+            self._add("failure", self._view, sent.source, task=sent.task, detail=detail, **more)
         return self._on_response
+
+    def _last_write_to(self, path: str) -> dict[str, Any]:
+        """Return the author and the change of the write that has caused a conflict."""
+        segments = path.split("/")
+        for write in reversed(list(self.sandbox.trace.of(ApiWrite))):
+            is_same = write.resource in segments and write.name in segments
+            if is_same and write.code < 300 and write.old and write.new:
+                is_own = self._manager is not None and write.agent == self._manager.identity
+                change = self._encode(write.old), self._encode(write.new)
+                return {"agent": "" if is_own else write.agent, "changes": [change]}
+        return {}
 
     def _stack(self, innermost: FrameType) -> list[frames.Call]:
         """Return the reader's calls in this task, after those that led to the task's creation."""

@@ -16,7 +16,12 @@ if TYPE_CHECKING:
 
 @contextmanager
 def step_through(
-    sandbox: Sandbox, title: str = "", *, start: float = 0.0, desired: int | None = None
+    sandbox: Sandbox,
+    title: str = "",
+    *,
+    start: float = 0.0,
+    desired: int | None = None,
+    only_writes: bool = False,
 ) -> Iterator[None]:
     """Show what a manager does during a ``with`` block, beside the lines that cause it.
 
@@ -30,6 +35,7 @@ def step_through(
         start: The time of the first step to show, in seconds.
         desired: The desired number of pods, for the last step. By default, that step compares each
             ReplicaSet, Deployment and Job with its spec.
+        only_writes: Leave out the steps of the informers, the queue and the workers.
     """
     from kcm_lite.api._codec.secretvalues import redact
     from kcm_lite.notebook._steps import narration, picture, recorder
@@ -44,7 +50,7 @@ def step_through(
     finally:
         sys.settrace(previous)
     recording.finish(error)
-    if steps := narration.steps_of(recording.moments):
+    if steps := narration.steps_of(recording.moments, only_writes):
         renderer(
             picture.draw(
                 title, recording.first, steps, desired, lambda t: redact(t, recording.secrets)

@@ -192,20 +192,15 @@ def _diagnose_counts(
 @random_cases("deployment, old, new")
 def check_rolling_update(random: Random, size: int) -> Case:
     """Accept any step that keeps to the limits, and that makes progress if that is possible."""
-    desired = random.randint(1, 2 + size // 2)
-    margins = {"maxSurge": random.randint(0, 3), "maxUnavailable": random.randint(0, 3)}
+    desired, surge = random.randint(2, 3 + size // 3), random.randint(0, 3)
+    margins = {"maxSurge": surge, "maxUnavailable": random.randint(0 if surge else 1, 3)}
     strategy = {"type": "RollingUpdate", "rollingUpdate": margins}
-    deployment = {"spec": {"replicas": desired, "strategy": strategy}}
+    deployment: Object = {"spec": {"replicas": desired, "strategy": strategy}}
+    events = ORDINARY if size <= 10 else ORDINARY + UNUSUAL
+    sizes, ready, story = _play_rollout(random, deployment, random.choices(events, k=size - 1))
+    desired, count = deployment["spec"]["replicas"], len(sizes)
     minimum, maximum = limits(deployment)
-    total = random.choice([maximum, maximum, random.randint(0, maximum + 2)])
-    owners = Counter(random.choices(range(count := random.randint(1, 2 + size // 10)), k=total))
-    sizes = [owners[index] for index in range(count)]
-    # A status can still count pods that a scale-down is about to delete.
-    ready = [random.choice([each, each, random.randint(0, each + 1)]) for each in sizes]
-    *old, new = (
-        {"spec": {"replicas": each}, "status": {"availableReplicas": n} if n else {}}
-        for each, n in zip(sizes, ready, strict=True)
-    )
+    *old, new = _replica_sets(sizes, ready)
     expected = rolling_update(deployment, old, new)
 
     def judge(actual: list[Any]) -> str:
@@ -223,6 +218,48 @@ def check_rolling_update(random: Random, size: int) -> Case:
             return f"that leaves {left} available pods, but the minimum is {minimum}."
         return "a safe step is possible, so the rollout is stuck." * (actual == sizes != expected)
 
-    sets = [f"{each} ({n} available)" for each, n in zip(sizes, ready, strict=True)]
-    text = f"replicas {desired}, limits {minimum, maximum}; old: {', '.join(sets[:-1]) or 'none'}"
-    return Case((deployment, old, new), expected, text=f"{text}; new: {sets[-1]}", judge=judge)
+    sets = [f"{each} ({min(each, n)} available)" for each, n in zip(sizes, ready, strict=True)]
+    text = (
+        f"{story}replicas is {desired}, so at least {minimum} must be available and at most "
+        f"{maximum} may exist. Old: {', '.join(sets[:-1])}. New: {sets[-1]}."
+    )
+    return Case((deployment, old, new), expected, text=text, judge=judge)
+
+
+ORDINARY = ["sync", "sync", "pods become available"]
+UNUSUAL = ["a pod has failed", "the template has changed again", "replicas has changed"]
+
+
+def _play_rollout(
+    random: Random, deployment: Object, events: list[str]
+) -> tuple[list[int], list[int], str]:
+    """Return the sizes and the available pods after some events, and the last unusual event.
+
+    Each case comes from a rollout, so that it is a state that the reader's function can meet.
+    """
+    spec, story = deployment["spec"], ""
+    sizes, ready = [spec["replicas"], 0], [spec["replicas"], 0]
+    for event in events[: random.randint(0, len(events))]:
+        ready = list(map(min, sizes, ready))  # the status has lagged behind the last sync
+        if event == "sync":
+            *old, new = _replica_sets(sizes, ready)
+            sizes = rolling_update(deployment, old, new)
+        elif event == "pods become available":
+            ready[-1] = random.randint(ready[-1], sizes[-1])
+        elif event == "a pod has failed":
+            index = random.randrange(len(sizes))
+            ready[index] = max(ready[index] - 1, 0)
+        elif event == "the template has changed again":
+            sizes, ready = [*sizes, 0], [*ready, 0]
+        else:
+            spec["replicas"] = max(spec["replicas"] + random.choice([-2, -1, 2]), 1)
+        if event in UNUSUAL:
+            story = f"{event} during the rollout. Now "
+    return sizes, ready, story
+
+
+def _replica_sets(sizes: list[int], ready: list[int]) -> list[Object]:
+    return [
+        {"spec": {"replicas": size}, "status": {"availableReplicas": count} if count else {}}
+        for size, count in zip(sizes, ready, strict=True)
+    ]

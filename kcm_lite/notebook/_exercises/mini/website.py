@@ -128,7 +128,8 @@ def check_pod_metadata(pod_metadata: Answer) -> None:
         ("the same pages arrive in another order", {"pages": dict(reversed(PAGES.items()))}),
     ]:
         if result(**fields) != first:
-            raise Mistake(f"the result has changed, so all pods are replaced.\nCase: {step}")
+            problem = f"when {step}, your result changes, which would replace all pods."
+            raise Mistake(f"{problem} Pass only the pages to `fingerprint`.")
     annotations = result(pages={"index.html": "x" * 300_000}).get("annotations", {})
     if not annotations or not all(isinstance(value, str) for value in annotations.values()):
         raise Mistake("put the fingerprint into `annotations`, whose values are strings.")

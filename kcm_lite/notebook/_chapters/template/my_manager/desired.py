@@ -33,7 +33,7 @@ def is_ours(obj: Object, desired: Object) -> bool:
 def find_actual(controller: Controller, desired: Object) -> Object | None:
     """Return the cached object that has the same key, if it is ours."""
     if desired["kind"] not in controller.informers:
-        raise LookupError(f"{desired['kind']} has no informer; call watch_children in the builder")
+        raise LookupError(f"{desired['kind']} has no informer; pass it to `owns` in the builder")
     actual = controller.informers[desired["kind"]].cache.get(key_of(desired))
     return actual if actual and is_ours(actual, desired) else None
 
@@ -161,6 +161,8 @@ async def check_absent(controller: Controller, manifest: Object, history: Histor
         live = await client.get(kind, key)
         if not is_ours(live, manifest):
             problem = f"{kind} {key} already exists, and is not ours"
+            if other := controller_of(live):
+                problem += f", because another {other['kind']} named {other['name']} controls it"
             raise APIError({"reason": "AlreadyExists", "message": problem})
         # Restore only the labels. The sync has not seen the object, so it may have generated a
         # value, such as a password, that must not replace the stored one.

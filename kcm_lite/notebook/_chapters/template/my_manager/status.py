@@ -17,7 +17,7 @@ StatusOf = Callable[[Controller, Object], tuple[Readiness, Object]]  # with othe
 async def reporting(
     controller: Controller, obj: Object, status_of: StatusOf
 ) -> AsyncIterator[None]:
-    """Write the status after a block. If a request is rejected, report that and raise it."""
+    """Write the status after a block. If the block raises an error, report that and raise it."""
 
     async def report(readiness: Readiness | None) -> None:
         computed, fields = status_of(controller, obj)
@@ -27,14 +27,14 @@ async def reporting(
 
     try:
         yield
-    except APIError as error:
-        if error.reason == "Conflict":  # that is only a stale cache
+    except Exception as error:
+        # The text of any other error could have a secret, such as a URL with a password.
+        reason, message = "SyncFailed", f"{type(error).__name__}; see the operator's log"
+        if isinstance(error, APIError):
+            reason, message = error.reason or "Rejected", str(error)[:1000]
+        if reason == "Conflict":  # that is only a stale cache
             raise
-        reason, message, old = (
-            error.reason or "Rejected",
-            str(error)[:1000],
-            condition(obj, "Ready"),
-        )
+        old = condition(obj, "Ready")
         is_known = old.get("reason") == reason
         is_known &= old.get("observedGeneration") == obj["metadata"]["generation"]
         # Each status update triggers a sync. If every message differed, that would bypass the

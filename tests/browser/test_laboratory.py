@@ -1,0 +1,92 @@
+"""On the site, readers can move the backoff and the replicas, and ask their own questions."""
+
+import nbformat
+import pytest
+from jupyter_cache import get_cache
+from playwright.sync_api import expect
+
+from kcm_lite._workbook.cells import NOTEBOOKS
+from tests.support.livecell import Reader
+from tests.support.tools import ROOT
+from tools.outputs import kept_outputs
+
+pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
+
+OWN_WIDGET = """def doubled(n):
+    return Plot.lines({"mine": [(0, n), (1, 2 * n)]}, f"Twice {n} is {2 * n}.")
+
+explore(doubled, "My question?", {"n": Control([1, 2, 3])})"""
+
+
+@pytest.fixture
+def reader(watched):
+    yield Reader(watched)
+    watched.check()
+
+
+@pytest.mark.parametrize(
+    ("chapter", "cell_id", "moves"),
+    [
+        (
+            1,
+            "startup-backoff-plot",
+            [("base", "End", "cost 4 requests"), ("cap", "Home", "15 requests")],
+        ),
+        (3, "replicaset-widget", [("replicas", "Home", "3 pods were created")]),
+        (4, "job-widget", [("base", "End", "1530 s were"), ("cap", "Home", "180 s were backoff")]),
+    ],
+)
+def test_a_control_changes_the_figure_with_and_without_python(reader, chapter, cell_id, moves):
+    reader.open(chapter)
+    cell = reader.cell(cell_id)
+    cell.root.scroll_into_view_if_needed()
+    plot, caption = cell.root.locator(".kcm-plot[data-drawn]"), cell.root.locator("figcaption")
+    for label, key, expected in moves:
+        before = plot.evaluate("(plot) => JSON.stringify(plot.data)")
+        cell.root.get_by_role("slider", name=label).press(key)
+        expect(caption).to_contain_text(expected)
+        is_new = "([plot, before]) => JSON.stringify(plot.data) !== before"
+        reader.page.wait_for_function(is_new, arg=[plot.element_handle(), before])
+    stored = caption.inner_text()
+    assert cell.run() == "" and caption.inner_text() == stored
+    assert reader.notice.is_hidden(), "trying a value is not an edit"
+
+
+@pytest.mark.parametrize("chapter", range(1, 7))
+def test_the_site_shows_the_table_and_the_figure_of_a_cell_that_needs_a_kernel(reader, chapter):
+    reader.open(chapter)
+    table, figure = reader.page.locator("#ask-your-own-question .cell").all()
+    expect(table.locator("table.dataframe")).to_be_visible()
+    expect(figure.get_by_text("runs on Binder or with make lab")).to_be_visible()
+    figure.locator(".kcm-plot").scroll_into_view_if_needed()
+    expect(figure.locator(".kcm-plot[data-drawn] :is(.trace, .hm)").first).to_be_attached()
+
+
+def test_the_readers_own_cell(reader):
+    reader.open(4)
+    cell = reader.cell("job-scratch")
+    assert cell.run("job_backoff(10), summary.__name__") == "(600, 'summary')\n"
+    for library in "pandas", "plotly.express", "ipywidgets":
+        assert "open the notebook on Binder, or run `make lab`" in cell.run(f"import {library}")
+
+    cell.run('Plot.lines({"mine": [(0, 1), (1, 5)]}, "My plot.")')
+    assert cell.lines()[0][1][:2] == [1, 5]
+
+    cell.run(OWN_WIDGET)
+    slider = cell.result.get_by_role("slider", name="n")
+    slider.press("End")
+    expect(cell.result.locator("figcaption")).to_have_text("Twice 3 is 6.")
+    expect(slider).to_be_focused()
+
+    reader.page.reload()
+    assert cell.code.input_value() == OWN_WIDGET and reader.notice.is_hidden()
+
+
+@pytest.mark.parametrize("name", NOTEBOOKS)
+def test_the_saved_outputs_are_those_of_the_build(site, name):
+    path = ROOT / f"book/{name}.ipynb"
+    (cache,) = site.parent.glob(".jupyter_cache-*")
+    _, built = get_cache(cache).merge_match_into_file(str(path))
+    for saved, executed in zip(nbformat.read(path, as_version=4).cells, built.cells, strict=True):
+        if saved.cell_type == "code":
+            assert saved.outputs == kept_outputs(executed), f"{saved.id} is stale; run make export"
