@@ -19,6 +19,7 @@ from collections.abc import AsyncGenerator, Callable, Coroutine, Iterable, Itera
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from heapq import heapify, heappop, heappush
+from math import inf
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
@@ -27,6 +28,8 @@ from kcm_lite._offline import offline_thread, reject_socket
 
 SECOND = 1_000_000_000
 """Nanoseconds in a second."""
+NEVER = 1e100
+"""The seconds from which a timer is not scheduled, because nanoseconds cannot count to infinity."""
 T = TypeVar("T")
 Callback = Callable[..., object]
 Allowance = Callable[[], Iterable[None]]
@@ -71,7 +74,7 @@ class Handle(msgspec.Struct, eq=False):
     callback: Callback | None
     args: tuple[Any, ...]
     context: contextvars.Context
-    due: int = 0  # nanoseconds
+    due: float = 0  # nanoseconds
 
     def when(self) -> float:
         """The time at which the callback is due, in seconds."""
@@ -102,6 +105,8 @@ class Agenda(Time, EventLoop):
     def sleep(self, seconds: float, *, background: bool = False) -> Future[None]:
         """Sleep. A zero or negative duration only lets other ready callbacks run first."""
         future: Future[None] = Future(loop=self)
+        if seconds >= NEVER:
+            return future
         when = self._ns + round(seconds * SECOND)
         heap = self._background if background else self._timers
         self._sequence = sequence = self._sequence + 1
@@ -129,11 +134,15 @@ class Callbacks(Agenda):
 
     def call_later(self, delay: float, callback: Callback, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
         """Schedule a callback in ``delay`` seconds."""
+        if delay >= NEVER:
+            return self.call_at(delay, callback, *args)
         # Any delay takes time, or a loop that sleeps for a rounding error would never end.
         return self._push(self._ns + (round(delay * SECOND) or delay > 0), callback, args, context)
 
     def call_at(self, when: float, callback: Callback, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
         """Schedule a callback for time ``when``, or for now if that time has passed."""
+        if when >= NEVER:
+            return Handle(callback, args, contextvars.Context(), inf)
         return self._push(round(when * SECOND), callback, args, context)
 
 

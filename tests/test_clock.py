@@ -178,7 +178,7 @@ class TestTimers:
         clock.settle()
         assert seen == ["soon", "a"]
 
-    @pytest.mark.parametrize("bad", [math.nan, math.inf, -math.inf])
+    @pytest.mark.parametrize("bad", [math.nan, -math.inf])
     def test_no_time_at_all(self, clock: VirtualClock, bad: float) -> None:
         uses: list[Action] = [
             lambda c: c.sleep(bad),
@@ -1175,3 +1175,17 @@ def test_a_run_looks_for_cycles_less_often_and_puts_the_threshold_back(
         assert (seen, gc.get_threshold()) == ([inside], (outside, *before[1:]))
     finally:
         gc.set_threshold(*before)
+
+
+@pytest.mark.parametrize("seconds", [math.inf, sys.float_info.max])
+def test_an_infinite_timer_never_fires(clock: VirtualClock, seconds: float) -> None:
+    async def wait_forever() -> None:
+        async with asyncio.timeout(seconds):
+            await asyncio.gather(asyncio.sleep(seconds), clock.sleep(seconds))
+
+    assert clock.call_later(seconds, pytest.fail).when() == math.inf
+    with pytest.raises(Deadlock, match=r"t=0\.0 s"):
+        clock.run(wait_forever())
+    for advance in (clock.run_for, clock.run_until):
+        with pytest.raises(OverflowError):
+            advance(seconds)

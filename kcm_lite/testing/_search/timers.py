@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any
 
 from kcm_lite.clock import VirtualClock
-from kcm_lite.eventloop import Handle
+from kcm_lite.eventloop import NEVER, Handle, spin
 
 PROCESS: ContextVar[int | None] = ContextVar("process", default=None)
 """The operator's process whose code is running, if any."""
@@ -47,7 +47,7 @@ class Timers:
         return bool(self._timers)
 
     def _set(self, method: Callable[..., Any], *args: Any, **options: Any) -> Any:
-        if PROCESS.get() is None:
+        if PROCESS.get() is None or (args and args[0] >= NEVER):
             return method(*args, **options)
         frame: Any = sys._getframe(1)
         is_sleep = frame.f_code.co_name == "sleep"
@@ -56,7 +56,8 @@ class Timers:
         caller = f"{module}.{frame.f_code.co_name}"
         if self.renews_rarely and is_sleep and caller.endswith(".leaderelection.renew"):
             args = (_RARE_RENEWALS, *args[1:])
-        if not _can_start_work(module):
+        # A task such as gather(sleep(60)) has no frame of the operator that created it.
+        if frame.f_code is not spin.__code__ and not _can_start_work(module):
             return method(*args, **options)
         if self.late_for and args:
             due = args[0] + (0 if method.__name__ == "call_at" else self._clock.time())
