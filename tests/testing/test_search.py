@@ -172,7 +172,7 @@ def test_a_missed_deletion():
     assert "With a dropped watch of services, after step 2:\n  ConfigMap/db is extra" in text
     buggy = False  # only a finalizer would also cover a deletion during an outage
     text = report(sync, [SERVICE, delete], prepare=prepare)
-    assert text.startswith("1 of 16 faults") and text.endswith('replay="down:2"')
+    assert text.startswith("1 of 17 faults") and text.endswith('replay="down:2"')
 
 
 @pytest.mark.slow

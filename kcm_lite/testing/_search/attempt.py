@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from traceback import walk_tb
 from typing import NamedTuple
 
@@ -16,6 +16,8 @@ from kcm_lite.testing._search.faults import Fault
 from kcm_lite.testing._search.generated import step_name
 from kcm_lite.testing._search.states import Snapshots
 from kcm_lite.testing._search.workload import NeedsWebhook, Player, RunFailed, Step
+
+Compare = Callable[[Player, Snapshots], list[Difference]]
 
 _SHOWN_LINES, _SHOWN_PER_OBJECT, _SHOWN_COLUMNS = 8, 4, 300
 _GO_STACK_FRAME = re.compile(r"^.*\n\t.*\.(go|s):\d+.*\n", re.MULTILINE)
@@ -59,20 +61,22 @@ class Attempt:
     Args:
         compare: Returns the differences of the last snapshot.
         fault: The fault.
-        last_step: The last step that a fault with a step affects.
+        affected: The steps in which the operator is down or misses events.
+        checks: The steps that change nothing.
         lag: The duration of a lag or a drop, in seconds.
     """
 
     def __init__(
         self,
         player: Player,
-        compare: Callable[[Player, Snapshots], list[Difference]],
+        compare: Compare,
         fault: Fault,
-        last_step: int,
+        affected: range,
+        checks: Collection[int],
         lag: float,
     ) -> None:
         self._player, self._compare, self._fault, self._lag = player, compare, fault, lag
-        self._affected = range(0) if fault.step is None else range(fault.step, last_step + 1)
+        self._affected, self._checks = affected, checks
         self._findings: list[Finding] = []
 
     def play(self, setup: Sequence[Step], steps: Sequence[Step]) -> Result:
@@ -88,6 +92,10 @@ class Attempt:
                 start = player.now
                 self._inject(number)
                 self._begin(step)
+                if number in self._fault.outage[:1]:
+                    player.wait_until_stopped()
+                    if not player.is_stopped:
+                        break
                 if number in self._affected[:-1]:
                     player.pause(1)
                     continue
@@ -111,18 +119,23 @@ class Attempt:
         except Exception as error:  # including a controller's bug
             self._findings.append(finding_of(error, player))
         wire = player.run.wire
-        fired = wire.crashed_at or wire.has_held or self._fault.kind == "down"
+        trigger = wire.crashed_at or wire.failed_call
+        fired = trigger or wire.has_held or self._fault.kind == "down"
         if fired or any(active.fired for active in player.run.cluster.faults.added):
-            return Result(self._fault.describe(wire.crashed_at), self._findings, output_of(player))
+            return Result(self._fault.describe(trigger), self._findings, output_of(player))
         return Result("", self._findings, output_of(player))
 
     def _inject(self, step: int) -> None:
         """Start the fault if it is due before this step."""
-        player, (kind, resource, number, position) = self._player, self._fault
+        player, (kind, resource, number, position, outage) = self._player, self._fault
         wire, inject = player.run.wire, player.run.cluster.inject
         match kind:
             case "crash" | "crash-before" if step == 0:
                 wire.crash_point, wire.crash_before = position, kind == "crash-before"
+            case "late-restart" if step == outage[0]:
+                wire.crash_point, wire.crash = len(wire.written) + position, player.stop_operator
+            case "fail" if step == 0:
+                wire.failure_point = number or 0
             case "lag" if step == 0:
                 inject(WatchLag(resource=CustomKind(resource), seconds=self._lag))
             case "drop" if step > 0:
@@ -143,6 +156,9 @@ class Attempt:
         except Exception as error:
             if step is None or _is_from_a_controller(error):
                 raise
+            is_check = player.step in self._checks
+            if is_check and player.is_stopped and player.step in self._affected[:-1]:
+                return  # the outage is meant to reach the steps after this check
             finding = finding_of(error, player)
             if player.step in self._affected:
                 reason = f"fails until the operator has caught up ({finding.difference})"
@@ -154,7 +170,7 @@ class Attempt:
     def _wait_for_a_held_event(self) -> bool:
         """Wait for a resource that changes only on schedule. Return whether that was necessary."""
         player, began = self._player, self._player.now
-        if player.windows and self._fault.kind != "down":
+        if player.windows and not player.is_stopped:
             while not player.run.wire.has_held and player.now < player.windows[player.step].opens:
                 player.wait_until(player.now + self._lag)
         return player.now > began
@@ -166,7 +182,7 @@ class Attempt:
             wire.release_events()
             return
         player.pause(1)
-        if self._fault.kind == "down":
+        if player.is_stopped:
             player.resume_operator()
         else:
             wire.discard_events()

@@ -51,7 +51,8 @@ def assert_fault_tolerant(
 
     The workload runs twice without faults, and then once for each fault: a crash after each of the
     operator's writes, an outage during each step, and each of its watches dropped, expired, lagging
-    or stale. Every run has a new cluster, and must reach the same state after each step.
+    or stale. Each crash is also tried with later steps before the restart. Every run has a new
+    cluster, and must reach the same state after each step.
 
     Args:
         operator: A command as a list, which runs in real time with ``KUBECONFIG`` set. Or, in
@@ -77,7 +78,8 @@ def assert_fault_tolerant(
             fixed port or file, and the steps are called from several threads.
         outside: Fakes of the services that an operator in virtual time calls, by name, such as
             ``{"dns": dns}``. Their public attributes are compared, and are restored after each run.
-            The operator also crashes after each call of a method that changes them.
+            The operator also crashes after each call of a method that changes them, and
+            calls fail with `ConnectionError`, one in each run.
 
     Returns:
         A summary of the faults that were injected, and of what was not compared.

@@ -13,6 +13,7 @@ from kcm_lite.testing._search.generated import GENERATED
 Objects = Sequence[tuple[str, Mapping[str, str]]]
 """The label and the fields of each object."""
 
+_MISSING, _EXTRA = "is missing", "is extra"
 _MISMATCH = re.compile(r"<differs from [^<>]*>")
 
 
@@ -70,7 +71,7 @@ def compare(
             found += _changed(show, dict(lost[0][0]), dict(new[0][0]), new[0][1], generated)
             continue
         counts = [sum(other == label for other, _ in objects) for objects in (expected, actual)]
-        for subject, versions in (("is missing", lost), ("is extra", new)):
+        for subject, versions in ((_MISSING, lost), (_EXTRA, new)):
             for fields, n in versions:
                 content = " ".join(f"{path}={show(path, value)}" for path, value in fields)
                 difference = Difference(
@@ -87,6 +88,28 @@ def compare(
     return [
         replace(each, text=redact(each.text, secrets)) if "." in each.symptom[0] else each
         for each in found
+    ]
+
+
+def leaks(found: Sequence[Difference]) -> list[Difference]:
+    """Return the extra objects that cannot be another version of a missing one."""
+    incomplete = {each.symptom[0] for each in found if each.subject == _MISSING}
+    return [each for each in found if each.subject == _EXTRA and each.symptom[0] not in incomplete]
+
+
+def unexplained(found: Sequence[Difference], harmless: Collection[Difference]) -> list[Difference]:
+    """Drop the differences in fields and objects that also have harmless ones.
+
+    If an object does not have to exist, it can have any content, but it must not be duplicated.
+    """
+    places = {(each.label, each.subject) for each in harmless}
+    optional = {each.label for each in harmless if each.subject in (_MISSING, _EXTRA)}
+    leaked = leaks(found)
+    return [
+        each
+        for each in found
+        if (each.label, each.subject) not in places
+        and (each.label not in optional or each in leaked)
     ]
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from itertools import zip_longest
 from typing import NamedTuple
 
@@ -15,18 +15,23 @@ class Fault(NamedTuple):
 
     Attributes:
         kind: One of the keys of `_DESCRIPTIONS`.
-        number: The write of a crash, or else the step. A drop or a lag affects every step.
-        position: How many writes the operator has made at that write.
+        number: The write of a crash, the call that fails, or else the step. A drop or a lag
+            affects every step.
+        position: How many writes the operator has made at that write. For a late restart, only
+            those in the step count.
+        outage: For a late restart, the steps from the crash to the restart.
     """
 
     kind: str
     resource: str = ""
     number: int | None = None
     position: int = 0
+    outage: range = range(0)
 
     def __str__(self) -> str:
         """Return the value of ``replay`` that selects this fault."""
-        return ":".join(str(part) for part in self[:3] if part not in ("", None))
+        parts = self.kind, self.resource, self.number, *self.outage[-1:]
+        return ":".join(str(part) for part in parts if part not in ("", None))
 
     @property
     def family(self) -> str:
@@ -34,13 +39,15 @@ class Fault(NamedTuple):
         return self.kind.partition("-")[0]
 
     @property
-    def step(self) -> int | None:
-        """The step in which the operator is down or misses events."""
-        return self.number if self.family in ("down", "expire", "stale") else None
+    def steps(self) -> range:
+        """The steps in which the operator is down or misses events."""
+        if self.number is not None and self.family in ("down", "expire", "stale"):
+            return range(self.number, self.number + 1)
+        return self.outage
 
     def describe(self, write: str) -> str:
-        """Describe the fault for a report. ``write`` is the last write before a crash."""
-        step = step_name(self.number or 0)
+        """Describe the fault. ``write`` is the last write before a crash, or the failed call."""
+        step = step_name(max(self.steps, default=0))
         return _DESCRIPTIONS[self.kind].format(**self._asdict(), step=step, write=write)
 
 
@@ -53,6 +60,8 @@ _DESCRIPTIONS = {
     "expire": "a watch of {resource} that misses {step}, ends normally and then gets 410 Gone",
     "stale": "a cache of {resource} that is stale from {step}",
     "stale-writes": "a cache of {resource} that misses the operator's own writes from {step}",
+    "late-restart": "a crash after write {number} ({write}) and no restart until the end of {step}",
+    "fail": "a ConnectionError from call {number} ({write})",
 }
 
 
@@ -83,7 +92,26 @@ def find_faults(first: Player, second: Player, positions: Iterable[int]) -> list
             hides_input = step == 0 or resource in activity.submitted
             if hides_input and resource in activity.own & second.activity[step].own:
                 faults.append(Fault("stale-writes", resource, step))
+    faults += _late_restarts(first, second, writes)
+    faults += [Fault("fail", number=n) for n in sorted(ours.failure_points) if n <= theirs.calls]
     return sorted(faults, key=lambda fault: list(_DESCRIPTIONS).index(fault.kind))
+
+
+def _late_restarts(first: Player, second: Player, writes: list[tuple[int, int]]) -> Iterator[Fault]:
+    """After each write, keep the operator down for the next change, and for all deletions."""
+    for n, position in writes:
+        for step, activity in first.activity.items():
+            if position not in activity.writes:
+                continue
+            position_in_step = activity.writes.index(position) + 1
+            if position_in_step > len(second.activity[step].writes):
+                continue
+            changes = [s for s, each in first.activity.items() if s > step and not each.is_check]
+            last_steps = [s for s in changes if first.activity[s].has_deletions][-1:]
+            if not first.windows:  # with a schedule, only leaks are reported
+                last_steps += changes[:1]
+            for last in sorted(set(last_steps)):
+                yield Fault("late-restart", "", n, position_in_step, range(step, last + 1))
 
 
 def alternate(faults: Iterable[Fault]) -> list[Fault]:

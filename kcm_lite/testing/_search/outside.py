@@ -71,9 +71,10 @@ class Fake:
         """The attributes that hold the state."""
         return [f"{self.name}.{attribute}" for attribute in self._known]
 
-    def accept_changes(self) -> None:
-        """Do not attribute the changes so far to the operator."""
-        self._known = self._state()
+    def accept_changes(self) -> bool:
+        """Do not attribute the changes so far to the operator. Return whether there were any."""
+        before, self._known = self._known, self._state()
+        return before != self._known
 
     def _intercepted(self, name: str, method: Callable[..., Any]) -> Callable[..., Any]:
         def call(*args: Any, **options: Any) -> Any:
@@ -96,6 +97,7 @@ class Fake:
         self._record_other_changes()
         if process != wire.process:  # a killed process cannot clean up in a finally block
             raise CancelledError
+        number = wire.begin_call(f"{self.name}.{method}")
         self.was_called, token = True, _in_call.set(True)
         self._open_calls += 1
         try:
@@ -104,7 +106,10 @@ class Fake:
             self._open_calls -= 1
             _in_call.reset(token)
             if process == wire.process:
+                writes = len(wire.written)
                 self._record(f"call {self.name}.{method}")
+                if len(wire.written) > writes:
+                    wire.failure_points.add(number)
             if process != wire.process:
                 raise CancelledError
 

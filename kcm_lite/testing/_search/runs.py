@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import logging
+from asyncio import Task
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import AbstractContextManager, ExitStack, nullcontext
 from contextvars import Context, copy_context
@@ -34,7 +36,7 @@ class Run:
         self.fakes: list[Fake] = []
         self.timers, self.restarts_itself = Timers(cluster.clock), False
         # The built-in controllers keep the old transport, so injected faults do not reach them.
-        cluster.transport = self.wire = OperatorWire(cluster, latency, self._crash_at_write)
+        cluster.transport = self.wire = OperatorWire(cluster, latency, self._crash_and_restart)
         cleanup.callback(cluster.close)
 
     def start(self) -> None:
@@ -46,7 +48,7 @@ class Run:
         """Stop the operator immediately. Its requests that are still in flight are lost."""
         self.wire.process = None
 
-    def _crash_at_write(self) -> None:
+    def _crash_and_restart(self) -> None:
         def restart() -> None:
             if self.wire.process is None:
                 self.start()
@@ -106,6 +108,30 @@ class VirtualRun(Run):
             cluster.manager.wire = self.wire
             self._start = partial(cluster.start, operator)
         self.fakes = attach(outside, self.wire, restore)
+        if outside:
+            self._survive_failed_calls(restore)
+
+    def _survive_failed_calls(self, cleanup: ExitStack) -> None:
+        """After a failed call, let the operator log errors or exit once, without ending the run."""
+
+        def task_ended(task: Task[Any]) -> None:
+            is_excused = self.wire.failed_call and PROCESS.get() == 1
+            if task.cancelled() or not (task.exception() and is_excused):
+                raise_its_error(task)
+            elif self.wire.process == 1:
+                self._crash_and_restart()
+
+        def drop_traceback(record: logging.LogRecord) -> bool:
+            if self.wire.failed_call:
+                record.exc_info = None
+            return True
+
+        raise_its_error = self.cluster.clock._died
+        vars(self.cluster.clock)["_died"] = task_ended
+        # A sandbox's own filter raises each error that is logged with a traceback.
+        logger = logging.getLogger("controller-manager")
+        logger.filters.insert(0, drop_traceback)
+        cleanup.callback(logger.removeFilter, drop_traceback)
 
     def start(self) -> None:
         """Start the operator with empty caches and work queues."""

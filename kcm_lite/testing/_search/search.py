@@ -13,13 +13,14 @@ from typing import Any, cast
 
 from kcm_lite.testing._search.attempt import (
     Attempt,
+    Compare,
     NeedsOperator,
     Result,
     describe,
     finding_of,
     output_of,
 )
-from kcm_lite.testing._search.differences import Difference
+from kcm_lite.testing._search.differences import Difference, leaks, unexplained
 from kcm_lite.testing._search.faults import Fault, find_faults
 from kcm_lite.testing._search.fields import Ignored
 from kcm_lite.testing._search.generated import step_name
@@ -114,6 +115,7 @@ class Search:
             self._require_expected(step, differences)
         self.fakes = [name for fake in first.run.fakes for name in fake.compared]
         self._staged_steps = {step for step, each in first.activity.items() if each.has_stages}
+        self._checks = {step for step, each in first.activity.items() if each.is_check}
         self._writes = _crash_points(first)
         self.faults = find_faults(first, second, self._writes)
         self.idle_watches = sorted(
@@ -122,7 +124,7 @@ class Search:
         self.other_kinds = sorted({*first.changed.values()} - self.kinds - {"Node"})
         self.heartbeats = sorted(first.run.wire.heartbeats)
         self._confirmed_steps: set[int] = set()
-        self._skipping: dict[int, set[Difference] | None] = {}
+        self._skipping: dict[range, set[Difference] | None] = {}
         self._locks = [Lock() for _ in range(len(steps) + 1)]
 
     @contextmanager
@@ -241,9 +243,10 @@ class Search:
         """
         results: list[Result] = []
         try:
-            if fault.step is not None and fault.step in self._staged_steps:
-                # A correct operator may behave differently if it misses the first change.
-                raise NeedsOperator(fault.step, "changes an object several times; split that step")
+            for step in fault.steps:
+                if step in self._staged_steps:
+                    # A correct operator may behave differently if it misses the first change.
+                    raise NeedsOperator(step, "changes an object several times; split that step")
             for _ in range(_ATTEMPTS):
                 results.append(self._until_fired(fault))
                 outcome.has_fired |= bool(results[-1].fault)
@@ -256,7 +259,12 @@ class Search:
 
     def _until_fired(self, fault: Fault) -> Result:
         for _ in range(_ATTEMPTS):
-            result = self._with_stale_cache(fault) if fault.family == "stale" else self._run(fault)
+            if fault.family == "stale":
+                result = self._with_stale_cache(fault)
+            elif fault.outage:
+                result = self._with_late_restart(fault)
+            else:
+                result = self._run(fault)
             if result.fault or result.findings:
                 break
         return result
@@ -266,35 +274,54 @@ class Search:
         step = fault.number or 0
         if step == len(self._steps) or self.timetable.windows:
             return self._run(fault)
+        both_steps = range(step, step + 2)
         try:
-            result = self._run(fault, next_step_too=True)
+            result = self._run(fault, both_steps)
         except NeedsOperator as error:
             if error.step == step:
                 raise
             return self._run(fault)
         if not result.findings:
             return result
-        if (harmless := self._differences_from_skipping(step)) is not None:
+        if (harmless := self._differences_from_skipping(both_steps)) is not None:
             return result._replace(findings=[f for f in result.findings if f[1] not in harmless])
         certain = [f for f in result.findings if f.difference.is_duplicate]
         return result._replace(findings=certain) if certain else self._run(fault)
 
-    def _differences_from_skipping(self, step: int) -> set[Difference] | None:
-        """Return what changes if the operator sees only the result of a step and the next one.
+    def _with_late_restart(self, fault: Fault) -> Result:
+        """Report what does not also happen if the operator does none, or all, of a step's work."""
+        skips = [self._differences_from_skipping(s) for s in (fault.outage, fault.outage[1:])]
+        harmless = {each for differences in skips for each in differences or ()}
+        # How much scheduled work is missed depends on the moment of the crash.
+        only_leaks = None in skips or bool(self.timetable.windows)
+
+        def compare(player: Player, snapshots: Snapshots) -> list[Difference]:
+            found = self._compare(player, snapshots)
+            return unexplained(leaks(found) if only_leaks else found, harmless)
+
+        result = self._run(fault, compare=compare)
+        if only_leaks:
+            return result._replace(findings=[f for f in result.findings if f.difference.label])
+        return result
+
+    def _differences_from_skipping(self, steps: range) -> set[Difference] | None:
+        """Return what changes if the operator sees only the result of several steps.
 
         A correct operator can leave other objects then, such as one ReplicaSet instead of two.
         The result is None if the steps cannot be performed without the operator.
         """
-        if step not in self._skipping:
+        if steps not in self._skipping:
             try:
-                findings = self._run(Fault("down", number=step), next_step_too=True).findings
+                findings = self._run(Fault("down", number=steps[0]), steps).findings
                 errors = [each for _, each in findings if not each.label]
-                self._skipping[step] = None if errors else {each for _, each in findings}
+                self._skipping[steps] = None if errors else {each for _, each in findings}
             except NeedsOperator:
-                self._skipping[step] = None
-        return self._skipping[step]
+                self._skipping[steps] = None
+        return self._skipping[steps]
 
-    def _run(self, fault: Fault, *, next_step_too: bool = False) -> Result:
+    def _run(
+        self, fault: Fault, steps: range | None = None, compare: Compare | None = None
+    ) -> Result:
         limits = self._limits
         lag = min(limits.quiet, longest_fault(self.timetable.windows)) / 2
         if fault.kind in ("drop", "lag"):  # each write may have to wait for a delayed event
@@ -302,7 +329,7 @@ class Search:
             limits = limits._replace(quiet=limits.quiet + lag, timeout=timeout)
         with self._player(0, limits, restarts=True) as player:
             attempt = Attempt(
-                player, self._compare, fault, (fault.number or 0) + next_step_too, lag
+                player, compare or self._compare, fault, steps or fault.steps, self._checks, lag
             )
             result = attempt.play(self._setup, self._steps)
         for step in sorted({step for step, each in result.findings if each.label}):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable
 from functools import partial
 from typing import Any
@@ -19,6 +20,9 @@ from kcm_lite.trace import ApiWrite
 SAME_SYNC = 1.0
 """The seconds within which two writes probably belong to one sync."""
 
+_REPEATED_CALLS = 3
+"""How many calls of a method between two writes can fail. A polling operator makes thousands."""
+
 
 class OperatorWire(FaultyWire):
     """The operator's own connection.
@@ -34,9 +38,14 @@ class OperatorWire(FaultyWire):
         own_writes: The resources in which the operator has made progress during this step.
         observed: The resources whose events have been sent to the operator during this step.
         process: Identifies the current process. It is None while the operator is down.
+        crash: Kills the operator.
         crash_point: The number of the write at which `crash` is called.
         crash_before: Whether the crash follows the heartbeat before that write instead.
         crashed_at: The description of the last write before the crash, once that has happened.
+        calls: How many calls the operator has made to the fakes.
+        failure_points: The numbers of the calls that are worth a failure.
+        failure_point: The number of the call that fails.
+        failed_call: The name of its method, once it has failed.
         hold_after_write: The resource whose events are held back once the operator writes to it.
         has_held: Whether any event has been held back.
         before_request: Called before the server handles a request. They can crash the operator.
@@ -56,9 +65,12 @@ class OperatorWire(FaultyWire):
         self.observed: set[str] = set()
         self.process: int | None = None
         self.crash_point, self.crash_before, self.crashed_at = 0, False, ""
+        self.calls, self.failure_point, self.failed_call = 0, 0, ""
+        self.failure_points: set[int] = set()
         self.hold_after_write, self.has_held = "", False
         self.before_request: list[Callable[[], None]] = []
-        self._crash, self._records = crash, cluster.trace.records
+        self.crash, self._records = crash, cluster.trace.records
+        self._calls_since_write = Counter[str]()
         self._last_heartbeat: float | None = None
         self._holding = ""
         self._backlog: list[tuple[Watch, list[WatchEvent]]] = []
@@ -66,6 +78,7 @@ class OperatorWire(FaultyWire):
     def begin_step(self) -> None:
         """Forget what the operator did during the previous step."""
         self.own_writes, self.observed, self._last_heartbeat = set(), set(), None
+        self._calls_since_write.clear()
 
     # ---- writes
 
@@ -105,7 +118,7 @@ class OperatorWire(FaultyWire):
             is_crash_point = not self.crash_before and len(self.written) == self.crash_point
         if is_crash_point and not self.crashed_at:
             self.crashed_at = description
-            self._crash()
+            self.crash()
 
     def _is_heartbeat(self, resource: str, position: int) -> bool:
         records, now = self._records[position:], self.clock.now().timestamp()
@@ -114,10 +127,24 @@ class OperatorWire(FaultyWire):
 
     def _record_progress(self, description: str) -> None:
         self.written.append(description)
+        self._calls_since_write.clear()
         self.progress_times.append(self.clock.time())
         heartbeat, self._last_heartbeat = self._last_heartbeat, None
         if heartbeat is not None and self.clock.time() - heartbeat < SAME_SYNC:
             self.after_heartbeat.add(len(self.written))
+
+    # ---- calls to fakes
+
+    def begin_call(self, method: str) -> int:
+        """Count a call and return its number, or raise `ConnectionError` if that is due."""
+        self.calls += 1
+        if self.calls == self.failure_point:
+            self.failed_call = method
+            raise ConnectionError(f"the search made this call of {method} fail")
+        self._calls_since_write[method] += 1
+        if self._calls_since_write[method] <= _REPEATED_CALLS:
+            self.failure_points.add(self.calls)
+        return self.calls
 
     # ---- watches
 

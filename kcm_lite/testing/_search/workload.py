@@ -77,14 +77,17 @@ class Window(NamedTuple):
 
 
 class Activity(NamedTuple):
-    """The resources whose events were sent to the operator during a step.
+    """What happened during a step.
 
     Attributes:
-        observed: All of them.
+        observed: The resources whose events were sent to the operator.
         changed: Those in which more than a heartbeat changed.
         own: Those that the operator wrote.
         submitted: Those that the workload wrote.
         has_stages: Whether the step let time pass between two changes to one object.
+        has_deletions: Whether the step deleted an object.
+        is_check: Whether the step itself changed neither an object nor a fake.
+        writes: The positions of the operator's writes, among those of the whole run.
     """
 
     observed: frozenset[str]
@@ -92,6 +95,9 @@ class Activity(NamedTuple):
     own: frozenset[str]
     submitted: frozenset[str]
     has_stages: bool
+    has_deletions: bool
+    is_check: bool
+    writes: range
 
 
 class Player:
@@ -122,6 +128,7 @@ class Player:
         self._failed_calls_before_stop: int | None = None
         self._progressed: set[str] = set()
         self._submitted: list[ApiWrite] = []
+        self._has_changed_a_fake, self._earlier_writes = False, 0
         self._created: dict[str, int] = {}
         self._deleted: dict[str, int] = {}
         self._recent: deque[str] = deque(maxlen=5)
@@ -150,6 +157,7 @@ class Player:
         """Perform the next step. Step 0 is None, and starts the operator unless it is stopped."""
         self.step += 1
         self._progressed, self._submitted = set(), []
+        self._has_changed_a_fake, self._earlier_writes = False, len(self.run.wire.written)
         self.run.wire.begin_step()
         if step is not None:
             self._perform(step)
@@ -167,7 +175,7 @@ class Player:
                 result.close()
                 raise ValueError(f"a step cannot be asynchronous, but {step!r} is")
         for fake in self.run.fakes:
-            fake.accept_changes()
+            self._has_changed_a_fake |= fake.accept_changes()
 
     def _wait_for_webhook(self, error: str, waited: float) -> None:
         """Let the operator start to listen. It can also crash between two writes of a step."""
@@ -238,6 +246,15 @@ class Player:
             waited += self._tick()
             self._restart_if_down()
 
+    def wait_until_stopped(self) -> None:
+        """Wait for a crash that keeps the operator down, for as long as the step can take."""
+        waited, longest = 0.0, self.limits.timeout + self.limits.quiet
+        if self.windows:
+            longest = self.windows[self.step].opens - self.now
+        while not self.is_stopped and waited < longest:
+            waited += self._tick(self.limits.quiet if self.windows else 0)
+            self._restart_if_down()
+
     def wait_until(self, when: float) -> None:
         """Advance virtual time, in longer strides than `Run.tick`."""
         while self.now < when - 1e-6:
@@ -277,6 +294,11 @@ class Player:
             own=changed & run.wire.own_writes,
             submitted=changed & {write.resource for write in self._submitted},
             has_stages=len({edit[:3] for edit in edits}) < len(edits),
+            has_deletions=any(
+                not w.new or w.new.metadata.deletion_timestamp for w in self._submitted
+            ),
+            is_check=not (self._submitted or self._has_changed_a_fake),
+            writes=range(self._earlier_writes + 1, len(run.wire.written) + 1),
         )
         return agrees
 
