@@ -98,16 +98,16 @@ def _choice(deleted: Json | None, basis: View) -> str:
     costs = {key_of(pod): annotation(pod, COST) for pod in _pods(basis.cached or {}, None)}
     own = costs.pop(key_of(deleted), 0) if deleted else 0
     is_lowest = deleted is not None and own < min(costs.values(), default=own)
-    return "That pod now has the lowest deletion cost in the cache." * is_lowest
+    return "That pod now has the lowest deletion cost in the cache." if is_lowest else ""
 
 
 def _stale_count(view: View, owner: Json | None) -> str:
     if view.cached is None:
         return ""
     cached, stored = _active(view.cached, owner), _active(view.stored, owner)
-    return f"{counted(cached, 'active pod')}, against {stored} on the API server" * (
-        cached != stored
-    )
+    if cached == stored:
+        return ""
+    return f"{counted(cached, 'active pod')}, against {stored} on the API server"
 
 
 def _uncounted(stored: Objects, names: Names) -> Iterator[str]:

@@ -54,17 +54,17 @@ def facts_of(obj: Json) -> dict[str, str]:
         facts["ready pods"] = f"{ready} ready"
     if obj["kind"] == "Job":
         recorded = sum(map(len, status.get("uncountedTerminatedPods", {}).values()))
-        facts["UID"] = f"{counted(recorded, 'pod UID')} recorded" * bool(recorded)
+        facts["UID"] = f"{counted(recorded, 'pod UID')} recorded" if recorded else ""
         facts["succeeded"] = (
             f"{status.get('succeeded', 0)} of {spec.get('completions', 1)} succeeded"
         )
-        facts["failed"] = f"{status.get('failed')} failed" * ("failed" in status)
+        facts["failed"] = f"{status.get('failed')} failed" if "failed" in status else ""
     if obj["kind"] == "Pod":
-        facts["orphan"] = "orphan" * ("labels" in metadata and not controller_of(obj))
+        facts["orphan"] = "orphan" if "labels" in metadata and not controller_of(obj) else ""
         if cost := metadata.get("annotations", {}).get(COST):
             facts["deletion cost"] = f"deletion cost {cost}"
     finalizers = [name for name in metadata.get("finalizers", ()) if name != "orphan"]
-    facts["finalizer"] = "finalizer" * bool(finalizers)
+    facts["finalizer"] = "finalizer" if finalizers else ""
     return {subject: text for subject, text in facts.items() if text}
 
 
@@ -87,7 +87,7 @@ def verb_of(change: Change) -> str:
 
 def counted(number: int, noun: str) -> str:
     """Return text such as ``1 pod`` or ``2 pods``."""
-    return f"{number} {noun}{'s' * (number != 1)}"
+    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
 def _section(obj: Json, name: str) -> Json:

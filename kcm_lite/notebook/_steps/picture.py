@@ -112,8 +112,9 @@ class Painter:
         active = ACTIVE.get(step.action, []) if step else []
         active = [*active, "queue"] if step and step.keys and step.action == "event" else active
         for place, exists in (self.parts | {"api": True}).items():
-            yield mark(place, "absent" if not exists else "on" * (place in active))
-        yield mark("manager", "down" * view.is_down)
+            state = "on" if place in active else ""
+            yield mark(place, state if exists else "absent")
+        yield mark("manager", "down" if view.is_down else "")
         for kind in self._kinds:
             yield from self._row("api", kind, view.stored, view.stored)
             if kind in self._cached:
@@ -124,9 +125,9 @@ class Painter:
         for task in view.tasks[:MAX_CHIPS]:
             text = f"task {task.number}: counted {counted(task.seen, 'pod')}, created {task.writes}"
             tone = "key" if step and step.task == task.number else "object kcm-plain"
-            yield put(
-                "tasks", f"task-{task.number}", text + " (done)" * (not task.is_running), tone
-            )
+            if not task.is_running:
+                text += " (done)"
+            yield put("tasks", f"task-{task.number}", text, tone)
         queued = [f"{key} (dirty)" if key in view.syncing else key for key in view.queued or ()]
         yield from self._keys("queue", queued)
         yield from self._keys("workers", view.syncing)
@@ -215,7 +216,7 @@ def _code(step: Moment | None, suffix: str) -> Iterator[Change]:
     if step is None or (source := step.source) is None:
         return
     yield put("code", f"code-title-{suffix}", source.title, "title")
-    current = "line kcm-current" + " kcm-raises" * (step.action == "error")
+    current = "line kcm-current kcm-raises" if step.action == "error" else "line kcm-current"
     for index, line in enumerate(source.lines):
         tone = current if index == source.current else "line"
         yield put("code", f"code-{index}-{suffix}", line, tone)

@@ -238,7 +238,8 @@ class Recorder:
         )
         self._work += len(stored) if self._has_started else 0
         if sent:
-            more = {"task": sent.task, "detail": "again" * (sent.method == "DELETE" and old == new)}
+            is_repeated = sent.method == "DELETE" and old == new
+            more = {"task": sent.task, "detail": "again" if is_repeated else ""}
             self._add(
                 "write", view, sent.source, write.t, changes=[(old, new)], basis=sent.basis, **more
             )

@@ -80,7 +80,7 @@ def check(run: Run, found: Sequence[WorkloadOutcome]) -> CheckResult:
     reasons = [counted(len(failed), "finding")] if failed else []
     if not run.ok:
         reasons.append(counted(sum(not o.ok for o in run.outcomes), "failed assertion"))
-    counts = [*reasons, *[f"{len(accepted)} accepted"] * bool(accepted)]
+    counts = [*reasons, f"{len(accepted)} accepted"] if accepted else [*reasons]
     headline = f"{'FAILED' if reasons else 'PASSED'} ({', '.join(checks)})"
     headline += f": {', '.join(counts)}" if counts else ""
     if failed and not run.scenario._checks:

@@ -142,7 +142,8 @@ def _blocking_budgets(upgrade: Upgrade) -> Found:
         keys = tuple(own for own in workloads if own in upgrade.old.objects)
         # A budget that blocked only at an autoscaler's minimum does not excuse one that blocks now.
         at_minimum = tuple((key, "minimum") for key in keys)
-        return Finding("eviction", ref, text, at_minimum + keys * now or (ref,))
+        covered = at_minimum + keys if now else at_minimum
+        return Finding("eviction", ref, text, covered or (ref,))
 
     for budget in cluster.objects(PodDisruptionBudget, namespace=""):
         ref = ref_to(budget)

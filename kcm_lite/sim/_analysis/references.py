@@ -57,7 +57,8 @@ def _backends(upgrade: Upgrade) -> Found:
             if backend in known or not (moved or _is_typo(upgrade, target)):
                 continue  # the Service is in other manifests
         # A route that is only renamed keeps the problem that it had.
-        yield Finding(REFERENCE, ref, text, (backend, *[(ref, backend)] * (key_of(obj) in earlier)))
+        keys = (backend, (ref, backend)) if key_of(obj) in earlier else (backend,)
+        yield Finding(REFERENCE, ref, text, keys)
     running = (o for o in upgrade.new.objects.values() if isinstance(o, Pod) and is_pod_active(o))
     pods = index_pods(filter(is_ready, running))
     for ref in upgrade.deleted:

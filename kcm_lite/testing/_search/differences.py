@@ -121,7 +121,8 @@ def _changed(
     generated: Collection[tuple[str, str]],
 ) -> Iterator[Difference]:
     for path in sorted({*old, *new}):
-        if (values := (old.get(path), new.get(path)))[0] == values[1]:
+        values = old.get(path), new.get(path)
+        if values[0] == values[1]:
             continue
         is_empty = {*values} in ({None, "{}"}, {None, "[]"})
         if is_empty and any(p.startswith((f"{path}.", f"{path}[")) for p in {*old} ^ {*new}):

@@ -3,6 +3,18 @@
 An activation is a moment at which a timer makes the operator write.
 A periodic operator has no final state, so all runs are compared in the same pause between two
 activations.
+
+For example, step 1 creates an object that the operator backs up at every full hour::
+
+         61 s   The step begins. The operator's immediate writes are not an activation.
+      3,600 s   First activation. Runs with faults crash after each of its writes.
+      7,200 s   Second activation. If a crash has lost the timer, this one is missing.
+      8,400 s   The step's window opens, after a third of the pause. Runs are compared from now
+                on, and the next step begins as soon as a run has the expected state.
+     10,799 s   The window closes. A run that still differs is reported.
+     10,800 s   Third activation. It shows the planning run how long the pause is.
+
+The planning run is then past the time at which step 2 must begin, so a new run plans that step.
 """
 
 from __future__ import annotations
@@ -29,6 +41,23 @@ _REACTION = 0.1
 
 _ACTIVATIONS = 2
 """The first one has crash points, and the second one shows whether the schedule has survived."""
+
+_MARGIN = 1
+"""The seconds after an activation, or after a full minute, at which a step begins."""
+
+_MINUTE = 60
+
+_FAULT_QUIET_PERIODS = 4
+"""How many times ``quiet`` the longest fault of a step can last."""
+
+_SHORTEST_PAUSE = 0.75
+"""A fraction of ``quiet``. It is below 1, because the end of a Job can split a minute in half."""
+
+_LONG_PAUSE = 0.8
+"""The fraction of the longest pause above which an earlier pause is just as good."""
+
+_WRITE_COST = 5
+"""The number of timers that take as much CPU time as one write."""
 
 
 class Timetable:
@@ -87,11 +116,15 @@ class Timetable:
     def _postpone(self, windows: list[Window], quiet: float) -> bool:
         """Move the last step behind an activation that would otherwise fall into its faults."""
         step, due = len(windows) - 1, windows[-1].activations
-        if not step or step in self._postponed or windows[-2].recurring or len(due) < 2:
+        if step == 0 or step in self._postponed or len(due) < 2:  # a period needs two
             return False
         previous, period = windows[-2], due[1] - due[0]
-        delay = (due[0] - previous.opens + 1) % period
-        if not 2 < delay < min(period / 2, 4 * quiet):
+        if previous.recurring:  # the step already begins in a pause of the schedule
+            return False
+        delay = (due[0] - previous.opens + _MARGIN) % period
+        begins_at_an_activation = delay <= 2 * _MARGIN
+        is_due_during_faults = delay < min(period / 2, _FAULT_QUIET_PERIODS * quiet)
+        if begins_at_an_activation or not is_due_during_faults:
             return False
         self._postponed.add(step)
         windows[-2:] = [
@@ -107,11 +140,13 @@ class Timetable:
         last, work, changes = begun, _work_done(player), 0
         while True:
             player.wait_until(player.now + quiet)
-            if changes != (changes := len(player.changes)):
+            if changes != len(player.changes):
+                changes = len(player.changes)
                 activations = _activations(player, start)
             if activations and activations[-1] > last:
                 last, work = activations[-1], _work_done(player)
-            if activations[_ACTIVATIONS:] and activations[-2] > begun and last > begun + timeout:
+            has_repeated = len(activations) > _ACTIVATIONS and activations[-2] > begun
+            if has_repeated and last > begun + timeout:
                 return _pause(player, activations, begun)
             is_overdue = player.now > last + timeout
             if not (is_overdue or player.has_settled()):
@@ -124,7 +159,8 @@ class Timetable:
                 break
         end = min(max([last, *player.changes[-1:]]), last + timeout)
         # The next step starts just after a full minute, as far as possible from a cron schedule.
-        opens = math.ceil(max(end + quiet, min(player.now, end + timeout)) / 60) * 60 + 1
+        settled = max(end + quiet, min(player.now, end + timeout))
+        opens = math.ceil(settled / _MINUTE) * _MINUTE + _MARGIN
         # Without a long pause, it is enough to wait until the operator is quiet.
         times = [begun, *(t for t in player.changes if begun < t <= last)]
         is_delayed = any(after - before >= quiet for before, after in pairwise(times))
@@ -132,8 +168,8 @@ class Timetable:
 
 
 def _work_done(player: Player) -> int:
-    """Estimate the cost of a run. A write costs about as much as five timers."""
-    return player.run.timers.count + 5 * len(player.run.cluster.trace.records)
+    """Estimate the cost of a run, in timers."""
+    return player.run.timers.count + _WRITE_COST * len(player.run.cluster.trace.records)
 
 
 def _activations(player: Player, start: float) -> list[float]:
@@ -148,26 +184,29 @@ def _activations(player: Player, start: float) -> list[float]:
 
 
 def _shortest_pause(player: Player) -> float:
-    """Return less than ``quiet``, because the end of a Job can split a minute into two halves."""
-    return player.limits.quiet * 0.75
+    return player.limits.quiet * _SHORTEST_PAUSE
+
+
+def _after_a_third(start: float, end: float) -> float:
+    """Return the time by which an operator that was delayed has finished its activation."""
+    return start + (end - start) / 3
 
 
 def _pause(player: Player, activations: list[float], begun: float) -> Window:
     """Choose the first long pause after the step and enough activations."""
     times = [t for t in player.changes if activations[_ACTIVATIONS - 1] <= t <= activations[-1]]
-    pauses = [(a, b) for a, b in pairwise(times) if a + (b - a) / 3 >= begun]
+    pauses = [(a, b) for a, b in pairwise(times) if _after_a_third(a, b) >= begun]
     longest = max(b - a for a, b in pauses)
     if longest < _shortest_pause(player):
         raise player.still_changing()
-    start, end = next((a, b) for a, b in pauses if b - a > 0.8 * longest)
-    *_, previous, last = passed = [time for time in activations if time <= start]
-    since, writes = previous + (last - previous) / 3, player.run.wire.write_times
-    recurring = set.intersection(
-        *(
-            {kind for time, kind in writes if abs(time - activation) < SAME_SYNC}
-            for activation in activations[len(passed) - 1 :]
-        )
-    )
-    # The first third of the pause lets an operator that was delayed finish its activation.
-    opens = math.ceil(start + (end - start) / 3)
+    start, end = next((a, b) for a, b in pauses if b - a > _LONG_PAUSE * longest)
+    passed = [time for time in activations if time <= start]
+    writes = player.run.wire.write_times
+    written_kinds = [
+        {kind for time, kind in writes if abs(time - activation) < SAME_SYNC}
+        for activation in activations[len(passed) - 1 :]
+    ]
+    recurring = set.intersection(*written_kinds)
+    since = _after_a_third(passed[-2], passed[-1])  # a later write belongs to the last activation
+    opens = math.ceil(_after_a_third(start, end))
     return Window(opens, end - SAME_SYNC, passed, dict.fromkeys(sorted(recurring), since))

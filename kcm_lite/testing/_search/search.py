@@ -206,7 +206,8 @@ class Search:
             player.settle(lambda _: player.step != last_step or bool(player.windows))
         if last_step is None and not (player.run.wire.written or player.run.wire.heartbeats):
             hint = "check that the workload creates objects that it reconciles"
-            hint += ", and increase timeout if its timers run for over a day" * player.had_timers
+            if player.had_timers:
+                hint += ", and increase timeout if its timers run for over a day"
             raise Inconclusive(f"the operator wrote nothing; {hint}{output_of(player)}")
 
     def _require_expected(self, step: int, found: Sequence[Difference]) -> None:
@@ -365,7 +366,9 @@ def _crash_points(player: Player) -> list[int]:
 def _explained(error: Exception, player: Player, copies: int) -> Exception:
     """Say where a run without faults failed."""
     where = "setup" if player.step == SETUP else step_name(player.step)
-    hint = "\nThe operator failed only beside a copy of itself; remove parallel." * (copies > 1)
+    hint = ""
+    if copies > 1:
+        hint = "\nThe operator failed only beside a copy of itself; remove parallel."
     if isinstance(error, RunFailed):
         return Inconclusive(f"without any fault, in {where}, {error}{output_of(player)}{hint}")
     error.add_note(f"This happened in {where} of a run without faults.{hint}")

@@ -95,10 +95,10 @@ class Baseline:
 
     def generated_fields(self, kinds: Collection[str]) -> list[str]:
         """List the fields whose values differ between the two runs."""
-        fields = self._generated.fields
+        is_partly_compared = self._generated.is_partly_compared
         return sorted(
-            f"{label} {path}{' (in part)' * self._generated.is_partly_compared(label, path)}"
-            for label, path in fields
+            f"{label} {path} (in part)" if is_partly_compared(label, path) else f"{label} {path}"
+            for label, path in self._generated.fields
             if _kind(label) in kinds
         )
 

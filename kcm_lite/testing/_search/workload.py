@@ -27,6 +27,8 @@ Step = str | Path | Callable[[Cluster], object]
 
 _MAX_RESTARTS = 3
 
+_CHECKS_PER_WINDOW = 30
+
 _STARTUP_SECONDS = 120.0
 """The time until the first watch, which may include compiling the operator."""
 
@@ -123,7 +125,7 @@ class Player:
         self.changes: list[float] = []
         self.windows: Sequence[Window] = ()
         self.had_timers = False
-        self._max_starts = 1 + restarts * _MAX_RESTARTS
+        self._max_starts = 1 + _MAX_RESTARTS if restarts else 1
         self._records_read, self._operator_writes, self._quiet = 0, 0, 0.0
         self._failed_calls_before_stop: int | None = None
         self._progressed: set[str] = set()
@@ -211,11 +213,12 @@ class Player:
 
     def _restart_if_down(self) -> bool:
         run = self.run
-        if down := not self.is_stopped and (run.wire.process is None or bool(run.exit_reason())):
-            if run.starts >= self._max_starts:
-                raise RunFailed(run.exit_reason())
-            self._start()
-        return down
+        if self.is_stopped or (run.wire.process is not None and not run.exit_reason()):
+            return False
+        if run.starts >= self._max_starts:
+            raise RunFailed(run.exit_reason())
+        self._start()
+        return True
 
     def _start(self) -> None:
         """Start the operator, and wait until it has its earlier watches, or at least one.
@@ -305,9 +308,12 @@ class Player:
     def _wait_for_window(self, is_expected: Callable[[Snapshots], bool]) -> bool:
         window, checked = self.windows[self.step], None
         self.wait_until(window.opens)
-        closes, stride = window.closes, (window.closes - window.opens) / 30
+        closes, stride = window.closes, (window.closes - window.opens) / _CHECKS_PER_WINDOW
         while self.now < closes - 1e-6:
-            if checked != (checked := (len(self.changes), overdue := self.overdue())):
+            overdue = self.overdue()
+            progress = len(self.changes), overdue
+            if progress != checked:  # a comparison is expensive
+                checked = progress
                 snapshots = self.snapshots | {self.step: self._snapshot()}
                 if not overdue and is_expected(snapshots):
                     return True
@@ -327,9 +333,10 @@ class Player:
                 waited, self._quiet, checked = 0.0, 0.0, False
             elif self._quiet < limits.quiet:
                 checked = False
-            elif not checked and busy_at != (revision := run.cluster.server.store.revision):
-                if not (checked := _is_idle(run.cluster)):
-                    busy_at = revision
+            elif not checked and busy_at != run.cluster.server.store.revision:
+                checked = _is_idle(run.cluster)
+                if not checked:
+                    busy_at = run.cluster.server.store.revision
                 elif is_expected(self.snapshots | {self.step: self._snapshot()}):
                     agrees = True
                     break
