@@ -1,0 +1,94 @@
+"""The rules of chapter 1: an informer lists and watches, and calls handlers from its cache."""
+
+import pytest
+
+from kcm_lite.mini.client import Client
+from kcm_lite.mini.informer import Informer, run_informer
+from kcm_lite.notebook import workload
+from tests.support.manifests import config_map, pod
+
+
+def start_informer(sandbox, kind="ConfigMap"):
+    informer = Informer()
+    sandbox.start(lambda connection: run_informer(Client(connection), kind, informer))
+    return informer
+
+
+def record_events(informer):
+    """Return a list that gets the old and the new value of each event."""
+    events = []
+    informer.handlers.append(lambda *both: events.append([o and o["data"]["v"] for o in both]))
+    return events
+
+
+def test_handlers_get_the_listed_objects_and_then_each_change(sandbox):
+    sandbox.apply(config_map(v="1"))
+    events = record_events(start_informer(sandbox))
+    sandbox.run_for(1)
+    sandbox.apply(config_map(v="2"))
+    sandbox.delete("configmap/a")
+    sandbox.apply(config_map(v="3"))
+    sandbox.run_for(1)
+    assert events == [[None, "1"], ["1", "2"], ["2", None], [None, "3"]]
+    assert [request.path for request in sandbox.requests] == ["/api/v1/configmaps"]
+
+
+def test_the_cache_has_changed_before_a_handler_runs(sandbox):
+    informer, keys = start_informer(sandbox), []
+    informer.handlers.append(lambda old, new: keys.append(list(informer.cache)))
+    sandbox.apply(config_map())
+    sandbox.run_for(1)
+    sandbox.delete("configmap/a")
+    sandbox.run_for(1)
+    assert keys == [["default/a"], []]
+
+
+def test_the_cache_has_synced_only_after_a_list_has_succeeded(sandbox):
+    sandbox.inject({"fault": "callError", "error": "internal", "verb": "list", "for": 10})
+    informer = start_informer(sandbox)
+    sandbox.run_for(9)
+    assert not informer.synced.is_set()
+    assert len(sandbox.requests) <= 10  # it pauses between attempts
+    sandbox.run_for(30)
+    assert informer.synced.is_set()
+
+
+def test_no_worker_starts_before_every_cache_has_synced(start):
+    error = {"fault": "callError", "error": "internal", "verb": "list", "resource": "pods"}
+    web = workload("ReplicaSet", "web", replicas=1)
+    sandbox = start(pod(labels={"app": "web"}), web, faults=[error | {"for": 10}])
+    sandbox.run_for(60)
+    assert sandbox.created("pods") == sandbox.read("rs/web")["status"]["replicas"] == 1
+
+
+@pytest.mark.parametrize("expired", [False, True])
+def test_the_changes_during_a_broken_watch_are_not_lost(sandbox, expired):
+    sandbox.apply([config_map("changed", v="1"), config_map("deleted", v="2")])
+    informer = start_informer(sandbox)
+    sandbox.run_for(1)
+    events = record_events(informer)
+    sandbox.inject({"fault": "dropWatch", "expired": expired})
+    sandbox.run_for(0.1)
+    sandbox.apply([config_map("changed", v="3"), config_map("created", v="4")])
+    sandbox.delete("configmap/deleted")
+    sandbox.run_for(0.1)
+    assert events == []
+    sandbox.run_for(10)
+    assert sorted(events, key=str) == [["1", "3"], ["2", None], [None, "4"]]
+    assert sorted(informer.cache) == ["default/changed", "default/created"]
+
+
+def test_the_index_follows_a_change_of_owner(sandbox):
+    def index():
+        sandbox.run_for(1)
+        return {owner: list(children) for owner, children in informer.by_owner.items()}
+
+    informer = start_informer(sandbox, "Pod")
+    sandbox.apply([pod(), config_map("owner")])
+    assert index() == {"default/": ["default/lone"]}
+    uid = sandbox.read("configmap/owner")["metadata"]["uid"]
+    owner = {"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid}
+    sandbox.patch("pod/lone", {"metadata": {"ownerReferences": [owner | {"controller": True}]}})
+    assert index() == {"default/owner": ["default/lone"]}
+    sandbox.delete("pod/lone", grace_period_seconds=0)
+    assert index() == {}

@@ -1,0 +1,104 @@
+"""The rules of chapter 1: one manager holds the Lease. `test_manager.py` has whole failovers."""
+
+import pytest
+
+from kcm_lite.mini.client import Client
+from kcm_lite.mini.leaderelection import Elector, acquire, release_lease, renew
+
+LEASE, NAMESPACE = "lease/kube-controller-manager", "kube-system"
+LONG_AGO, FAR_AHEAD = "2000-01-01T00:00:00.000000Z", "2100-01-01T00:00:00.000000Z"
+
+
+def start_elector(sandbox):
+    """Return a list that gets the times at which the elector wins the Lease and loses it."""
+
+    async def lead(connection):
+        await acquire(elector := Elector(Client(connection)))
+        times.append(sandbox.now)
+        await renew(elector)
+        times.append(sandbox.now)
+
+    times = []
+    sandbox.start(lead)
+    return times
+
+
+def write_lease(sandbox, holder="other", **spec):
+    spec = {"holderIdentity": holder, "leaseDurationSeconds": 15, "leaseTransitions": 3} | spec
+    metadata = {"namespace": NAMESPACE, "name": "kube-controller-manager"}
+    lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata}
+    sandbox.apply(lease | {"spec": spec})
+
+
+def lease(sandbox):
+    return sandbox.read(LEASE, namespace=NAMESPACE)["spec"]
+
+
+def test_the_first_manager_creates_the_lease_and_renews_it_every_two_seconds(sandbox):
+    start_elector(sandbox)
+    sandbox.run_for(1)
+    first = lease(sandbox)
+    assert (first["holderIdentity"], first["leaseDurationSeconds"]) == ("manager-1", 15)
+    assert (first["acquireTime"], first["leaseTransitions"]) == (first["renewTime"], 0)
+    sandbox.run_until(21)
+    renewed = lease(sandbox)
+    assert renewed["renewTime"].startswith("2026-01-01T00:00:20.")
+    assert renewed == first | {"renewTime": renewed["renewTime"]}
+    assert sum(request.method == "PUT" for request in sandbox.requests) == 10
+
+
+@pytest.mark.parametrize("exists", [False, True])
+def test_only_one_of_two_simultaneous_candidates_wins(sandbox, exists):
+    if exists:
+        write_lease(sandbox, holder="")
+    first, second = start_elector(sandbox), start_elector(sandbox)
+    sandbox.run_for(60)
+    assert len(first + second) == 1
+
+
+def test_a_free_lease_is_taken_immediately(sandbox):
+    write_lease(sandbox, holder="", acquireTime=LONG_AGO)
+    start_elector(sandbox)
+    sandbox.run_for(1)
+    spec = lease(sandbox)
+    assert (spec["holderIdentity"], spec["leaseTransitions"]) == ("manager-1", 4)
+    assert spec["acquireTime"] == spec["renewTime"]
+
+
+@pytest.mark.parametrize("renewed", [LONG_AGO, FAR_AHEAD])
+@pytest.mark.parametrize("duration", [15, 40])
+def test_a_lease_expires_by_the_candidates_clock_after_its_own_duration(sandbox, duration, renewed):
+    write_lease(sandbox, leaseDurationSeconds=duration, renewTime=renewed)
+    times = start_elector(sandbox)
+    sandbox.run_for(60)
+    (won,) = times
+    assert duration < won < duration + 2.5
+
+
+def test_each_renewal_restarts_the_wait(sandbox):
+    write_lease(sandbox)
+    times = start_elector(sandbox)
+    sandbox.run_until(11)
+    write_lease(sandbox, renewTime=LONG_AGO)
+    sandbox.run_for(60)
+    (won,) = times
+    assert 11 + 15 < won < 11 + 15 + 4.5
+
+
+@pytest.mark.parametrize("cause", ["errors", "another holder"])
+def test_a_leader_gives_up_after_ten_seconds_of_failed_renewals(sandbox, cause):
+    times = start_elector(sandbox)
+    sandbox.run_for(1)
+    if cause == "errors":
+        sandbox.inject({"fault": "callError", "error": "internal"})
+    else:
+        sandbox.patch(LEASE, {"spec": {"holderIdentity": "other"}}, namespace=NAMESPACE)
+    sandbox.run_for(60)
+    assert [round(time) for time in times] == [0, 2 + 10]
+
+
+@pytest.mark.parametrize(("holder", "afterward"), [("user", ""), ("other", "other")])
+def test_only_the_holder_releases_the_lease(sandbox, holder, afterward):
+    write_lease(sandbox, holder)
+    sandbox.call(lambda connection: release_lease(Elector(Client(connection))))  # as "user"
+    assert lease(sandbox).get("holderIdentity", "") == afterward
