@@ -28,7 +28,7 @@ from kcm_lite._offline import offline_thread, reject_socket
 
 SECOND = 1_000_000_000
 """Nanoseconds in a second."""
-NEVER = 1e100
+_NEVER = 1e100
 """The seconds from which a timer is not scheduled, because nanoseconds cannot count to infinity."""
 T = TypeVar("T")
 Callback = Callable[..., object]
@@ -105,7 +105,7 @@ class Agenda(Time, EventLoop):
     def sleep(self, seconds: float, *, background: bool = False) -> Future[None]:
         """Sleep. A zero or negative duration only lets other ready callbacks run first."""
         future: Future[None] = Future(loop=self)
-        if seconds >= NEVER:
+        if seconds >= _NEVER:
             return future
         when = self._ns + round(seconds * SECOND)
         heap = self._background if background else self._timers
@@ -134,14 +134,14 @@ class Callbacks(Agenda):
 
     def call_later(self, delay: float, callback: Callback, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
         """Schedule a callback in ``delay`` seconds."""
-        if delay >= NEVER:
+        if delay >= _NEVER:
             return self.call_at(delay, callback, *args)
         # Any delay takes time, or a loop that sleeps for a rounding error would never end.
         return self._push(self._ns + (round(delay * SECOND) or delay > 0), callback, args, context)
 
     def call_at(self, when: float, callback: Callback, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
         """Schedule a callback for time ``when``, or for now if that time has passed."""
-        if when >= NEVER:
+        if when >= _NEVER:
             return Handle(callback, args, contextvars.Context(), inf)
         return self._push(round(when * SECOND), callback, args, context)
 

@@ -7,13 +7,15 @@ from uuid import uuid4
 
 import pytest
 
+from kcm_lite.api.services import Service
+from kcm_lite.controllers.registry import register_controller, unregister_controller
 from kcm_lite.mini import log
 from kcm_lite.mini.client import Client, ignoring, watch
 from kcm_lite.mini.objects import changed
+from kcm_lite.reconcile.loop import ControlLoop
 from kcm_lite.testing import assert_fault_tolerant
+from tests.support.manifests import service
 from tests.support.widget_search import CREATE, KEY, change, create, delete, report, search
-from tests.testing import test_search as registered
-from tests.testing.test_search_schedules import backups
 
 pytestmark = pytest.mark.filterwarnings("ignore:kcm-lite. only")
 
@@ -122,13 +124,15 @@ def test_a_leak_of_an_operator_that_also_has_a_schedule():
     async def sync(controller, widget):
         await accounts(finalizer_first=not buggy)(controller, widget)
         if "deletionTimestamp" not in widget["metadata"]:
-            await backups(3600, style="waits")(controller, widget)
+            hour, seconds = divmod(int(controller.client.now()), 3600)
+            controller.queue.add_after(KEY, 3600 - seconds)
+            await create(controller, "ConfigMap", f"backup-{hour}")
 
     buggy = True
-    text = report(sync, [CREATE, delete], controllers=["job"], **OUTSIDE)
+    text = report(sync, [CREATE, delete], **OUTSIDE)
     assert text.startswith("1 of ") and f"after step 2:\n  {LEAK}\nTo run" in text
     buggy = False
-    assert "Work on timers" in search(sync, [CREATE, delete], controllers=["job"], **OUTSIDE)
+    assert "Work on timers" in search(sync, [CREATE, delete], **OUTSIDE)
 
 
 # ---- a failed call
@@ -161,15 +165,27 @@ def test_a_worker_retries_after_an_error_of_its_own_type():
 
 
 def test_a_registered_controller_is_retried_too():
-    async def sync(loop, service):
+    async def sync(key):
         with suppress(*suppressed):
             if not CLOUD.find("a"):
                 CLOUD.create("a")
 
-    suppressed = [OSError]
-    assert "cloud.accounts/* is missing" in registered.report(sync, replay="fail:2", **OUTSIDE)
-    suppressed = []
-    registered.search(sync, replay="fail:2", **OUTSIDE)
+    def build(context):
+        loop = ControlLoop(context, "accounts")
+        loop.reconciles(Service)
+        loop.add_workers(sync)
+        return loop.run
+
+    steps = [lambda cluster: cluster.apply(service())]
+    register_controller("accounts", build)
+    try:
+        suppressed = [OSError]
+        with pytest.raises(AssertionError, match=r"cloud.accounts/\* is missing"):
+            assert_fault_tolerant("accounts", steps, replay="fail:2", controllers=[], **OUTSIDE)
+        suppressed = []
+        assert_fault_tolerant("accounts", steps, replay="fail:2", controllers=[], **OUTSIDE)
+    finally:
+        unregister_controller("accounts")
 
 
 def test_only_a_few_of_the_calls_that_change_nothing_fail():

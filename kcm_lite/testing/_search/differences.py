@@ -105,12 +105,8 @@ def unexplained(found: Sequence[Difference], harmless: Collection[Difference]) -
     places = {(each.label, each.subject) for each in harmless}
     optional = {each.label for each in harmless if each.subject in (_MISSING, _EXTRA)}
     leaked = leaks(found)
-    return [
-        each
-        for each in found
-        if (each.label, each.subject) not in places
-        and (each.label not in optional or each in leaked)
-    ]
+    new = [each for each in found if (each.label, each.subject) not in places]
+    return [each for each in new if each.label not in optional or each in leaked]
 
 
 def _changed(

@@ -99,19 +99,16 @@ def find_faults(first: Player, second: Player, positions: Iterable[int]) -> list
 
 def _late_restarts(first: Player, second: Player, writes: list[tuple[int, int]]) -> Iterator[Fault]:
     """After each write, keep the operator down for the next change, and for all deletions."""
-    for n, position in writes:
-        for step, activity in first.activity.items():
-            if position not in activity.writes:
-                continue
-            position_in_step = activity.writes.index(position) + 1
-            if position_in_step > len(second.activity[step].writes):
-                continue
-            changes = [s for s, each in first.activity.items() if s > step and not each.is_check]
-            last_steps = [s for s in changes if first.activity[s].has_deletions][-1:]
-            if not first.windows:  # with a schedule, only leaks are reported
-                last_steps += changes[:1]
-            for last in sorted(set(last_steps)):
-                yield Fault("late-restart", "", n, position_in_step, range(step, last + 1))
+    numbers = {position: n for n, position in writes}
+    for step, activity in first.activity.items():
+        changes = [s for s, each in first.activity.items() if s > step and not each.is_check]
+        last_steps = [s for s in changes if first.activity[s].has_deletions][-1:]
+        if not first.windows:  # with a schedule, only leaks are reported
+            last_steps += changes[:1]
+        for count, position in enumerate(activity.writes[: len(second.activity[step].writes)], 1):
+            if position in numbers:
+                for last in sorted(set(last_steps)):
+                    yield Fault("late-restart", "", numbers[position], count, range(step, last + 1))
 
 
 def alternate(faults: Iterable[Fault]) -> list[Fault]:

@@ -14,10 +14,6 @@ from kcm_lite.testing._search.search import Outcome, Search
 Outcomes = Mapping[Fault, Outcome]
 
 _WATCH_FAULTS = {"drop": "dropped", "expire": "expired", "lag": "lagging", "stale": "stale"}
-_OTHER_FAULTS = {
-    "late": "Crashes with a restart after a later step",
-    "fail": "Failed calls to outside services",
-}
 _NEVER_COMPARED = """\
 Never compared: Events, Leases, times, condition messages, pod placement,
   node ports, pod status other than phase and readiness, bookkeeping metadata,
@@ -93,9 +89,10 @@ def summary(search: Search, outcomes: Outcomes) -> str:
         "Ignored, not compared": search.ignored.patterns,
     }
     lines = [f"No fault changed the outcome ({counts})."]
-    lines += [
-        f"{title}: {tried[family]}" for family, title in _OTHER_FAULTS.items() if tried[family]
-    ]
+    if tried["late"]:
+        lines.append(f"Crashes with a restart after a later step: {tried['late']}")
+    if tried["fail"]:
+        lines.append(f"Failed calls to outside services: {tried['fail']}")
     lines += [f"{title}: {', '.join(items)}" for title, items in lists.items() if items]
     lines += skipped(outcomes) + search.timetable.notes
     lines.append(_NEVER_COMPARED)

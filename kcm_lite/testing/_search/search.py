@@ -320,9 +320,7 @@ class Search:
                 self._skipping[steps] = None
         return self._skipping[steps]
 
-    def _run(
-        self, fault: Fault, steps: range | None = None, compare: Compare | None = None
-    ) -> Result:
+    def _run(self, fault: Fault, steps: range = range(0), compare: Compare | None = None) -> Result:
         limits = self._limits
         lag = min(limits.quiet, longest_fault(self.timetable.windows)) / 2
         if fault.kind in ("drop", "lag"):  # each write may have to wait for a delayed event

@@ -7,10 +7,11 @@ from asyncio import Future
 from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from functools import partial
+from math import inf
 from typing import Any
 
 from kcm_lite.clock import VirtualClock
-from kcm_lite.eventloop import NEVER, Handle, spin
+from kcm_lite.eventloop import Handle, spin
 
 PROCESS: ContextVar[int | None] = ContextVar("process", default=None)
 """The operator's process whose code is running, if any."""
@@ -47,7 +48,7 @@ class Timers:
         return bool(self._timers)
 
     def _set(self, method: Callable[..., Any], *args: Any, **options: Any) -> Any:
-        if PROCESS.get() is None or (args and args[0] >= NEVER):
+        if PROCESS.get() is None or (args and args[0] == inf):
             return method(*args, **options)
         frame: Any = sys._getframe(1)
         is_sleep = frame.f_code.co_name == "sleep"

@@ -297,9 +297,7 @@ class Player:
             own=changed & run.wire.own_writes,
             submitted=changed & {write.resource for write in self._submitted},
             has_stages=len({edit[:3] for edit in edits}) < len(edits),
-            has_deletions=any(
-                not w.new or w.new.metadata.deletion_timestamp for w in self._submitted
-            ),
+            has_deletions=any(write.verb == "delete" for write in self._submitted),
             is_check=not (self._submitted or self._has_changed_a_fake),
             writes=range(self._earlier_writes + 1, len(run.wire.written) + 1),
         )
