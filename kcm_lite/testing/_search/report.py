@@ -89,6 +89,10 @@ def summary(search: Search, outcomes: Outcomes) -> str:
         "Ignored, not compared": search.ignored.patterns,
     }
     lines = [f"No fault changed the outcome ({counts})."]
+    if tried["late"]:
+        lines.append(f"Crashes with a restart after a later step: {tried['late']}")
+    if tried["fail"]:
+        lines.append(f"Failed calls to outside services: {tried['fail']}")
     lines += [f"{title}: {', '.join(items)}" for title, items in lists.items() if items]
     lines += skipped(outcomes) + search.timetable.notes
     lines.append(_NEVER_COMPARED)

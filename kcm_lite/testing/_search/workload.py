@@ -27,6 +27,8 @@ Step = str | Path | Callable[[Cluster], object]
 
 _MAX_RESTARTS = 3
 
+_CHECKS_PER_WINDOW = 30
+
 _STARTUP_SECONDS = 120.0
 """The time until the first watch, which may include compiling the operator."""
 
@@ -77,14 +79,17 @@ class Window(NamedTuple):
 
 
 class Activity(NamedTuple):
-    """The resources whose events were sent to the operator during a step.
+    """What happened during a step.
 
     Attributes:
-        observed: All of them.
+        observed: The resources whose events were sent to the operator.
         changed: Those in which more than a heartbeat changed.
         own: Those that the operator wrote.
         submitted: Those that the workload wrote.
         has_stages: Whether the step let time pass between two changes to one object.
+        has_deletions: Whether the step deleted an object.
+        is_check: Whether the step itself changed neither an object nor a fake.
+        writes: The positions of the operator's writes, among those of the whole run.
     """
 
     observed: frozenset[str]
@@ -92,6 +97,9 @@ class Activity(NamedTuple):
     own: frozenset[str]
     submitted: frozenset[str]
     has_stages: bool
+    has_deletions: bool
+    is_check: bool
+    writes: range
 
 
 class Player:
@@ -117,11 +125,12 @@ class Player:
         self.changes: list[float] = []
         self.windows: Sequence[Window] = ()
         self.had_timers = False
-        self._max_starts = 1 + restarts * _MAX_RESTARTS
+        self._max_starts = 1 + _MAX_RESTARTS if restarts else 1
         self._records_read, self._operator_writes, self._quiet = 0, 0, 0.0
         self._failed_calls_before_stop: int | None = None
         self._progressed: set[str] = set()
         self._submitted: list[ApiWrite] = []
+        self._has_changed_a_fake, self._earlier_writes = False, 0
         self._created: dict[str, int] = {}
         self._deleted: dict[str, int] = {}
         self._recent: deque[str] = deque(maxlen=5)
@@ -150,6 +159,7 @@ class Player:
         """Perform the next step. Step 0 is None, and starts the operator unless it is stopped."""
         self.step += 1
         self._progressed, self._submitted = set(), []
+        self._has_changed_a_fake, self._earlier_writes = False, len(self.run.wire.written)
         self.run.wire.begin_step()
         if step is not None:
             self._perform(step)
@@ -167,7 +177,7 @@ class Player:
                 result.close()
                 raise ValueError(f"a step cannot be asynchronous, but {step!r} is")
         for fake in self.run.fakes:
-            fake.accept_changes()
+            self._has_changed_a_fake |= fake.accept_changes()
 
     def _wait_for_webhook(self, error: str, waited: float) -> None:
         """Let the operator start to listen. It can also crash between two writes of a step."""
@@ -203,11 +213,12 @@ class Player:
 
     def _restart_if_down(self) -> bool:
         run = self.run
-        if down := not self.is_stopped and (run.wire.process is None or bool(run.exit_reason())):
-            if run.starts >= self._max_starts:
-                raise RunFailed(run.exit_reason())
-            self._start()
-        return down
+        if self.is_stopped or (run.wire.process is not None and not run.exit_reason()):
+            return False
+        if run.starts >= self._max_starts:
+            raise RunFailed(run.exit_reason())
+        self._start()
+        return True
 
     def _start(self) -> None:
         """Start the operator, and wait until it has its earlier watches, or at least one.
@@ -236,6 +247,15 @@ class Player:
             return
         while self._quiet <= quiet_periods * quiet and waited < (quiet_periods + 2) * quiet:
             waited += self._tick()
+            self._restart_if_down()
+
+    def wait_until_stopped(self) -> None:
+        """Wait for a crash that keeps the operator down, for as long as the step can take."""
+        waited, longest = 0.0, self.limits.timeout + self.limits.quiet
+        if self.windows:
+            longest = self.windows[self.step].opens - self.now
+        while not self.is_stopped and waited < longest:
+            waited += self._tick(self.limits.quiet if self.windows else 0)
             self._restart_if_down()
 
     def wait_until(self, when: float) -> None:
@@ -277,15 +297,21 @@ class Player:
             own=changed & run.wire.own_writes,
             submitted=changed & {write.resource for write in self._submitted},
             has_stages=len({edit[:3] for edit in edits}) < len(edits),
+            has_deletions=any(write.verb == "delete" for write in self._submitted),
+            is_check=not (self._submitted or self._has_changed_a_fake),
+            writes=range(self._earlier_writes + 1, len(run.wire.written) + 1),
         )
         return agrees
 
     def _wait_for_window(self, is_expected: Callable[[Snapshots], bool]) -> bool:
         window, checked = self.windows[self.step], None
         self.wait_until(window.opens)
-        closes, stride = window.closes, (window.closes - window.opens) / 30
+        closes, stride = window.closes, (window.closes - window.opens) / _CHECKS_PER_WINDOW
         while self.now < closes - 1e-6:
-            if checked != (checked := (len(self.changes), overdue := self.overdue())):
+            overdue = self.overdue()
+            progress = len(self.changes), overdue
+            if progress != checked:  # a comparison is expensive
+                checked = progress
                 snapshots = self.snapshots | {self.step: self._snapshot()}
                 if not overdue and is_expected(snapshots):
                     return True
@@ -305,9 +331,10 @@ class Player:
                 waited, self._quiet, checked = 0.0, 0.0, False
             elif self._quiet < limits.quiet:
                 checked = False
-            elif not checked and busy_at != (revision := run.cluster.server.store.revision):
-                if not (checked := _is_idle(run.cluster)):
-                    busy_at = revision
+            elif not checked and busy_at != run.cluster.server.store.revision:
+                checked = _is_idle(run.cluster)
+                if not checked:
+                    busy_at = run.cluster.server.store.revision
                 elif is_expected(self.snapshots | {self.step: self._snapshot()}):
                     agrees = True
                     break
