@@ -10,6 +10,7 @@ import pytest
 
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.modules import assemble
+from kcm_lite._workbook.upgrade import with_released_operator
 from kcm_lite.mini.client import RateLimitedClient
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
@@ -490,10 +491,13 @@ def names_in(root, *more):
 
 @pytest.fixture(scope="module")
 def copied_package(tmp_path_factory):
-    """Like the reader's package, a copy has its own classes."""
+    """Like the reader's package, a copy has its own classes.
+
+    It has the released operator, because stored copies of page 8 have the exercise website_service.
+    """
     folder = tmp_path_factory.mktemp("reader")
     (folder / "copied_manager").mkdir()
-    for name, module in assemble(read_cells()).items():
+    for name, module in assemble(with_released_operator(read_cells())).items():
         (folder / "copied_manager" / f"{name}.py").write_text(module.source(), encoding="utf-8")
     with pytest.MonkeyPatch.context() as patch:
         patch.syspath_prepend(folder)
