@@ -124,10 +124,12 @@ def register(source: str, filename: str) -> None:
     )
 
 
-async def execute(code: str, filename: str, namespace: dict[str, Any]) -> None:
+async def execute(
+    code: str, filename: str, namespace: dict[str, Any], tree: ast.Module | None = None
+) -> None:
     """Run code as Jupyter does: allow a top-level ``await``, and print the last expression."""
     register(code, filename)
-    tree = ast.parse(code, filename)
+    tree = tree or ast.parse(code, filename)
     parts: dict[str, ast.Module | ast.Expression] = {"exec": tree}
     if tree.body and isinstance(last := tree.body[-1], ast.Expr):
         tree.body.pop()

@@ -14,15 +14,19 @@ from typing import Any
 import msgspec
 
 from kcm_book import in_cell
-from kcm_lite._workbook.cells import Cell, CellError, last_needed, read_cells
-from kcm_lite._workbook.edits import edited_cells, merged_drafts, reverted_definitions, with_drafts
+from kcm_lite._workbook.cells import FORMAT, Cell, CellError, read_cells
+from kcm_lite._workbook.edits import edited_cells, header, reverted_definitions, with_drafts
 from kcm_lite._workbook.examples import prerequisites
-from kcm_lite._workbook.moved import cells_in_effect
+from kcm_lite._workbook.modules import Import, defined_names, names_in, split_blank
+from kcm_lite._workbook.upgrade import upgrade
+from kcm_lite._workbook.workbook import Draft, Workbook
 from kcm_lite.notebook._chapters import blanks, download, figures, package
+from kcm_lite.notebook._chapters.workspace import Workspace, with_experiments
 from kcm_lite.notebook._steps import show as steps
 from kcm_lite.sim._sandbox import closing_sandboxes
 
 book = cache(read_cells)
+DURATION = "in the cell that defines it and those below it on this page, until you reset it"
 
 
 async def run(request: str, send: Callable[[str], None]) -> bool:
@@ -31,6 +35,7 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
     Args:
         request: A JSON object. ``cells`` has the IDs of the cells to run, ``drafts`` has the text
             of the edited cells by ID, ``bases`` has the book's text from which each draft started,
+            ``formats`` has each draft's format unless it is too old to have one,
             and ``settings`` has a widget's choices by control label.
         send: Receives each item of output, as in `in_cell.run`. An item can also have ``file`` and
             ``content`` (in Base64), and a widget's figure comes with ``question`` and ``controls``.
@@ -39,25 +44,38 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
             An item with ``passed`` is the verdict on a blank, and ``warning`` is about an edit.
     """
     asked, output = json.loads(request), in_cell.Output(send)
-    if merged := merged_drafts(book(), asked["drafts"], asked.get("bases", {})):
-        output.emit(merged={cell_id: draft._asdict() for cell_id, draft in merged.items()})
-    drafts = asked["drafts"] | {cell_id: draft.code for cell_id, draft in merged.items()}
-    cells = with_drafts(book(), drafts)
+    workbook = _workbook(asked)
+    if workbook.merged:
+        output.emit(merged=msgspec.to_builtins(workbook.merged))
+    cells = workbook.cells
     reached = 0
 
     async def work(namespace: dict[str, Any]) -> None:
         nonlocal reached
         package.load.cache_clear()  # an earlier run may have changed the package's variables
-        with _on_site(output, cells, asked.get("settings", {})), closing_sandboxes():
+        with _on_site(output, workbook, asked.get("settings", {})), closing_sandboxes():
             for cell_id in asked["cells"]:
                 reached = _position(cells, cell_id)
-                await _run_cell(cells, reached, namespace)
+                await _run_cell(workbook, reached, namespace)
                 if cells[reached].target:
                     output.emit(passed=blanks.report(cells[reached]))
             for warning in reverted_definitions(book(), cells[: reached + 1]):
                 output.emit(warning=warning)
 
     return await in_cell.capture(work, output, lambda error: _explain(error, cells[: reached + 1]))
+
+
+def _workbook(asked: Mapping[str, Any]) -> Workbook:
+    """Apply the drafts. One is old if it says so, or if the book has changed its cell since."""
+    workbook, old = Workbook(with_drafts(book(), asked["drafts"]), book()), {}
+    for cell in book():
+        if cell.id in asked["drafts"]:
+            current = cell.source[len(header(cell)) :]
+            base = asked.get("bases", {}).get(cell.id, current)
+            version = asked.get("formats", {}).get(cell.id, 1)
+            if version < FORMAT or base.rstrip() != current.rstrip():
+                old[cell.id] = Draft(asked["drafts"][cell.id], base, version)
+    return upgrade(workbook, drafts=old) if old else workbook
 
 
 def _position(cells: Sequence[Cell], cell_id: str) -> int:
@@ -67,39 +85,51 @@ def _position(cells: Sequence[Cell], cell_id: str) -> int:
     raise CellError("The book has changed since this page was loaded. Reload the page.")
 
 
-async def _run_cell(cells: Sequence[Cell], position: int, namespace: dict[str, Any]) -> None:
-    cell = cells[position]
-    exported = [index for index in range(position + 1) if cells[index].module]
-    names = package.load(cells_in_effect(book(), cells, last_needed(cells, position)))
-    if cell.module:
+async def _run_cell(workbook: Workbook, position: int, namespace: dict[str, Any]) -> None:
+    cells, cell, exported = workbook.cells, workbook.cells[position], workbook.exported(position)
+    workspace = Workspace(namespace, DURATION)
+    workspace.load(workbook, exported)
+    if cell.target:
+        tree = ast.Module([statement.node for statement in split_blank(cell)[1]], [])
+        workspace.bind_answer(cell)
+        redefinable: set[str] = set()
+    elif cell.module:
         return
-    namespace.update(names)
-    for index, node in prerequisites(book(), cells, position):
+    else:
+        tree = ast.parse(cell.source, cell.filename)
+        tree = with_experiments(tree, partial(workspace.define, cell))
+        ids = {each.id for each in exported}
+        redefinable = {n for c in (*exported, *book()) if c.id in ids for n in names_in(c)}
+    if not tree.body:
+        return
+    for index, node in prerequisites(book(), cells, position, redefinable):
         in_cell.register(cells[index].source, cells[index].filename)
         code = compile(ast.Module([node], []), cells[index].filename, "exec", dont_inherit=True)
         exec(code, namespace)
-        if exported and index < exported[-1]:  # as in Jupyter, an exported cell rebinds all names
-            namespace.update(names)
-    await in_cell.execute(cell.source, cell.filename, namespace)
+        if not isinstance(node, Import) and (names := defined_names(node) & redefinable):
+            workspace.define(cells[index], sorted(names), workbook.exported(index))
+        if any(later.module for later in cells[index : position + 1]):
+            workspace.rebind()  # as in Jupyter, an exported cell rebinds all names
+    await in_cell.execute(cell.source, cell.filename, namespace, tree)
 
 
 @contextmanager
 def _on_site(
-    output: in_cell.Output, cells: list[Cell], settings: Mapping[str, str]
+    output: in_cell.Output, workbook: Workbook, settings: Mapping[str, str]
 ) -> Iterator[None]:
     """Send widgets, steps and downloads to the page."""
 
     def offer(path: Path) -> None:
         output.emit(file=path.name, content=base64.b64encode(path.read_bytes()).decode())
 
-    before = figures.renderer, steps.renderer, download.reader_cells, download.offer
+    before = figures.renderer, steps.renderer, download.reader_workbook, download.offer
     figures.renderer = partial(_show_widget, output, settings)
     steps.renderer = lambda run: output.emit(steps=msgspec.to_builtins(run))
-    download.reader_cells, download.offer = cells.copy, offer
+    download.reader_workbook, download.offer = lambda _: workbook, offer
     try:
         yield
     finally:
-        figures.renderer, steps.renderer, download.reader_cells, download.offer = before
+        figures.renderer, steps.renderer, download.reader_workbook, download.offer = before
 
 
 def _show_widget(

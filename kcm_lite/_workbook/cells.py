@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from functools import lru_cache
 from pathlib import Path
 
 NOTEBOOKS = (
@@ -19,8 +20,11 @@ NOTEBOOKS = (
     "8_write_an_operator",
     "9_make_your_operator_reliable",
 )
+CHAPTERS = range(1, len(NOTEBOOKS) + 1)
 SHIPPED_CHAPTERS = 7
 """The last two notebooks build the reader's operator, which ``kcm_lite.mini`` does not have."""
+FORMAT = 4
+"""The format of the book's notebooks and of new drafts. ``kcm_chapter.js`` repeats it."""
 
 FOLDER = Path(__file__).parents[1] / "chapters"
 if not FOLDER.is_dir():  # in a checkout or an editable install, the book is next to the package
@@ -33,6 +37,7 @@ BLANK = re.compile(r"#\| answer mini\.(?P<module>\w+) (?P<target>\w+(?:\.\w+)?)[
 """Starts a cell in which the reader can write one function or method of the next cell."""
 BOOK_VERSION = "book-version"
 """The tag of that next cell."""
+LOOKS_LIKE_DIRECTIVE = re.compile(r"^[ \t]*#[ \t]*\|[ \t]*(?:exp|ans).*", re.MULTILINE | re.I)
 
 
 class CellError(Exception):
@@ -51,6 +56,8 @@ class Cell:
     id: str
     source: str
     tags: tuple[str, ...] = ()
+    debugger_file: str = ""
+    """The file in which Jupyter's debugger has put the cell's text, if it has."""
 
     @property
     def module(self) -> str:
@@ -70,27 +77,80 @@ class Cell:
         return f"<chapter {self.chapter}, cell {self.id}>"
 
 
+@dataclass(frozen=True)
+class Notebook:
+    """A chapter's file. Two are equal unless the file was saved between them."""
+
+    path: Path = field(compare=False)
+    saved_at: int
+    format: int
+    cells: tuple[Cell, ...]
+
+
 def read_cells(folder: Path = FOLDER) -> list[Cell]:
     """Return all code cells in reading order. The book supplies notebooks that a folder lacks.
 
     Raises:
         CellError: A notebook is damaged.
     """
-    cells = []
-    for chapter, name in enumerate(NOTEBOOKS, 1):
-        path = folder / f"{name}.ipynb"
-        try:
-            content = json.loads((path if path.exists() else FOLDER / path.name).read_bytes())
-            for cell in content["cells"]:
-                if cell["cell_type"] == "code":
-                    tags = tuple(cell["metadata"].get("tags", ()))
-                    cells.append(Cell(chapter, cell["id"], "".join(cell["source"]), tags))
-        except (ValueError, KeyError, TypeError) as error:
-            raise CellError(
-                f"{path} is not a valid notebook ({error!r}). Save it again in JupyterLab, or "
-                "move it away to use the book's version."
-            ) from None
-    return cells
+    return [cell for n in CHAPTERS for cell in read_notebook(find_notebook(folder, n), n).cells]
+
+
+def find_notebook(folder: Path, chapter: int) -> Path | None:
+    """Return the file with a chapter's name, or else the only renamed copy of that chapter."""
+    if (path := folder / f"{NOTEBOOKS[chapter - 1]}.ipynb").exists():
+        return path
+    others = (path for path in folder.glob("*.ipynb") if path.stem not in NOTEBOOKS)
+    copies = [path for path in others if is_chapter(path, chapter)]
+    return copies[0] if len(copies) == 1 else None
+
+
+def is_chapter(path: Path, chapter: int) -> bool:
+    """Return whether a file is a notebook that opens a chapter and exports code."""
+    return path.is_file() and _chapter_of(path, path.stat().st_mtime_ns) == chapter
+
+
+@lru_cache(maxsize=1000)
+def _chapter_of(path: Path, _saved_at: int) -> int | None:
+    try:
+        cells = read_notebook(path, 0).cells
+    except CellError:  # an unrelated file must not stop the reader
+        return None
+    calls = (re.search(r"^open_chapter\((\d)\)", cell.source, re.MULTILINE) for cell in cells)
+    call = next(filter(None, calls), None)
+    return int(call[1]) if call and any(cell.module for cell in cells) else None
+
+
+def read_notebook(path: Path | None, chapter: int) -> Notebook:
+    """Read a chapter from a file, or from the book if there is none.
+
+    Raises:
+        CellError: The notebook is damaged or missing.
+    """
+    path = path or find_notebook(FOLDER, chapter) or FOLDER / f"{NOTEBOOKS[chapter - 1]}.ipynb"
+    try:
+        return Notebook(path, path.stat().st_mtime_ns, *_parse(path.read_bytes(), chapter))
+    except OSError as error:
+        raise CellError(f"Cannot read {path} ({error.strerror}). Restore that file.") from None
+    except (ValueError, KeyError, TypeError, AttributeError) as error:
+        raise CellError(
+            f"{path} is not a valid notebook ({error!r}). Save it again in JupyterLab, or "
+            "move it away to use the book's version."
+        ) from None
+
+
+@lru_cache(maxsize=2 * len(NOTEBOOKS))
+def _parse(content: bytes, chapter: int) -> tuple[int, tuple[Cell, ...]]:
+    notebook = json.loads(content)
+    cells: dict[str, Cell] = {}
+    for cell in notebook["cells"]:
+        if cell["cell_type"] == "code":
+            cell_id, tags = cell["id"], tuple(cell["metadata"].get("tags", ()))
+            while cell_id in cells:  # some editors copy a cell together with its ID
+                cell_id += "-copy"
+            cells[cell_id] = Cell(chapter, cell_id, "".join(cell["source"]), tags)
+    version = notebook.get("metadata", {}).get("kcm_lite", {}).get("format", 1)
+    return int(version), tuple(cells.values())
 
 
 def last_needed(cells: Sequence[Cell], position: int) -> int:

@@ -5,18 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import NamedTuple
+from difflib import SequenceMatcher
 
 from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.merge import merge
 from kcm_lite._workbook.modules import Statement, assemble, parse, replaced_by_answer
-
-
-class Draft(NamedTuple):
-    """The text of an editor on the site, and the book's text from which it started."""
-
-    code: str
-    base: str
 
 
 def header(cell: Cell) -> str:
@@ -30,22 +22,6 @@ def with_drafts(cells: Iterable[Cell], drafts: Mapping[str, str]) -> list[Cell]:
     return [replace(c, source=header(c) + drafts[c.id]) if c.id in drafts else c for c in cells]
 
 
-def merged_drafts(
-    cells: Iterable[Cell], drafts: Mapping[str, str], bases: Mapping[str, str]
-) -> dict[str, Draft]:
-    """Return a new draft for each edited cell that the book has changed since, if both changes fit.
-
-    Other cells may depend on the book's change, so a draft cannot simply stay as it is.
-    """
-    merged = {}
-    for cell in cells:
-        current = cell.source[len(header(cell)) :]
-        base = bases.get(cell.id, current)
-        if base.rstrip() != current.rstrip() and (code := merge(base, drafts[cell.id], current)):
-            merged[cell.id] = Draft(code, current)
-    return merged
-
-
 def replacements(cells: Iterable[Cell]) -> list[tuple[Statement, Statement]]:
     """Return each definition that a later cell replaces, together with its replacement."""
     modules = assemble(cells).values()
@@ -56,6 +32,16 @@ def edited_cells(book: Iterable[Cell], cells: Iterable[Cell]) -> list[Cell]:
     """Return the exported cells that are new or differ from the book's."""
     original = {cell.id: cell.source.rstrip() for cell in book}
     return [cell for cell in cells if cell.module and cell.source.rstrip() != original.get(cell.id)]
+
+
+def rearranged_cells(book: Iterable[Cell], cells: Iterable[Cell]) -> list[Cell]:
+    """Return the book's exported cells that the reader has moved, or no longer exports."""
+    original = [cell for cell in book if cell.module]
+    ids = [cell.id for cell in original], [cell.id for cell in cells if cell.module]
+    changes = SequenceMatcher(None, *ids, autojunk=False).get_opcodes()
+    return [
+        cell for tag, start, end, *_ in changes if tag != "equal" for cell in original[start:end]
+    ]
 
 
 def lost_edits(book: Sequence[Cell], cells: Sequence[Cell]) -> list[tuple[Statement, Statement]]:

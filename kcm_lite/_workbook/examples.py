@@ -7,14 +7,14 @@ The site can therefore run an example without repeating the experiments above it
 from __future__ import annotations
 
 import ast
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.modules import Definition, Import, defined_names
 
 
 def prerequisites(
-    book: Sequence[Cell], cells: Sequence[Cell], position: int
+    book: Sequence[Cell], cells: Sequence[Cell], position: int, in_package: Iterable[str] = ()
 ) -> list[tuple[int, ast.stmt]]:
     """Return the statements to run before an example, each with the position of its cell.
 
@@ -22,6 +22,7 @@ def prerequisites(
         book: The book's cells.
         cells: The same cells with the reader's edits.
         position: The index of the example.
+        in_package: The package's names. An example that redefines one affects all later ones.
 
     Raises:
         SyntaxError: The example is invalid, or an earlier one that it needs is.
@@ -35,7 +36,7 @@ def prerequisites(
             except SyntaxError as error:  # an unfinished exercise must not block the chapter
                 errors[index], tree = error, _parse_if_valid(book[index])
             shared += [(index, node) for node in tree.body if _is_shared(node)]
-    names = {"*"} | _uses(ast.parse(cells[position].source, cells[position].filename))
+    names = {"*", *in_package} | _uses(ast.parse(cells[position].source, cells[position].filename))
     while True:
         needed = [(index, node) for index, node in shared if names & defined_names(node)]
         if (more := names.union(*(_uses(node) for _, node in needed))) == names:

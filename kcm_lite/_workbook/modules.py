@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import copy
 import re
+import symtable
 import sys
 import textwrap
 from collections.abc import Iterable, Iterator
@@ -13,17 +14,9 @@ from functools import cached_property, lru_cache
 from itertools import groupby
 
 from kcm_lite._workbook.cells import BOOK_VERSION, Cell, CellError
-from kcm_lite._workbook.upgrade import released_cells
 
 LINE_LENGTH = 88
 """The first part has shorter lines than the rest of the project, so that they fit on a tablet."""
-RETIRED = {
-    "merged": "ensure",
-    "FINGERPRINT": "ensure",
-    "OWN_KEYS": "ensure",
-    "contains": "contains",
-}
-"""Names that ``desired.py`` had in format 2, with their cells. An edit may still use one."""
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
 Import = ast.Import | ast.ImportFrom
@@ -68,7 +61,8 @@ def parse(cell: Cell) -> tuple[Statement, ...]:
     Raises:
         SyntaxError: The cell is invalid, or is valid only in a notebook.
     """
-    compile(cell.source, cell.filename, "exec", dont_inherit=True)
+    flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT if cell.target else 0  # see split_blank
+    compile(cell.source, cell.filename, "exec", flags, dont_inherit=True)
     lines, nodes = re.split(r"\r?\n", cell.source), ast.parse(cell.source).body
     statements, start = [], 1  # the first line is the directive
     for node, following in zip(nodes, [*nodes[1:], None], strict=False):
@@ -99,6 +93,27 @@ def answer_in(blank: Cell) -> Statement | None:
         body = [ast.unparse(each) for each in node.body[bool(ast.get_docstring(node)) :]]
         return None if body == ["raise NotImplementedError"] else answer
     return answer
+
+
+def split_blank(blank: Cell) -> tuple[list[Statement], list[Statement]]:
+    """Return the statements of a blank that join the package, and those that only try it out.
+
+    The package gets the function, everything above it, and whatever those need from below it.
+    """
+    name, statements = blank.target.rpartition(".")[2], parse(blank)
+    end = max((i + 1 for i, s in enumerate(statements) if s.name == name), default=0)
+    kept, trial = list(statements[:end]), list(statements[end:])
+    for statement in kept:  # the list grows during the loop
+        if trial:
+            names = _globals_in(symtable.symtable(statement.text, blank.filename, "exec"))
+            kept += [s for s in trial if names & defined_names(s.node)]
+            trial = [s for s in trial if s not in kept]
+    return [s for s in statements if s in kept], trial
+
+
+def _globals_in(scope: symtable.SymbolTable) -> set[str]:
+    own = {s.get_name() for s in scope.get_symbols() if s.is_global() and s.is_referenced()}
+    return own.union(*map(_globals_in, scope.get_children()))
 
 
 def replaced_by_answer(owner: Statement, answer: Statement) -> str:
@@ -139,7 +154,7 @@ class Module:
             raise CellError(
                 f"{answer.cell.filename} needs {name} in the next cell. Reset that cell."
             )
-        others = [s for s in parse(answer.cell) if s.name not in (answer.name, "__doc__")]
+        others = [s for s in split_blank(answer.cell)[0] if s.name not in (answer.name, "__doc__")]
         self.all_imports += [s for s in others if isinstance(s.node, Import)]
         self.body[index:index] = [s for s in others if not isinstance(s.node, Import)]
         self.answers[name] = answer
@@ -205,8 +220,6 @@ def assemble(cells: Iterable[Cell]) -> dict[str, Module]:
             modules.setdefault(cell.module, Module()).add(cell)
             if BOOK_VERSION in cell.tags and cell.module in waiting:
                 modules[cell.module].add_answer(waiting.pop(cell.module))
-    if "desired" in modules:
-        _restore_retired(modules["desired"], imported_from(modules, "desired"))
     return modules
 
 
@@ -222,12 +235,13 @@ def imported_from(modules: dict[str, Module], name: str) -> set[str]:
     }
 
 
-def _restore_retired(module: Module, imported: set[str]) -> None:
-    for name, cell_id in RETIRED.items():
-        is_used = name in imported or any(name in statement.uses for statement in module.body)
-        if is_used and not any(name in defined_names(s.node) for s in module.body):
-            released = parse(released_cells(2)[cell_id])
-            module.body[:0] = [s for s in released if name in defined_names(s.node)]
+def names_in(cell: Cell) -> set[str]:
+    """Return the names that an exported cell defines in its module. An invalid cell has none."""
+    try:
+        statements = split_blank(cell)[0] if cell.target else parse(cell)
+    except SyntaxError:
+        return set()
+    return {statement.name for statement in statements} - {"", "__doc__"}
 
 
 def defined_names(node: ast.stmt) -> set[str]:

@@ -11,7 +11,8 @@ import pytest
 import yaml
 
 from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.upgrade import released_cells
+from kcm_lite._workbook.upgrade.notebooks import released_cells
+from kcm_lite._workbook.upgrade.operator import released_template
 from kcm_lite.notebook._chapters import project
 from tests.support.node import python_volumes
 from tests.support.project import shell, unpack
@@ -21,9 +22,9 @@ pytestmark = pytest.mark.slow
 WAIT, GENERATION = "--timeout=5m", "--output=jsonpath={.metadata.generation}"
 
 
-def build(cells, scratch):
+def build(cells, scratch, template=None):
     """Return a project, whose folder "image" has what the Dockerfile installs."""
-    folder = unpack(project.build(cells, scratch), scratch)
+    folder = unpack(project.build(cells, scratch, template=template), scratch)
     image = folder / "image"
     (image / "source").mkdir(parents=True)
     script = [f"python3 -m venv {image}", f"PATH={image}/bin:$PATH"]
@@ -54,7 +55,7 @@ def eventually(condition):
 
 def test_the_operator_replaces_the_released_one_and_survives_the_loss_of_its_pods(node, tmp_path):
     folder = build(read_cells(), tmp_path / "new")
-    released = build(list(released_cells(3).values()), tmp_path / "released")
+    released = build(list(released_cells(3).values()), tmp_path / "released", released_template())
     own = partial(node.kubectl, "--namespace=my-operator")
 
     def holder(namespace="my-operator", name="my-operator"):

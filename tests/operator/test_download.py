@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from kcm_lite._workbook.cells import Cell, CellError, read_cells
-from kcm_lite._workbook.upgrade import released_cells
+from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook import download_manager, download_project
 from kcm_lite.notebook._chapters import download, library, toolkit
 from tests.book import guides
@@ -30,7 +30,7 @@ def project(tmp_path, monkeypatch):
             replace(cell, source=f"{cell.source}\n{(added or {}).get(cell.id, '')}".rstrip())
             for cell in cells or read_cells()
         ]
-        monkeypatch.setattr(download, "reader_cells", lambda: cells)
+        monkeypatch.setattr(download, "reader_workbook", lambda _: Workbook(cells, read_cells()))
         return unpack(download_project(tmp_path, **names), tmp_path)
 
     monkeypatch.setattr(library, "build", bytes)
@@ -112,11 +112,6 @@ def test_an_import_for_its_side_effect_is_kept_and_a_new_dependency_is_named(pro
     source = (folder / "my_manager/website.py").read_text()
     assert "import msgspec.json\n" in source and "from . import job\n" in source
     assert "imports msgspec" in capsys.readouterr().out
-
-
-def test_a_cell_without_the_books_corrections_is_named(project, capsys):
-    project(cells=[released_cells(3)[c.id] if c.id == "connect" else c for c in read_cells()])
-    assert "<chapter 7, cell connect> lacks the book's latest" in capsys.readouterr().out
 
 
 def test_the_toolkit_is_downloaded_as_it_is(project):

@@ -4,7 +4,7 @@ import pytest
 import yaml
 
 from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.upgrade import released_cells
+from kcm_lite._workbook.upgrade.notebooks import released_cells
 from kcm_lite.notebook._chapters import library, project, wheel
 from tests.book import guides
 from tests.support.controlplane import control_plane

@@ -12,7 +12,7 @@ from types import SimpleNamespace
 import pytest
 
 from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.upgrade import released_cells
+from kcm_lite._workbook.upgrade.notebooks import released_cells
 from kcm_lite.notebook._chapters import package, project
 from kcm_lite.sim import Sandbox
 from tests.book import guides

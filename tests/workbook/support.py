@@ -4,7 +4,7 @@ import zipfile
 
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell
 from kcm_lite._workbook.edits import header
-from kcm_lite._workbook.upgrade import released_cells
+from kcm_lite._workbook.upgrade.notebooks import released_cells
 from tests.support.tools import ROOT, code, write_notebook
 
 

@@ -8,6 +8,7 @@ import pytest
 from kcm_lite._workbook.cells import CellError, read_cells
 from kcm_lite._workbook.edits import header, lost_edits, reverted_definitions, with_drafts
 from kcm_lite._workbook.modules import assemble
+from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook import download_manager
 from kcm_lite.notebook._chapters import blanks, download, package
 
@@ -206,7 +207,7 @@ def test_the_download_warns_of_a_wrong_answer_and_of_the_edit_it_hides(
     tmp_path, monkeypatch, capsys
 ):
     cells = edited(answered(1, "def add(self, key):\n    pass"), "work-queue", "Ask for", "Request")
-    monkeypatch.setattr(download, "reader_cells", lambda: cells)
+    monkeypatch.setattr(download, "reader_workbook", lambda _: Workbook(cells, BOOK))
     download_manager(tmp_path)
     text = " ".join(capsys.readouterr().out.split())
     assert "your WorkQueue.add fails the check" in text and "your edit to WorkQueue in" in text

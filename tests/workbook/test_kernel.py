@@ -1,97 +1,44 @@
 """Chapters in a real kernel, with the requests that JupyterLab and other clients send."""
 
-import shutil
 import subprocess
-import sys
-import tempfile
-import zipfile
-from pathlib import Path
 
 import pytest
-from jupyter_client.manager import KernelManager
 
-from kcm_lite._workbook.cells import FOLDER, read_cells
+from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.edits import replacements, with_drafts
 from kcm_lite.notebook._chapters import download
+from tests.workbook.front_end import KINDS, Editor
 from tests.workbook.support import BOOK, save
 
 pytestmark = pytest.mark.slow
 
-SOURCES = {cell.id: cell.source for cell in BOOK}
 
-
-class Notebook:
-    def __init__(self, client):
-        self.client, self.sends_ids = client, True
-
-    def run(self, cell_id, old="", new="", source=None):
-        """Run a cell, perhaps after an edit, and return its text, its HTML and its error."""
-        source = source or SOURCES[cell_id].replace(old, new)
-        metadata = {"cellId": cell_id} if self.sends_ids else {}
-        content = {"code": source, "silent": False, "stop_on_error": False}
-        request = self.client.session.msg("execute_request", content, metadata=metadata)
-        self.client.shell_channel.send(request)
-        text = ""
-        while True:
-            message = self.client.get_iopub_msg(timeout=120)
-            if message["parent_header"].get("msg_id") != request["msg_id"]:
-                continue
-            content = message["content"]
-            if content.get("execution_state") == "idle":
-                return text
-            text += content.get("text", "") + content.get("data", {}).get("text/html", "")
-            text += "\n".join(content.get("traceback", ()))
-
-    def run_all(self, chapter):
-        return [self.run(cell.id) for cell in BOOK if cell.chapter == chapter]
-
-
-@pytest.fixture(scope="module")
-def client():
-    with tempfile.TemporaryDirectory() as sockets:
-        kernel = KernelManager()
-        if sys.platform != "win32":
-            kernel.transport, kernel.ip = "ipc", str(Path(sockets, "kernel"))
-        kernel.start_kernel()
-        client = kernel.client()
-        client.start_channels()
-        try:
-            client.wait_for_ready(120)
-            yield client
-        finally:
-            client.stop_channels()
-            kernel.shutdown_kernel(now=True)
+@pytest.fixture(params=KINDS)
+def chapter(kernel, tmp_path, request):
+    """The first chapter after Run All."""
+    editor = Editor(kernel, request.param, tmp_path, BOOK, 1)
+    outputs = editor.run_all()
+    assert outputs[::2] == ["", "early 1\n", "late 2\n"]
+    assert outputs[3].startswith("Replaced batch from above:\n-     return 1\n+     return 2")
+    return editor
 
 
 @pytest.fixture
-def notebook(client, tmp_path):
-    save(tmp_path, BOOK)
-    notebook = Notebook(client)
-    reset = f"%reset -f\nimport os\nos.chdir({str(tmp_path)!r})\n{SOURCES['setup-1']}"
-    assert notebook.run("reset", source=reset) == ""
-    return notebook
-
-
-@pytest.fixture(params=["with IDs", "without IDs"])
-def chapter(notebook, request):
-    """The first chapter after Run All."""
-    notebook.sends_ids = request.param == "with IDs"
-    outputs = notebook.run_all(1)
-    assert outputs[2::2] == ["early 1\n", "late 2\n"]
-    assert outputs[3].startswith("Replaced batch from above:\n-     return 1\n+     return 2")
-    return notebook
+def second(kernel, tmp_path):
+    return Editor(kernel, "JupyterLab", tmp_path, BOOK, 2)
 
 
 def test_an_early_example_still_gives_the_early_result(chapter):
     assert chapter.run("early") == "early 1\n"
-    assert "NameError" in chapter.run("new", source="extra")
+    assert "NameError" in chapter.evaluate("extra")
     assert chapter.run("late") == "late 2\n"
 
 
 def test_an_edit_applies_until_its_definition_is_replaced(chapter):
-    assert "Your edit to batch lasts only until" in chapter.run("naive", "1", "5")
+    assert "Your edit to batch lasts only until" in chapter.run(chapter.edit("naive", "1", "5"))
     assert [chapter.run("early"), chapter.run("late")] == ["early 5\n", "late 2\n"]
-    assert "lasts only" not in chapter.run("better", "2", "7")
+    assert "lasts only" not in chapter.run(chapter.edit("better", "2", "7"))
+    chapter.run("setup-1")
     assert [chapter.run("early"), chapter.run("late")] == ["early 5\n", "late 7\n"]
 
 
@@ -105,52 +52,91 @@ def test_an_edit_applies_until_its_definition_is_replaced(chapter):
     ],
 )
 def test_an_error_leaves_the_last_working_version(chapter, old, new, error):
-    chapter.run("better", "2", "7")
-    assert error in chapter.run("better", old, new)
+    chapter.run(chapter.edit("better", "2", "7"))
+    output = chapter.run(chapter.edit("better", old, new))
+    assert error in output and "importlib" not in output
     assert chapter.run("late") == "late 7\n"
 
 
-@pytest.mark.parametrize("earlier", [["naive", "early", "better"], ["setup-1"]])
-def test_a_copy_of_an_exported_cell_leaves_the_original(notebook, earlier):
-    for cell_id in earlier:
-        notebook.run(cell_id)
-    copy = SOURCES["better"].replace("extra", "another")
-    assert "after the cell that it is a copy of" in notebook.run("copy", source=copy)
-    notebook.run("copy", source=copy.replace("return 0", "return 5"))
-    assert notebook.run("late") == "late 2\n"
-    assert notebook.run("new", source="print(extra(), another())") == "0 5\n"
+def test_an_unsaved_copy_leaves_the_original_or_says_that_it_does_not(chapter):
+    copy = chapter.add(chapter.source("better").replace("2", "3"), below="better")
+    place = "runs in place of" if chapter.kind == "no IDs" else "runs after"
+    assert f"{place} <chapter 1, cell better>. Save" in chapter.run(copy)
+    assert chapter.run("late") == "late 3\n"
 
 
-def test_saved_edits_carry_over(notebook, tmp_path):
+def test_a_cell_that_could_belong_in_two_places_has_to_be_saved(chapter):
+    new = chapter.add("#| export mini.pods\ndef batch(): return 3\nA = 1", below="better")
+    assert "cell naive> or <chapter 1, cell better>. Save the notebook" in chapter.run(new)
+    chapter.save()
+    assert [chapter.run("early"), chapter.run("late")] == ["early 1\n", "late 3\n"]
+
+
+def test_an_unsaved_plain_cell_says_where_it_runs(chapter):
+    chapter.run("early")
+    new = chapter.add("%%capture out\nprint(batch())")
+    assert "runs after &lt;chapter 1, cell early&gt;. Save" in chapter.run(new)
+    assert chapter.evaluate("out.show()") == "1\n"
+    chapter.save()
+    assert (chapter.run(new), chapter.evaluate("out.show()")) == ("", "2\n")
+
+
+def test_the_names_are_back_after_a_reset(chapter):
+    chapter.evaluate("%reset -f")
+    assert chapter.run("late") == "late 2\n"
+
+
+def test_a_broken_saved_cell_is_named_by_the_cells_below_it(chapter):
+    chapter.edit("better", "batch()", "batch(")
+    chapter.save()
+    assert chapter.run("early") == "early 1\n"
+    assert "<chapter 1, cell better>" in chapter.run("late")
+    assert "SyntaxError" in chapter.download("pods")[0]
+
+
+def test_jupyterlab_says_that_a_deleted_cell_counts_until_the_save(kernel, tmp_path):
+    editor = Editor(kernel, "JupyterLab", tmp_path, BOOK, 1)
+    editor.run_all()
+    editor.run(copy := editor.add(editor.source("better").replace("2", "3")))
+    editor.delete(copy)
+    editor.delete("better")
+    notice = "The deleted <chapter 1, cell better> stays in your package until you save."
+    assert editor.run("late") == f"{notice}\nlate 2\n"
+
+
+def test_saved_edits_carry_over_even_to_a_running_chapter(second, tmp_path):
+    assert second.run_all()[-1] == "20\n"
     save(tmp_path, with_drafts(BOOK, {"better": "def batch(): return 7"}))
-    assert notebook.run_all(2)[-1] == "70\n"
+    assert second.run("sum") == "70\n"
 
 
-def test_a_broken_saved_edit_is_named_in_the_next_chapter(notebook, tmp_path):
+def test_a_broken_saved_edit_is_named_in_the_next_chapter(second, tmp_path):
     save(tmp_path, with_drafts(BOOK, {"better": "def batch(:"}))
-    for output in notebook.run_all(2):
+    for output in second.run_all():
         assert "<chapter 1, cell better>" in output and "save its notebook" in output
     save(tmp_path, BOOK)
-    assert notebook.run_all(2)[-1] == "20\n"
+    assert second.run_all()[-1] == "20\n"
 
 
-def test_a_lone_notebook_gets_the_other_chapters_from_the_book(notebook, tmp_path):
-    (folder := tmp_path / "empty").mkdir()
-    shutil.copy(FOLDER / "5_deployment.ipynb", folder)
-    notebook.run("move", source="os.chdir('empty')")
-    assert notebook.run("setup-5") == ""
-    assert notebook.run("new", source="print(create_pods.__module__)") == "my_manager.pods\n"
+def test_a_lone_notebook_gets_the_other_chapters_from_the_book(kernel, tmp_path):
+    editor = Editor(kernel, "no IDs", tmp_path, read_cells(), 5)
+    for path in set(tmp_path.iterdir()) - {editor.path}:
+        path.unlink()
+    assert editor.run("deployment-setup") == ""
+    assert editor.evaluate("print(create_pods.__module__)") == "my_manager.pods\n"
+    output = editor.download("pods")[0]
+    assert "are the book's" in output and "4_job.ipynb 6_expectations.ipynb" in output
 
 
-def test_the_download_has_the_kernels_edits_and_those_saved_since(notebook, tmp_path):
-    notebook.run_all(2)
-    notebook.run("total", "10", "30")
-    save(tmp_path, with_drafts(BOOK, {"better": "def batch(): return 7"}))
-    output = notebook.run("download", source="wheel = download_manager()")
-    (path,) = tmp_path.glob("dist/*.whl")
-    assert f"pip install {path.name}" in output and f'<a href="dist/{path.name}"' in output
-    assert "30 * batch()" in zipfile.Path(path, "my_manager/job.py").read_text()
-    assert "return 7" in zipfile.Path(path, "my_manager/pods.py").read_text()
+def test_the_download_has_the_kernels_edits_and_those_saved_since(second, tmp_path):
+    second.run_all()
+    second.run(second.edit("total", "10", "30"))
+    first = tmp_path / "1_startup.ipynb"
+    first.write_text(first.read_text().replace("return 2", "return 7"))
+    assert "30 * batch()" in second.download("job")[1] and "return 7" in second.download("pods")[1]
+    output = second.evaluate("%mkdir other\n%cd other\nwheel = download_manager()")
+    (path,) = tmp_path.glob("other/dist/*.whl")
+    assert f"pip install {path.name}" in output and f'<a href="other/dist/{path.name}"' in output
 
 
 @pytest.mark.parametrize("has_git", [True, False])

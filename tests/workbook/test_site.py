@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from kcm_lite._workbook.cells import NOTEBOOKS, Cell, read_cells
+from kcm_lite._workbook.cells import FORMAT, NOTEBOOKS, Cell, read_cells
 from kcm_lite.sim import _sandbox
 from tests.notebook.support import execute, read
 from tests.support.tools import ROOT
@@ -16,10 +16,12 @@ sys.path.append(str(ROOT / "_ext"))
 from kcm_book import folding, in_chapter, part_one
 
 
-def run(*cells, settings=None, **drafts):
+def run(*cells, settings=None, version=FORMAT, **drafts):
     """Return the items of a run's output, joined by key."""
     items = []
-    request = json.dumps({"cells": cells, "drafts": drafts, "settings": settings or {}})
+    formats = dict.fromkeys(drafts, version) if version else {}
+    asked = {"cells": cells, "drafts": drafts, "formats": formats, "settings": settings or {}}
+    request = json.dumps(asked)
     finished = asyncio.run(in_chapter.run(request, lambda item: items.append(json.loads(item))))
     output = {key: value for item in items for key, value in item.items()}
     assert finished == ("traceback" not in output)
@@ -81,6 +83,21 @@ class TestDrafts:
     def test_the_package_replaces_an_earlier_examples_function(self):
         assert run("late", early="def extra(): return 100")["text"] == "late 2\n"
 
+    def test_a_definition_in_an_example_takes_effect_from_there_on(self):
+        code = "print(total())\nFACTOR = 7\ndef batch(): return FACTOR\nprint(total())"
+        first, notice, *_, last = run("sum", sum=code)["text"].splitlines()
+        assert (first, last) == ("20", "70") and "<chapter 1, cell better>" in notice
+        assert run("widget", sum=code)["caption"] == "140"
+        assert run("widget")["caption"] == "40"
+
+    def test_an_experiment_ends_where_the_book_replaces_its_definition(self):
+        code = "def batch(): return 9\nprint(batch())"
+        assert run("early", early=code)["text"].endswith("\n9\n")
+        assert run("late", early=code)["text"] == "late 2\n"
+
+    def test_a_second_directive_is_rejected(self):
+        assert "one module" in run("sum", better="#| export mini.job\nA = 1")["traceback"]
+
     def test_a_widget_computes_the_chosen_setting(self):
         assert run("widget")["caption"] == run("widget", settings={"size": "?"})["caption"] == "40"
         output = run("widget", settings={"size": "3 pods"}, better="def batch(): return 7")
@@ -88,6 +105,19 @@ class TestDrafts:
 
     def test_a_page_of_another_build_is_told_to_reload(self):
         assert "Reload the page" in run("removed")["traceback"]
+
+
+def test_a_blank_can_call_its_function():
+    code = "def rolling_update(deployment, old, new): return [7]\n"
+    code += "print(rolling_update(workload('Deployment', 'web'), [], {}))"
+    assert run("your-rolling-update", **{"your-rolling-update": code})["text"].startswith("[7]\n")
+
+
+@pytest.mark.parametrize(("version", "is_old"), [(FORMAT, False), (None, True)])
+def test_only_a_draft_without_a_format_gets_the_cells_that_have_moved(version, is_old):
+    cell = [cell for cell in read_cells() if cell.chapter == 1 and not cell.module][-1]
+    drafts = {cell.id: "print('Node', 'PLURALS' in globals())"}
+    assert run(cell.id, version=version, **drafts)["text"] == f"Node {is_old}\n"
 
 
 def test_the_cache_depends_on_exported_cells_of_every_chapter(tmp_path):

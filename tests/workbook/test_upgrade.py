@@ -6,19 +6,18 @@ from dataclasses import replace
 
 import pytest
 
-from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, Cell, read_cells
-from kcm_lite._workbook.edits import edited_cells, header, merged_drafts, replacements, with_drafts
-from kcm_lite._workbook.merge import merge
+from kcm_lite._workbook.cells import CHAPTERS, FOLDER, FORMAT, Cell, read_cells, read_notebook
+from kcm_lite._workbook.edits import edited_cells, header, replacements, with_drafts
 from kcm_lite._workbook.modules import assemble, parse
-from kcm_lite._workbook.moved import MOVED, cells_in_effect
-from kcm_lite._workbook.upgrade import (
-    EARLIER_FORMATS,
-    outdated_chapters,
-    released_cells,
-    upgrade,
-    with_released_operator,
-)
-from kcm_lite.notebook._chapters import package
+from kcm_lite._workbook.upgrade import upgrade
+from kcm_lite._workbook.upgrade.merge import merge
+from kcm_lite._workbook.upgrade.moved import MOVED
+from kcm_lite._workbook.upgrade.notebooks import EARLIER_FORMATS, FIRST_TEXTS, released_cells
+from kcm_lite._workbook.upgrade.operator import with_released_operator
+from kcm_lite._workbook.workbook import Draft, Workbook
+from kcm_lite.notebook import download_manager
+from kcm_lite.notebook._chapters import folder, package
+from tests.support.tools import ROOT
 from tests.workbook.support import released_notebooks, released_source
 
 BOOK = read_cells()
@@ -30,6 +29,15 @@ CHANGED = [
     if cell.source != CURRENT.get(cell.id, cell).source
 ]
 only_format_1 = pytest.mark.parametrize("version", [1], indirect=True)
+
+
+def upgraded(saved, formats):
+    return upgrade(Workbook(saved, BOOK), formats).cells
+
+
+def with_old_draft(cell_id, code, base):
+    stored = Workbook(with_drafts(BOOK, {cell_id: code}), BOOK)
+    return upgrade(stored, drafts={cell_id: Draft(code, base, 1)})
 
 
 @pytest.fixture(params=EARLIER_FORMATS)
@@ -109,12 +117,18 @@ def test_no_definition_that_reached_the_download_is_now_replaced_by_a_later_cell
     assert final(cell for cell in released if cell.chapter in formats) & replaced == set()
 
 
-def test_only_the_released_notebooks_are_outdated(tmp_path, formats, version):
-    assert outdated_chapters(released_notebooks(tmp_path, version=version)) == formats
-    assert outdated_chapters(FOLDER) == {}
-    for name in NOTEBOOKS:
-        metadata = json.loads((FOLDER / f"{name}.ipynb").read_bytes())["metadata"]
-        assert metadata["kcm_lite"] == {"format": 4}
+def test_only_released_notebooks_reach_the_entrance(tmp_path, formats, version, monkeypatch):
+    calls = []
+    monkeypatch.setattr(folder, "upgrade", lambda _, formats, running: calls.append(formats))
+    folder.Folder(FOLDER).workbook(BOOK, None)
+    folder.Folder(released_notebooks(tmp_path, version=version)).workbook(BOOK, None)
+    assert calls == [formats]
+
+
+def test_the_notebooks_and_new_drafts_have_the_current_format():
+    assert {read_notebook(None, chapter).format for chapter in CHAPTERS} == {FORMAT}
+    script = (ROOT / "_ext/kcm_book/static/kcm_chapter.js").read_text(encoding="utf-8")
+    assert f"get format() {{ return {FORMAT}; }}" in script
 
 
 def test_unedited_notebooks_become_the_book(released, formats, version):
@@ -122,14 +136,14 @@ def test_unedited_notebooks_become_the_book(released, formats, version):
         saved = [cell for cell in released if cell.chapter in outdated]
         saved += [cell for cell in BOOK if cell.chapter not in outdated]
         expected = with_released_operator(BOOK) if 8 in outdated else BOOK
-        assert upgrade(sorted(saved, key=lambda cell: cell.chapter), outdated, BOOK) == expected
+        assert upgraded(sorted(saved, key=lambda cell: cell.chapter), outdated) == expected
 
 
 @pytest.mark.parametrize("version", [2], indirect=True)
 def test_the_first_texts_of_format_2_are_not_edits(released, formats):
-    first = json.loads((FOLDER.parent / "kcm_lite/_workbook/format_2_first.json").read_bytes())
+    first = json.loads(FIRST_TEXTS.read_bytes())
     saved = [replace(cell, source=first.get(cell.id, cell.source)) for cell in released]
-    assert saved != released and upgrade(saved, formats, BOOK) == with_released_operator(BOOK)
+    assert saved != released and upgraded(saved, formats) == with_released_operator(BOOK)
 
 
 @only_format_1
@@ -138,7 +152,7 @@ def test_edits_and_new_cells_follow_a_cell_into_its_new_chapter(released, format
     mine = Cell(2, "mine", "#| export mini.connection\nCONNECT = connect")
     saved.insert([cell.id for cell in saved].index("connect") + 1, mine)
     saved = [cell for cell in saved if cell.id != "closing-register"]
-    cells = upgrade(saved, formats, BOOK)
+    cells = upgraded(saved, formats)
     assert [(c.chapter, c.id) for c in edited_cells(BOOK, cells)] == [(7, "connect"), (7, "mine")]
     assert "closing-register" not in [cell.id for cell in cells]
     source = assemble(cells)["connection"].source()
@@ -148,8 +162,23 @@ def test_edits_and_new_cells_follow_a_cell_into_its_new_chapter(released, format
 @only_format_1
 def test_a_cell_stays_as_it_was_saved_if_the_book_changed_the_edited_line(released, formats):
     saved = [replace(c, source=c.source.replace("Seconds=600", "Seconds=60")) for c in released]
-    (cell,) = edited_cells(BOOK, upgrade(saved, formats, BOOK))
+    (cell,) = edited_cells(BOOK, upgraded(saved, formats))
     assert cell in saved
+
+
+@pytest.mark.parametrize(
+    ("version", "old", "new", "warnings"),
+    [(1, b"Seconds=600", b"Seconds=60", 1), (3, b"max_delay = ", b"max_delay = 2 * ", 0)],
+)
+def test_the_download_names_only_a_cell_that_could_not_be_merged(
+    tmp_path, monkeypatch, capsys, version, old, new, warnings
+):
+    monkeypatch.chdir(released_notebooks(tmp_path, version=version))
+    for path in tmp_path.glob("[1-7]*.ipynb"):
+        path.write_bytes(path.read_bytes().replace(old, new))
+    download_manager()
+    output = " ".join(capsys.readouterr().out.split())
+    assert "Edited cells" in output and output.count("lacks the book's latest") == warnings
 
 
 @pytest.mark.parametrize(("version", "cell_id"), CHANGED)
@@ -160,7 +189,7 @@ def test_a_draft_of_a_changed_cell_gets_the_books_changes(version, cell_id, load
     kept = [line for line in lines if f"\n{line}\n" in current.source and lines.count(line) == 1]
     line = max(reversed(kept), key=lambda line: line.endswith((":", ")")))
     code = base.replace(f"{line}\n", f"{line}  # mine\n") + "\n\n\ndef mine():\n    return 1"
-    draft = merged_drafts(BOOK, {cell_id: code}, {cell_id: base})[cell_id]
+    draft = with_old_draft(cell_id, code, base).merged[cell_id]
     cells = with_drafts(BOOK, {cell_id: draft.code})
     (edited,) = edited_cells(BOOK, cells)
     assert header(current) + draft.base == current.source
@@ -171,7 +200,7 @@ def test_a_draft_of_a_changed_cell_gets_the_books_changes(version, cell_id, load
 
 def test_a_draft_of_an_unchanged_cell_is_left_alone():
     base = released_source("work-queue")
-    assert merged_drafts(BOOK, {"work-queue": "A = 1"}, {"work-queue": base}) == {}
+    assert with_old_draft("work-queue", "A = 1", base).merged == {}
 
 
 @pytest.mark.parametrize(
@@ -183,15 +212,14 @@ def test_a_draft_of_an_unchanged_cell_is_left_alone():
 )
 def test_an_edit_that_depends_on_a_move_still_applies_in_the_chapters(cell_id, added, load):
     base = released_source(cell_id, 2)
-    drafts = {cell_id: f"{base}\n\n{added}"}
-    drafts |= {i: d.code for i, d in merged_drafts(BOOK, drafts, {cell_id: base}).items()}
-    cells = with_drafts(BOOK, drafts)
+    workbook = with_old_draft(cell_id, f"{base}\n\n{added}", base)
     for position in ("job-works", "closing-stories", "operator-blog"):
-        assert load(cells_in_effect(BOOK, cells, list(CURRENT).index(position)))["MINE"] == 1
+        assert load(workbook.exported(list(CURRENT).index(position)))["MINE"] == 1
 
 
 def test_an_edit_can_still_use_a_helper_that_the_book_has_dropped(load):
     code = "from .desired import contains, merged\nMINE = contains({'a': 1, 'b': 2}, {'a': 1})"
     book = with_released_operator(BOOK)
-    assert load([*book, Cell(8, "mine", f"#| export mini.website\n{code}")])["MINE"]
-    assert "contains" not in load(book)
+    mine = Cell(8, "mine", f"#| export mini.website\n{code}")
+    assert load(upgraded([*book, mine], {8: 3}))["MINE"]
+    assert "contains" not in load(upgraded(book, {8: 3}))

@@ -21,8 +21,8 @@
     } catch { /* storage is blocked */ }
   }
 
-  // Returns {code, base, reset}: the reader's text, the book's text that it started from, and
-  // whether Reset has set it aside.
+  // Returns {code, base, format, reset}: the reader's text, the book's text and format that it
+  // started from, and whether Reset has set it aside. Only the first part has formats.
   function readDraft(key) {
     const text = localStorage.getItem(key);
     try {
@@ -124,16 +124,16 @@
 
     #edited() {
       const code = this.editor.field.value;
-      const base = this.#draft && !this.#draft.reset ? this.#draft.base : this.original;
-      this.save(code === this.original ? undefined : { code, base });
+      const { base, format } = this.#draft && !this.#draft.reset ? this.#draft : { base: this.original, format: this.format };
+      this.save(code === this.original ? undefined : { code, base, format });
       this.say("Edited. Run to update the output.");
     }
 
     #resetOrUndo() {
-      const { code, reset } = this.#draft;
+      const { code, format, reset } = this.#draft;
       const base = this.baseAfterReset; // replacing the text counts as an edit
       this.editor.replaceAll(reset ? code : this.original);
-      this.save({ code, base, reset: !reset });
+      this.save({ code, base, format, reset: !reset });
       this.resetButton.focus();
       for (const cell of [this, this.partner]) {
         if (cell?.running) cell.runButton.click();

@@ -78,6 +78,7 @@
 
     get hint() { return ""; }
     get outdated() { return OUTDATED; }
+    get format() { return 4; } // FORMAT in kcm_lite/_workbook/cells.py
     get baseAfterReset() { return this.draft.base; } // a later run still has to merge
 
     showDraftState() {
@@ -94,7 +95,7 @@
       const drafts = this.#sent = each("code");
       const ids = [this.id, this.about.example].filter(Boolean);
       const settings = here.get(ids.at(-1)).widget?.settings;
-      const request = JSON.stringify({ cells: ids, drafts, bases: each("base"), settings });
+      const request = JSON.stringify({ cells: ids, drafts, bases: each("base"), formats: each("format"), settings });
       return { does: "chapter", request, needsLibrary: this.source.includes("download_project") };
     }
 

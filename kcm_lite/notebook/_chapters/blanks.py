@@ -16,6 +16,8 @@ from kcm_lite.notebook._chapters import package
 
 SET_ASIDE = Path(".unused-answers")
 """A button cannot edit a cell, so this folder has a copy of each answer that is not to be used."""
+folder = Path()
+"""The folder of the notebooks, which has `SET_ASIDE`. Opening a chapter sets it."""
 evaluate: Callable[[str, Any], Any] | None = None
 """Returns a checker's feedback. `kcm_lite.notebook` sets it, as the checkers import this folder."""
 
@@ -64,7 +66,7 @@ def show_in_jupyter(blank: Cell, book_version: Cell) -> None:
         if text.value:
             _path(blank).unlink(missing_ok=True)
         elif answer_in(blank):
-            SET_ASIDE.mkdir(exist_ok=True)
+            _path(blank).parent.mkdir(exist_ok=True)
             _path(blank).write_bytes(blank.source.strip().encode())
         show(not text.value)
 
@@ -76,7 +78,7 @@ def show_in_jupyter(blank: Cell, book_version: Cell) -> None:
 
 
 def _path(blank: Cell) -> Path:
-    return SET_ASIDE / f"{blank.target}.txt"
+    return folder / SET_ASIDE / f"{blank.target}.txt"
 
 
 def _is_set_aside(blank: Cell) -> bool:

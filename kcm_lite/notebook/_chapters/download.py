@@ -9,22 +9,23 @@ import tempfile
 import textwrap
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from html import escape
 from pathlib import Path
 from urllib.parse import quote
 
 import kcm_lite
 from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, SHIPPED_CHAPTERS, Cell, read_cells
-from kcm_lite._workbook.edits import edited_cells, lost_edits, reverted_definitions
-from kcm_lite._workbook.modules import answer_in, assemble
-from kcm_lite._workbook.upgrade import (
-    has_released_operator,
-    outdated_chapters,
-    unmerged_cells,
-    upgrade,
-    with_released_operator,
+from kcm_lite._workbook.edits import (
+    edited_cells,
+    lost_edits,
+    rearranged_cells,
+    reverted_definitions,
 )
+from kcm_lite._workbook.modules import answer_in, assemble
+from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import blanks, kernel, package, project, wheel
+from kcm_lite.notebook._chapters.folder import Folder
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH
 
@@ -33,7 +34,10 @@ class DownloadLink:
     """A link that makes JupyterLab download a file instead of opening it."""
 
     def __init__(self, path: Path) -> None:
-        self._path = Path(os.path.relpath(path))
+        try:  # the browser resolves a link from the notebook, wherever the kernel is
+            self._path = Path(os.path.relpath(path, _folder().path))
+        except ValueError:  # it is on another drive
+            self._path = path
 
     def __repr__(self) -> str:
         return str(self._path)
@@ -59,9 +63,9 @@ def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
     Raises:
         Exception: The package does not load. The error names the cell.
     """
-    cells = [cell for cell in reader_cells() if cell.chapter <= SHIPPED_CHAPTERS]
-    path = wheel.build(cells, Path(directory))
-    _print_edits(cells)
+    workbook = _checked_workbook(SHIPPED_CHAPTERS)
+    path = wheel.build(workbook.cells, Path(directory))
+    _print_edits(workbook)
     print(
         "To install and run your manager, use these commands in the folder of the wheel:",
         f"  pip install {path.name}",
@@ -101,22 +105,33 @@ def download_project(
         ValueError: A name is invalid.
         Exception: The package does not load. The error names the cell.
     """
-    cells = reader_cells()
-    path = project.build(cells, Path(directory), _warn, name=name, group=group, namespace=namespace)
-    _print_edits(cells)
+    workbook = _checked_workbook(len(NOTEBOOKS))
+    names = {"name": name, "group": group, "namespace": namespace}
+    path = project.build(workbook.cells, Path(directory), _warn, workbook.template, **names)
+    _print_edits(workbook)
     print(f"Unpack {path.name}, and start with {path.stem}/README.md.")
     offer(path)
     return path
 
 
-def _print_edits(cells: Sequence[Cell]) -> None:
-    book = _unedited_cells()
-    if has_released_operator(cells):
-        book = with_released_operator(book)
+def _checked_workbook(last: int) -> Workbook:
+    """Return the chapters up to one, unless a cell would lose its code."""
+    workbook = reader_workbook(last)
+    cells = [cell for cell in workbook.cells if cell.chapter <= last]
+    workbook.exported(len(cells) - 1)
+    return replace(workbook, cells=cells, book=[c for c in workbook.book if c.chapter <= last])
+
+
+def _print_edits(workbook: Workbook) -> None:
+    book, cells = workbook.book, workbook.cells
     edited = {*edited_cells(book, cells), *(_not_shipped(cells) if _in_clone() else ())}
     answers = [cell for cell in cells if cell.target and answer_in(cell)]
     edited = {cell for cell in edited if not cell.target}.union(answers)
     names = [f"  {cell.filename} in {cell.module}.py" for cell in cells if cell in edited]
+    exported = {cell.id for cell in cells if cell.module}
+    for cell in rearranged_cells(book, cells):
+        change = "moved" if cell.id in exported else "removed"
+        names.append(f"  {cell.filename} in {cell.module}.py ({change})")
     heading = "Edited cells:" if names else "No cell is edited, so this is the book's code."
     print(heading, *names, sep="\n")
     for old, new in lost_edits(book, cells):
@@ -130,7 +145,7 @@ def _print_edits(cells: Sequence[Cell]) -> None:
         with package.loaded(cells):
             if not blanks.check_answer(blank).passed:
                 _warn(f"your {blank.target} fails the check in {blank.filename}.")
-    for cell in unmerged_cells(book, cells):
+    for cell in (cell for cell in cells if cell.id in workbook.unmerged):
         _warn(
             f"{cell.filename} lacks the book's latest corrections, because you have edited the "
             "same lines. Start from the book's current cell, and repeat your edit there."
@@ -158,11 +173,11 @@ def _warn(text: str) -> None:
 
 def _in_clone() -> bool:
     """Return whether saving a notebook overwrites the book's, as it does on Binder."""
-    return Path.cwd() == FOLDER.resolve()
+    return _folder().path == FOLDER.resolve()
 
 
-def _unedited_cells() -> list[Cell]:
-    return _committed_cells() if _in_clone() else read_cells()
+def _folder() -> Folder:
+    return kernel.opened.folder if kernel.opened else Folder(Path.cwd())
 
 
 def _fill(text: str) -> str:
@@ -176,7 +191,7 @@ def _committed_cells() -> list[Cell]:
     with tempfile.TemporaryDirectory() as folder:
         for name in NOTEBOOKS:
             with suppress(OSError, subprocess.CalledProcessError):
-                command = ["git", "show", f"HEAD:./{name}.ipynb"]
+                command = ["git", "-C", str(FOLDER), "show", f"HEAD:./{name}.ipynb"]
                 content = subprocess.run(command, capture_output=True, check=True).stdout
                 Path(folder, f"{name}.ipynb").write_bytes(content)
         return read_cells(Path(folder))
@@ -192,15 +207,19 @@ def _not_shipped(cells: Sequence[Cell]) -> set[Cell]:
     return found
 
 
-def _cells_in_jupyter() -> list[Cell]:
-    """Return the open chapter as it ran in this kernel, and the others as they are saved now."""
-    cells = read_cells(Path.cwd())
-    if chapter := kernel.opened:
-        cells = [cell for cell in cells if cell.chapter != chapter.number]
-        cells += [cell for cell in chapter.cells if cell.chapter == chapter.number]
-    cells = blanks.without_unused_answers(sorted(cells, key=lambda cell: cell.chapter))
-    outdated = outdated_chapters(Path.cwd())
-    return upgrade(cells, outdated, _unedited_cells()) if outdated else cells
+def _workbook_in_jupyter(last: int) -> Workbook:
+    """Return the saved notebooks plus the cells that have run since, and say where they are."""
+    chapter = kernel.opened
+    if chapter:
+        chapter.follow_file()
+    print(*_folder().describe(last), sep="\n")
+    for name, experiment in chapter.workspace.experiments.items() if chapter else ():
+        _warn(
+            f"your experiment with {name} is not in the download. To keep it, put it into "
+            f"{experiment.origin.filename}."
+        )
+    book = _committed_cells() if _in_clone() else read_cells()
+    return _folder().workbook(book, chapter.page if chapter else None)
 
 
 def _offer_in_jupyter(path: Path) -> None:
@@ -210,7 +229,7 @@ def _offer_in_jupyter(path: Path) -> None:
         display(DownloadLink(path))
 
 
-reader_cells: Callable[[], list[Cell]] = _cells_in_jupyter
-"""Returns the cells with the reader's edits. The static site replaces it."""
+reader_workbook: Callable[[int], Workbook] = _workbook_in_jupyter
+"""Returns the reader's cells, for a download up to a chapter. The static site replaces it."""
 offer: Callable[[Path], None] = _offer_in_jupyter
 """Lets the reader save a file. The static site replaces it."""

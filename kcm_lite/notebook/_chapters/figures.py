@@ -44,7 +44,7 @@ def _show_in_jupyter(widget: Widget) -> None:
     from IPython.display import display
 
     chapter = kernel.opened
-    position = chapter.position if chapter else 0
+    position = chapter.position if chapter else ""
     captions: dict[str, str] = {}
 
     def build(**settings: Any) -> go.Figure:

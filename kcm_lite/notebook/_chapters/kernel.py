@@ -1,21 +1,26 @@
 """Run each cell of a notebook with the reader's package as it stands at that cell.
 
-A reader can therefore run any cell again, and an early example still shows its failure.
+The package is the notebook as it was last saved, plus the cells that have run since. When the
+reader runs an early example again, IPython first calls `Chapter.enter`. That reads the files, asks
+the `Page` which cell this is, and has the `Workspace` load the exported cells up to there. The
+example therefore still shows its failure. An exported cell does nothing but that call.
 """
 
 from __future__ import annotations
 
-import ast
 import difflib
-import re
+import os
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from html import escape
 from pathlib import Path
-from types import ModuleType
 from typing import Any
 
 from kcm_lite._workbook.cells import (
     BOOK_VERSION,
+    CHAPTERS,
+    FORMAT,
     NOTEBOOKS,
     Cell,
     CellError,
@@ -24,132 +29,165 @@ from kcm_lite._workbook.cells import (
 )
 from kcm_lite._workbook.edits import lost_edits, reverted_definitions
 from kcm_lite._workbook.modules import assemble, parse
-from kcm_lite._workbook.moved import MOVED, cells_in_effect
-from kcm_lite._workbook.upgrade import OPERATOR_PAGE, outdated_chapters, upgrade
+from kcm_lite._workbook.page import Page, is_same_text
+from kcm_lite._workbook.workbook import Workbook, check_directives
 from kcm_lite.notebook._chapters import blanks, package
+from kcm_lite.notebook._chapters.folder import Folder, locate
+from kcm_lite.notebook._chapters.hooks import Hooks, Request
+from kcm_lite.notebook._chapters.workspace import Workspace
 from kcm_lite.notebook._live import NOT_APPLIED
-from kcm_lite.notebook._live.kernel import LOOKS_EXPORTED, call_of
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import is_static
 
+DURATION = "until you run that cell or this chapter's first cell, or delete this one and save"
 
-class Chapter(ast.NodeTransformer):
-    """The open chapter. As an IPython transformer, it makes every cell call `enter_cell` first.
+
+class Chapter:
+    """The open chapter.
 
     Attributes:
-        cells: The cells of all chapters, with the reader's edits.
-        position: The index of the cell that ran last.
-        earlier_format: The format of its notebook, unless that is the current one.
-
-    Args:
-        number: The chapter.
-        namespace: The notebook's variables.
-        first_id: The ID that the client sent for the cell that opens the chapter, if any.
+        folder: The reader's notebooks.
+        page: The cells of this one.
+        workspace: Its variables and experiments.
     """
 
-    def __init__(self, number: int, namespace: dict[str, Any], first_id: str = "") -> None:
-        self.number, self.cells = number, _read_saved(number)
-        self.earlier_format, self._book = outdated_chapters(Path.cwd()).get(number), read_cells()
-        self._has_real_ids = any(cell.id == first_id for cell in self.cells)
-        self.position = next(i for i, cell in enumerate(self.cells) if cell.chapter == number)
-        self._saved, self._namespace = list(self.cells), namespace
-        self._bound: dict[str, Any] = {}
-        self._pending: Cell | None = None
+    def __init__(self, folder: Folder, page: Page, workspace: Workspace, shell: Any) -> None:
+        self.folder, self.page, self.workspace, self._shell = folder, page, workspace, shell
+        self._book = read_cells()
+        self._at_start: list[Cell] = []
+        self._file: Path | None = folder.named or folder.find(page.chapter) or folder.path
+        self._running = Cell(page.chapter, "", "")
 
-    def go_to(self, position: int) -> None:
-        """Bind the names of the package that the cells up to a position define."""
-        try:
-            cells = blanks.without_unused_answers(self.cells)
-            names = package.load(cells_in_effect(self._book, cells, last_needed(cells, position)))
-        except Exception as error:
-            if self._bound or self.number == 1:
-                raise
-            raise CellError(
-                f"The package of the earlier chapters does not load.\n{package.describe(error)}"
-                "Fix that cell, save its notebook, and run this chapter's first cell again."
-            ) from None
-        if names is not self._bound:
-            for name in self._bound.keys() - names.keys():
-                if not _is_imported(self._bound[name]):  # the notebook may import it too
-                    self._namespace.pop(name, None)
-            self._namespace.update(names)
-        self.position, self._bound = position, names
+    @property
+    def position(self) -> str:
+        """The place of the cell that ran last, for `go_to`."""
+        return self.page.position
 
-    def enter(self, cell_id: str, source: str) -> None:
-        """Prepare for an example, or apply an exported cell completely or not at all."""
-        cell = Cell(self.number, cell_id, source)
-        index, before = self._find(cell), list(self.cells)
-        if LOOKS_EXPORTED.search(source) and not cell.module:
-            raise CellError(
-                "An exported cell must start with a line such as '#| export mini.pods', but this "
-                f"one starts with {source.partition(chr(10))[0]!r}. {NOT_APPLIED}"
-            )
-        if index is not None and self.cells[index].target and not cell.target:
-            line = self.cells[index].source.partition("\n")[0]
-            raise CellError(f"This cell must start with the line {line!r}. {NOT_APPLIED}")
-        if index is not None:
-            self.cells[index] = replace(self.cells[index], source=source)
-        elif cell.module:
-            original = self._most_similar(cell)
-            index = (self.position if original is None else original) + 1
-            self.cells.insert(index, cell)
-            above = "you ran last" if original is None else "it is a copy of"
-            print(f"This new cell applies after the cell that {above}.")
+    @property
+    def earlier_format(self) -> int | None:
+        """The format of the notebook, unless that is the current one."""
+        return self.page.saved.format if self.page.saved.format < FORMAT else None
+
+    def start(self) -> None:
+        """Load the package of the earlier chapters."""
+        self.follow_file()
+        self.page.position = self.page.cells[0].id if self.page.cells else ""
+        self._at_start = self._workbook().cells
+        self._load(self.position)
+
+    def go_to(self, position: str) -> None:
+        """Load the package as it stands at a cell, for a widget that the cell has made."""
+        self.follow_file()
+        is_there = any(cell.id == position for cell in self.page.cells)
+        self._load(position if is_there else self.position)
+
+    def follow_file(self) -> None:
+        """Catch up with the saved notebook, and say so if that is now another file."""
+        path = self.folder.find(self.page.chapter)
+        if path != self._file and path:
+            print(f"Reading this chapter from {path}. If that is wrong, restart the kernel.")
+        elif path != self._file:
+            print(f"Warning: cannot find this notebook, so saving has no effect. {self._remedy()}")
+        self._file = path
+        if self.page.follow(self.folder.read(self.page.chapter)):
+            _report_end(self.workspace.end(lambda each: not self._is_saved(each.cell)))
+
+    def enter(self, request: Request) -> None:
+        """Prepare for a plain cell, or apply an exported cell completely or not at all."""
+        self.follow_file()
+        deleted = set(request.deleted) - {request.cell_id}
+        for cell in self.page.delete(deleted):
+            print(f"The deleted {cell.filename} stays in your package until you save.")
+        _report_end(self.workspace.end(lambda each: each.cell.id in deleted))
+        before = self.page.cells, self.page.position, dict(self.workspace.experiments)
         try:
-            self.go_to(self.position if index is None else index)
+            cell, assumption = self.page.run(request.cell_id, request.source)
+            check_directives(cell)
+            if assumption:
+                self._state(assumption, cell)
+            ended = self.workspace.end(lambda each: _is_ended_by(each, cell))
+            workbook, index = self._load(self.position)
         except BaseException as error:
-            self.cells = before
-            if cell.module:
+            self.page.cells, self.page.position, self.workspace.experiments = before
+            if Cell(0, "", request.source).module:
                 error.add_note(NOT_APPLIED)
             raise
-        if not cell.module or is_static():  # the site highlights the changes instead
-            return
-        cells = blanks.without_unused_answers(self.cells)
-        if cell.target:
-            blanks.show_in_jupyter(cell, cells[last_needed(cells, self.position)])
-        elif BOOK_VERSION not in cells[self.position].tags:  # that would give the answer away
-            _print_changes(cells[: self.position + 1])
-        self._warn_of_lost_edits(cells)
+        self._running = cell
+        if cell.module:
+            _report_end(ended)
+            self._report(cell, workbook.cells, index)
 
-    def _warn_of_lost_edits(self, cells: list[Cell]) -> None:
+    def define(self, names: list[str]) -> None:
+        """Apply the definitions that the running plain cell has just made."""
+        self.workspace.define(self._running, names)
+
+    def _workbook(self) -> Workbook:
+        return self.folder.workbook(self._book, self.page, running=self.page.chapter)
+
+    def _load(self, position: str) -> tuple[Workbook, int]:
+        workbook = self._workbook()
+        own = [i for i, cell in enumerate(workbook.cells) if cell.chapter >= self.page.chapter]
+        index = next((i for i in own if workbook.cells[i].id == position), own[0])
+        try:
+            self.workspace.load(workbook, tuple(map(self._for_debugger, workbook.exported(index))))
+        except Exception as error:
+            text = package.describe(error)
+            if workbook.cells[index].module and workbook.cells[index].filename in text:
+                raise
+            raise CellError(
+                f"Your package does not load.\n{text}"
+                "Fix that cell, and run it or save its notebook."
+            ) from None
+        return workbook, index
+
+    def _for_debugger(self, cell: Cell) -> Cell:
+        """The debugger writes a cell to a file, and stops only in code that has this file name."""
+        if cell.chapter != self.page.chapter:
+            return cell
+        name = self._shell.compile.get_code_name(cell.source, cell.source, 0)
+        return replace(cell, debugger_file=name) if os.path.exists(name) else cell
+
+    def _is_saved(self, cell: Cell) -> bool:
+        saved = self.page.saved.cells
+        return any(c.id == cell.id or is_same_text(c.source, cell.source) for c in saved)
+
+    def _remedy(self) -> str:
+        if self.folder.find(self.page.chapter):
+            return "Save the notebook to fix its place."
+        return (
+            f"The book's {self.page.saved.path.name} stands in for it, because {self.folder.path} "
+            "lacks that file. Use %cd to go to its folder, and run the first cell again."
+        )
+
+    def _state(self, assumption: str, cell: Cell) -> None:
+        if any(is_same_text(other.source, cell.source) for other in self.page.saved.cells):
+            text = f"This cell has the text of another, and {assumption}. Change either, and save."
+        else:
+            name = self.page.saved.path.name
+            text = f"This cell is not in the saved {name}, and {assumption}. {self._remedy()}"
+        if cell.module:
+            print(text)
+        else:  # it must not look like the cell's own output
+            html = f"<small>{escape(text)}</small>"
+            self._shell.display_pub.publish({"text/plain": text, "text/html": html})
+
+    def _report(self, cell: Cell, cells: list[Cell], index: int) -> None:
+        """Say what an exported cell has changed, and which edits to it will not last."""
+        if cell.target:
+            self.workspace.bind_answer(cell)
+        if is_static():  # the site highlights the changes instead
+            return
+        if cell.target:
+            blanks.show_in_jupyter(cell, cells[last_needed(cells, index)])
+        elif BOOK_VERSION not in cell.tags:  # that would give the answer away
+            _print_changes(cells[: index + 1])
         with suppress(SyntaxError, CellError):  # a later cell is broken, and says so when it runs
-            for warning in reverted_definitions(self._book, cells[: self.position + 1]):
+            for warning in reverted_definitions(self._book, cells[: index + 1]):
                 print(f"Warning: {warning}")
-            for old, new in lost_edits(self._saved, cells):
-                if old.cell == self.cells[self.position]:
+            for old, new in lost_edits(self._at_start, cells):
+                if old.cell == cells[index]:
                     effect = "is overridden by" if new.cell.target else "lasts only until"
                     print(f"Your edit to {old.name} {effect} {new.cell.filename}.")
-
-    def _find(self, cell: Cell) -> int | None:
-        """Identify a cell by its ID. Only JupyterLab sends that, so fall back on its text."""
-        for index, other in enumerate(self.cells):
-            if (other.chapter, other.id) == (self.number, cell.id):
-                self._has_real_ids |= other in self._saved
-                return index
-        if self._has_real_ids and cell.module:
-            return None  # a copy of an exported cell must not replace the original
-        return self._most_similar(cell)
-
-    def _most_similar(self, cell: Cell) -> int | None:
-        similarity = {
-            index: 1 if other.source == cell.source or cell.target else _similarity(other, cell)
-            for index, other in enumerate(self.cells)
-            if (other.chapter, other.module, other.target)
-            == (self.number, cell.module, cell.target)
-        }
-        best = max(similarity, key=lambda i: (similarity[i], i > self.position, -i), default=None)
-        return best if best is not None and similarity[best] > 0.6 else None
-
-    def before_cell(self, info: Any) -> None:
-        cell_id = getattr(info, "cell_id", None) or f"new-{len(self.cells)}"
-        self._pending = Cell(self.number, cell_id, info.raw_cell)
-
-    def visit_Module(self, node: ast.Module) -> ast.Module:
-        cell, self._pending = self._pending, None
-        if cell is None or re.search(r"^open_chapter\(", cell.source, re.MULTILINE):
-            return node
-        call = call_of(__name__, f"enter_cell({cell.id!r}, {cell.source!r})")
-        return ast.Module(call.body + ([] if cell.module else node.body), [])
 
 
 opened: Chapter | None = None
@@ -158,7 +196,7 @@ opened: Chapter | None = None
 def open_chapter(number: int) -> None:
     """Load the package that the earlier chapters built, and let this chapter's cells add to it.
 
-    The code comes from the notebooks that are saved in the current folder, so your edits carry
+    The code comes from the notebooks that are saved in this notebook's folder, so your edits carry
     over. The book supplies any notebook that is not there.
 
     Raises:
@@ -168,59 +206,31 @@ def open_chapter(number: int) -> None:
     shell = current_shell()
     if shell is None:
         raise RuntimeError("a chapter needs an IPython kernel; open the notebook in JupyterLab")
-    if number not in range(1, len(NOTEBOOKS) + 1):
+    if number not in CHAPTERS:
         raise ValueError(f"there is no chapter {number!r}; use 1 to {len(NOTEBOOKS)}")
-    request = getattr(shell, "parent_header", {})  # only a kernel has one
-    chapter = Chapter(number, shell.user_ns, request.get("metadata", {}).get("cellId", ""))
-    if opened and opened in shell.ast_transformers:
-        shell.ast_transformers.remove(opened)
-        shell.events.unregister("pre_run_cell", opened.before_cell)
-    opened = chapter
-    shell.ast_transformers.append(chapter)
-    shell.events.register("pre_run_cell", chapter.before_cell)
-    chapter.go_to(chapter.position)
+    hooks = Hooks.of(shell)
+    folder = locate(number, hooks.notebook_path(), opened.folder if opened else None)
+    if opened and (opened.folder.path, opened.page.chapter) == (folder.path, number):
+        page = opened.page  # the cells that have run since the last save still count
+    else:
+        page = Page(number, folder.read(number))
+    page.notice(hooks.metadata().get("cellId", ""))
+    workspace = opened.workspace if opened else Workspace(shell.user_ns, DURATION)
+    workspace.experiments.clear()
+    blanks.folder = folder.path
+    hooks.chapter = opened = Chapter(folder, page, workspace, shell)
+    opened.start()
 
 
-def enter_cell(cell_id: str, source: str) -> None:
-    __tracebackhide__ = "__ipython_bottom__"  # hides this frame in IPython
-    assert opened is not None
-    try:
-        opened.enter(cell_id, source)
-    except Exception as error:
-        entry = error.__traceback__
-        while entry and entry.tb_frame.f_globals.get("__name__", "").startswith("kcm_lite."):
-            entry = entry.tb_next
-        error.__traceback__ = entry
-        raise
+def _is_ended_by(experiment: package.Experiment, cell: Cell) -> bool:
+    """A blank ends an experiment too, or its check would test the experiment."""
+    is_answered = experiment.name == cell.target.partition(".")[0]
+    return is_answered or cell.id in (experiment.cell.id, experiment.origin.id)
 
 
-def _read_saved(number: int) -> list[Cell]:
-    """Return the saved cells. The open chapter is never upgraded, because it runs as it is."""
-    saved = read_cells(Path.cwd())
-    if not (outdated := outdated_chapters(Path.cwd())):
-        return saved
-    if OPERATOR_PAGE in outdated and number > OPERATOR_PAGE:
-        raise CellError(
-            f"This page continues the current {NOTEBOOKS[OPERATOR_PAGE - 1]}.ipynb, but the one in "
-            "this folder is from an earlier release. Move that one to another folder, where it "
-            "still runs, and put the book's current version here."
-        )
-    cells = upgrade(saved, outdated, read_cells())
-    ids = {each for group in MOVED.values() for each in group} if number in outdated else set()
-    moved = [cell for cell in cells if cell.chapter == number and cell.id in ids]
-    cells = [cell for cell in cells if cell.chapter != number]
-    cells += [replace(cell, chapter=number - 1) for cell in moved]
-    cells += [cell for cell in saved if cell.chapter == number]
-    return sorted(cells, key=lambda cell: cell.chapter)
-
-
-def _is_imported(value: object) -> bool:
-    origin = getattr(value, "__module__", package.NAME)
-    return isinstance(value, ModuleType) or not origin.startswith(package.NAME)
-
-
-def _similarity(one: Cell, other: Cell) -> float:
-    return difflib.SequenceMatcher(None, one.source.split("\n"), other.source.split("\n")).ratio()
+def _report_end(names: Sequence[str]) -> None:
+    for name in names:
+        print(f"The experiment with {name} has ended.")
 
 
 def _print_changes(cells: list[Cell]) -> None:

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from kcm_lite._workbook.cells import Cell
+from kcm_lite._workbook.modules import Module, assemble
 
 CONSTANTS = {"name": "OPERATOR", "group": "GROUP", "namespace": "DEFAULT_NAMESPACE"}
 """The constant in the reader's ``names.py`` for each argument of a download."""
@@ -45,12 +46,14 @@ def check(argument: str, value: object) -> None:
 
 def renamed(cells: Sequence[Cell], names: Mapping[str, str | None]) -> list[Cell]:
     """Return the cells with other values for the constants. None keeps the reader's value."""
-    cells = list(cells)
+    cells, module = list(cells), assemble(cells).get("names", Module())
     for argument, value in names.items():
         if value is not None:
             check(argument, value)
-            source = f'#| export mini.names\n{CONSTANTS[argument]} = "{value}"'
-            cells.append(replace(cells[-1], id=f"project-{argument}", source=source))
+            line = f'{CONSTANTS[argument]} = "{value}"'
+            if all(statement.text != line for statement in module.body):  # keeps the file's layout
+                source = f"#| export mini.names\n{line}"
+                cells.append(replace(cells[-1], id=f"project-{argument}", source=source))
     return cells
 
 

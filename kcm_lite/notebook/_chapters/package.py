@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import ast
 import difflib
+import importlib.abc
 import linecache
 import sys
 import traceback
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from functools import lru_cache
+from importlib.machinery import ModuleSpec
+from importlib.util import module_from_spec
 from types import CodeType, ModuleType
 from typing import Any
 
@@ -33,8 +37,18 @@ current: dict[str, Any] = {}
 """The names in the package that was loaded last."""
 
 
+@dataclass(frozen=True, eq=False)
+class Experiment:
+    """A value from a plain ``cell``, in place of the definition in the exported cell ``origin``."""
+
+    name: str
+    value: object
+    origin: Cell
+    cell: Cell
+
+
 @lru_cache(maxsize=1)
-def load(cells: tuple[Cell, ...]) -> dict[str, Any]:
+def load(cells: tuple[Cell, ...], experiments: tuple[Experiment, ...] = ()) -> dict[str, Any]:
     """Run exported cells as a new package, and return the names in all of its modules.
 
     After an error, the previous package stays in place.
@@ -46,11 +60,12 @@ def load(cells: tuple[Cell, ...]) -> dict[str, Any]:
     for cell in cells:  # so that tracebacks can quote the cells
         lines = f"{cell.source}\n".splitlines(keepends=True)
         linecache.cache[cell.filename] = (len(cell.source), None, lines, cell.filename)
-    toolkit.check_module_names(cells)
-    modules = {"__init__": Module()} | assemble(cells)
-    previous = _unload()
+    loader, previous = _Loader(cells, experiments), _unload()
+    if experiments and getattr(_loader_of(previous.get(NAME)), "cells", None) == cells:
+        # An experiment may wrap the old function, which must then see the new classes.
+        loader.reused = previous
     try:
-        names = _import_all(modules)
+        names = _import_all(loader)
     except BaseException:
         _unload()
         sys.modules.update(previous)
@@ -79,6 +94,11 @@ def namespace_of(module: str) -> dict[str, Any]:
     return dict(getattr(sys.modules.get(f"{NAME}.{module}"), "__dict__", {}))
 
 
+def has_module(name: str) -> bool:
+    """Return whether a module's full name is within the package."""
+    return name.partition(".")[0] == NAME
+
+
 def describe(error: BaseException) -> str:
     """Format an exception with only the frames that are in cells."""
     if isinstance(error, CellError):
@@ -88,15 +108,73 @@ def describe(error: BaseException) -> str:
     return "".join(report.format(chain=False))
 
 
+class _Loader(importlib.abc.Loader):
+    """Runs the modules of one package, when Python's import system asks for them."""
+
+    def __init__(self, cells: tuple[Cell, ...], experiments: tuple[Experiment, ...]) -> None:
+        self.cells, self.experiments = cells, experiments
+        self.modules = {"__init__": Module()} | assemble(cells)
+        self.reused: dict[str, ModuleType] = {}
+
+    def spec_of(self, full_name: str) -> ModuleSpec:
+        spec = ModuleSpec(full_name, self)
+        if full_name == NAME:  # Python looks there for the modules that no cell defines
+            spec.submodule_search_locations = [str(toolkit.FOLDER)]
+        return spec
+
+    def create_module(self, spec: ModuleSpec) -> ModuleType | None:
+        if module := self.reused.get(spec.name):
+            vars(module).clear()
+        return module
+
+    def exec_module(self, module: ModuleType) -> None:
+        name, namespace = _short_name(module.__name__), vars(module)
+        source = self.modules[name]
+        values = {each.name: each.value for each in self.experiments if each.origin.module == name}
+        for cell, node in source.imports():
+            exec(_compile_node(cell, node), namespace)
+        namespace.update(values)  # after a cell is split, only the experiment defines its name
+        for statement in source.body:
+            exec(_compile(statement.cell, statement.node)[0], namespace)
+            if answer := source.answers.get(statement.name):
+                _use_answer(module, statement, answer)
+            if statement.name in values:
+                namespace[statement.name] = values[statement.name]
+        _check_names(name, self.modules, namespace)
+
+
+class _Finder:
+    """Sends imports from the package to its loader, unless the package is an installed one."""
+
+    @staticmethod
+    def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+        loader = _loader_of(sys.modules.get(NAME)) if has_module(name) else None
+        return loader.spec_of(name) if loader and _short_name(name) in loader.modules else None
+
+
+def _loader_of(module: ModuleType | None) -> _Loader | None:
+    loader = getattr(module, "__loader__", None)
+    return loader if isinstance(loader, _Loader) else None
+
+
+def _short_name(full_name: str) -> str:
+    return full_name.partition(".")[2] or "__init__"
+
+
 def _unload() -> dict[str, ModuleType]:
-    return {key: sys.modules.pop(key) for key in list(sys.modules) if key.split(".")[0] == NAME}
+    return {key: sys.modules.pop(key) for key in list(sys.modules) if has_module(key)}
 
 
-def _import_all(modules: dict[str, Module]) -> dict[str, Any]:
+def _import_all(loader: _Loader) -> dict[str, Any]:
+    if _Finder not in sys.meta_path:
+        sys.meta_path.insert(0, _Finder)
+    sys.modules[NAME] = module_from_spec(loader.spec_of(NAME))
+    loader.exec_module(sys.modules[NAME])
     names: dict[str, Any] = {}
+    modules = loader.modules
     for name in modules:
         try:
-            namespace = vars(_import(name, modules))
+            namespace = vars(importlib.import_module(f"{NAME}.{name}".removesuffix(".__init__")))
         except ModuleNotFoundError as error:
             if name not in HTTP_SIDE or error.name not in ("aiohttp", "ssl", "_ssl"):
                 raise
@@ -110,32 +188,6 @@ def _import_all(modules: dict[str, Module]) -> dict[str, Any]:
             if not key.startswith("__") and not is_submodule:
                 names[key] = value
     return names
-
-
-def _import(name: str, modules: dict[str, Module]) -> ModuleType:
-    full_name = NAME if name == "__init__" else f"{NAME}.{name}"
-    if full_name in sys.modules:
-        return sys.modules[full_name]
-    module = sys.modules[full_name] = ModuleType(full_name)
-    module.__package__ = NAME
-    if name == "__init__":
-        module.__path__ = [str(toolkit.FOLDER)]  # for the modules that no cell defines
-    try:
-        for cell, node in modules[name].imports():
-            if isinstance(node, ast.ImportFrom) and node.level:
-                target = node.module or node.names[0].name
-                if target in modules:
-                    _import(target, modules)
-            exec(compile(ast.Module([node], []), cell.filename, "exec"), vars(module))
-        for statement in modules[name].body:
-            exec(_compile(statement.cell, statement.node)[0], vars(module))
-            if answer := modules[name].answers.get(statement.name):
-                _use_answer(module, statement, answer)
-    except BaseException:
-        del sys.modules[full_name]
-        raise
-    _check_names(name, modules, vars(module))
-    return module
 
 
 def _use_answer(module: ModuleType, owner: Statement, answer: Statement) -> None:
@@ -159,8 +211,13 @@ def _check_names(name: str, modules: dict[str, Module], defined: Collection[str]
 @lru_cache(maxsize=2000)
 def _compile(cell: Cell, node: ast.stmt) -> tuple[CodeType, list[tuple[str, int]]]:
     """Return a statement's code, and the globals that its functions need."""
-    code = compile(ast.Module([node], []), cell.filename, "exec", dont_inherit=True)
+    code = _compile_node(cell, node)
     return code, list(undefined_globals(code, ()))
+
+
+def _compile_node(cell: Cell, node: ast.stmt) -> CodeType:
+    filename = cell.debugger_file or cell.filename
+    return compile(ast.Module([node], []), filename, "exec", dont_inherit=True)
 
 
 def _advice(name: str, defined: Collection[str], modules: dict[str, Module]) -> str:

@@ -3,21 +3,18 @@
 from __future__ import annotations
 
 import importlib
-import json
 import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from kcm_lite._workbook.cells import Cell, CellError
 from kcm_lite._workbook.modules import assemble, imported_from
-from kcm_lite._workbook.upgrade import has_released_operator
+from kcm_lite._workbook.workbook import Template
 from kcm_lite.api._codec.yaml import ManifestError, load_documents
 from kcm_lite.notebook._chapters import archives, library, names, package, toolkit, wheel
 
 TEMPLATE = Path(__file__).with_name("template")
 """Apart from the toolkit, its files have placeholders for names, and the extra suffix ``.txt``."""
-RELEASED_TEMPLATE = Path(__file__).with_name("template_format_3.json")
-"""The files that belong to the operator of an earlier page 8."""
 MANIFESTS = {
     "CRD": "manifests/1-crd.yaml",
     "RBAC": "manifests/2-rbac.yaml",
@@ -26,16 +23,13 @@ MANIFESTS = {
 }
 """The file for each manifest in ``manifests.py``. kubectl applies a folder in this order."""
 HIDDEN = {"gitignore": ".gitignore"}
-EARLIER_OPERATOR = (
-    "page 8 is from an earlier release, so this project has that release's `ensure`, which can "
-    "delete other people's fields. See the book's guide \"Upgrade your operator\"."
-)
 
 
 def build(
     cells: Sequence[Cell],
     directory: Path,
     warn: Callable[[str], None] = print,
+    template: Template | None = None,
     **chosen: str | None,
 ) -> Path:
     """Write the project as a ZIP file, and return its path.
@@ -44,16 +38,18 @@ def build(
         cells: The cells of all chapters.
         directory: Where to write the file.
         warn: Receives each warning.
+        template: The other files, if the cells build a whole operator without the toolkit.
         chosen: The ``name``, ``group`` and ``namespace``, if they differ from those in the cells.
 
     Raises:
         Exception: The package does not load (see `package.load`), or a manifest or name is bad.
     """
     cells = names.renamed(cells, chosen)
-    is_released = has_released_operator(cells)
+    if not template:
+        toolkit.check_module_names(cells)
     with package.loaded(cells):
         constants, manifests = package.namespace_of("names"), package.namespace_of("manifests")
-        if not is_released:
+        if not template:
             _check_command(warn)
     values = {key: constants.get(constant, "") for key, constant in names.CONSTANTS.items()}
     for argument, value in values.items():
@@ -65,13 +61,11 @@ def build(
         del files[f"{package.NAME}/manifests.py"]
     for warning in names.outdated_mentions(files, values):
         warn(warning)
-    if is_released:
-        warn(EARLIER_OPERATOR)
-        template = json.loads(RELEASED_TEMPLATE.read_bytes())
+    if template:
+        warn(template.warning)
     else:
         files |= {f"{package.NAME}/{m}.py": text.encode() for m, text in toolkit.sources().items()}
-        template = _read_template()
-    for name, text in template.items():
+    for name, text in (template.files if template else _read_template()).items():
         text = constants["with_names"](text.replace("KCM_LITE_WHEEL", library.NAME))
         files.setdefault(HIDDEN.get(name, name), text.encode())  # a cell can replace a manifest
     for constant, name in MANIFESTS.items():

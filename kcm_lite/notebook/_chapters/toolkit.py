@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell, CellError
-from kcm_lite._workbook.upgrade import has_released_operator
 
 FOLDER = Path(__file__).with_name("template") / "my_manager"
 
@@ -25,7 +24,7 @@ def module_of(name: str) -> str | None:
 
 def check_module_names(cells: Sequence[Cell]) -> None:
     """Raise a `CellError` if a cell would hide a module that the operator needs."""
-    if has_released_operator(cells) or all(cell.chapter <= SHIPPED_CHAPTERS for cell in cells):
+    if all(cell.chapter <= SHIPPED_CHAPTERS for cell in cells):
         return
     for cell in cells:
         if cell.module and (FOLDER / f"{cell.module}.py").exists():

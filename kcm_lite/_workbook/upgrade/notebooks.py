@@ -2,9 +2,6 @@
 
 ``format_N.json`` has the exported cells of each earlier format, which tells a reader's edits apart
 from the book's later changes. Format 1 has no version in its metadata. Files are never rewritten.
-
-Until format 3, page 8 built the whole operator from cells. Its edits have no place in the current
-pages, so such a page keeps building the operator of format 3, on the current chapters before it.
 """
 
 from __future__ import annotations
@@ -12,14 +9,15 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
 
-from kcm_lite._workbook.cells import NOTEBOOKS, SHIPPED_CHAPTERS, Cell
-from kcm_lite._workbook.merge import merge
+from kcm_lite._workbook.cells import NOTEBOOKS, Cell
+from kcm_lite._workbook.upgrade.merge import lacks_changes, merge
+from kcm_lite._workbook.upgrade.moved import MOVED
 
 EARLIER_FORMATS = (1, 2, 3)
-OPERATOR_PAGE = 8
+FIRST_TEXTS = Path(__file__).with_name("format_2_first.json")
 
 
 @cache
@@ -33,51 +31,24 @@ def released_cells(version: int = 1) -> dict[str, Cell]:
     }
 
 
-def outdated_chapters(folder: Path) -> dict[int, int]:
-    """Return the format of each older chapter in a folder, after `read_cells` has accepted it."""
-    found = {}
-    for chapter, name in enumerate(NOTEBOOKS, 1):
-        if (path := folder / f"{name}.ipynb").exists():
-            notebook = json.loads(path.read_bytes())
-            version = notebook.get("metadata", {}).get("kcm_lite", {}).get("format", 1)
-            ids = {cell.get("id") for cell in notebook["cells"]}
-            if version in EARLIER_FORMATS and ids & released_cells(version).keys():
-                found[chapter] = version
-    return found
+def outdated_chapters(saved: Sequence[Cell], formats: Mapping[int, int]) -> dict[int, int]:
+    """Return the formats of the chapters that have a cell of the release that they name."""
+    return {
+        cell.chapter: version
+        for cell in saved
+        if (version := formats.get(cell.chapter, 0)) in EARLIER_FORMATS
+        and cell.id in released_cells(version)
+    }
 
 
-def has_released_operator(cells: Sequence[Cell]) -> bool:
-    """Return whether the operator comes from a page 8 of format 2 or 3."""
-    return any(cell.id == "first-ensure" for cell in cells)
-
-
-def with_released_operator(book: Sequence[Cell]) -> list[Cell]:
-    """Return the book with the page 8 of format 3 in place of its pages about the operator."""
-    released = [cell for cell in released_cells(3).values() if cell.chapter == OPERATOR_PAGE]
-    return [cell for cell in book if cell.chapter <= SHIPPED_CHAPTERS] + released
-
-
-def unmerged_cells(book: Sequence[Cell], cells: Sequence[Cell]) -> list[Cell]:
-    """Return the edited cells that have none of the lines that the book has added to them."""
-    current = {cell.id: set(cell.source.split("\n")) for cell in book}
-
-    def lacks_changes(cell: Cell, released: Cell | None) -> bool:
-        added = released and current.get(cell.id, set()).difference(released.source.split("\n"))
-        return bool(added and added.isdisjoint(cell.source.split("\n")))
-
-    formats = [released_cells(version) for version in EARLIER_FORMATS]
-    return [cell for cell in cells if any(lacks_changes(cell, f.get(cell.id)) for f in formats)]
-
-
-def upgrade(saved: Sequence[Cell], outdated: Mapping[int, int], book: Sequence[Cell]) -> list[Cell]:
+def merged_chapters(
+    saved: Sequence[Cell], outdated: Mapping[int, int], book: Sequence[Cell]
+) -> list[Cell]:
     """Return the saved cells, but with the book's current version of the outdated chapters.
 
     The reader's edits follow their cells, even into another chapter, and so do the cells that the
     reader has added below them. If the book has changed an edited line, that cell stays as saved.
     """
-    if OPERATOR_PAGE in outdated:
-        book = with_released_operator(book)
-        saved = [cell for cell in saved if cell.chapter <= OPERATOR_PAGE]
     old = [cell for cell in saved if cell.chapter in outdated]
     deleted = {
         cell.id
@@ -105,9 +76,33 @@ def upgrade(saved: Sequence[Cell], outdated: Mapping[int, int], book: Sequence[C
     return cells
 
 
+def with_saved_chapter(cells: Sequence[Cell], saved: Sequence[Cell], number: int) -> list[Cell]:
+    """Undo the merge for one chapter, except that it needs the cells that have moved into it."""
+    ids = {each for group in MOVED.values() for each in group}
+    result = [cell for cell in cells if cell.chapter != number]
+    result += [replace(c, chapter=number - 1) for c in cells if c.chapter == number and c.id in ids]
+    result += [cell for cell in saved if cell.chapter == number]
+    return sorted(result, key=lambda cell: cell.chapter)
+
+
+def unmerged_ids(
+    saved: Sequence[Cell], outdated: Mapping[int, int], book: Sequence[Cell]
+) -> set[str]:
+    """Return the IDs of the cells that stay as saved, and so lack the book's changes."""
+    current, found = {cell.id: cell.source for cell in book}, set()
+    for cell in saved:
+        released = released_cells(outdated[cell.chapter]) if cell.chapter in outdated else {}
+        if cell.id in released and cell.id in current:
+            texts = _base(cell, released[cell.id]), cell.source, current[cell.id]
+            if not merge(*texts) and lacks_changes(*texts):
+                found.add(cell.id)
+    return found
+
+
+@lru_cache(maxsize=1000)
 def _base(cell: Cell, released: Cell) -> str:
     """Return the text from which the reader started. Some cells have had two texts in format 2."""
-    first = json.loads(Path(__file__).with_name("format_2_first.json").read_bytes())
+    first = json.loads(FIRST_TEXTS.read_bytes())
     lines = set(cell.source.split("\n"))
     texts = released.source, str(first.get(cell.id, released.source))
     return min(texts, key=lambda text: len(lines ^ set(text.split("\n"))))

@@ -21,16 +21,19 @@ ONLY_IN_MOVED_CELLS = re.compile(
 )
 
 
-def cells_in_effect(book: Sequence[Cell], cells: Sequence[Cell], position: int) -> tuple[Cell, ...]:
-    """Return the exported cells up to a position, with the moved ones that the reader relies on."""
+def cells_in_effect(
+    book: Sequence[Cell], cells: Sequence[Cell], position: int, old: Container[str]
+) -> tuple[Cell, ...]:
+    """Return the exported cells up to a position, with the moved ones that ``old`` cells need."""
     original = {cell.id: cell.source.rstrip() for cell in book}
     reached = [cell for cell in cells[: position + 1] if cell.module]
     if any(cell.id == "plurals" for cell in reached):  # the first of the moved cells
         return tuple(reached)
     later = [cell for cell in cells[position + 1 :] if cell.module]
     groups = {simpler: list(_group(later, moved, original)) for simpler, moved in MOVED.items()}
-    is_edited = any(c.source.rstrip() != original.get(c.id) for g in groups.values() for c in g)
-    edits = [c.source for c in cells[: position + 1] if c.source.rstrip() != original.get(c.id)]
+    edited = {c for c in cells if c.id in old and c.source.rstrip() != original.get(c.id)}
+    is_edited = any(cell in edited for group in groups.values() for cell in group)
+    edits = [cell.source for cell in cells[: position + 1] if cell in edited]
     # An edit to a simpler cell shows that the reader has started from the current book.
     is_current = any(c.source.rstrip() != original.get(c.id) for c in reached if c.id in MOVED)
     if not is_current and (is_edited or any(map(ONLY_IN_MOVED_CELLS.search, edits))):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from ast import PyCF_ALLOW_TOP_LEVEL_AWAIT
 from difflib import SequenceMatcher
+from functools import lru_cache
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -16,6 +17,7 @@ class Change(NamedTuple):
     lines: tuple[str, ...]
 
 
+@lru_cache(maxsize=1000)
 def merge(base: str, edited: str, current: str) -> str | None:
     """Return the text with the changes of both sides, or None if they change the same line.
 
@@ -37,6 +39,12 @@ def merge(base: str, edited: str, current: str) -> str | None:
     except (SyntaxError, ValueError):  # for example, the book has indented the edited block
         return None
     return merged
+
+
+def lacks_changes(base: str, edited: str, current: str) -> bool:
+    """Return whether the reader's version has none of the lines that the book has added."""
+    added = set(current.split("\n")).difference(base.split("\n"))
+    return bool(added) and added.isdisjoint(edited.split("\n"))
 
 
 def _changes(base: list[str], text: str) -> list[Change]:

@@ -1,0 +1,154 @@
+"""The open chapter: its notebook as it was last saved, plus the cells that have run since.
+
+Suppose that the file has the cells A, B and C. The reader edits B and runs it, and then runs a new
+cell D. The page is now A, B with the edit, D and C, and the reader is told that the place of D is
+an assumption. The next save replaces all of that with the cells in the file.
+
+A request has to be matched with its cell. JupyterLab sends the cell's ID. Otherwise, the cell is
+the saved one with the same text. VS Code also sends a handle, which from then on identifies the
+cell after an edit. Anything else is an assumption, which `Page.run` returns for the reader.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+from itertools import count
+
+from kcm_lite._workbook.cells import Cell, CellError, Notebook
+from kcm_lite._workbook.modules import names_in
+
+
+class Page:
+    """The code cells of the open chapter.
+
+    Attributes:
+        saved: The notebook, as it was last saved.
+        cells: Its cells, with the text that ran since. Each change makes a new list.
+        position: The ID of the cell that ran last, among those that have a place.
+    """
+
+    def __init__(self, chapter: int, saved: Notebook) -> None:
+        self.chapter, self.saved, self.cells = chapter, saved, list(saved.cells)
+        self.position = ""
+        self._has_real_ids = self._has_assumed = False
+        self._handles: dict[str, str] = {}
+        self._new_ids = (f"unsaved-{number}" for number in count(1))
+
+    def follow(self, saved: Notebook) -> bool:
+        """Start again from the file if it has been saved, and return whether it has."""
+        before, self.saved = self.saved, saved
+        if saved == before:
+            return False
+        ids = _ids(saved.cells)
+        if self._has_assumed or ids != _ids(before.cells):  # a handle may belong to a copy
+            self._handles, self._has_assumed = {}, False
+        above = _ids(self.cells[: self._index(self.position) + 1])
+        self.position = next((each for each in reversed(above) if each in ids), "")
+        self.cells = list(saved.cells)
+        return True
+
+    def delete(self, ids: Collection[str]) -> list[Cell]:
+        """Drop deleted cells that were never saved, and return the exported ones that remain."""
+        gone = set(ids).difference(_ids(self.saved.cells))
+        above = _ids(self.cells[: self._index(self.position) + 1])
+        self.position = next((each for each in reversed(above) if each not in gone), "")
+        self.cells = [cell for cell in self.cells if cell.id not in gone]
+        return [cell for cell in self.cells if cell.id in ids and cell.module]
+
+    def notice(self, client_id: str) -> None:
+        """Learn from a request whether the front end sends the notebook's own IDs."""
+        self._has_real_ids |= client_id in _ids(self.saved.cells)
+
+    def run(self, client_id: str, source: str) -> tuple[Cell, str]:
+        """Record a run, and return its cell and what had to be assumed about it, if anything.
+
+        Args:
+            client_id: What the front end calls the cell, or an empty string.
+            source: The text that runs.
+
+        Raises:
+            CellError: An unknown cell could belong in several places.
+        """
+        self.notice(client_id)
+        matches = self._recognize(client_id, source)
+        if not matches:
+            self._has_assumed = True
+            return self._run_unknown(client_id, source)
+        below = [each for each in matches if self._index(each) > self._index(self.position)]
+        cell = self._replace((below or matches)[0], source)
+        if cell.id not in _ids(self.saved.cells):
+            return cell, self._place_of(cell)
+        if len(matches) > 1:
+            return cell, f"runs as {cell.filename}"
+        if client_id and not self._has_real_ids:
+            self._handles[client_id] = cell.id
+        return cell, ""
+
+    def _recognize(self, client_id: str, source: str) -> list[str]:
+        """Return the IDs of the cells that a request can be, going by its ID or its exact text."""
+        if client_id and self._has_real_ids:
+            return [client_id] if client_id in _ids(self.cells) else []
+        same = [cell.id for cell in self.saved.cells if is_same_text(cell.source, source)]
+        if (known := self._handles.get(client_id, "")) in _ids(self.cells):
+            # VS Code hands out the same handles in another order when it reopens a notebook.
+            is_doubtful = same and known not in same and known in _ids(self.saved.cells)
+            return [] if is_doubtful else [known]
+        return [each for each in same if not self._is_other_cell(client_id, each)]
+
+    def _run_unknown(self, client_id: str, source: str) -> tuple[Cell, str]:
+        is_real = client_id and self._has_real_ids
+        cell = Cell(self.chapter, client_id if is_real else next(self._new_ids), source)
+        if not cell.module:
+            return cell, self._place_of(cell)
+        original = self._original_of(cell)
+        if original and not self._is_other_cell(client_id, original.id):
+            return self._replace(original.id, source), f"runs in place of {original.filename}"
+        index = self._index(original.id if original else self.position) + 1
+        self.cells, self.position = [*self.cells[:index], cell, *self.cells[index:]], cell.id
+        if client_id and not is_real:
+            self._handles[client_id] = cell.id
+        return cell, self._place_of(cell)
+
+    def _original_of(self, cell: Cell) -> Cell | None:
+        """Return the cell that defines the same names, or else the one that defines any of them."""
+        names = names_in(cell)
+        related = [c for c in self.cells if (c.module, c.target) == (cell.module, cell.target)]
+        found = [c for c in related if cell.target or names & names_in(c)]
+        found = [c for c in found if names == names_in(c)] or found
+        if len(found) > 1:
+            raise CellError(
+                f"This cell is not in the saved {self.saved.path.name}, and could belong with "
+                f"{' or '.join(c.filename for c in found)}. Save the notebook, and run it again."
+            )
+        return found[0] if found else None
+
+    def _is_other_cell(self, client_id: str, cell_id: str) -> bool:
+        """Return whether the front end is known to have another name for a cell."""
+        return bool(client_id) and (self._has_real_ids or cell_id in self._handles.values())
+
+    def _replace(self, cell_id: str, source: str) -> Cell:
+        old = self.cells[self._index(cell_id)]
+        new = replace(old, source=source)
+        if old.target and not new.target:
+            line = old.source.partition("\n")[0]
+            raise CellError(f"This cell must start with the line {line!r}.")
+        self.cells, self.position = [new if c is old else c for c in self.cells], cell_id
+        return new
+
+    def _place_of(self, cell: Cell) -> str:
+        index = self._index(self.position) - (cell.id == self.position)
+        return f"runs after {self.cells[index].filename}" if index >= 0 else "runs at the top"
+
+    def _index(self, cell_id: str) -> int:
+        """Return the index of a cell. The top of the page is -1."""
+        return _ids(self.cells).index(cell_id) if cell_id else -1
+
+
+def is_same_text(one: str, other: str) -> bool:
+    """Compare the text of cells, apart from the line endings and padding that editors change."""
+    return one.strip().splitlines() == other.strip().splitlines()
+
+
+def _ids(cells: Collection[Cell]) -> list[str]:
+    return [cell.id for cell in cells]

@@ -1,0 +1,91 @@
+"""The reader's cells of all chapters, from which every run and every download starts."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from kcm_lite._workbook.cells import (
+    BOOK_VERSION,
+    LOOKS_LIKE_DIRECTIVE,
+    Cell,
+    CellError,
+    last_needed,
+)
+from kcm_lite._workbook.modules import answer_in
+
+
+@dataclass(frozen=True)
+class Draft:
+    """The text of an editor on the site, and the text and format from which it started."""
+
+    code: str
+    base: str
+    format: int
+
+
+class Template(NamedTuple):
+    """Files for the operator's project in place of the book's, and what to know about them."""
+
+    files: dict[str, str]
+    warning: str
+
+
+@dataclass
+class Workbook:
+    """The reader's version of the first part. Only `upgrade` sets the attributes after ``book``.
+
+    Attributes:
+        cells: The cells with the reader's edits.
+        book: The cells without them.
+        merged: The drafts that have received the book's later changes, by cell ID.
+        unmerged: The IDs of the cells that could not receive them.
+        template: Set if the cells build a whole operator, which needs no toolkit.
+    """
+
+    cells: list[Cell]
+    book: list[Cell]
+    merged: dict[str, Draft] = field(default_factory=dict)
+    unmerged: set[str] = field(default_factory=set)
+    template: Template | None = None
+
+    def exported(self, position: int) -> tuple[Cell, ...]:
+        """Return the cells that make the package as it stands at a position.
+
+        Raises:
+            CellError: One of the cells up to there would silently lose or misplace its code.
+        """
+        for index, cell in enumerate(self.cells[: position + 1]):
+            check_directives(cell)
+            if cell.target and not self._precedes_book_version(index) and answer_in(cell):
+                raise CellError(
+                    f"Your answer in {cell.filename} would never run, because the book's version "
+                    "is not below it. Put that cell back below your answer, and save the notebook."
+                )
+        return self._reached(last_needed(self.cells, position))
+
+    def _reached(self, position: int) -> tuple[Cell, ...]:
+        return tuple(cell for cell in self.cells[: position + 1] if cell.module)
+
+    def _precedes_book_version(self, index: int) -> bool:
+        blank, below = self.cells[index], self.cells[last_needed(self.cells, index)]
+        is_related = (below.chapter, below.module) == (blank.chapter, blank.module)
+        return is_related and BOOK_VERSION in below.tags
+
+
+def check_directives(cell: Cell) -> None:
+    """Raise a `CellError` for a line that looks like a directive, but would have no effect."""
+    first = cell.source.partition("\n")[0].strip()
+    for match in LOOKS_LIKE_DIRECTIVE.finditer(cell.source):
+        line = match[0].strip()
+        if not cell.module:
+            raise CellError(
+                f"{line!r} has no effect in {cell.filename}. An exported cell must start with a "
+                "line such as '#| export mini.pods', and a blank with its '#| answer' line. "
+                "Correct that line, and put nothing above it."
+            )
+        if line != first:
+            raise CellError(
+                f"{line!r} has no effect in {cell.filename}, because a cell belongs to one module. "
+                "Split the cell above that line."
+            )
