@@ -9,7 +9,7 @@ from contextlib import contextmanager
 import pytest
 from playwright.sync_api import expect
 
-from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
+from kcm_lite._workbook.cells import FORMAT, NOTEBOOKS, read_cells
 from kcm_lite._workbook.edits import replacements
 from kcm_lite.notebook import workload
 from kcm_lite.notebook._chapters import library, toolkit
@@ -136,6 +136,17 @@ def test_released_drafts_survive_when_their_cells_move_or_change(reader, tmp_pat
         (project / "my_manager/leaderelection.py").read_text(),
     ):
         assert "DURATION = 30" in text and "self.lease" in text
+
+
+def test_a_new_draft_has_a_format_and_can_redefine_a_function_of_the_package(reader):
+    reader.open(3)
+    definition = "async def create_pods(controller, pod, count): pass\n"
+    cell = reader.edit("replicaset-slow-start", "exceed_quota()", f"{definition}exceed_quota()")
+    assert "Experiment: this create_pods" in (output := cell.run()) and "requests: 0" in output
+    cell.button("Reset").click()
+    cell.button("Undo reset").click()
+    key = f"kcm-draft:{reader.folder}#replicaset-slow-start"
+    assert reader.page.evaluate("(key) => JSON.parse(localStorage[key]).format", key) == FORMAT
 
 
 def install(wheel, folder):

@@ -99,6 +99,19 @@ print(calls, original.__globals__ is vars(my_manager.pods))"""
     assert output.count("Experiment") == 1 and output.endswith("[(3,)] True\n")
 
 
+@pytest.mark.parametrize("kind", ["JupyterLab"])
+def test_a_definition_below_a_cell_magic_is_an_experiment_too(page):
+    assert "Experiment" in page.evaluate(f"%%time\n{edited_function(page)}")
+    assert page.run(page.example) == EDITED
+
+
+@pytest.mark.parametrize("kind", ["JupyterLab"])
+def test_an_experiment_that_breaks_the_package_is_rejected(page):
+    output = page.evaluate("def Client(): pass")
+    assert "does not load with this Client" in output and "workspace.py" not in output
+    assert page.run(page.example) == DOUBLED
+
+
 def test_a_download_has_a_saved_edit_that_never_ran(page):
     assert "No cell is edited" in page.download("pods")[0]
     page.edit("slow-start", *EDIT)
@@ -218,6 +231,7 @@ print(importlib.reload(my_manager.pods) is my_manager.pods)"""
     assert page.evaluate(code) == "1 my_manager.pods\nTrue\n"
     page.run(page.edit("slow-start", *EDIT))
     assert page.evaluate("print(my_manager.pods.create_pods is create_pods)") == "True\n"
+    assert "class WorkQueue" in page.evaluate("import inspect\nprint(inspect.getsource(WorkQueue))")
     assert "No module named 'my_manager.job'" in page.evaluate("import my_manager.job")
 
 

@@ -121,6 +121,10 @@ class Chapter:
         """Apply the definitions that the running plain cell has just made."""
         self.workspace.define(self._running, names)
 
+    def leave(self) -> None:
+        """Apply the remaining definitions of a cell that has finished."""
+        self.define(self.workspace.overlooked())
+
     def _workbook(self) -> Workbook:
         return self.folder.workbook(self._book, self.page, running=self.page.chapter)
 

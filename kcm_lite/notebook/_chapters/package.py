@@ -57,9 +57,8 @@ def load(cells: tuple[Cell, ...], experiments: tuple[Experiment, ...] = ()) -> d
         CellError: A function uses a name that its module does not have.
         Exception: Whatever the cells raise.
     """
-    for cell in cells:  # so that tracebacks can quote the cells
-        lines = f"{cell.source}\n".splitlines(keepends=True)
-        linecache.cache[cell.filename] = (len(cell.source), None, lines, cell.filename)
+    for cell in cells:
+        _register(cell.filename, cell.source)
     loader, previous = _Loader(cells, experiments), _unload()
     if experiments and getattr(_loader_of(previous.get(NAME)), "cells", None) == cells:
         # An experiment may wrap the old function, which must then see the new classes.
@@ -130,6 +129,8 @@ class _Loader(importlib.abc.Loader):
     def exec_module(self, module: ModuleType) -> None:
         name, namespace = _short_name(module.__name__), vars(module)
         source = self.modules[name]
+        module.__file__ = f"<{NAME}/{name}.py>"  # inspect looks there for the source of a class
+        _register(module.__file__, source.source())
         values = {each.name: each.value for each in self.experiments if each.origin.module == name}
         for cell, node in source.imports():
             exec(_compile_node(cell, node), namespace)
@@ -150,6 +151,11 @@ class _Finder:
     def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         loader = _loader_of(sys.modules.get(NAME)) if has_module(name) else None
         return loader.spec_of(name) if loader and _short_name(name) in loader.modules else None
+
+
+def _register(filename: str, source: str) -> None:
+    """Let tracebacks quote text that is in no file."""
+    linecache.cache[filename] = (len(source), None, f"{source}\n".splitlines(True), filename)
 
 
 def _loader_of(module: ModuleType | None) -> _Loader | None:

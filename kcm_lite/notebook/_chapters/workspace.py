@@ -16,8 +16,8 @@ from contextlib import suppress
 from types import FunctionType, ModuleType
 from typing import Any
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.modules import Import, defined_names, names_in
+from kcm_lite._workbook.cells import Cell, CellError
+from kcm_lite._workbook.modules import Import, defined_names, names_in, split_blank
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import package, toolkit
 from kcm_lite.notebook._live.kernel import call_of
@@ -56,7 +56,7 @@ class Workspace:
     def bind_answer(self, blank: Cell) -> None:
         """Let a blank call its function by the name in the cell, even if that is a method."""
         owner, _, name = blank.target.rpartition(".")
-        if owner:
+        if owner and split_blank(blank)[1]:
             self._namespace[name] = getattr(self._bound[owner], name)
 
     def end(self, is_over: Callable[[package.Experiment], bool]) -> list[str]:
@@ -88,17 +88,33 @@ class Workspace:
                     "toolkit. To change it, edit that file in your download."
                 )
 
+    def overlooked(self) -> list[str]:
+        """Return the names that were redefined out of our sight, as in a ``%%time`` cell."""
+        return [
+            name
+            for name, old in self._bound.items()
+            if (new := self._namespace.get(name)) is not old
+            and isinstance(new, FunctionType | type)
+            and new.__module__ == "__main__"
+            and self._origin(name, self._cells)
+        ]
+
     def _start(self, experiment: package.Experiment) -> None:
         before, name = dict(self.experiments), experiment.name
         own = {k: v for k, v in self._namespace.items() if v is not self._bound.get(k, v)}
         self.experiments[name] = experiment
         try:
             self._bind(self._load(self._cells))
-        except BaseException:  # the modules are half loaded
+        except BaseException as error:  # the modules are half loaded
             self.experiments = before
             package.load.cache_clear()
             self._bind(self._load(self._cells))
-            raise
+            if not isinstance(error, Exception):
+                raise
+            raise CellError(
+                f"Your package does not load with this {name}, so it keeps its own.\n"
+                f"{package.describe(error)}Correct the definition, or choose another name."
+            ) from None
         self._namespace.update(own)  # the cell is still running
         print(
             f"Experiment: this {name} replaces the one in {experiment.origin.filename}",

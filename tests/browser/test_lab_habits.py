@@ -1,0 +1,104 @@
+"""Ordinary notebook habits in a real JupyterLab, with the IDs and the path that it really sends."""
+
+import zipfile
+
+import pytest
+
+from tests.browser.test_lab import CLOSE, OPEN, READY, RUN_CELL, lab, page  # noqa: F401
+
+pytestmark = pytest.mark.book
+
+EDIT = "2 * batch", "10 * batch"
+DOWNLOAD = "from kcm_lite.notebook import download_manager\n_ = download_manager()"
+ADD = """
+([below, source]) => {
+  const { model, widgets } = jupyterapp.shell.currentWidget.content;
+  const index = widgets.findIndex((cell) => cell.model.id === below) + 1;
+  return model.sharedModel.insertCell(index, { cell_type: "code", source }).id;
+}
+"""
+COMMAND = """
+async ([id, command]) => {
+  const notebook = jupyterapp.shell.currentWidget.content;
+  notebook.activeCellIndex = notebook.widgets.findIndex(({ model }) => model.id === id);
+  notebook.deselectAll();
+  await jupyterapp.commands.execute(command);
+  return notebook.widgets[notebook.activeCellIndex].model.id;
+}
+"""
+CELLS = """
+[...jupyterapp.shell.currentWidget.content.model.cells]
+  .filter((cell) => cell.type === "code").map(({ id, sharedModel }) => [id, sharedModel.source])
+"""
+REPLACE = """
+([id, old, replacement]) => {
+  const cells = [...jupyterapp.shell.currentWidget.content.model.cells];
+  const { sharedModel } = cells.find((cell) => cell.id === id);
+  sharedModel.source = sharedModel.source.replace(old, replacement);
+}
+"""
+COPY = """
+async (name) => {
+  const { contents } = jupyterapp.serviceManager;
+  await contents.rename((await contents.copy("3_replicaset.ipynb", "")).path, name);
+}
+"""
+
+
+class Notebook:
+    def __init__(self, tab):
+        self.tab, self.sources = tab, dict(tab.evaluate(CELLS))
+        self.example = list(self.sources)[list(self.sources).index("slow-start") + 1]
+
+    def run(self, cell_id, *edit):
+        return self.tab.evaluate(RUN_CELL, [cell_id, *edit])
+
+    def save(self):
+        self.tab.evaluate("() => jupyterapp.shell.currentWidget.context.save()")
+
+
+@pytest.fixture
+def notebook(page, request):  # noqa: F811
+    """A copy of chapter 3 under another name, next to the original."""
+    name = f"{request.node.name}.ipynb"
+    page.evaluate(COPY, name)
+    page.evaluate(OPEN, name)
+    page.wait_for_function(READY, arg=name)
+    notebook = Notebook(page)
+    assert name not in notebook.run("replicaset-setup")
+    (helper,) = (i for i, source in notebook.sources.items() if "def exceed_quota" in source)
+    notebook.run(helper)
+    notebook.before = notebook.run(notebook.example)
+    assert "3 in the first sync" in notebook.before
+    yield notebook
+    page.evaluate(CLOSE)
+
+
+def test_a_pasted_definition_takes_effect(notebook):
+    source = notebook.sources["slow-start"].partition("\n")[2].replace(*EDIT)
+    new = notebook.tab.evaluate(ADD, [notebook.example, source])
+    assert "replaces the one in <chapter 3, cell slow-start>" in notebook.run(new)
+    assert "7 in the first sync" in notebook.run(notebook.example)
+    assert "has ended" in notebook.run("slow-start")
+    assert notebook.run(notebook.example) == notebook.before
+
+
+def test_a_deleted_copy_is_gone(notebook):
+    copy = notebook.tab.evaluate(ADD, ["slow-start", notebook.sources["slow-start"]])
+    assert "runs after <chapter 3, cell slow-start>" in notebook.run(copy, *EDIT)
+    notebook.save()
+    assert "7 in the first sync" in notebook.run(notebook.example)
+    notebook.tab.evaluate(COMMAND, [copy, "notebook:delete-cell"])
+    assert "stays in your package until you save" in notebook.run(notebook.example)
+    notebook.save()
+    assert notebook.run(notebook.example) == notebook.before
+
+
+def test_a_saved_edit_is_downloaded_after_a_change_of_directory(notebook):
+    new = notebook.tab.evaluate(ADD, [notebook.example, f"%cd kubernetes\n{DOWNLOAD}"])
+    notebook.tab.evaluate(REPLACE, ["slow-start", *EDIT])
+    notebook.save()
+    assert "<chapter 3, cell slow-start> in pods.py" in notebook.run(new)
+    with notebook.tab.expect_download() as download:
+        notebook.tab.get_by_role("link", name="Download my_manager-").click()
+    assert EDIT[1] in zipfile.Path(download.value.path(), "my_manager/pods.py").read_text()
