@@ -10,7 +10,7 @@ import pytest
 
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.modules import assemble
-from kcm_lite._workbook.upgrade import with_released_operator
+from kcm_lite._workbook.upgrade.operator import with_released_operator
 from kcm_lite.mini.client import RateLimitedClient
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
