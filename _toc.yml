@@ -79,7 +79,7 @@ parts:
           - file: book/guides/use_the_python_library
           - file: book/guides/run_on_a_real_api_server
           - file: book/guides/build_and_publish_the_book
-          - file: book/guides/upgrade_your_operator
+          - file: book/guides/upgrade
       - file: book/reference/index
         sections:
           - file: book/reference/command_line

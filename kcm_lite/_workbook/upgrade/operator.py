@@ -25,7 +25,7 @@ RETIRED = {
 """Names that ``desired.py`` had in format 2, with their cells. An edit may still use one."""
 WARNING = (
     "page 8 is from an earlier release, so this project has that release's `ensure`, which can "
-    "delete other people's fields. See the book's guide \"Upgrade your operator\"."
+    "delete other people's fields. See the book's guide \"Upgrade kcm-lite\"."
 )
 
 
