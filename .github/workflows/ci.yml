@@ -4,6 +4,24 @@ on:
   pull_request:
 permissions: {contents: read}
 jobs:
+  # Needs only Python and make. A test that runs another program, such as kubectl, is skipped
+  # here if that is missing. The job `check` installs the programs, and requires them.
+  quick:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    strategy:
+      fail-fast: false
+      matrix: {python: ["3.11", "3.12", "3.13", "3.14"]}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: ${{ matrix.python }}
+          cache: pip
+          cache-dependency-path: requirements*.txt
+      - run: make lint
+      - run: make test
+        if: ${{ !cancelled() }}
   check:
     runs-on: ubuntu-latest
     container: python:3.11-bookworm
