@@ -100,7 +100,7 @@ def check_pod_metadata(pod_metadata: Answer) -> None:
     """Compare the results for pairs of Websites."""
     metadata = {"namespace": "default", "name": "blog", "uid": "1", "generation": 1}
     spec = {"replicas": 2, "image": "nginx:1.27", "pages": PAGES}
-    website = {"apiVersion": f"{lookup('GROUP')}/v1", "kind": "Website"}
+    website: Object = {"apiVersion": f"{lookup('GROUP')}/v1", "kind": "Website"}
     website |= {"metadata": metadata | {"resourceVersion": "1"}, "spec": spec}
 
     def result(**fields: Any) -> Object:
@@ -123,10 +123,11 @@ def check_pod_metadata(pod_metadata: Answer) -> None:
         if result(pages=pages)["labels"] != first["labels"]:
             problem = "the labels have changed, but a Deployment's selector is immutable."
             raise Mistake(f"{problem} Use an annotation.\nCase: {step}")
-    for step, fields in [
-        ("a user scales the Website", {"replicas": 3}),
-        ("the same pages arrive in another order", {"pages": dict(reversed(PAGES.items()))}),
-    ]:
+    harmless: dict[str, Object] = {
+        "a user scales the Website": {"replicas": 3},
+        "the same pages arrive in another order": {"pages": dict(reversed(PAGES.items()))},
+    }
+    for step, fields in harmless.items():
         if result(**fields) != first:
             problem = f"when {step}, your result changes, which would replace all pods."
             raise Mistake(f"{problem} Pass only the pages to `fingerprint`.")
