@@ -25,7 +25,7 @@ pytestmark = pytest.mark.slow
 
 README = ROOT / "README.md"
 PAGES = "simulate_your_manifests", "simulate_an_upgrade", "check_a_pull_request"
-STEPS = [*guides.steps(README), *(s for page in PAGES for s in guides.steps(f"guides/{page}.md"))]
+STEPS = [step for page in PAGES for step in guides.steps(f"guides/{page}.md")]
 UPGRADE = [s for s in STEPS if isinstance(s, guides.File) or "old.yaml" in s.line]
 SIMULATIONS = [s for s in STEPS if s not in UPGRADE]
 SERVE, MANAGER = "kcm-lite serve", "kcm-lite controller-manager"
@@ -152,6 +152,12 @@ def test_the_publish_guide_works_on_a_small_book(tmp_path):
         (tmp_path / name).touch()
     (tmp_path / ".venv/book-ready").touch()
     guides.follow("guides/build_and_publish_the_book.md", tmp_path, {"MAKEFLAGS": ""})
+
+
+def test_the_readmes_script_prints_what_is_shown(tmp_path):
+    script, command = guides.steps(README)
+    script.run(tmp_path)
+    command.run(tmp_path)
 
 
 def test_ci_runs_the_quick_start():

@@ -1,5 +1,6 @@
 """The notebooks in a real JupyterLab: they show what the book shows, and Explorers recompute."""
 
+import json
 import os
 import re
 import secrets
@@ -109,6 +110,9 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     environment["JUPYTERLAB_SETTINGS_DIR"] = str(home / "settings")
     environment["PYTHONHASHSEED"] = "12345"  # another than that of the book's build
     environment.pop("KCM_STATIC_BOOK", None)
+    if python := os.environ.get("KCM_LITE_KERNEL_PYTHON"):
+        write_kernel_spec(home / "data/kernels/python3", python)
+        environment["JUPYTER_PATH"] = str(home / "data")
     command = [
         *(sys.executable, "-m", "jupyterlab", "--no-browser", "--allow-root", "--ip=127.0.0.1"),
         *("--port=0", "--ServerApp.port_retries=0", f"--IdentityProvider.token={token}"),
@@ -128,6 +132,14 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         finally:
             server.terminate()
             server.wait(timeout=120)
+
+
+def write_kernel_spec(folder: Path, python: str) -> None:
+    """Run the notebooks in another environment, such as one with only Binder's requirements."""
+    folder.mkdir(parents=True)
+    command = [python, "-m", "ipykernel_launcher", "-f", "{connection_file}"]
+    spec = {"argv": command, "display_name": "Python 3", "language": "python"}
+    (folder / "kernel.json").write_text(json.dumps(spec))
 
 
 def wait_for_port(server: subprocess.Popen[bytes], home: Path) -> int:
@@ -223,6 +235,13 @@ def wait_for_plot(explorer: Locator, values: list[int]) -> None:
     """Wait until plotly has drawn these y values as the first trace."""
     drawn = "box.querySelector('.scatterlayer .trace')?.__data__.map((point) => point.y)"
     wait_until(explorer, f"(box, values) => String({drawn}) === String(values)", values)
+
+
+def test_the_notebooks_run_in_the_chosen_environment(page, run_all):
+    run_all("film.ipynb")
+    python = os.environ.get("KCM_LITE_KERNEL_PYTHON", sys.executable)
+    edit = ["a", "work_queue(trace)", "import sys; print(sys.prefix)"]
+    assert Path(page.evaluate(RUN_CELL, edit).strip()) == Path(python).parents[1]
 
 
 def test_the_exported_package_can_be_downloaded(page, run_all):

@@ -52,6 +52,12 @@ def folder(installed):
     return installed[0]
 
 
+def test_the_script_in_the_books_readme_runs_the_readers_package(folder, tmp_path):
+    script, command = guides.steps(ROOT / "README.md")
+    (tmp_path / script.name).write_text(script.text.replace("kcm_lite.mini", "my_manager"))
+    assert command.shown in shell(f"{folder}/.venv/bin/{command.line}", tmp_path)
+
+
 def test_the_readme_installs_kcm_lite_from_the_download_and_passes_the_tests(installed):
     folder, output = installed
     assert re.search(r"= \d+ passed in", output)

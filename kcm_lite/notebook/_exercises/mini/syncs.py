@@ -192,11 +192,16 @@ def _diagnose_counts(
 @random_cases("deployment, old, new")
 def check_rolling_update(random: Random, size: int) -> Case:
     """Accept any step that keeps to the limits, and that makes progress if that is possible."""
-    desired, surge = random.randint(2, 3 + size // 3), random.randint(0, 3)
-    margins = {"maxSurge": surge, "maxUnavailable": random.randint(0 if surge else 1, 3)}
+    if size <= 10:
+        desired, events = random.randint(4, 10), ORDINARY
+        surge, unavailable = random.randint(1, 3), random.randint(1, 2)
+    else:
+        desired, events = random.randint(2, 3 + size // 3), ORDINARY + UNUSUAL
+        surge = random.randint(0, 3)
+        unavailable = random.randint(0 if surge else 1, 3)
+    margins = {"maxSurge": surge, "maxUnavailable": unavailable}
     strategy = {"type": "RollingUpdate", "rollingUpdate": margins}
     deployment: Object = {"spec": {"replicas": desired, "strategy": strategy}}
-    events = ORDINARY if size <= 10 else ORDINARY + UNUSUAL
     sizes, ready, story = _play_rollout(random, deployment, random.choices(events, k=size - 1))
     desired, count = deployment["spec"]["replicas"], len(sizes)
     minimum, maximum = limits(deployment)
