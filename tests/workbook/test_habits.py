@@ -159,6 +159,13 @@ def test_the_download_finds_the_notebook_or_says_where_it_looked(page, tmp_path,
         assert ("Chapter 3 is mine.ipynb" in output) == (habit == "rename")
 
 
+@pytest.mark.parametrize("kind", ["JupyterLab"])
+def test_the_download_names_a_copy_of_the_notebook_that_it_does_not_use(page):
+    page.path = page.path.with_name("mine.ipynb")
+    page.save()
+    assert "mine.ipynb is a copy of chapter 3, and is not used" in page.download("pods")[0]
+
+
 def test_the_order_on_the_page_counts(page):
     helper = page.add("#| export mini.pods\ndef grow(n): return 10 * n", below="pod-requests")
     page.edit("slow-start", EDIT[0], "grow(batch)")

@@ -70,6 +70,9 @@ class Folder:
         for chapter, path in found.items():
             if path and path.stem != NOTEBOOKS[chapter - 1]:
                 lines.append(f"  Chapter {chapter} is {path.name}.")
+            for other in sorted(self.path.glob("*.ipynb")):
+                if other != path and is_chapter(other, chapter):
+                    lines.append(f"  {other.name} is a copy of chapter {chapter}, and is not used.")
         if missing := [
             f"{NOTEBOOKS[chapter - 1]}.ipynb" for chapter in found if not found[chapter]
         ]:
