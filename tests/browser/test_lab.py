@@ -1,12 +1,6 @@
 """The notebooks in a real JupyterLab: they show what the book shows, and Explorers recompute."""
 
-import os
 import re
-import secrets
-import subprocess
-import sys
-import tempfile
-import time
 import zipfile
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -14,13 +8,13 @@ from typing import Any
 
 import nbformat
 import plotly.graph_objects as go
-import psutil
 import pytest
 from jupyter_cache import get_cache
 from playwright.sync_api import Browser, Locator, Page, expect
 
 from kcm_lite.viz._plotting.jupyter import HEIGHT
 from tests.notebook import support
+from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 from tests.support.tools import ROOT, code, text, write_notebook
 
 pytestmark = pytest.mark.book
@@ -83,12 +77,6 @@ FILM = [
     )
 ]
 
-SETTINGS = {
-    "notebook-extension/tracker": '{"windowingMode": "none"}',  # keep every cell in the page
-    # A slow test would otherwise leave its edits and outputs in the files that later tests read.
-    "docmanager-extension/plugin": '{"autosave": false}',
-}
-
 
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
@@ -100,58 +88,14 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     (notebooks / "scratch").mkdir()  # the exporter rejects unlisted chapters with exported cells
     write_notebook(notebooks / "scratch/edit.ipynb", EDIT)
     write_notebook(notebooks / "film.ipynb", FILM)
-    token = secrets.token_hex(8)
-    for plugin, content in SETTINGS.items():
-        settings = home / f"settings/@jupyterlab/{plugin}.jupyterlab-settings"
-        settings.parent.mkdir(parents=True)
-        settings.write_text(content)
-    environment = {**os.environ, "HOME": str(home), "JUPYTER_NO_CONFIG": "1"}
-    environment["JUPYTERLAB_SETTINGS_DIR"] = str(home / "settings")
-    environment["PYTHONHASHSEED"] = "12345"  # another than that of the book's build
-    environment.pop("KCM_STATIC_BOOK", None)
-    command = [
-        *(sys.executable, "-m", "jupyterlab", "--no-browser", "--allow-root", "--ip=127.0.0.1"),
-        *("--port=0", "--ServerApp.port_retries=0", f"--IdentityProvider.token={token}"),
-        *(f"--ServerApp.root_dir={notebooks}", "--expose-app-in-browser"),
-        "--LabApp.check_for_updates_class=jupyterlab.NeverCheckForUpdate",
-        "--LabApp.news_url=None",
-        f"--LabApp.app_settings_dir={ROOT / 'binder'}",  # as in make lab
-        # Another process can take a TCP port after the server picks it and before a kernel binds.
-        "--KernelManager.transport=ipc",
-    ]
-    with (home / "log").open("w") as log, tempfile.TemporaryDirectory(dir="/tmp") as sockets:
-        environment["JUPYTER_RUNTIME_DIR"] = sockets  # a socket path has at most about 100 bytes
-        server = subprocess.Popen(command, env=environment, stdout=log, stderr=log)
-        try:
-            port = wait_for_port(server, home)
-            yield f"http://127.0.0.1:{port}/lab?token={token}&reset"
-        finally:
-            server.terminate()
-            server.wait(timeout=120)
-
-
-def wait_for_port(server: subprocess.Popen[bytes], home: Path) -> int:
-    """Wait until the server is listening, and return the port that the system chose."""
-    for _ in range(600):
-        log = (home / "log").read_text()
-        assert server.poll() is None, log
-        for connection in psutil.Process(server.pid).net_connections("tcp"):
-            if connection.status == psutil.CONN_LISTEN and "is running at" in log:
-                return connection.laddr.port
-        time.sleep(0.2)
-    raise TimeoutError(log)
+    with started_lab(home) as address:
+        yield address
 
 
 @pytest.fixture(scope="module")
 def page(browser: Browser, lab: str) -> Iterator[Page]:
     """JupyterLab in a browser; loaded once, the notebooks come one after the other."""
-    with browser.new_context(viewport={"width": 1400, "height": 1000}) as context:
-        context.set_default_timeout(300_000)
-        context.add_init_script(SLOW_WIDGET_SCRIPTS)
-        page = context.new_page()
-        page.goto(lab)
-        page.locator(".jp-Launcher").wait_for()
-        page.evaluate("async () => void await jupyterapp.restored")
+    with opened_lab(browser, lab) as page:
         yield page
 
 
@@ -168,27 +112,6 @@ def run_all(page: Page) -> Iterator[Callable[[str], None]]:
     page.evaluate(CLOSE)
 
 
-# Simulates a busy machine without waiting: anywidget's two seconds for loading a widget's script
-# expire immediately. A plot that depends on that deadline is drawn once and then freezes.
-SLOW_WIDGET_SCRIPTS = """
-const timeout = AbortSignal.timeout.bind(AbortSignal);
-AbortSignal.timeout = (milliseconds) => timeout(milliseconds === 2000 ? 0 : milliseconds);
-"""
-OPEN = """
-async (path) => {
-  const panel = await jupyterapp.commands.execute("docmanager:open", { path, factory: "Notebook" });
-  await panel.context.ready;
-  await panel.sessionContext.ready;
-  jupyterapp.shell.activateById(panel.id);
-}
-"""
-# Commands apply to the current widget, and activation takes effect in a later task.
-READY = """
-(path) => {
-  const { context, sessionContext } = jupyterapp.shell.currentWidget ?? {};
-  return context?.path === path && sessionContext.session?.kernel?.connectionStatus === "connected";
-}
-"""
 RUN = """
 async () => {
   await jupyterapp.commands.execute("notebook:run-all-cells");
@@ -200,13 +123,6 @@ async () => {
       errors.push({ ename: "NotRun", evalue: cell.id });
     return errors.map((error) => `${error.ename}: ${error.evalue}`);
   });
-}
-"""
-CLOSE = """
-async () => {
-  const panel = [...jupyterapp.shell.widgets("main")].find((widget) => widget.sessionContext);
-  await panel.sessionContext.shutdown();
-  panel.dispose();
 }
 """
 
@@ -334,19 +250,6 @@ def test_the_steps_of_a_chapter_follow_the_keyboard(page, run_all):
         page.keyboard.press(key)
         expect(film.locator(".kcm-say")).to_have_text(sentences[number])
     expect(film.locator(".kcm-current")).to_be_visible()
-
-
-RUN_CELL = """
-async ([id, old, replacement]) => {
-  const notebook = jupyterapp.shell.currentWidget.content;
-  notebook.activeCellIndex = notebook.widgets.findIndex(({ model }) => model.id === id);
-  notebook.deselectAll();
-  const { sharedModel } = notebook.activeCell.model;
-  if (old) sharedModel.source = sharedModel.source.replace(old, replacement);
-  await jupyterapp.commands.execute("notebook:run-cell");
-  return sharedModel.outputs.map(({ text }) => text).join("");
-}
-"""
 
 
 def test_an_answer_is_used_until_one_click_selects_the_books_version(page, run_all):

@@ -4,7 +4,8 @@ import zipfile
 
 import pytest
 
-from tests.browser.test_lab import CLOSE, OPEN, READY, RUN_CELL, lab, page  # noqa: F401
+from tests.notebook.support import copy_repository
+from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 
 pytestmark = pytest.mark.book
 
@@ -57,8 +58,15 @@ class Notebook:
         self.tab.evaluate("() => jupyterapp.shell.currentWidget.context.save()")
 
 
+@pytest.fixture(scope="module")
+def page(browser, tmp_path_factory):
+    copy_repository(home := tmp_path_factory.mktemp("lab"))
+    with started_lab(home) as address, opened_lab(browser, address) as page:
+        yield page
+
+
 @pytest.fixture
-def notebook(page, request):  # noqa: F811
+def notebook(page, request):
     """A copy of chapter 3 under another name, next to the original."""
     name = f"{request.node.name}.ipynb"
     page.evaluate(COPY, name)

@@ -1,0 +1,122 @@
+"""A real JupyterLab, and scripts that operate it in a browser."""
+
+import os
+import secrets
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import psutil
+from playwright.sync_api import Browser, Page
+
+from tests.support.tools import ROOT
+
+SETTINGS = {
+    "notebook-extension/tracker": '{"windowingMode": "none"}',  # keep every cell in the page
+    # A slow test would otherwise leave its edits and outputs in the files that later tests read.
+    "docmanager-extension/plugin": '{"autosave": false}',
+}
+
+
+@contextmanager
+def started_lab(home: Path) -> Iterator[str]:
+    """Serve the folder ``book`` in a copy of the repository, and yield the address."""
+    notebooks = home / "book"
+    token = secrets.token_hex(8)
+    for plugin, content in SETTINGS.items():
+        settings = home / f"settings/@jupyterlab/{plugin}.jupyterlab-settings"
+        settings.parent.mkdir(parents=True)
+        settings.write_text(content)
+    environment = {**os.environ, "HOME": str(home), "JUPYTER_NO_CONFIG": "1"}
+    environment["JUPYTERLAB_SETTINGS_DIR"] = str(home / "settings")
+    environment["PYTHONHASHSEED"] = "12345"  # another than that of the book's build
+    environment.pop("KCM_STATIC_BOOK", None)
+    command = [
+        *(sys.executable, "-m", "jupyterlab", "--no-browser", "--allow-root", "--ip=127.0.0.1"),
+        *("--port=0", "--ServerApp.port_retries=0", f"--IdentityProvider.token={token}"),
+        *(f"--ServerApp.root_dir={notebooks}", "--expose-app-in-browser"),
+        "--LabApp.check_for_updates_class=jupyterlab.NeverCheckForUpdate",
+        "--LabApp.news_url=None",
+        f"--LabApp.app_settings_dir={ROOT / 'binder'}",  # as in make lab
+        # Another process can take a TCP port after the server picks it and before a kernel binds.
+        "--KernelManager.transport=ipc",
+    ]
+    with (home / "log").open("w") as log, tempfile.TemporaryDirectory(dir="/tmp") as sockets:
+        environment["JUPYTER_RUNTIME_DIR"] = sockets  # a socket path has at most about 100 bytes
+        server = subprocess.Popen(command, env=environment, stdout=log, stderr=log)
+        try:
+            port = wait_for_port(server, home)
+            yield f"http://127.0.0.1:{port}/lab?token={token}&reset"
+        finally:
+            server.terminate()
+            server.wait(timeout=120)
+
+
+def wait_for_port(server: subprocess.Popen[bytes], home: Path) -> int:
+    """Wait until the server is listening, and return the port that the system chose."""
+    for _ in range(600):
+        log = (home / "log").read_text()
+        assert server.poll() is None, log
+        for connection in psutil.Process(server.pid).net_connections("tcp"):
+            if connection.status == psutil.CONN_LISTEN and "is running at" in log:
+                return connection.laddr.port
+        time.sleep(0.2)
+    raise TimeoutError(log)
+
+
+@contextmanager
+def opened_lab(browser: Browser, lab: str) -> Iterator[Page]:
+    """Yield a page in which JupyterLab has finished loading."""
+    with browser.new_context(viewport={"width": 1400, "height": 1000}) as context:
+        context.set_default_timeout(300_000)
+        context.add_init_script(SLOW_WIDGET_SCRIPTS)
+        page = context.new_page()
+        page.goto(lab)
+        page.locator(".jp-Launcher").wait_for()
+        page.evaluate("async () => void await jupyterapp.restored")
+        yield page
+
+
+# Simulates a busy machine without waiting: anywidget's two seconds for loading a widget's script
+# expire immediately. A plot that depends on that deadline is drawn once and then freezes.
+SLOW_WIDGET_SCRIPTS = """
+const timeout = AbortSignal.timeout.bind(AbortSignal);
+AbortSignal.timeout = (milliseconds) => timeout(milliseconds === 2000 ? 0 : milliseconds);
+"""
+OPEN = """
+async (path) => {
+  const panel = await jupyterapp.commands.execute("docmanager:open", { path, factory: "Notebook" });
+  await panel.context.ready;
+  await panel.sessionContext.ready;
+  jupyterapp.shell.activateById(panel.id);
+}
+"""
+# Commands apply to the current widget, and activation takes effect in a later task.
+READY = """
+(path) => {
+  const { context, sessionContext } = jupyterapp.shell.currentWidget ?? {};
+  return context?.path === path && sessionContext.session?.kernel?.connectionStatus === "connected";
+}
+"""
+CLOSE = """
+async () => {
+  const panel = [...jupyterapp.shell.widgets("main")].find((widget) => widget.sessionContext);
+  await panel.sessionContext.shutdown();
+  panel.dispose();
+}
+"""
+RUN_CELL = """
+async ([id, old, replacement]) => {
+  const notebook = jupyterapp.shell.currentWidget.content;
+  notebook.activeCellIndex = notebook.widgets.findIndex(({ model }) => model.id === id);
+  notebook.deselectAll();
+  const { sharedModel } = notebook.activeCell.model;
+  if (old) sharedModel.source = sharedModel.source.replace(old, replacement);
+  await jupyterapp.commands.execute("notebook:run-cell");
+  return sharedModel.outputs.map(({ text }) => text).join("");
+}
+"""
