@@ -168,7 +168,7 @@ def test_a_cell_stays_as_it_was_saved_if_the_book_changed_the_edited_line(releas
 
 @pytest.mark.parametrize(
     ("version", "old", "new", "warnings"),
-    [(1, b"Seconds=600", b"Seconds=60", 1), (3, b"max_delay = ", b"max_delay = 2 * ", 0)],
+    [(1, b"Seconds=600", b"Seconds=60", 1), (3, b"get(key, 0) + 1", b"get(key, 0) + 2", 0)],
 )
 def test_the_download_names_only_a_cell_that_could_not_be_merged(
     tmp_path, monkeypatch, capsys, version, old, new, warnings
