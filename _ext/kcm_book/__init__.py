@@ -1,6 +1,6 @@
 """The book's Sphinx extension: pages that need neither a kernel nor another site.
 
-- ``execute``, ``kernels``, ``kernel_template``, ``in_kernel``: parallel notebook execution
+- ``execute``, ``client``, ``kernels``, ``kernel_template``, ``in_kernel``: running notebooks
 - ``cache``: which notebooks run again after a change
 - ``progress``: progress messages
 - ``cells``: the badge of exported cells; plotly figures and Explorers as HTML

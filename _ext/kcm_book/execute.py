@@ -22,12 +22,12 @@ from jupyter_cache import get_cache
 from jupyter_cache.base import CacheBundleIn
 from jupyter_client.manager import AsyncKernelManager
 from jupyter_core.utils import run_sync
-from nbclient import NotebookClient
 from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernelError
 from sphinx.application import Sphinx
 from sphinx.environment import BuildEnvironment
 
 from kcm_book.cache import shown_sources
+from kcm_book.client import new_client
 from kcm_book.kernels import kernel_managers
 from kcm_book.progress import report
 from kcm_lite.viz.sweep import cores
@@ -51,7 +51,7 @@ class Execution:
     def run(self, kernel: AsyncKernelManager) -> float:
         """Fill in the notebook's outputs, and return the duration in seconds."""
         start, self._kernel = time.monotonic(), kernel
-        client = NotebookClient(
+        client = new_client(
             self.notebook,
             self._kernel,
             timeout=self._timeout,

@@ -9,11 +9,12 @@ from pathlib import Path
 
 import nbformat
 from jupyter_client.manager import AsyncKernelManager
-from nbclient import NotebookClient
 
 from kcm_lite.notebook import _export
 
 ROOT = Path(__file__).parents[2]
+sys.path.append(str(ROOT / "_ext"))
+
 NOTEBOOKS = [
     folder + path.stem
     for folder in ("", "kubernetes/", "guides/", "reference/")
@@ -78,11 +79,13 @@ def solve_exercises(notebook):
 
 def execute(notebook, cwd=ROOT / "book", **options):
     """Run a notebook in a new kernel."""
+    from kcm_book.client import new_client  # it imports Sphinx, which the quick tests do not need
+
     kernel = AsyncKernelManager()
     with tempfile.TemporaryDirectory() as sockets:
         if sys.platform != "win32":  # kernels that start concurrently can pick the same TCP port
             kernel.transport, kernel.ip = "ipc", str(Path(sockets, "kernel"))
-        client = NotebookClient(notebook, kernel, timeout=600, **options)
+        client = new_client(notebook, kernel, timeout=600, **options)
         return client.execute(cwd=str(cwd), cleanup_kc=True)
 
 

@@ -199,3 +199,12 @@ def test_errors_isolation_and_restore_in_a_kernel():
         text = re.sub(r"\x1b\[[\d;]*m", "", printed(cell) + "\n".join(tracebacks))
         assert re.search(expected, text, re.DOTALL), (source, text)
         assert "_live.py" not in text
+
+
+def test_a_run_records_a_widgets_output_without_sending_it_to_the_kernel():
+    """Such a message can make the client miss the cell's reply, and wait forever."""
+    cells = "from ipywidgets import Output\nout = Output()\nwith out: print('shown')", "out.outputs"
+    notebook = nbformat.v4.new_notebook(cells=[*map(nbformat.v4.new_code_cell, cells)])
+    execute(notebook)
+    assert "'text': 'shown" in str(notebook.metadata.widgets)
+    assert notebook.cells[1].outputs[0].data["text/plain"] == "()"
