@@ -3,6 +3,7 @@
 import asyncio
 import json
 import random
+import socket
 import ssl
 import sys
 from base64 import b64encode
@@ -19,7 +20,16 @@ from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.mini import client as client_module
 from kcm_lite.mini import connection as connection_module
 from kcm_lite.mini.client import APIError, Client, list_all, watch
-from kcm_lite.mini.connection import connect, pod_settings, to_json, with_shared_parts
+from kcm_lite.mini.connection import (
+    HTTPConnection,
+    authenticator,
+    connect,
+    new_tls_context,
+    pod_settings,
+    to_json,
+    with_shared_parts,
+)
+from kcm_lite.mini.login import login_environment
 from kcm_lite.mini.objects import changed
 from kcm_lite.notebook import workload
 from tests.mini.workloads import crd
@@ -234,6 +244,58 @@ def test_a_new_token_that_is_rejected_too_is_an_error(against, login, tmp_path):
     with pytest.raises(APIError, match="HTTP 401"):
         against(handler, get, login())
     assert len((tmp_path / "calls").read_text().splitlines()) == 2
+
+
+def test_a_login_program_gets_the_cluster_only_if_it_asks():
+    """As in client-go's ExecCredential, version v1."""
+    cluster = {"server": "https://a", "tls-server-name": "b", "certificate-authority-data": "Yw=="}
+    program = {"apiVersion": "client.authentication.k8s.io/v1"}
+
+    def info(**options):
+        variables = login_environment(cluster | {"token": "secret", "exec": program | options})
+        return json.loads(variables["KUBERNETES_EXEC_INFO"])
+
+    assert info() == program | {"kind": "ExecCredential", "spec": {"interactive": False}}
+    assert info(provideClusterInfo=True)["spec"]["cluster"] == cluster | {"config": None}
+
+
+@pytest.mark.parametrize(
+    "name", ["token", "tokenFile", "client-certificate", "client-certificate-data"]
+)
+def test_other_credentials_make_a_login_program_unnecessary(tmp_path, name):
+    with pytest.raises(ValueError, match="exec needs"):
+        authenticator({"exec": "invalid"}, tmp_path)
+    assert authenticator({"exec": "invalid", name: "value"}, tmp_path)
+
+
+@pytest.mark.parametrize(("skip", "verifies"), [(True, False), (False, True), ("false", True)])
+def test_only_an_explicit_true_turns_tls_verification_off(tmp_path, skip, verifies):
+    tls = new_tls_context({"insecure-skip-tls-verify": skip}, tmp_path)
+    assert tls.check_hostname == (tls.verify_mode == ssl.CERT_REQUIRED) == verifies
+
+
+def test_a_request_names_its_sender_and_only_a_write_has_a_body(against):
+    async def handler(request):
+        seen = {"agent": request.headers["User-Agent"], "body": await request.text()}
+        return web.json_response(seen | {"type": request.content_type})
+
+    assert against(handler, get)["body"] == ""
+    response = against(handler, lambda client: client.send("PUT", "/", {"a": [1, 2]}))
+    assert response == {"agent": "my-manager", "body": '{"a":[1,2]}', "type": "application/json"}
+
+
+def test_each_connection_has_its_own_identity_which_starts_with_the_host_name():
+    first, second = (HTTPConnection(None, "").identity for _ in range(2))
+    assert first != second and first.startswith(f"{socket.gethostname()}_")
+
+
+def test_a_watch_event_can_be_as_large_as_the_largest_request(against):
+    event = {"type": "ADDED", "object": "x" * 3 * 2**20}
+
+    async def handler(request):
+        return web.Response(text=f"{json.dumps(event)}\n")
+
+    assert against(handler, first_event) == event
 
 
 def test_a_token_is_preferred_to_a_login_program(against, login, tmp_path):

@@ -1,9 +1,12 @@
 """The rules of chapter 1: an informer lists and watches, and calls handlers from its cache."""
 
+import asyncio
+from types import SimpleNamespace
+
 import pytest
 
 from kcm_lite.mini.client import Client
-from kcm_lite.mini.informer import Informer, run_informer
+from kcm_lite.mini.informer import Informer, InformerConnection, run_informer
 from kcm_lite.notebook import workload
 from tests.support.manifests import config_map, pod
 
@@ -92,3 +95,29 @@ def test_the_index_follows_a_change_of_owner(sandbox):
     assert index() == {"default/owner": ["default/lone"]}
     sandbox.delete("pod/lone", grace_period_seconds=0)
     assert index() == {}
+
+
+def test_an_informers_requests_have_its_selector_and_resume_from_a_bookmark():
+    async def stream(path):
+        paths.append(path)
+        for kind in responses.pop(0):
+            yield {"type": kind, "object": {"metadata": {"resourceVersion": "9"}}}
+
+    async def request(method, path, body):
+        paths.append(path)
+
+    async def watch():
+        return [event["type"] async for event in connection.stream("/pods?resourceVersion=1")]
+
+    async def story():
+        assert [await watch(), await watch(), await watch()] == [[], ["ADDED"], []]
+        await connection.request("GET", "/pods", None)
+        await watch()
+
+    paths, responses = [], [["BOOKMARK"], ["ADDED"], ["BOOKMARK"], []]
+    inner = SimpleNamespace(identity="me", now=None, request=request, stream=stream)
+    connection = InformerConnection(inner, {"a": "1", "b": "2"})
+    asyncio.run(story())
+    selector = "labelSelector=a%3D1%2Cb%3D2"
+    watch_from = f"/pods?resourceVersion={{}}&{selector}&allowWatchBookmarks=true".format
+    assert paths == [*map(watch_from, (1, 9, 1)), f"/pods?{selector}", watch_from(1)]

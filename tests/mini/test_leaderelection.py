@@ -1,8 +1,11 @@
 """The rules of chapter 1: one manager holds the Lease. `test_manager.py` has whole failovers."""
 
+import asyncio
+from unittest.mock import AsyncMock
+
 import pytest
 
-from kcm_lite.mini.client import Client
+from kcm_lite.mini.client import APIError, Client
 from kcm_lite.mini.leaderelection import Elector, acquire, release_lease, renew
 
 LEASE, NAMESPACE = "lease/kube-controller-manager", "kube-system"
@@ -102,3 +105,38 @@ def test_only_the_holder_releases_the_lease(sandbox, holder, afterward):
     write_lease(sandbox, holder)
     sandbox.call(lambda connection: release_lease(Elector(Client(connection))))  # as "user"
     assert lease(sandbox).get("holderIdentity", "") == afterward
+
+
+def test_releasing_a_lease_that_does_not_exist_is_not_a_failure(sandbox):
+    sandbox.call(lambda connection: release_lease(Elector(Client(connection))))
+    assert sandbox.log == []
+
+
+@pytest.mark.parametrize(("reason", "attempts"), [("Conflict", 2), ("Forbidden", 1)])
+def test_a_release_is_retried_once_after_a_conflict(sandbox, reason, attempts):
+    async def release(connection):
+        client = Client(connection)
+        client.update = AsyncMock(side_effect=APIError({"reason": reason}))
+        await release_lease(Elector(client))
+        return client.update.await_count
+
+    write_lease(sandbox, "user")
+    assert sandbox.call(release) == attempts
+
+
+def test_a_release_does_not_delay_the_exit_by_more_than_five_seconds(sandbox):
+    async def release(connection):
+        client = Client(connection)
+        client.get = lambda *_: asyncio.Event().wait()
+        await release_lease(Elector(client))
+
+    sandbox.call(release)
+    assert sandbox.log == [(5, "user", "Releasing the Lease failed: TimeoutError()")]
+
+
+def test_a_failed_attempt_is_logged_and_retried(sandbox):
+    sandbox.inject({"fault": "callError", "error": "internal", "for": 1})
+    times = start_elector(sandbox)
+    sandbox.run_for(3)
+    assert [round(time) for time in times] == [2]
+    assert sandbox.log[0][2].startswith("Acquiring the Lease failed: ")

@@ -38,6 +38,13 @@ def two_managers(sandbox):
     return sandbox
 
 
+def test_the_leader_logs_its_startup(two_managers):
+    assert messages(two_managers, "manager-1") == [
+        "Became the leader as manager-1",
+        "Caches have synced; starting 15 workers",
+    ]
+
+
 def test_a_standby_only_reads_the_lease(two_managers):
     sent = {(r.method, r.path) for r in two_managers.requests if r.identity == "manager-2"}
     assert [(method, path.split("/")[-2]) for method, path in sent] == [("GET", "leases")]
@@ -105,9 +112,28 @@ def test_an_unsupported_job_is_left_alone_and_reported_once(sandbox, spec):
     sandbox.run_for(60)
     assert (sandbox.read("job/job"), sandbox.created("pods")) == (before, 0)
     (event,) = sandbox.read_all("events")
-    assert (event["reason"], event["involvedObject"]["name"]) == ("Unsupported", "job")
+    assert (event["type"], event["reason"]) == ("Warning", "Unsupported")
+    assert event["firstTimestamp"] == "2026-01-01T00:00:00Z"
+    reference = {"apiVersion": "batch/v1", "kind": "Job", "namespace": "default", "name": "job"}
+    assert event["involvedObject"] == reference | {"uid": before["metadata"]["uid"]}
     assert field in event["message"]
-    assert sum(field in text for text in messages(sandbox, "manager-1")) == 1
+    assert messages(sandbox, "manager-1")[1:] == [f"Job default/job: {event['message']}"]
+    assert messages(sandbox, "manager-2") == messages(sandbox, "manager-1")
+
+
+def test_each_version_of_an_unsupported_job_gets_an_event_in_its_namespace(sandbox):
+    sandbox.ensure_namespace("shop")
+    job = workload("Job", "job", suspend=True, completionMode="Indexed", completions=2)
+    job["metadata"]["namespace"] = "shop"
+    sandbox.start(run, new_config("--leader-elect=false")).apply(job)
+    sandbox.run_for(1)
+    sandbox.patch("job/job", {"spec": {"suspend": False}}, namespace="shop")
+    sandbox.run_for(1)
+    events = sandbox.read_all("events", namespace="shop")
+    assert [event["message"].split("support ")[1] for event in events] == [
+        "spec.completionMode, spec.suspend",
+        "spec.completionMode",
+    ]
 
 
 def test_only_the_http_side_imports_other_packages():

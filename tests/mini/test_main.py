@@ -1,0 +1,111 @@
+"""What the command does around the manager. `test_command.py` runs the whole process."""
+
+import asyncio
+import json
+import logging
+import signal
+import sys
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
+
+import pytest
+
+from kcm_lite.mini import connection as connection_module
+from kcm_lite.mini import log
+from kcm_lite.mini.__main__ import main
+from kcm_lite.mini.client import UnknownKindError
+
+NOT_FOUND = {"status": "Failure", "reason": "NotFound"}
+
+
+@pytest.fixture
+def connection(monkeypatch, caplog):
+    """A connection from a pod to an API server that has no objects."""
+    connection = SimpleNamespace(
+        server="https://api.test", identity="me", now=None, session=AsyncMock()
+    )
+    connection.request = AsyncMock(
+        side_effect=lambda _, path, __: {} if path == "/api" else NOT_FOUND
+    )
+    monkeypatch.setattr(connection_module, "pod_settings", lambda: {"server": connection.server})
+    monkeypatch.setattr(connection_module, "connect", lambda path: connection)
+    monkeypatch.setattr(logging, "basicConfig", lambda **_: None)
+    monkeypatch.setattr(sys, "argv", ["mini"])
+    caplog.set_level("INFO", log.name)  # this also restores the level afterward
+    return connection
+
+
+def test_it_connects_runs_and_exits_with_status_1_after_losing_the_lease(connection, caplog):
+    run = AsyncMock()
+    assert main(run=run) == 1
+    given, config = run.await_args.args
+    assert given is connection and config.leader_elect
+    assert connection.request.await_args_list[0].args == ("GET", "/api", None)
+    assert caplog.messages == [
+        "Connected to https://api.test",
+        "Note that this manager has no garbage collector",
+    ]
+    connection.session.close.assert_awaited_once()
+
+
+def test_sigterm_looks_for_its_own_lease_to_release_and_exits_with_status_0(connection, caplog):
+    async def run(connection, config):
+        assert signal.getsignal(signal.SIGTERM) != signal.SIG_DFL  # or else pytest would exit
+        signal.raise_signal(signal.SIGTERM)
+        await asyncio.Event().wait()
+
+    sys.argv += ["--leader-elect-resource-name=mine"]
+    assert main(run=run) == 0
+    assert connection.request.await_args.args[1].endswith("/kube-system/leases/mine")
+    assert caplog.messages == ["Connected to https://api.test"]
+
+
+def test_ctrl_c_exits_with_status_130(connection):
+    def configure():
+        raise KeyboardInterrupt
+
+    assert main(configure) == 130
+
+
+def test_the_log_level_applies_from_the_start(connection, caplog):
+    sys.argv += ["--log-level=warning"]
+    main(run=AsyncMock())
+    assert caplog.messages == []
+
+
+def test_an_error_inside_task_groups_is_one_line(connection, capsys):
+    error = ExceptionGroup("outer", [ExceptionGroup("inner", [UnknownKindError("Gizmo")])])
+    assert main(run=AsyncMock(side_effect=error)) == 2
+    assert capsys.readouterr().err.startswith("error: the kind Gizmo is unknown;")
+
+
+def test_a_rejected_service_account_is_named(connection, capsys):
+    connection.request.side_effect = [{"status": "Failure", "message": "Unauthorized"}]
+    assert main() == 2
+    assert capsys.readouterr().err == "error: cannot use the ServiceAccount: Unauthorized\n"
+
+
+def test_a_missing_library_is_named_with_the_remedy(connection, monkeypatch, capsys):
+    monkeypatch.delitem(sys.modules, connection_module.__name__)
+    monkeypatch.setitem(sys.modules, "aiohttp", None)
+    assert main() == 2
+    output = capsys.readouterr().err
+    assert "aiohttp is not installed" in output and "pip install aiohttp PyYAML" in output
+
+
+@pytest.mark.parametrize("setting", ["auth-provider", "username", "as", "proxy-url"])
+def test_an_unsupported_setting_is_not_ignored(monkeypatch, tmp_path, capsys, caplog, setting):
+    config = {
+        "current-context": "a",
+        "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
+        "clusters": [{"name": "a", "cluster": {}}],
+        "users": [{"name": "a", "user": {setting: "value"}}],
+    }
+    (tmp_path / "config").write_text(json.dumps(config))
+    monkeypatch.setattr(sys, "argv", ["mini", f"--kubeconfig={tmp_path / 'config'}"])
+    monkeypatch.setattr(logging, "basicConfig", lambda **_: None)
+    caplog.set_level("INFO", log.name)
+    assert main() == 2
+    problem, command, guide = capsys.readouterr().err.splitlines()
+    assert f"{setting} is not supported" in problem and "TOOLKIT.md" in guide
+    assert command.endswith("kubectl create token SERVICE_ACCOUNT")

@@ -1,0 +1,214 @@
+"""The operator's flags, checks, probes and metrics. `test_command.py` runs the whole process."""
+
+import asyncio
+import importlib
+import re
+import sys
+from collections import defaultdict
+from contextlib import suppress
+from types import SimpleNamespace
+
+import aiohttp
+import pytest
+from prometheus_client import REGISTRY
+
+ANY_PORT = "127.0.0.1:0"
+
+
+@pytest.fixture(scope="module")
+def monitoring(reader):
+    module = importlib.import_module("my_manager.monitoring")
+    yield module
+    for metric in module.SYNCS, module.ERRORS, module.TIME, module.DEPTH:
+        REGISTRY.unregister(metric)
+
+
+@pytest.fixture
+def operator(reader):
+    return importlib.import_module("my_manager.operator")
+
+
+def test_the_operator_has_its_own_lease_and_only_its_workers_limit_it(reader):
+    config = reader.operator_config()
+    assert config.lease == {"namespace": "my-operator", "name": "my-operator"}
+    assert (config.qps, config.burst) == (2000, 2000)
+    assert [workers for _, workers in config.controllers] == [10]
+    config = reader.operator_config("--controllers=website", "--concurrent-website-syncs=3")
+    assert [workers for _, workers in config.controllers] == [3]
+
+
+@pytest.fixture
+def command(operator, monkeypatch):
+    """Run the command up to its connection. Return the addresses and the config that it chose."""
+
+    def run(*flags):
+        def main(configure, start):
+            return start("connection", configure(*flags))
+
+        monkeypatch.setattr(sys, "argv", ["operator", *flags])
+        monkeypatch.setattr(operator, "main", main)
+        monkeypatch.setattr(operator, "check_and_run", lambda a, b, _, config: (a, b, config))
+        return operator.run_operator()
+
+    return run
+
+
+def test_nothing_listens_by_default(command, capsys):
+    assert command()[:2] == ("0", "0")
+    assert capsys.readouterr().out == ""
+
+
+def test_the_addresses_can_be_mixed_with_the_managers_flags(command):
+    flags = "--metrics-bind-address=:1", "--kube-api-qps=7", "--health-probe-bind-address=:2"
+    health, metrics, config = command(*flags)
+    assert (health, metrics, config.qps) == (":2", ":1", 7)
+
+
+def test_a_flag_cannot_be_abbreviated(command, capsys):
+    with pytest.raises(SystemExit):
+        command("--metrics=:1")
+    assert "unrecognized arguments: --metrics=:1" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("flag", ["--help", "-h"])
+def test_the_help_is_one_list_of_all_flags(command, capsys, flag):
+    with pytest.raises(SystemExit):
+        command(flag)
+    text = " ".join(capsys.readouterr().out.split())
+    assert (text.count("usage:"), text.count("options:")) == (1, 1)
+    assert "--concurrent-website-syncs" in text
+    assert "--health-probe-bind-address ADDRESS where to serve /healthz and /readyz, such" in text
+    assert "--metrics-bind-address ADDRESS where to serve /metrics, such" in text
+
+
+@pytest.fixture
+def check(reader, operator, monitoring, monkeypatch):
+    """Run the checks at startup. Return the connection, which records what happened."""
+
+    def check(response, health="0", metrics="0"):
+        async def request(method, path, body):
+            connection.requests.append(f"{method} {path}")
+            return response
+
+        async def run(given, given_config, *addresses):
+            assert (given, given_config) == (connection, config)
+            connection.runs.append(addresses)
+
+        config, session = reader.operator_config(), SimpleNamespace(headers={})
+        connection = SimpleNamespace(session=session, request=request, now=0, requests=[], runs=[])
+        monkeypatch.setattr(operator, "run", run)
+        monkeypatch.setattr(monitoring, "run_monitored", run)
+        asyncio.run(operator.check_and_run(health, metrics, connection, config))
+        return connection
+
+    return check
+
+
+def test_it_lists_each_kind_under_its_own_name_before_it_runs(check):
+    connection = check({"items": []})
+    assert connection.requests == [
+        "GET /apis/example.com/v1/websites?limit=1",
+        "GET /api/v1/configmaps?limit=1",
+        "GET /apis/apps/v1/deployments?limit=1",
+    ]
+    assert (connection.session.headers, connection.runs) == ({"User-Agent": "my-operator"}, [()])
+
+
+@pytest.mark.parametrize("addresses", [(":1", "0"), ("0", ":2"), (":1", ":2")])
+def test_either_address_turns_monitoring_on(check, addresses):
+    assert check({"items": []}, *addresses).runs == [addresses]
+
+
+def test_it_does_not_start_if_it_cannot_list_a_kind(reader, check):
+    with pytest.raises(reader.ConfigError, match="cannot list the kind Website: denied\nApply the"):
+        check({"status": "Failure", "message": "denied"})
+
+
+@pytest.fixture
+def monitored(reader, monitoring, monkeypatch, caplog):
+    """Start the listeners, and call ``manager(connection, config)`` in place of the manager."""
+
+    def monitored(manager, health, metrics, config=None):
+        monkeypatch.setattr(monitoring, "run", manager)
+        config = config or reader.operator_config()
+        asyncio.run(monitoring.run_monitored("connection", config, health, metrics))
+
+    caplog.set_level("INFO", reader.log.name)
+    return monitored
+
+
+def ports(caplog):
+    return dict(re.findall(r"(?m) Serving (\S+) on port (\d+)$", caplog.text))
+
+
+async def fetch(port, path):
+    async with aiohttp.request("GET", f"http://127.0.0.1:{port}{path}") as response:
+        return response.status, await response.text()
+
+
+def test_each_listener_serves_its_own_paths_until_the_manager_exits(monitored, caplog):
+    async def manager(connection, config):
+        assert connection == "connection"
+        probes, metrics = ports(caplog)["/readyz"], ports(caplog)["/metrics"]
+        assert await fetch(probes, "/healthz") == await fetch(probes, "/readyz") == (200, "ok")
+        assert (await fetch(probes, "/metrics"))[0] == (await fetch(metrics, "/readyz"))[0] == 404
+        assert "# TYPE workqueue_depth gauge" in (await fetch(metrics, "/metrics"))[1]
+
+    caplog.set_level("INFO", "aiohttp.access")
+    monitored(manager, ANY_PORT, ANY_PORT)
+    assert len(caplog.records) == 2, "a probe every few seconds must not fill the log"
+
+
+@pytest.mark.parametrize(
+    ("health", "metrics", "served"), [("0", ANY_PORT, "/metrics"), (ANY_PORT, "0", "/readyz")]
+)
+def test_an_address_of_0_turns_a_listener_off(monitored, caplog, health, metrics, served):
+    monitored(lambda *_: asyncio.sleep(0), health, metrics)
+    assert list(ports(caplog)) == [served]
+
+
+@pytest.mark.parametrize("address", ["8080", "127.0.0.1:http", "127.0.0.1:70000"])
+def test_a_bad_address_is_explained(reader, monitored, address):
+    with pytest.raises(reader.ConfigError, match=f"^--health-probe-bind-address: .*'{address}'"):
+        monitored(None, address, "0")
+    with pytest.raises(reader.ConfigError, match=r"^--metrics-bind-address: .*use a free address"):
+        monitored(None, "0", address)
+
+
+def test_the_metrics_have_the_names_and_labels_of_controller_runtime(reader, monitored):
+    outcomes = {
+        "good": None,
+        "stale": reader.APIError({"reason": "Conflict"}),
+        "rejected": reader.APIError({"reason": "Invalid"}),
+        "bug": KeyError(),
+    }
+
+    async def sync(controller, key):
+        assert controller.client == "client"
+        if outcomes[key]:
+            raise outcomes[key]
+
+    def build(client, informers):
+        return reader.Controller(client, informers, "Gizmo", sync)
+
+    async def manager(connection, config):
+        ((build, workers),) = config.controllers
+        assert workers == 5
+        controller = build("client", defaultdict(reader.Informer))
+        for key in outcomes:
+            controller.queue.add(key)
+            with suppress(reader.APIError, KeyError):
+                await controller.sync(controller, key)
+                assert key == "good", "the worker needs the error to retry"
+
+    def value(name, **labels):
+        return REGISTRY.get_sample_value(name, {"controller": "gizmo"} | labels)
+
+    monitored(manager, "0", "0", reader.new_config(known={"gizmo": build}))
+    results = "success", "requeue", "error"
+    assert [value("controller_runtime_reconcile_total", result=r) for r in results] == [1, 1, 2]
+    assert value("controller_runtime_reconcile_errors_total") == 2
+    assert value("controller_runtime_reconcile_time_seconds_count") == 4
+    assert (
+        REGISTRY.get_sample_value("workqueue_depth", {"controller": "gizmo", "name": "gizmo"}) == 4
+    )
