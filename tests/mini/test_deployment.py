@@ -2,6 +2,7 @@
 
 import pytest
 
+from kcm_lite.mini.client import Client
 from kcm_lite.notebook import workload
 from tests.mini.state import conditions, creations, is_active, nth_pod, peak, status
 
@@ -262,3 +263,15 @@ def test_a_paused_deployment_prunes_only_the_replica_sets_without_pods(deploy):
     sandbox.patch(WEB, {"spec": {"paused": True, "revisionHistoryLimit": 0}})
     sandbox.run_for(10)
     assert sizes(sandbox) == {"app:2": 1, "app:broken": 1}
+
+
+def test_the_conditions_of_others_are_kept(deploy):
+    async def add_condition(connection):
+        deployment = sandbox.read(WEB)
+        deployment["status"]["conditions"].append({"type": "Audited", "status": "True"})
+        await Client(connection).update(deployment, "/status")
+
+    sandbox = deploy(1)
+    sandbox.call(add_condition)
+    roll_out(sandbox, "app:2")
+    assert conditions(sandbox, WEB)["Audited"] == ("True", None)

@@ -121,3 +121,19 @@ def test_an_informers_requests_have_its_selector_and_resume_from_a_bookmark():
     selector = "labelSelector=a%3D1%2Cb%3D2"
     watch_from = f"/pods?resourceVersion={{}}&{selector}&allowWatchBookmarks=true".format
     assert paths == [*map(watch_from, (1, 9, 1)), f"/pods?{selector}", watch_from(1)]
+
+
+def test_a_handler_that_fails_is_logged_with_the_key(caplog):
+    informer = Informer()
+    informer.handlers.append(lambda old, new: new["missing"])
+    informer.store("default/a", config_map())
+    assert caplog.messages == ["An event handler failed for default/a"]
+
+
+def test_a_stalled_watch_is_given_up_after_150_seconds_and_listed_again(sandbox):
+    start_informer(sandbox)
+    sandbox.run_for(1)
+    sandbox.inject({"fault": "stallWatch", "resource": "configmaps", "for": 500})
+    sandbox.run_for(200)
+    assert [round(request.time) for request in sandbox.requests] == [0, 151]
+    assert sandbox.log[0][2] == "Watching ConfigMaps failed: the watch timed out after 150 s"

@@ -54,6 +54,16 @@ def test_the_plural_of_every_built_in_kind_needs_no_configuration():
     }
 
 
+@pytest.mark.parametrize("plural", ["Meshes", "Batches", "Boxes", "Waltzes", "Classes"])
+def test_the_plural_of_a_kind_that_ends_in_a_sibilant(plural):
+    assert plural_of(plural.removesuffix("es")) == plural.lower()
+
+
+@pytest.mark.parametrize("kind", ["Gateway", "Key", "Envoy", "Buy"])
+def test_the_plural_keeps_a_y_after_a_vowel(kind):
+    assert plural_of(kind) == f"{kind.lower()}s"
+
+
 def test_a_reader_can_state_any_other_plural(monkeypatch):
     assert [plural_of(k) for k in ("Gateway", "Proxy", "Box")] == ["gateways", "proxies", "boxes"]
     monkeypatch.setitem(client_module.PLURALS, "Cactus", "cacti")

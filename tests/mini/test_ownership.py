@@ -1,7 +1,12 @@
 """The rules of chapter 3: owner references and selectors decide whose pod it is."""
 
+from collections import defaultdict
+
 import pytest
 
+from kcm_lite.mini.controller import Controller
+from kcm_lite.mini.informer import Informer
+from kcm_lite.mini.ownership import by_index, watch_children
 from kcm_lite.notebook import workload
 from tests.mini.state import active_pods, nth_pod, status
 from tests.support.manifests import config_map, pod
@@ -143,3 +148,21 @@ def test_a_pod_must_match_the_labels_and_every_expression(start, rule, own, adop
     sandbox = start(*(pod(name, labels=labels[name]) for name in labels), manifest)
     sandbox.run_for(1)
     assert [name for name in labels if owners(sandbox, f"pod/{name}")] == adopted
+
+
+def test_an_orphan_enqueues_only_the_owners_in_its_namespace_that_select_it():
+    controller = Controller(None, defaultdict(Informer), "ReplicaSet", None)
+    watch_children(controller, "Pod")
+    for key, app in ("a/web", "web"), ("a/db", "db"), ("b/web", "web"):
+        controller.cache[key] = {"spec": {"selector": {"matchLabels": {"app": app}}}}
+    orphan = {"metadata": {"namespace": "a", "name": "orphan", "labels": LABELS}}
+    controller.informers["Pod"].store("a/orphan", orphan)
+    assert controller.queue.dirty == {"a/web"}
+
+
+def test_a_cluster_scoped_owner_has_children_in_any_namespace_or_none():
+    informer, references = Informer(), [{"name": "acme", "controller": True}]
+    for namespace in "a", "b", "":
+        metadata = {"namespace": namespace, "ownerReferences": references}
+        informer.store(f"{namespace}/child", {"metadata": metadata})
+    assert len(by_index(informer, "acme")) == 3

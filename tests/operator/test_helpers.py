@@ -150,3 +150,53 @@ def test_an_owned_item_of_a_list_is_found_by_its_key_or_value(reader):
     tree = {'k:{"port":53,"protocol":"TCP"}': {".": {}, "f:name": {}}}
     assert reader.pick(ports, tree) == [{"name": "dns"}]
     assert reader.pick(["a", "b"], {".": {}, 'v:"b"': {}}) == ["b"]
+
+
+@in_sandbox
+@with_rig
+async def test_exact_leaves_the_metadata_to_others(rig):
+    await ensure(rig, desired := rig.child("ConfigMap", data={"a": "1"}), exact=True)
+    await rig.edit("ConfigMap", {"metadata": {"annotations": {"theirs": "yes"}}})
+    await ensure(rig, desired, exact=True)
+    assert rig.sent == ["PATCH"]
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "CronJob"])
+@in_sandbox
+@with_rig
+async def test_a_workload_without_a_template_gets_the_api_servers_explanation(rig, kind):
+    for content in {}, {"spec": {}}, {"spec": {"template": {}}}:
+        with pytest.raises(rig.reader.APIError):
+            await ensure(rig, rig.child(kind, **content))
+
+
+@pytest.mark.parametrize(
+    "rejection",
+    [
+        {"reason": "UnsupportedMediaType", "message": "unknown format"},
+        {"reason": "Invalid", "message": "force: may not be specified for non-apply patch"},
+    ],
+)
+@in_sandbox
+@with_rig
+async def test_a_wrong_content_type_is_explained(rig, rejection):
+    rig.request = AsyncMock(return_value={"status": "Failure"} | rejection)
+    with pytest.raises(rig.reader.APIError, match=r"cannot apply.*content_type\(method, path\)"):
+        await ensure(rig, rig.child("ConfigMap"))
+
+
+@in_sandbox
+@with_rig
+async def test_five_prompt_repairs_follow_a_quiet_period_even_for_a_removed_label(rig):
+    async def restore_label():
+        await rig.edit("ConfigMap", {"metadata": {"labels": None}})
+        with rig.reader.ignoring("Conflict"):
+            await ensure(rig, rig.child("ConfigMap"))
+
+    await ensure(rig, rig.child("ConfigMap"))
+    for _ in range(2):
+        rig.skipped += 601
+        for _ in range(5):
+            await restore_label()
+    with pytest.raises(rig.reader.APIError, match=f"keeps changing ConfigMap {rig.key}$"):
+        await restore_label()
