@@ -4,7 +4,14 @@ import asyncio
 
 import pytest
 
-from kcm_lite.mini.client import APIError, Client, RateLimitedClient, log_failure, path_of
+from kcm_lite.mini.client import (
+    API_VERSIONS,
+    APIError,
+    Client,
+    RateLimitedClient,
+    log_failure,
+    path_of,
+)
 from kcm_lite.mini.connection import content_type
 from kcm_lite.notebook import workload
 
@@ -88,3 +95,19 @@ def test_a_conflict_is_routine_and_only_a_bug_has_a_traceback(caplog, error, lev
     (record,) = caplog.records
     assert (record.getMessage(), record.levelname) == ("Syncing failed: why", level)
     assert bool(record.exc_info) == has_traceback
+
+
+@pytest.mark.parametrize("kind", ["Namespace", "Node", "PersistentVolume", "StorageClass"])
+def test_the_key_of_a_cluster_scoped_object_is_its_name(monkeypatch, kind):
+    monkeypatch.setitem(API_VERSIONS, kind, "v1")
+    assert path_of(kind, "a") == f"{path_of(kind)}/a"
+
+
+def test_a_deleted_job_takes_its_pods_with_it(start):
+    """For a Job, the API server's default is to orphan them."""
+    sandbox = start(workload("Job", "batch"))
+    sandbox.run_for(10)
+    job = sandbox.read("job/batch")
+    sandbox.call(lambda connection: Client(connection).delete(job))
+    sandbox.run_for(10)
+    assert sandbox.read_all("pods") == []

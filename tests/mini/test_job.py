@@ -4,6 +4,8 @@ from itertools import pairwise
 
 import pytest
 
+from kcm_lite.mini.job import retry_at
+from kcm_lite.mini.objects import timestamp
 from kcm_lite.notebook import workload
 from tests.mini.state import (
     active_pods,
@@ -215,3 +217,17 @@ def test_an_adopted_pod_is_counted(start):
     sandbox = start(orphan | {"metadata": template["metadata"] | {"name": "orphan"}}, manifest)
     sandbox.run_for(60)
     assert (status(sandbox, JOB, "succeeded"), sandbox.created("pods")) == (1, 1)
+
+
+def test_a_newer_pod_that_is_still_running_does_not_reset_the_backoff():
+    def pod(phase, created):
+        return {"metadata": {"creationTimestamp": timestamp(created)}, "status": {"phase": phase}}
+
+    assert retry_at([pod("Failed", 100), pod("Running", 105)]) == 100 + 10
+
+
+def test_each_condition_is_listed_once(start):
+    sandbox = start(batch(activeDeadlineSeconds=10))
+    sandbox.run_for(30)
+    found = status(sandbox, JOB, "conditions")
+    assert [each["type"] for each in found] == ["FailureTarget", "Failed"]

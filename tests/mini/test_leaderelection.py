@@ -140,3 +140,13 @@ def test_a_failed_attempt_is_logged_and_retried(sandbox):
     sandbox.run_for(3)
     assert [round(time) for time in times] == [2]
     assert sandbox.log[0][2].startswith("Acquiring the Lease failed: ")
+
+
+def test_a_lease_with_an_empty_spec_is_taken(sandbox):
+    write_lease(sandbox, None, leaseDurationSeconds=None, leaseTransitions=None)
+    start_elector(sandbox)
+    sandbox.run_for(1)
+    assert (lease(sandbox)["holderIdentity"], lease(sandbox)["leaseTransitions"]) == (
+        "manager-1",
+        1,
+    )

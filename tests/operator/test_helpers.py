@@ -200,3 +200,25 @@ async def test_five_prompt_repairs_follow_a_quiet_period_even_for_a_removed_labe
             await restore_label()
     with pytest.raises(rig.reader.APIError, match=f"keeps changing ConfigMap {rig.key}$"):
         await restore_label()
+
+
+def test_none_is_left_out_inside_lists_and_tuples_too(reader):
+    desired = {"ports": [{"port": 80, "name": None}], "args": ("a", "b")}
+    assert reader.resolved(desired, None) == {"ports": [{"port": 80}], "args": ["a", "b"]}
+
+
+@in_sandbox
+@with_rig
+async def test_a_terminating_object_without_finalizers_needs_no_cleanup(rig):
+    terminating = {"deletionTimestamp": "2026-01-01T00:00:00Z"}  # as a pod in its grace period
+    rig.controller.cache["a/b"] = rig.reader.changed(rig.owner, "metadata", **terminating)
+    assert await rig.reader.with_finalizer(rig.controller, "a/b", "a.b/ours", None) is None
+
+
+@in_sandbox
+@with_rig
+async def test_ensure_can_remove_a_field_that_exact_has_written(rig):
+    await ensure(rig, rig.child("ConfigMap", data={"a": "1"}))
+    await ensure(rig, rig.child("ConfigMap", data={"a": "1", "b": "2"}), exact=True)
+    await ensure(rig, rig.child("ConfigMap", data={"a": "1"}))
+    assert (await rig.read("ConfigMap"))["data"] == {"a": "1"}

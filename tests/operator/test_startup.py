@@ -7,6 +7,7 @@ import sys
 from collections import defaultdict
 from contextlib import suppress
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import aiohttp
 import pytest
@@ -212,3 +213,12 @@ def test_the_metrics_have_the_names_and_labels_of_controller_runtime(reader, mon
     assert (
         REGISTRY.get_sample_value("workqueue_depth", {"controller": "gizmo", "name": "gizmo"}) == 4
     )
+
+
+@pytest.mark.parametrize(("address", "host"), [(":80", None), ("[::1]:80", "::1")])
+def test_an_address_can_have_no_host_or_an_ipv6_one(reader, monitored, monkeypatch, address, host):
+    site = Mock(side_effect=OSError("the address is in use"))
+    monkeypatch.setattr("aiohttp.web.TCPSite", site)
+    with pytest.raises(reader.ConfigError, match="the address is in use"):
+        monitored(None, address, "0")
+    assert site.call_args.args[1:] == (host, 80)
