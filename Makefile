@@ -7,6 +7,8 @@
 #                (SLOWEST=20 prints the 20 slowest tests, for both)
 # make differential
 #                compare kcm-lite with kube-controller-manager and the kubelet, on real clusters
+# make coverage  report the branch coverage of kcm_lite.mini and the toolkit, after make test COVERAGE=1
+# make mutants   measure how many small changes to those two the tests catch (SAMPLE=200 SEED=1)
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
 # make export    write kcm_lite/ from the notebooks, set which cells collapse, refresh the first
 #                part's saved outputs, and remove those of all other notebooks
@@ -30,7 +32,7 @@ AS_ROOT = $(if $(filter 0,$(shell id -u)),--allow-root)
 # Without cached bytecode, every kernel and subprocess would compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: book serve lab test test-all differential lint export pictures clean clean-all
+.PHONY: book serve lab test test-all coverage mutants differential lint export pictures clean clean-all
 .DELETE_ON_ERROR:
 
 # Sphinx warns only about pages that it reads, so after a failure it must read all of them again.
@@ -58,6 +60,21 @@ test: $(VENV)/dev-ready
 # By default, the files with the fewest tests run last, but those wait longest for real servers.
 test-all: test
 	$(PYTEST) -m "not book and slow" -p hypothesispytest --no-loadscope-reorder
+
+ifdef COVERAGE
+PYTEST += -p tools.branches
+endif
+
+coverage: $(VENV)/dev-ready
+	$(BIN)/coverage combine -q
+	$(BIN)/coverage report --include='*/kcm_lite/mini/*'
+	$(BIN)/coverage report --include='*/template/my_manager/*'
+
+MUTATE = $(BIN)/python tools/mutate.py $(if $(SAMPLE),--sample=$(SAMPLE)) $(if $(SEED),--seed=$(SEED))
+
+mutants: $(VENV)/mutants-ready
+	$(MUTATE) mini
+	$(MUTATE) toolkit
 
 differential: $(VENV)/dev-ready
 	$(BIN)/python -m tests.differential
@@ -112,4 +129,8 @@ $(VENV)/book-ready: requirements.txt pyproject.toml setup.py | $(VENV)/pyvenv.cf
 # Most modules of the development tools are never imported, so pip need not compile them.
 $(VENV)/dev-ready: requirements-dev.txt $(VENV)/book-ready
 	$(BIN)/python -m pip install -q --disable-pip-version-check --no-compile -r requirements-dev.txt
+	@touch $@
+
+$(VENV)/mutants-ready: requirements-mutants.txt $(VENV)/dev-ready
+	$(BIN)/python -m pip install -q --disable-pip-version-check -r requirements-mutants.txt
 	@touch $@
