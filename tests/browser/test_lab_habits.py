@@ -1,5 +1,6 @@
 """Ordinary notebook habits in a real JupyterLab, with the IDs and the path that it really sends."""
 
+import shutil
 import zipfile
 
 import pytest
@@ -38,12 +39,6 @@ REPLACE = """
   sharedModel.source = sharedModel.source.replace(old, replacement);
 }
 """
-COPY = """
-async (name) => {
-  const { contents } = jupyterapp.serviceManager;
-  await contents.rename((await contents.copy("3_replicaset.ipynb", "")).path, name);
-}
-"""
 
 
 class Notebook:
@@ -59,17 +54,23 @@ class Notebook:
 
 
 @pytest.fixture(scope="module")
-def page(browser, tmp_path_factory):
-    copy_repository(home := tmp_path_factory.mktemp("lab"))
+def home(tmp_path_factory):
+    copy_repository(folder := tmp_path_factory.mktemp("lab"))
+    return folder
+
+
+@pytest.fixture(scope="module")
+def page(browser, home):
     with started_lab(home) as address, opened_lab(browser, address) as page:
         yield page
 
 
 @pytest.fixture
-def notebook(page, request):
+def notebook(page, home, request):
     """A copy of chapter 3 under another name, next to the original."""
     name = f"{request.node.name}.ipynb"
-    page.evaluate(COPY, name)
+    # JupyterLab would copy and then rename. If it lists the folder meanwhile, it opens a dialog.
+    shutil.copy(home / "book/3_replicaset.ipynb", home / "book" / name)
     page.evaluate(OPEN, name)
     page.wait_for_function(READY, arg=name)
     notebook = Notebook(page)
