@@ -1,5 +1,6 @@
 """`step_through` shows the reader's own code, and never changes or hides what it does."""
 
+import asyncio
 import random
 import re
 import sys
@@ -9,6 +10,7 @@ import pytest
 
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.edits import header, with_drafts
+from kcm_lite.mini.client import Client, ignoring
 from kcm_lite.mini.controller import Controller
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
@@ -268,3 +270,24 @@ def test_tokens_are_drawn_only_if_a_request_has_to_wait(steps, edited):
     assert "tokens:" not in steps.html
     create_web(edited(3, ('"--kube-api-burst", 30', '"--kube-api-burst", 1')))
     assert ("requests", "tokens: -0.8 of 1", "object kcm-missing") in steps.chips("bucket is empty")
+
+
+def test_a_conflict_names_who_wrote_that_object_and_not_its_namesake(steps):
+    async def update_late(connection):
+        client = Client(connection)
+        stale = await client.get("ConfigMap", "default/web")
+        await asyncio.sleep(2)
+        await client.create("ConfigMap", {"metadata": {"namespace": "other", "name": "web"}})
+        await client.update(await client.get("ConfigMap", "other/web") | {"data": {"a": "1"}})
+        with ignoring("Conflict"):
+            await client.update(stale)
+
+    with closing(Sandbox()) as sandbox:
+        sandbox.ensure_namespace("other")
+        sandbox.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web"}})
+        with step_through(sandbox):
+            sandbox.start(update_late).run_for(1)
+            sandbox.patch("configmap/web", {"data": {"a": "2"}})
+            sandbox.run_for(5)
+    (conflict,) = [sentence for sentence in steps.sentences if "(Conflict)" in sentence]
+    assert "You had changed it" in conflict

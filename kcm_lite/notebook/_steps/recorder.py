@@ -314,9 +314,9 @@ class Recorder:
 
     def _last_write_to(self, path: str) -> dict[str, Any]:
         """Return the author and the change of the write that has caused a conflict."""
-        segments = path.split("/")
         for write in reversed(list(self.sandbox.trace.of(ApiWrite))):
-            is_same = write.resource in segments and write.name in segments
+            scope = f"/namespaces/{write.namespace}" if write.namespace else ""
+            is_same = f"{scope}/{write.resource}/{write.name}/" in f"{path}/"
             if is_same and write.code < 300 and write.old and write.new:
                 is_own = self._manager is not None and write.agent == self._manager.identity
                 change = self._encode(write.old), self._encode(write.new)
