@@ -40,20 +40,16 @@ class Page:
         before, self.saved = self.saved, saved
         if saved == before:
             return False
-        ids = _ids(saved.cells)
-        if self._has_assumed or ids != _ids(before.cells):  # a handle may belong to a copy
+        # A handle may belong to a copy.
+        if self._has_assumed or _ids(saved.cells) != _ids(before.cells):
             self._handles, self._has_assumed = {}, False
-        above = _ids(self.cells[: self._index(self.position) + 1])
-        self.position = next((each for each in reversed(above) if each in ids), "")
-        self.cells = list(saved.cells)
+        self._change_cells(list(saved.cells))
         return True
 
     def delete(self, ids: Collection[str]) -> list[Cell]:
         """Drop deleted cells that were never saved, and return the exported ones that remain."""
         gone = set(ids).difference(_ids(self.saved.cells))
-        above = _ids(self.cells[: self._index(self.position) + 1])
-        self.position = next((each for each in reversed(above) if each not in gone), "")
-        self.cells = [cell for cell in self.cells if cell.id not in gone]
+        self._change_cells([cell for cell in self.cells if cell.id not in gone])
         return [cell for cell in self.cells if cell.id in ids and cell.module]
 
     def notice(self, client_id: str) -> None:
@@ -84,6 +80,12 @@ class Page:
         if client_id and not self._has_real_ids:
             self._handles[client_id] = cell.id
         return cell, ""
+
+    def _change_cells(self, cells: list[Cell]) -> None:
+        """If the cell at the position is gone, move up to the nearest one that remains."""
+        above, remaining = _ids(self.cells[: self._index(self.position) + 1]), _ids(cells)
+        self.position = next((each for each in reversed(above) if each in remaining), "")
+        self.cells = cells
 
     def _recognize(self, client_id: str, source: str) -> list[str]:
         """Return the IDs of the cells that a request can be, going by its ID or its exact text."""

@@ -117,7 +117,7 @@ BACKOFF_CAP = 600  # the longest delay
 
 
 def job_backoff(failures: int) -> int:
-    """Return the seconds to wait after consecutive failures: 10, 20, 40, up to 600."""
+    """Return the seconds to wait after failures: the base, doubling up to the cap."""
     delay: int = BACKOFF_BASE * 2 ** (failures - 1)
     return min(delay, BACKOFF_CAP)
 

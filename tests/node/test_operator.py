@@ -4,7 +4,6 @@ import json
 import re
 import shlex
 import sys
-import time
 from functools import partial
 
 import pytest
@@ -14,12 +13,14 @@ from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.upgrade.notebooks import released_cells
 from kcm_lite._workbook.upgrade.operator import released_template
 from kcm_lite.notebook._chapters import project
+from tests.support import operator
 from tests.support.node import python_volumes
 from tests.support.project import shell, unpack
 
 pytestmark = pytest.mark.slow
 
 WAIT, GENERATION = "--timeout=5m", "--output=jsonpath={.metadata.generation}"
+eventually = partial(operator.eventually, timeout=300, interval=0.5)
 
 
 def build(cells, scratch, template=None):
@@ -43,14 +44,6 @@ def build(cells, scratch, template=None):
     pod["containers"][0] |= {"image": "busybox:1", "volumeMounts": mounts, "env": [search_path]}
     path.write_text(json.dumps(deployment))
     return folder
-
-
-def eventually(condition):
-    deadline = time.monotonic() + 300
-    while not (result := condition()):
-        assert time.monotonic() < deadline
-        time.sleep(0.5)
-    return result
 
 
 def test_the_operator_replaces_the_released_one_and_survives_the_loss_of_its_pods(node, tmp_path):

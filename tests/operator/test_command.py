@@ -2,7 +2,6 @@
 
 import json
 import re
-import time
 from contextlib import closing
 from http.client import HTTPConnection
 
@@ -13,7 +12,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite.notebook._chapters import library, project
 from tests.support.controlplane import control_plane
-from tests.support.operator import install, running
+from tests.support.operator import eventually, install, running
 from tests.support.project import unpack
 
 pytestmark = pytest.mark.slow
@@ -42,14 +41,6 @@ def kubeconfig(api, tmp_path_factory):
 
 def operator(folder, kubeconfig, *flags):
     return running(folder, kubeconfig, "my_manager.operator", "--kubeconfig", kubeconfig, *flags)
-
-
-def eventually(condition):
-    deadline = time.monotonic() + 120
-    while not (result := condition()):
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
-    return result
 
 
 def logged(folder, pattern):

@@ -3,9 +3,19 @@
 import os
 import subprocess
 import sys
+import time
 from contextlib import contextmanager
 
 import yaml
+
+
+def eventually(condition, timeout=120, interval=0.05):
+    """Return the first result of a function that is true."""
+    deadline = time.monotonic() + timeout
+    while not (result := condition()):
+        assert time.monotonic() < deadline
+        time.sleep(interval)
+    return result
 
 
 def install(api, project, extra_rules=()):

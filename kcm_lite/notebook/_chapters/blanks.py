@@ -60,7 +60,7 @@ def show_in_jupyter(blank: Cell, book_version: Cell) -> None:
         if answer_in(blank):
             labels = "Use the book's version", "Use my version"
         button.description = labels[is_book]
-        text.value = f"The cells that you run from now on use this code:{code}" * is_book
+        text.value = f"The cells that you run from now on use this code:{code}" if is_book else ""
 
     def switch(_: object) -> None:
         if text.value:

@@ -73,11 +73,10 @@ class Folder:
             for other in sorted(self.path.glob("*.ipynb")):
                 if other != path and is_chapter(other, chapter):
                     lines.append(f"  {other.name} is a copy of chapter {chapter}, and is not used.")
-        if missing := [
-            f"{NOTEBOOKS[chapter - 1]}.ipynb" for chapter in found if not found[chapter]
-        ]:
+        missing = [f"  {NOTEBOOKS[chapter - 1]}.ipynb" for chapter in found if not found[chapter]]
+        if missing:
             lines.append("These chapters are the book's. To use yours, put them in that folder:")
-        return lines + [f"  {name}" for name in missing]
+        return lines + missing
 
 
 def locate(chapter: int, named: Path | None, previous: Folder | None) -> Folder:

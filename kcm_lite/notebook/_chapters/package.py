@@ -231,8 +231,8 @@ def _advice(name: str, defined: Collection[str], modules: dict[str, Module]) -> 
         if any(statement.name == name for statement in module.body):
             origin = other.replace("__init__", "")
             return f"Add `from .{origin} import {name}` to the cell."
-    if "names" in modules and (origin := toolkit.module_of(name) or ""):
-        return f"Add `from .{origin} import {name}` to the cell."
+    if "names" in modules and (file := toolkit.module_of(name)):
+        return f"Add `from .{file} import {name}` to the cell."
     if matches := difflib.get_close_matches(name, defined, n=1, cutoff=0.75):
         return f"Did you mean {matches[0]!r}?"
     return "Define or import it in the cell. Exported code cannot see the notebook's variables."

@@ -123,12 +123,9 @@ class Painter:
             elif self.parts["informer"]:
                 yield put("cache", f"cache-{self._id(kind)}", f"{kind}: not watched", "kind")
         if self._shows_tokens and view.bucket:
-            tokens = (
-                round(view.bucket.tokens_at(step.time if step else view.bucket.refilled_at), 2)
-                + 0.0
-            )  # never -0
+            tokens = round(view.bucket.tokens_at(step.time if step else view.bucket.refilled_at), 2)
             tone = "object kcm-missing" if tokens < 0 else "object kcm-plain"
-            yield put("requests", "tokens", f"tokens: {tokens:g} of {view.bucket.burst:g}", tone)
+            yield put("requests", "tokens", f"tokens: {tokens:zg} of {view.bucket.burst:g}", tone)
         yield from self._messages(view, step)
         for task in view.tasks[:MAX_CHIPS]:
             text = f"task {task.number}: counted {counted(task.seen, 'pod')}, created {task.writes}"

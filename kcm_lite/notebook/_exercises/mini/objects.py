@@ -184,7 +184,7 @@ def _template(obj: Object) -> str:
     others = template["metadata"] | template["spec"]
     others = {name: value for name, value in others.items() if name not in ("labels", "containers")}
     text = f"a {obj['kind']} with image {image} and pod labels {labels}"
-    return text + f", and {others}" * bool(others)
+    return f"{text}, and {others}" if others else text
 
 
 def _vary(random: Random, template: Object, tag: int) -> None:

@@ -79,7 +79,9 @@ async def check_create_pods(connection: Any, create_pods: Answer) -> None:
     ]:
         server = Server(room)
         result = await server.call(create_pods, {"metadata": {"namespace": "default"}}, count)
-        case = f"Case: count={count}" + f", and the quota allows {room}" * (room < count)
+        case = f"Case: count={count}"
+        if room < count:
+            case += f", and the quota allows {room}"
         if (actual := list(server.sent.values())) != expected:
             raise Mistake(f"{hint}\n{case}\nExpected batches: {expected}\nActual: {actual[:20]}")
         if room < count and result is not REJECTED:
@@ -132,15 +134,17 @@ async def check_count_pods(connection: Any, count_pods: Answer) -> None:
             case += f"; a crash after writing {', then '.join(server.writes)}"
             if later:
                 case += "; pods without a finalizer disappear, and a new pod succeeds"
-                case += ", as does the terminating one" * ("terminating" in states)
+                if "terminating" in states:
+                    case += ", as does the terminating one"
                 _let_time_pass(server)
                 expected["succeeded"] += 1
             server.allowed = math.inf
             result = await sync(server)
         actual = Counter({name: job["status"].get(name, 0) for name in ("succeeded", "failed")})
         if problem := _diagnose_counts(server, actual, expected, result):
-            totals = f"\nExpected: {dict(expected)}\nActual: {job['status']}"
-            raise Mistake(f"{problem}\n{case}{totals * (actual != expected)}")
+            if actual != expected:
+                case += f"\nExpected: {dict(expected)}\nActual: {job['status']}"
+            raise Mistake(f"{problem}\n{case}")
         server.allowed = 0
         if await sync(server) != job:
             raise Mistake("if there is nothing to count, return the Job without a write.")
@@ -221,7 +225,9 @@ def check_rolling_update(random: Random, size: int) -> Case:
             minimum, sum(map(min, sizes, ready))
         ):
             return f"that leaves {left} available pods, but the minimum is {minimum}."
-        return "a safe step is possible, so the rollout is stuck." * (actual == sizes != expected)
+        if actual == sizes and expected != sizes:
+            return "a safe step is possible, so the rollout is stuck."
+        return ""
 
     sets = [f"{each} ({min(each, n)} available)" for each, n in zip(sizes, ready, strict=True)]
     text = (

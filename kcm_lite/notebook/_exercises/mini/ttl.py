@@ -143,7 +143,9 @@ def _expire_jobs(sandbox: Sandbox, polls: Counter[str], random: Random) -> None:
     for name, plan in plans.items():
         case, due = f"Job {name} with {_ttl(plan.before)}", None
         if plan.spec:
-            case += f" and {plan.spec}" + f" until t={CHANGE} s" * ("suspend" in plan.spec)
+            case += f" and {plan.spec}"
+            if "suspend" in plan.spec:
+                case += f" until t={CHANGE} s"
         if finished := _finish_time(sandbox, name):
             case += f"; finished at t={finished:.1f} s"
             due = finished + plan.after if plan.after is not None and plan.after < END else None

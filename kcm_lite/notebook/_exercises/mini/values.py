@@ -124,7 +124,8 @@ def check_rejected_requests(random: Random, size: int) -> Case:
         "A batch is sent concurrently, so several of its requests can be rejected.": 1,
     }
     hint = "The batches have 1, 2, 4, ... requests. Find the first one that exceeds the quota."
-    hint += " One call creates at most 500 pods." * (missing > 500)
+    if missing > 500:
+        hint += " One call creates at most 500 pods."
     return Case((missing, room), rejected_requests(missing, room), hint, mistakes)
 
 

@@ -34,11 +34,6 @@ class Story:
         if not is_true:
             raise Mistake(f"{diagnosis}\nCase: {'; '.join(self.steps)}")
 
-    def expect_children(self) -> None:
-        for kind, function in ("ConfigMap", "new_config_map"), ("Deployment", "new_deployment"):
-            advice = f"Call `await ensure(controller, {function}(website))`."
-            self.expect(self.find(kind), f"there is no {kind}. {advice}")
-
     def find(self, kind: str) -> Object | None:
         objects = self.sandbox.read_all(f"{kind.lower()}s")
         return next((each for each in objects if each["metadata"]["name"] == self.name), None)
@@ -70,7 +65,9 @@ def check_sync_children(sync: Answer) -> None:
     with _story(sync) as story:
         sandbox, name = story.sandbox, story.name
         story.after("a user creates a Website")
-        story.expect_children()
+        for kind, function in ("ConfigMap", "new_config_map"), ("Deployment", "new_deployment"):
+            advice = f"Call `await ensure(controller, {function}(website))`."
+            story.expect(story.find(kind), f"there is no {kind}. {advice}")
         order = [w.resource for w in story.writes() if w.resource in ("configmaps", "deployments")]
         story.expect(order[0] == "configmaps", "pods need their files, so ensure those first.")
 
