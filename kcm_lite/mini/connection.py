@@ -125,7 +125,7 @@ def read_context(path: Path) -> Object:
     for name in ("auth-provider", "username", "as", "proxy-url"):
         if settings.get(name):
             raise ValueError(f"{name} is not supported; use a token or a certificate")
-    return settings
+    return {name: value for name, value in settings.items() if value is not None}
 
 
 SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")

@@ -48,14 +48,14 @@ class Login:
                     self.token, end = status["token"], status.get("expirationTimestamp")
                     self.expiry = parse_time(end) if end else math.inf
                 except (ValueError, KeyError, TypeError):
-                    raise OSError(f"{self.command} did not print a token") from None
+                    raise OSError(f"{self.command} printed no valid token") from None
             return self.token
 
     async def run_program(self) -> bytes:
         """Return the program's output."""
         env, args = os.environ | self.variables, self.program.get("args") or []
         if not (path := shutil.which(self.command)):
-            hint = self.program.get("installHint", "Install it, or correct exec.")
+            hint = self.program.get("installHint") or "Install it, or correct exec."
             raise OSError(f"the login program {self.command} was not found. {hint}")
         process = await asyncio.create_subprocess_exec(
             path, *map(str, args), stdin=DEVNULL, stdout=PIPE, env=env

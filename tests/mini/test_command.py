@@ -134,7 +134,7 @@ BAD_KEY = "invalid or encrypted certificate or key"
             {"exec": LOGIN | {"installHint": "See the wiki."}},
             "no-such-login was not found. See the",
         ),
-        ({"exec": LOGIN | {"command": "echo", "args": [TOKEN]}}, "echo did not print a token"),
+        ({"exec": LOGIN | {"command": "echo", "args": [TOKEN]}}, "echo printed no valid token"),
         ({"exec": LOGIN | {"command": "false"}}, "false exited with status 1"),
         ({"client-certificate-data": "abcde"}, BAD_KEY),
         ({"client-certificate-data": b64encode(TOKEN.encode()).decode()}, BAD_KEY),

@@ -225,6 +225,15 @@ def test_a_login_program_gets_its_arguments_variables_and_cluster(against, login
     assert cluster["server"].startswith("https://") and cluster["config"] == {"audience": "a"}
 
 
+def test_a_null_in_the_kubeconfig_means_that_the_field_is_not_set(against, login):
+    user = login() | {"client-certificate-data": None, "token": None}
+    user["exec"]["installHint"] = None
+    assert against(echo, get, user, cluster={"extensions": None})["user"] == "Bearer token-1"
+    user["exec"]["command"] = "./missing"
+    with pytest.raises(OSError, match=r"was not found\. Install it"):
+        against(echo, get, user)
+
+
 def test_rejected_requests_share_one_new_login_and_are_repeated_with_their_bodies(against, login):
     async def handler(request):
         is_revoked = request.headers["Authorization"] == "Bearer token-1"
