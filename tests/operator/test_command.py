@@ -102,7 +102,8 @@ def test_the_metrics_count_syncs_and_errors(api, folder, kubeconfig):
     [
         ("{GROUP}/v1", "{GROUP}/v2", "--log-level=info", "cannot list the kind Website"),
         ('"Deployment")', '"Deployment", "Secret")', "--log-level=info", "secrets is forbidden"),
-        ("", "", "--metrics-bind-address=8080", "cannot listen on '8080'"),
+        ("", "", "--leader-elect-resource-namespace=default", "cannot read the Lease"),
+        ("", "", "--metrics-bind-address=8080", "cannot listen on '8080' (it is not HOST:PORT)"),
         ("", "", "--metrics-bind-address=127.0.0.1:70000", "cannot listen on"),
     ],
 )

@@ -188,6 +188,16 @@ async def test_an_orphan_with_our_label_or_fields_is_adopted_with_its_generated_
     assert after["data"] == before["data"]
 
 
+@with_rig
+async def test_a_child_that_was_given_away_as_the_guide_says_is_not_adopted(rig):
+    await rig.sync(desired := rig.child("ConfigMap", data={"a": "1"}))
+    edit = {"ownerReferences": None, "labels": None, "managedFields": [{}]}
+    theirs = await rig.edit("ConfigMap", {"metadata": edit})
+    with pytest.raises(rig.reader.APIError, match="already exists, and is not ours"):
+        await rig.sync(desired)
+    assert await rig.read("ConfigMap") == theirs
+
+
 @pytest.mark.parametrize("deleted", ["owner", "orphan"])
 @with_rig
 async def test_nothing_is_adopted_during_a_deletion(rig, deleted):
@@ -216,13 +226,14 @@ async def test_ensure_can_remove_its_own_finalizer_from_a_terminating_child(rig)
     assert await rig.read("ConfigMap") is None
 
 
+@pytest.mark.parametrize("exact", [False, True])
 @with_rig
-async def test_keep_repeats_our_last_value_until_someone_takes_the_field(rig):
+async def test_keep_repeats_our_last_value_until_someone_takes_the_field(rig, exact):
     def deployment(replicas, image):
         return rig.child("Deployment", spec=deployment_spec({"image": image}, replicas=replicas))
 
     async def replicas(*arguments):
-        return (await rig.sync(deployment(*arguments)))["spec"]["replicas"]
+        return (await rig.sync(deployment(*arguments), exact))["spec"]["replicas"]
 
     assert [await replicas(rig.reader.KEEP, "a"), await replicas(6, "a")] == [1, 6]
     rig.restart()

@@ -16,6 +16,11 @@ async def ensure(rig, desired, **options):
     return await rig.reader.ensure(rig.controller, desired, **options)
 
 
+async def event_messages(rig):
+    events, _ = await rig.reader.list_all(rig.other, "Event")
+    return [event["message"] for event in events.values()]
+
+
 @in_sandbox
 @with_rig
 async def test_ensure_returns_whether_it_wrote_and_keeps_added_fields_by_default(rig):
@@ -110,6 +115,7 @@ async def test_our_finalizer_comes_first_and_is_removed_only_after_the_cleanup(r
     with pytest.raises(OSError):
         await sync()
     assert await finalizers() == ["a.b/theirs", "a.b/ours"]
+    assert await event_messages(rig) == ["finalizer a.b/ours: OSError; see the operator's log"]
     assert await sync() is await sync() is None
     assert await finalizers() == ["a.b/theirs"]
     assert [call.args for call in clean_up.await_args_list] == [(rig.controller.client, key)] * 2
@@ -132,6 +138,29 @@ async def test_delete_if_ours_deletes_our_object(rig):
     await rig.sync(desired := rig.child("ConfigMap"))
     await rig.reader.delete_if_ours(rig.other, desired)
     assert await rig.read("ConfigMap") is None
+
+
+@in_sandbox
+@with_rig
+async def test_a_rejected_finalizer_is_an_event_but_a_stale_cache_is_not(rig):
+    key = rig.reader.key_of(rig.owner)
+    with pytest.raises(rig.reader.APIError, match="Invalid value"):
+        await rig.reader.with_finalizer(rig.controller, key, "not a name", None)
+    await rig.reader.set_finalizer(rig.other, rig.owner, "a.b/theirs", keep=True)
+    with pytest.raises(rig.reader.APIError, match="has been modified"):
+        await rig.reader.with_finalizer(rig.controller, key, "a.b/ours", None)
+    (message,) = await event_messages(rig)
+    assert message.startswith("finalizer not a name: ") and "Invalid value" in message
+
+
+def test_only_a_cluster_scoped_owner_can_have_a_child_in_another_namespace(reader):
+    owner = {"apiVersion": "a.b/v1", "kind": "Shop", "metadata": {"name": "web", "uid": "1"}}
+    assert reader.child_metadata(owner, namespace="other")["namespace"] == "other"
+    owner["metadata"]["namespace"] = "shop"
+    assert reader.child_metadata(owner, namespace="shop") == reader.child_metadata(owner)
+    for namespace in "other", None:
+        with pytest.raises(ValueError, match="shop/web cannot own an object outside its namespace"):
+            reader.child_metadata(owner, namespace=namespace)
 
 
 def test_owns_caches_only_the_objects_with_our_label(reader):

@@ -273,6 +273,17 @@ def test_a_long_fight_costs_about_one_repair_a_minute(cluster):
         assert cluster.replicas() == 4
 
 
+def test_creating_the_same_website_again_and_again_is_not_a_fight(cluster):
+    with cluster.operator():
+        for _ in range(8):
+            cluster.create_website()
+            cluster.wait_for_reason("RollingOut")
+            cluster.delete_website()
+            for ref in "configmaps/blog", "deployments/blog":  # as the garbage collector does
+                cluster.send("DELETE", ref)
+    assert "Contested" not in [event["reason"] for event in cluster.get("events")["items"]]
+
+
 @pytest.mark.parametrize("child", ["configmaps/blog", "deployments/blog", "record"])
 def test_the_condition_names_the_finalizer_of_a_terminating_child(cluster, child):
     ref = cluster.record if child == "record" else child

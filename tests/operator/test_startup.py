@@ -111,6 +111,7 @@ def test_it_lists_each_kind_under_its_own_name_before_it_runs(check):
         "GET /apis/example.com/v1/websites?limit=1",
         "GET /api/v1/configmaps?limit=1",
         "GET /apis/apps/v1/deployments?limit=1",
+        "GET /apis/coordination.k8s.io/v1/namespaces/my-operator/leases/my-operator",
     ]
     assert (connection.session.headers, connection.runs) == ({"User-Agent": "my-operator"}, [()])
 

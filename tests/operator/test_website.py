@@ -280,6 +280,22 @@ def test_a_message_that_differs_each_time_does_not_bypass_the_backoff(reader, sa
     assert len(sandbox.requests) - before < 20 and ready(reader, sandbox)["message"] != first
 
 
+def test_a_periodic_sync_does_not_keep_an_outdated_message(reader, sandbox):
+    async def sync(controller, key):
+        controller.queue.add_after(key, 300)
+        async with reader.reporting(controller, controller.cache[key], reader.website_status):
+            raise reader.APIError({"reason": "AlreadyExists", "message": in_the_way})
+
+    in_the_way = "a Secret"
+    sandbox.apply(reader.CRD)
+    sandbox.apply(reader.EXAMPLE)
+    start(reader, sandbox, "Website", sync, "Deployment")
+    assert ready(reader, sandbox)["message"] == "a Secret"
+    in_the_way = "a Service"
+    sandbox.run_for(100)
+    assert ready(reader, sandbox)["message"] == "a Service"
+
+
 def test_another_error_is_reported_without_its_text(reader, sandbox, monkeypatch):
     def fail(website):
         raise ConnectionError("https://user:do-not-show@example.com")

@@ -45,7 +45,7 @@ async def ensure(controller: Controller, desired: Object, exact: bool = False) -
     if actual and is_up_to_date(actual, desired, exact):
         stored = actual
     else:
-        manifest = new_manifest(informer, desired, actual)
+        manifest = new_manifest(informer, desired, our_part(actual, exact) if actual else {})
         is_repair = history.manifest == (digest := fingerprint(manifest))
         if not is_repair:
             history.repairs, history.postponed = 0, None
@@ -56,7 +56,7 @@ async def ensure(controller: Controller, desired: Object, exact: bool = False) -
         history.manifest, history.result = digest, fingerprint(our_part(stored, exact))
         if is_repair and stored != actual:
             history.count_repair(controller.client.now())
-    history.has_existed = True
+    history.uid = stored["metadata"]["uid"]
     check_not_terminating(stored)
     return stored != actual
 
@@ -65,7 +65,8 @@ def is_up_to_date(actual: Object, desired: Object, exact: bool = False) -> bool:
     """Return whether `ensure` would leave a cached object as it is."""
     key = key_of(actual)
     informer = next((each for each in HISTORIES if each.cache.get(key) is actual), None)
-    manifest, ours = new_manifest(informer, desired, actual), our_part(actual, exact)
+    ours = our_part(actual, exact)
+    manifest = new_manifest(informer, desired, ours)
     if ours == manifest:
         return True
     # The API server can store a value in another form, such as 500m for a CPU of 0.5.
@@ -78,10 +79,10 @@ def our_part(obj: Object, exact: bool) -> Object:
     return owned_fields(obj) | {name: obj[name] for name in obj if exact and name not in SHARED}
 
 
-def new_manifest(informer: Informer | None, desired: Object, actual: Object | None) -> Object:
+def new_manifest(informer: Informer | None, desired: Object, ours: Object) -> Object:
     """Return a copy of a desired object in the form that an apply needs."""
     version = API_VERSIONS[desired["kind"]]
-    manifest: Object = resolved({"apiVersion": version} | desired, actual and owned_fields(actual))
+    manifest: Object = resolved({"apiVersion": version} | desired, ours)
     labels = manifest["metadata"].get("labels", {})
     manifest["metadata"]["labels"] = MANAGED_BY | labels | required_labels(informer)
     if manifest["kind"] == "Secret":  # stringData is never stored, so nobody can own it
@@ -122,7 +123,7 @@ async def create(controller: Controller, manifest: Object, history: History) -> 
     """Create an object that is not in the cache, and return it as it was stored."""
     if manifest["kind"] in CLUSTER_SCOPED and "/" in key_of(manifest):
         raise ValueError(f"{manifest['kind']} is cluster-scoped; remove its namespace")
-    if history.has_existed:  # it may have been deleted together with its owner
+    if history.uid:  # it has existed, and may have been deleted together with its owner
         owner = controller.cache.get(key_to_sync(controller, manifest))
         await check_absent(controller, manifest, history)
         await check_owner(controller, manifest, is_cleanup=bool(owner and is_terminating(owner)))

@@ -1,4 +1,4 @@
-"""What `ensure` remembers about each object. A restart loses it, which costs one request."""
+"""What the toolkit remembers about each object. A restart loses it, which costs one request."""
 
 from dataclasses import dataclass
 from weakref import WeakKeyDictionary
@@ -16,12 +16,13 @@ QUIET_PERIOD = 600  # seconds without a repair, after which the count starts aga
 class History:
     """Our last write to one object."""
 
-    has_existed: bool = False
-    manifest: str = ""  # its hash
+    uid: str = ""
+    manifest: str = ""  # the hash of what we sent
     result: str = ""  # the hash of our part of the stored object
     repairs: int = 0
     repaired_at: float = 0.0
     postponed: tuple[float, str] | None = None  # until when, and why
+    reported_at: float = 0.0  # when `reporting` last wrote a failure to its status
 
     def count_repair(self, now: float) -> None:
         """Record that we have undone someone's edit."""
@@ -57,3 +58,11 @@ def history_of(informer: Informer, key: str) -> History:
         for deleted in histories.keys() - informer.cache.keys():
             del histories[deleted]
     return histories.setdefault(key, History())
+
+
+def forget_manifest(obj: Object) -> None:
+    """Record that we no longer desire an object, so that creating it again is not a repair."""
+    for histories in HISTORIES.values():
+        history = histories.get(key_of(obj))
+        if history and history.uid == obj["metadata"]["uid"]:
+            history.manifest = ""

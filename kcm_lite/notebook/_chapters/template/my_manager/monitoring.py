@@ -64,7 +64,8 @@ async def run_monitored(connection: Connection, config: Config, health: str, met
                 host, port = address.rsplit(":", 1)
                 await web.TCPSite(runner, host.strip("[]") or None, int(port)).start()
             except (OSError, ValueError, OverflowError) as error:
-                problem = f"--{name}-bind-address: cannot listen on {address!r} ({error})"
+                cause = error if isinstance(error, OSError) else "it is not HOST:PORT"
+                problem = f"--{name}-bind-address: cannot listen on {address!r} ({cause})"
                 raise ConfigError(f"{problem}; use a free address such as :8080, or 0") from None
             log.info("Serving %s on port %d", routes[-1].path, runner.addresses[0][1])
         measured = [(partial(build_measured, build), count) for build, count in config.controllers]

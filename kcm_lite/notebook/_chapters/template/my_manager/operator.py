@@ -7,10 +7,11 @@ from functools import partial
 from typing import Any
 
 from .__main__ import main
-from .client import APIError, Client, path_of
+from .client import APIError, Client, ignoring, path_of
 from .informer import Informer, Informers
 from .manager import run
 from .names import NAMESPACE, OPERATOR
+from .objects import key_of
 from .options import Config, ConfigError, new_config
 from .supervision import supervised
 from .website import new_website_controller
@@ -30,15 +31,20 @@ def operator_config(*flags: str) -> Config:
 async def check_and_run(health: str, metrics: str, connection: Any, config: Config) -> None:
     """Check that the operator could lead, so that a broken one never becomes ready, and run it."""
     connection.session.headers["User-Agent"] = OPERATOR
+    client = Client(connection)
     informers: Informers = defaultdict(Informer)
     for build, _ in config.controllers:
-        build(Client(connection), informers)
-    for kind in informers:
-        try:
-            await Client(connection).send("GET", f"{path_of(kind)}?limit=1")
-        except (APIError, OSError) as error:
-            problem = f"cannot list the kind {kind}: {error}"
-            raise ConfigError(f"{problem}\nApply the CRD and the RBAC rules first.") from None
+        build(client, informers)
+    try:
+        for kind in informers:
+            problem = f"cannot list the kind {kind}"
+            await client.send("GET", f"{path_of(kind)}?limit=1")
+        if config.leader_elect:
+            problem = "cannot read the Lease"
+            with ignoring("NotFound"):
+                await client.get("Lease", key_of({"metadata": config.lease}))
+    except (APIError, OSError) as error:
+        raise ConfigError(f"{problem}: {error}\nApply the CRD and the RBAC rules first.") from None
     if health == metrics == "0":
         return await run(connection, config)
     from .monitoring import run_monitored  # its libraries take 6 MB

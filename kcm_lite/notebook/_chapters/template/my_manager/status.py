@@ -6,11 +6,13 @@ from contextlib import asynccontextmanager
 from .client import APIError, Client, ignoring, log_failure
 from .controller import Controller, update_status
 from .fields import fingerprint
+from .history import history_of
 from .names import OPERATOR
 from .objects import Object, condition, key_of, timestamp
 
 Readiness = tuple[bool, str, str]  # whether an object is ready, the reason and the message
 StatusOf = Callable[[Controller, Object], tuple[Readiness, Object]]  # with other status fields
+MESSAGE_INTERVAL = 5  # seconds between two messages for the same reason
 
 
 @asynccontextmanager
@@ -28,24 +30,31 @@ async def reporting(
     try:
         yield
     except Exception as error:
-        # The text of any other error could have a secret, such as a URL with a password.
-        reason, message = "SyncFailed", f"{type(error).__name__}; see the operator's log"
-        if isinstance(error, APIError):
-            reason, message = error.reason or "Rejected", str(error)[:1000]
+        reason, message = describe_error(error)
         if reason == "Conflict":  # that is only a stale cache
             raise
         old = condition(obj, "Ready")
         is_known = old.get("reason") == reason
         is_known &= old.get("observedGeneration") == obj["metadata"]["generation"]
         # Each status update triggers a sync. If every message differed, that would bypass the
-        # backoff, so a new message for a known failure waits for the retry.
-        if is_known and key_of(obj) in controller.queue.timers:
+        # backoff, so a new message for a known failure waits for a later retry.
+        history = history_of(controller.informers[controller.kind], key_of(obj))
+        if is_known and controller.client.now() < history.reported_at + MESSAGE_INTERVAL:
             message = old["message"]
         if not is_known or message != old["message"]:
             await record_event(controller.client, obj, "Warning", reason, message)
+            history.reported_at = controller.client.now()
         await report((False, reason, message))
         raise
     await report(None)
+
+
+def describe_error(error: Exception) -> tuple[str, str]:
+    """Return a reason and a message that users may see."""
+    if isinstance(error, APIError):
+        return error.reason or "Rejected", str(error)[:1000]
+    # The text of any other error could have a secret, such as a URL with a password.
+    return "SyncFailed", f"{type(error).__name__}; see the operator's log"
 
 
 def with_condition(
