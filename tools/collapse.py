@@ -22,7 +22,7 @@ def should_collapse(cell: dict[str, Any]) -> bool:
     """Return whether JupyterLab should hide the source of a code cell."""
     source = "".join(cell["source"])
     tags = [tag for tag in cell["metadata"].get("tags", []) if tag != "hide-output"]
-    if "book-version" in tags:
+    if "book-version" in tags or "repeats-answer" in tags:
         return True
     return not EXPORT.match(source) and ("remove-input" in tags or bool(summary(source, tags)))
 

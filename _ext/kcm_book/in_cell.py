@@ -111,7 +111,8 @@ async def capture(
         if isinstance(error, ModuleNotFoundError) and error.name in NEEDS_KERNEL:
             failure += (
                 f"\n{error.name} does not run in this page. To use it, open the notebook on "
-                "Binder, or run `make lab` in a clone. Here, you can use `Plot` and `explore`.\n"
+                "Binder, or run `make lab` in a clone. Here, you can use `Plot` and `explore`, "
+                'which the guide "Use the sandbox" describes.\n'
             )
     finally:
         sys.modules["__main__"], _plots.renderer, _exercises.show_verdict = before

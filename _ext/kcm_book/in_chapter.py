@@ -56,6 +56,9 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
         with _on_site(output, workbook, asked.get("settings", {})), closing_sandboxes():
             for cell_id in asked["cells"]:
                 reached = _position(cells, cell_id)
+                if not cells[reached].module:
+                    for warning in blanks.failed_answers(cells[:reached]):
+                        output.emit(warning=warning)
                 await _run_cell(workbook, reached, namespace)
                 if cells[reached].target:
                     output.emit(passed=(passed := blanks.report(cells[reached])))
@@ -155,6 +158,12 @@ def _show_widget(
 def _explain(error: BaseException, cells: Sequence[Cell]) -> str:
     """Describe an exception, and name the edits that may cause it."""
     text = package.describe(error)
+    above = [cell for cell in cells[:-1] if cell.chapter == cells[-1].chapter and not cell.module]
+    if isinstance(error, NameError) and any(f"\n{error.name} = " in f"\n{c.source}" for c in above):
+        text += (
+            "\nIn this page, cells share their imports, functions and upper-case constants, but "
+            f"no other variables. Create `{error.name}` in this cell.\n"
+        )
     edited = [cell.filename for cell in edited_cells(book(), cells)]
     if edited and not any(name in text for name in edited):
         text += f"\nThis run used your edits to {', '.join(edited)}.\n"

@@ -46,7 +46,9 @@ def test_no_package_cell_is_folded_unless_it_solves_a_blank(chapter):
     cells = [cell for cell in read(chapter).cells if cell.source.startswith("#| export")]
     own = [cell for cell in EXPORTED if NOTEBOOKS[cell.chapter - 1] == chapter]
     solutions = [after.id for cell, after in pairwise(own) if cell.target]
-    assert cells and [cell.id for cell in cells if cell.metadata] == solutions
+    for method in (cell.target.partition(".")[2] for cell in own if "." in cell.target):
+        solutions += [c.id for c in own if f"    def {method}(" in c.source]
+    assert cells and {cell.id for cell in cells if cell.metadata} == set(solutions)
 
 
 @pytest.fixture
@@ -241,9 +243,9 @@ def test_every_expected_result_has_a_cell():
 
 def test_a_shorter_timeout_has_the_benefit_and_the_cost_that_the_text_describes():
     notebook = read("6_expectations")
-    for cell in notebook.cells:
-        cell.source = cell.source.replace("TIMEOUT = 300", "TIMEOUT = 10")
     del notebook.cells[[cell.id for cell in notebook.cells].index("expectations-timeout") + 1 :]
+    original = notebook.cells[-1].source
+    notebook.cells[-1].source = f"EXPECTATIONS_TIMEOUT = 10\n{original}"
     cell = execute(notebook).cells[-1]
     assert re.search(r"at 11 s\n.* 1[23] created", printed(cell)), printed(cell)
 

@@ -267,10 +267,12 @@ def test_an_answer_is_used_until_one_click_selects_the_books_version(page, run_a
     edit = ["your-token-bucket", "raise NotImplementedError", "pass"]
     assert "Not yet: a request is sent too early" in page.evaluate(RUN_CELL, edit)
     expect(page.get_by_text("✗ Not correct")).to_have_css("background-color", "rgb(207, 34, 46)")
-    assert "6 answered at 0.06" in page.evaluate(RUN_CELL, ["options-bucket"])
+    output = page.evaluate(RUN_CELL, ["options-bucket"])
+    assert "6 answered at 0.06" in output and "has failed the check" in output
     page.get_by_role("button", name="Use the book's version").click()
     page.locator(".widget-html", has_text="a debt, so later requests").wait_for()
-    assert "6 answered at 1.51" in page.evaluate(RUN_CELL, ["options-bucket"])
+    output = page.evaluate(RUN_CELL, ["options-bucket"])
+    assert "6 answered at 1.51" in output and "has failed the check" not in output
     page.get_by_role("button", name="Use my version").click()
     page.get_by_role("button", name="Use the book's version").wait_for()
     assert "6 answered at 0.06" in page.evaluate(RUN_CELL, ["options-bucket"])
@@ -373,7 +375,7 @@ CONTROLS = {
         (INTERACT, "base", "End", "y[0][1] === 31"),
         (INTERACT, "cap", "Home", "y[0].at(-1) === 61"),
         (INTERACT, "limit", "End", "y[0].length === 11"),
-        (INTERACT, "parallelism", "End", "y[0].length === 3"),
+        (INTERACT, "parallelism", "End", "y[1].length === 3"),
         (EXPLORER, "base", "End", "x[0][1] === 30"),
         (EXPLORER, "cap", "Home", "Math.max(...x[0]) === 30"),
     ],

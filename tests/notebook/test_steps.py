@@ -94,12 +94,12 @@ def test_each_step_shows_the_line_that_explains_it(steps, edited):
     texts = [text for _, text, _ in steps.chips("creates pod a")]
     assert "replicaset.py: worker > sync_replica_set > manage_replicas" in texts
     assert {"# here, missing = 2", "default/web", "a · not here yet"} <= set(texts)
-    assert steps.absent == {"tasks"}
+    assert steps.absent == {"bucket", "tasks"}
 
 
 def test_the_same_story_differs_before_and_after_expectations(steps, edited):
     create_web(edited(5), lag=0.2)
-    assert steps.absent == {"expectations", "tasks"}
+    assert steps.absent == {"bucket", "expectations", "tasks"}
     assert [t for _, t, _ in steps.chips("creates pod c")].count("a · not here yet") == 1
     create_web(edited(6), lag=0.2)
     assert steps.chips("A worker skips default/web, because it still expects 2 creations.")
@@ -137,10 +137,10 @@ def test_the_code_has_no_line_that_did_not_run(steps, edited):
 def test_renamed_classes_are_found_and_a_part_that_is_not_recognized_is_left_out(steps, edited):
 
     create_web(edited(3, ("WorkQueue", "Line"), ("manage_replicas", "balance")))
-    assert steps.absent == {"expectations", "tasks"}
+    assert steps.absent == {"bucket", "expectations", "tasks"}
     assert any(text.endswith("> balance") for _, text, _ in steps.chips("creates pod"))
     create_web(edited(3, ("self.dirty", "self.needed")))
-    assert steps.absent == {"expectations", "queue", "workers"}
+    assert steps.absent == {"bucket", "expectations", "queue", "workers"}
     assert steps.line("creates pod").startswith("await create_pods")
 
 
@@ -269,7 +269,9 @@ def test_tokens_are_drawn_only_if_a_request_has_to_wait(steps, edited):
     create_web(edited(3))
     assert "tokens:" not in steps.html
     create_web(edited(3, ('"--kube-api-burst", 30', '"--kube-api-burst", 1')))
-    assert ("requests", "tokens: -0.8 of 1", "object kcm-missing") in steps.chips("bucket is empty")
+    bucket = [text for place, text, _ in steps.chips("bucket is empty") if place == "bucket"]
+    assert sorted(bucket) == ["1 request waiting", "tokens: -0.8", "○"]
+    assert ("bucket", "●", "token") in steps.chips("a handler queues")
 
 
 def test_a_conflict_names_who_wrote_that_object_and_not_its_namesake(steps):

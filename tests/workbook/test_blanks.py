@@ -53,6 +53,7 @@ FILES, PODS = (f"ensure(controller, new_{kind}(website))" for kind in ("config_m
 PAGES = 'fingerprint(website["spec"]["pages"])'
 FINALIZER = "await with_finalizer(controller, key, CLEANUP, delete_record)"
 RECORD_ENSURE = "ensure(controller, new_record(key))"
+IS_GONE = "key not in controller.cache or is_terminating(controller.cache[key])"
 WRONG = [
     (1, " and key not in self.processing", "", "a second worker"),
     (1, "key not in self.dirty and ", "", "already waiting"),
@@ -95,7 +96,12 @@ WRONG = [
     (6, "self.queue.add_after(key, remaining)", "pass", "requeue the key with"),
     (6, "(key, remaining)", "(key, 300)", "requeue the key with"),
     (6, "(key, remaining)", "(key, 1)", "only for its deadline"),
-    (6, "creations.get(key, 0)", "creations[key]", "KeyError"),
+    (6, "creations.get(key, 0)", "creations[key]", "KeyError.\nCase: the key is in neither"),
+    (1, "self.dirty.add", "self.dirty.append", "AttributeError.\nCase: add('a')"),
+    (2, "asyncio.sleep(-self.tokens", "asyncio.sleep(-self.debt", "AttributeError.\nCase: qps=2"),
+    (3, "2 * batch", "2.0 * batch", "TypeError.\nCase: count=15"),
+    (4, RECORD, RECORD.removeprefix("job = "), "returned.\nCase: status {}; pods: Succeeded"),
+    (5, "available(new)", "size(new)", "Case: replicas is 10, maxSurge 3 and maxUnavailable 2"),
     ("sync_children", "controller.cache.get(key)", "controller.cache[key]", "KeyError"),
     ("sync_children", " or is_terminating(website)", "", "for a terminating Website"),
     ("sync_children", "website is None or ", "", "TypeError"),
@@ -117,6 +123,9 @@ WRONG = [
     ("pod_metadata", PAGES, 'str(sorted(website["spec"]["pages"].items()))', "256 kB"),
     ("pod_metadata", PAGES, f"str(hash({PAGES}))", "differs in each process"),
     ("pod_metadata", '},\n        "annotations": {', ", ", "selector is immutable"),
+    ("pod_metadata", "/pages", "/pages hash", "rejects the annotation 'example.com/pages hash'"),
+    ("pod_metadata", f'{{f"{{GROUP}}/pages": {PAGES}}}', PAGES, "two dictionaries"),
+    ("sync_website", FINALIZER, f"None if {IS_GONE} else {FINALIZER}", "in place of the cache"),
     ("sync_website", FINALIZER, "controller.cache.get(key)", "before the Website had a finalizer"),
     ("sync_website", "delete_record)", "lambda *_: sync_children(controller, key))", "leaks"),
     ("sync_website", "await sync_children(controller, key)", "pass", "Call `sync_children`"),
@@ -129,6 +138,21 @@ WRONG = [
 def test_a_wrong_answer_gets_its_diagnosis(chapter, old, new, message):
     result = feedback(chapter, book_answer(chapter).replace(old, new))
     assert not result.passed and message in result.message
+
+
+def test_an_exception_has_its_case_and_a_traceback_that_starts_in_the_answer():
+    code = book_answer("sync_children").replace("website is None or ", "")
+    result = feedback("sync_children", code)
+    assert "the cache no longer has it" in result.message
+    assert "cell your-sync" in result.traceback.splitlines()[1]
+
+
+@pytest.mark.parametrize(
+    ("blank", "name"), [("sync_children", "ensure"), ("sync_website", "with_finalizer")]
+)
+def test_a_missing_await_is_one_line_below_the_diagnosis(blank, name):
+    result = feedback(blank, book_answer(blank).replace(f"await {name}", name))
+    assert result.message.splitlines()[2:] == [f"Warning: coroutine '{name}' was never awaited"]
 
 
 UNUSUAL = {

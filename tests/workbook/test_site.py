@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 import sys
 
 import pytest
@@ -111,6 +112,39 @@ def test_a_blank_can_call_its_function():
     code = "def rolling_update(deployment, old, new): return [7]\n"
     code += "print(rolling_update(workload('Deployment', 'web'), [], {}))"
     assert run("your-rolling-update", **{"your-rolling-update": code})["text"].startswith("[7]\n")
+
+
+def test_an_experiment_warns_that_it_runs_a_wrong_answer():
+    drafts = {"your-token-bucket": "async def wait_for_token(self): pass"}
+    assert not run("your-token-bucket", **drafts)["passed"]
+    assert "wait_for_token, which has failed" in run("options-bucket", **drafts)["warning"]
+    assert "warning" not in run("options-bucket")
+
+
+def test_a_variable_of_another_experiment_is_explained():
+    for name, is_explained in ("sandbox", True), ("typo", False):
+        output = run("job-scratch", **{"job-scratch": name})
+        assert (f"Create `{name}` in this cell" in output["traceback"]) == is_explained
+
+
+@pytest.mark.parametrize("cell", ["replicaset-scratch", "operator-scratch"])
+def test_the_guides_plot_runs_in_the_readers_own_cell(cell):
+    guide = (ROOT / "book/guides/use_the_sandbox.md").read_text(encoding="utf-8")
+    (code,) = re.findall(r"```python\n(.*?)```", guide, re.DOTALL)
+    output = run(cell, settings={"replicas": "50"}, **{cell: code})
+    assert output["controls"][0]["kind"] == "slider"
+    assert output["figure"]["data"][0]["y"][-1] == 50
+
+
+def test_the_plot_of_field_owners_gives_replicas_to_the_autoscaler_when_it_scales():
+    bars = run("reliable-owners")["figure"]["data"]
+    owners = {
+        start: bar["name"]
+        for bar in bars
+        for field, start in zip(bar["y"], bar["base"], strict=True)
+        if field == "replicas"
+    }
+    assert owners == {0: "nobody (a default)"} | dict.fromkeys([10, 20, 30], "autoscaler")
 
 
 @pytest.mark.parametrize(("version", "is_old"), [(FORMAT, False), (None, True)])

@@ -20,6 +20,8 @@ folder = Path()
 """The folder of the notebooks, which has `SET_ASIDE`. Opening a chapter sets it."""
 evaluate: Callable[[str, Any], Any] | None = None
 """Returns a checker's feedback. `kcm_lite.notebook` sets it, as the checkers import this folder."""
+_verdicts: dict[str, bool] = {}
+"""Whether each answer has passed its last check, by its text."""
 
 
 def check_answer(blank: Cell) -> Any:
@@ -37,9 +39,19 @@ def report(blank: Cell) -> bool:
         print("Until then, your package has the book's version.")
         return False
     (feedback := check_answer(blank)).show()
+    _verdicts[blank.source.strip()] = feedback.passed
     advice = "" if feedback.passed else " Correct it, or use the book's version."
     print(f"Your package now runs this code.{advice}")
     return bool(feedback.passed)
+
+
+def failed_answers(cells: Sequence[Cell]) -> list[str]:
+    """Return a warning for each wrong answer, because an experiment with it can look fine."""
+    return [
+        f"This runs your {cell.target}, which has failed the check in {cell.filename}."
+        for cell in cells
+        if _verdicts.get(cell.source.strip()) is False
+    ]
 
 
 def without_unused_answers(cells: Sequence[Cell]) -> list[Cell]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -25,7 +25,7 @@ class Widget:
 def explore(
     experiment: Callable[..., Plot],
     question: str,
-    controls: Mapping[str, Control],
+    controls: Mapping[str, Control | Sequence[Any]],
     start: Mapping[str, Any] | None = None,
 ) -> None:
     """Show a widget that repeats an experiment with your code whenever a control changes.
@@ -33,10 +33,11 @@ def explore(
     Args:
         experiment: Takes one keyword argument for each control, and returns the plot.
         question: What the reader can find out.
-        controls: The choices for each argument.
+        controls: The choices for each argument, as a list or as a `Control` with a label.
         start: The initial values. Defaults to the first choice of each control.
     """
-    renderer(Widget(experiment, controls, start or {}, question))
+    grid = {n: each if isinstance(each, Control) else Control(each) for n, each in controls.items()}
+    renderer(Widget(experiment, grid, start or {}, question))
 
 
 def _show_in_jupyter(widget: Widget) -> None:

@@ -116,6 +116,9 @@ class Chapter:
         if cell.module:
             _report_end(ended)
             self._report(cell, workbook.cells, index)
+        else:
+            for warning in blanks.failed_answers(workbook.cells[:index]):
+                print(f"Warning: {warning}")
 
     def define(self, names: list[str]) -> None:
         """Apply the definitions that the running plain cell has just made."""

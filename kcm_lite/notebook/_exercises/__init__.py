@@ -6,13 +6,16 @@ Each of the `CHAPTERS` has a module here, whose ``EXERCISES`` maps names to chec
 from __future__ import annotations
 
 import functools
+import gc
 import importlib
 import inspect
 import textwrap
 import traceback
+import warnings
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import pairwise
 from typing import Any
 
 from kcm_lite._edits import EDITED_MODULES
@@ -71,9 +74,9 @@ Checker = Callable[[Answer], Feedback]
 class Mistake(Exception):
     """Ends a check with a diagnosis."""
 
-    def __init__(self, message: str, plot: Plot | None = None) -> None:
+    def __init__(self, message: str, plot: Plot | None = None, traceback: str = "") -> None:
         super().__init__(message)
-        self.plot = plot
+        self.plot, self.traceback = plot, traceback
 
 
 class _TooManyCalls(AssertionError):
@@ -106,11 +109,21 @@ def _find_checker(name: str) -> Checker:
 
 
 def _run(checker: Checker, function: Answer) -> Feedback:
+    """Put each warning, such as that of a missing `await`, once below the diagnosis."""
+    with warnings.catch_warnings(record=True, action="always", category=RuntimeWarning) as caught:
+        feedback = _feedback_of(checker, function)
+        if feedback.traceback:
+            gc.collect()  # a coroutine warns when it is freed, and an exception can still hold it
+    lines = dict.fromkeys(f"Warning: {each.message}" for each in caught)
+    return replace(feedback, message="\n".join([feedback.message, *lines]))
+
+
+def _feedback_of(checker: Checker, function: Answer) -> Feedback:
     errors: list[Exception] = []
     try:
         feedback = checker(_recording_errors(function, errors))
     except Mistake as mistake:
-        feedback = Feedback(False, str(mistake), mistake.plot)
+        feedback = Feedback(False, str(mistake), mistake.plot, mistake.traceback)
     except Exception as error:
         feedback = explain_error(error, raised_by_answer=False)
     return explain_error(errors[0]) if errors else feedback
@@ -162,7 +175,13 @@ def explain_error(error: Exception, *, raised_by_answer: bool = True) -> Feedbac
             "Check whether each call causes another one.",
         )
     report = traceback.TracebackException.from_exception(error)
-    report.stack[:] = [frame for frame in report.stack if not _is_library(frame.filename)]
+    frames: list[traceback.FrameSummary] = []
+    for caller, frame in pairwise(report.stack):
+        if not _is_library(frame.filename):
+            if caller.filename.startswith(__path__[0]):  # the answer starts here, below any worker
+                frames.clear()
+            frames.append(frame)
+    report.stack[:] = frames
     if raised_by_answer:
         message = f"your function raised {type(error).__name__}."
     else:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator, Sequence
 
 from kcm_lite.notebook._steps import moments
@@ -17,8 +18,8 @@ from kcm_lite.notebook._steps.narration import (
 )
 from kcm_lite.viz.film.beats import Beat, Change, Run, chip_of, drop, mark, put
 
-MAX_CHIPS, MAX_WAITING = 12, 5
-"""How many objects of a kind or keys a box shows, and how many events the watch shows."""
+MAX_CHIPS, MAX_WAITING, MAX_TOKENS = 12, 5, 30
+"""How many objects of a kind or keys a box shows, events the watch, and tokens the bucket."""
 SECONDS, WORDS_PER_SECOND = 2.6, 4
 """How long a step lasts during playback: at least this, and long enough to read it."""
 ACTIVE = {
@@ -27,6 +28,7 @@ ACTIVE = {
     "task": ["tasks"],
     "enqueue": ["queue"],
     "expect": ["expectations"],
+    "wait": ["bucket"],
     "take": ["workers"],
     "idle": ["workers"],
     "done": ["workers"],
@@ -99,9 +101,9 @@ class Painter:
             "tasks": any(view.tasks for view in views),
             "queue": has_queue,
             "workers": has_queue,
-            "expectations": any(view.expecting is not None for view in views),
+            "expectations": any(view.expecting for view in views),
+            "bucket": any(step.action == "wait" for step in steps),
         }
-        self._shows_tokens = any(step.action == "wait" for step in steps)
         self._cached = {kind for view in views for kind, _ in view.cached or ()}
         self._cached.update(*(view.watched for view in views))
         written = {(new or old or {})["kind"] for step in steps for old, new in step.changes}
@@ -122,10 +124,9 @@ class Painter:
                 yield from self._row("cache", kind, view.cached or {}, view.stored, view.is_down)
             elif self.parts["informer"]:
                 yield put("cache", f"cache-{self._id(kind)}", f"{kind}: not watched", "kind")
-        if self._shows_tokens and view.bucket:
+        if self.parts["bucket"] and view.bucket:
             tokens = round(view.bucket.tokens_at(step.time if step else view.bucket.refilled_at), 2)
-            tone = "object kcm-missing" if tokens < 0 else "object kcm-plain"
-            yield put("requests", "tokens", f"tokens: {tokens:zg} of {view.bucket.burst:g}", tone)
+            yield from _bucket(tokens, int(view.bucket.burst))
         yield from self._messages(view, step)
         for task in view.tasks[:MAX_CHIPS]:
             text = f"task {task.number}: counted {counted(task.seen, 'pod')}, created {task.writes}"
@@ -208,6 +209,16 @@ class Painter:
     def _id(self, thing: object) -> str:
         """Number things in the order in which they appear, so that no ID has the reader's text."""
         return self._ids.setdefault(thing, str(len(self._ids)))
+
+
+def _bucket(tokens: float, burst: int) -> Iterator[Change]:
+    """Yield a full or an empty circle for each token that fits, and the requests that wait."""
+    for number in range(1, min(burst, MAX_TOKENS) + 1):
+        yield put("bucket", f"token-{number}", "●" if number <= tokens else "○", "token")
+    yield put("bucket", "tokens", f"tokens: {tokens:zg}", "object kcm-plain")
+    if tokens < 0:
+        waiting = counted(math.ceil(-tokens), "request")
+        yield put("bucket", "debt", f"{waiting} waiting", "object kcm-pending")
 
 
 def _is_visible(change: moments.Change) -> bool:

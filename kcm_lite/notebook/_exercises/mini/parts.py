@@ -8,7 +8,7 @@ from random import Random
 from typing import Any
 
 from kcm_lite.notebook._exercises import Answer, Mistake
-from kcm_lite.notebook._exercises.mini.rig import in_virtual_time, lookup
+from kcm_lite.notebook._exercises.mini.rig import in_virtual_time, lookup, trying
 
 
 @in_virtual_time("each key waits once, and is never given to two workers.", is_async=False)
@@ -32,8 +32,10 @@ async def check_queue_add(connection: Any, add: Answer) -> None:
                 continue
             if not call.startswith("add"):
                 break
-            add(queue, key)
             history.append(f"add({key!r})")
+            case = f"Case: {'; '.join(history)}"
+            with trying(case):
+                add(queue, key)
             if key in syncing:
                 again.add(key)
                 problem = "a second worker could take this key while the first is syncing it."
@@ -47,8 +49,7 @@ async def check_queue_add(connection: Any, add: Answer) -> None:
             if actual != (expected := (waiting, sorted({*waiting, *again}), sorted(syncing))):
                 state = "ready={}, dirty={}, processing={}".format
                 raise Mistake(
-                    f"{problem}\nCase: {'; '.join(history)}\n"
-                    f"Expected: {state(*expected)}\nActual: {state(*actual)}"
+                    f"{problem}\n{case}\nExpected: {state(*expected)}\nActual: {state(*actual)}"
                 )
 
 
@@ -61,12 +62,13 @@ async def check_wait_for_token(connection: Any, wait: Answer) -> None:
         (2, 1, [0, 0], "Each request takes a token, and a new one arrives after 1 / qps seconds."),
         (2, 1, [0, 0, 0, 0], "Requests that wait concurrently each need their own token."),
         (2, 2, [0, 0, 1, 1], "The bucket gains `qps` tokens per second while nobody uses it."),
-        (2, 2, [60, 60, 60], "The bucket holds at most `burst` tokens, and gains each only once."),
+        (2, 2, [0, 0, 0.5, 0.5], "The bucket gains each token only once, so update `refilled_at`."),
+        (2, 2, [60, 60, 60], "The bucket holds at most `burst` tokens."),
         (2, 1, [0, 0.3, 0.6, 0.9], "Keep the exact count, including fractions and debts."),
     ]
     for _ in range(20):
         times = sorted(round(random.uniform(0, 4), 1) for _ in range(8))
-        cases.append((random.choice([0.5, 3, 20]), random.randint(1, 4), times, cases[5][-1]))
+        cases.append((random.choice([0.5, 3, 20]), random.randint(1, 4), times, cases[-1][-1]))
 
     async def send(client: Any, delay: float) -> float:
         start = loop.time()
@@ -79,11 +81,12 @@ async def check_wait_for_token(connection: Any, wait: Answer) -> None:
         for time in arrivals:
             due = max(due + 1 / qps, time - (burst - 1) / qps)
             expected.append(round(max(time, due), 2))
-        actual = sorted(await asyncio.gather(*(send(client, time) for time in arrivals)))
+        case = f"Case: qps={qps}, burst={burst}, requests at {arrivals} s"
+        with trying(case):
+            actual = sorted(await asyncio.gather(*(send(client, time) for time in arrivals)))
         if errors := [a - e for a, e in zip(actual, expected, strict=True) if abs(a - e) > 0.025]:
             raise Mistake(
-                f"a request is sent too {'early' if errors[0] < 0 else 'late'}. {hint}\n"
-                f"Case: qps={qps}, burst={burst}, requests at {arrivals} s\n"
+                f"a request is sent too {'early' if errors[0] < 0 else 'late'}. {hint}\n{case}\n"
                 f"Expected: sent at {expected} s\nActual: sent at {actual} s"
             )
 
@@ -110,7 +113,9 @@ async def check_creations_satisfied(connection: Any, satisfied: Answer) -> None:
             own.creations["web"], own.deadlines["web"] = pending, loop.time() + remaining
             case = f"Case: creations[key] is {pending}, and the deadline is in {remaining} s"
         for call in ("first", "second"):
-            if (actual := satisfied(own, "web")) is None or bool(actual) != expected:
+            with trying(case):
+                actual = satisfied(own, "web")
+            if actual is None or bool(actual) != expected:
                 raise Mistake(f"{hint}\n{case}\nExpected: {expected}\nThe {call} call: {actual!r}")
         if own.creations.get("other") != 1 or "other" not in own.deadlines:
             raise Mistake(f"your function changed the expectations of another key.\n{case}")

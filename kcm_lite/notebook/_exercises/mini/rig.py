@@ -67,7 +67,8 @@ def _check(
     simulate: Callable[[Answer], None], success: str, function: Answer, is_async: bool = True
 ) -> Feedback:
     if inspect.iscoroutinefunction(function) != is_async:
-        raise Mistake(f"this exercise needs a function defined with `{'async ' * is_async}def`.")
+        keyword = "async def" if is_async else "def"
+        raise Mistake(f"this exercise needs a function defined with `{keyword}`.")
     try:
         simulate(unwrapped(function))
     except Mistake:
@@ -77,6 +78,20 @@ def _check(
     except Exception as error:
         return explain_error(error)
     return Feedback(True, success)
+
+
+@contextmanager
+def trying(case: str) -> Iterator[None]:
+    """Name the case if the reader's code fails in a block."""
+    try:
+        yield
+    except (NotImplementedError, RunLimit):
+        raise
+    except Mistake as mistake:
+        raise Mistake(f"{mistake}\n{case}") from None
+    except Exception as error:
+        feedback = explain_error(error)
+        raise Mistake(f"{feedback.message}\n{case}", traceback=feedback.traceback) from None
 
 
 @contextmanager

@@ -14,7 +14,7 @@ from kcm_lite.mini.rollout import limits, rolling_update
 from kcm_lite.mini.tracking import FINALIZER, is_tracked
 from kcm_lite.notebook._exercises import Answer, Mistake
 from kcm_lite.notebook._exercises.mini.cases import Case, random_cases
-from kcm_lite.notebook._exercises.mini.rig import in_virtual_time, lookup
+from kcm_lite.notebook._exercises.mini.rig import in_virtual_time, lookup, trying
 
 REJECTED = {"status": "Failure", "reason": "Forbidden", "message": "rejected by the checker"}
 
@@ -46,7 +46,7 @@ class Server:
         section = "status" if path.endswith("/status") else "metadata"
         old[section] = {name: value for name, value in deepcopy(body[section]).items() if value}
         old["metadata"]["resourceVersion"] += "0"
-        self.writes.append("the Job's status" if section == "status" else "a pod")
+        self.writes.append("the Job's status" if section == "status" else "a pod's finalizers")
         return deepcopy(old)
 
     async def call(self, function: Answer, *args: Any) -> Any:
@@ -70,18 +70,19 @@ async def check_create_pods(connection: Any, create_pods: Answer) -> None:
     for count, room, expected, hint in [
         (1, 99, [1], "create the pod, and await the request."),
         (15, 99, [1, 2, 4, 8], "send one request, then two concurrently, then four, and so on."),
-        (10, 99, [1, 2, 4, 3], "the last batch has only the pods that are still missing."),
-        (2, 99, [1, 1], "the last batch has only the pods that are still missing."),
+        (10, 99, [1, 2, 4, 3], "the last batch must have only the pods that are still missing."),
+        (2, 99, [1, 1], "the last batch must have only the pods that are still missing."),
         (0, 99, [], "no pod is missing."),
         (100, 0, [1], "stop after the first batch that has a rejection."),
         (100, 4, [1, 2, 4], "stop after the first batch that has a rejection."),
         (600, 999, [*(2**n for n in range(8)), 245], "one call creates at most 500 pods."),
     ]:
         server = Server(room)
-        result = await server.call(create_pods, {"metadata": {"namespace": "default"}}, count)
         case = f"Case: count={count}"
         if room < count:
             case += f", and the quota allows {room}"
+        with trying(case):
+            result = await server.call(create_pods, {"metadata": {"namespace": "default"}}, count)
         if (actual := list(server.sent.values())) != expected:
             raise Mistake(f"{hint}\n{case}\nExpected batches: {expected}\nActual: {actual[:20]}")
         if room < count and result is not REJECTED:
@@ -118,7 +119,8 @@ async def check_count_pods(connection: Any, count_pods: Answer) -> None:
 
     async def sync(server: Server) -> Any:
         job, *pods = server.objects.values()
-        return await server.call(count_pods, job, pods)
+        with trying(case):
+            return await server.call(count_pods, job, pods)
 
     stories = ["Succeeded"], ["Failed", "Running"], ["terminating"], ["Succeeded", "Failed"] * 2
     for states, writes, later in product(stories, [math.inf, *range(1, 12)], [False, True]):
@@ -131,7 +133,7 @@ async def check_count_pods(connection: Any, count_pods: Answer) -> None:
         case = f"Case: status {job['status']}; pods: {', '.join(states)}"
         if (result := await sync(server)) is REJECTED:
             await asyncio.sleep(2)
-            case += f"; a crash after writing {', then '.join(server.writes)}"
+            case += f"; a crash after updating {' and '.join(server.writes)}"
             if later:
                 case += "; pods without a finalizer disappear, and a new pod succeeds"
                 if "terminating" in states:
@@ -149,7 +151,7 @@ async def check_count_pods(connection: Any, count_pods: Answer) -> None:
         if await sync(server) != job:
             raise Mistake("if there is nothing to count, return the Job without a write.")
     server = Server(math.inf, job := _object("Job", "job", {}), _pod("pod", "Succeeded"))
-    server.rejects_pods = True
+    server.rejects_pods, case = True, "Case: a pod has succeeded, and updating it fails"
     if await sync(server) is not REJECTED or "succeeded" in job["status"]:
         raise Mistake("if removing a finalizer fails, let the error escape before you count.")
     for name in ("remove_finalizer", "update_status"):
@@ -196,7 +198,9 @@ def _diagnose_counts(
 @random_cases("deployment, old, new")
 def check_rolling_update(random: Random, size: int) -> Case:
     """Accept any step that keeps to the limits, and that makes progress if that is possible."""
-    if size <= 10:
+    if size <= 6:  # the chapter's own rollout
+        desired, events, surge, unavailable = 10, ORDINARY, 3, 2
+    elif size <= 12:
         desired, events = random.randint(4, 10), ORDINARY
         surge, unavailable = random.randint(1, 3), random.randint(1, 2)
     else:
@@ -218,7 +222,9 @@ def check_rolling_update(random: Random, size: int) -> Case:
         if any(after > before for after, before in zip(actual[:-1], sizes, strict=False)):
             return "an old ReplicaSet must never scale up."
         if not min(sizes[-1], desired) <= actual[-1] <= desired:
-            return f"the new ReplicaSet must move toward {desired} replicas, and never exceed that."
+            return (
+                f"the new ReplicaSet must move toward a size of {desired}, and never exceed it."
+            )
         if actual[-1] > sizes[-1] and sum(actual) > maximum:
             return f"that makes {sum(actual)} pods, but the maximum is {maximum}."
         if (left := sum(map(min, actual, sizes, ready))) < min(
@@ -231,8 +237,9 @@ def check_rolling_update(random: Random, size: int) -> Case:
 
     sets = [f"{each} ({min(each, n)} available)" for each, n in zip(sizes, ready, strict=True)]
     text = (
-        f"{story}replicas is {desired}, so at least {minimum} must be available and at most "
-        f"{maximum} may exist. Old: {', '.join(sets[:-1])}. New: {sets[-1]}."
+        f"{story}replicas is {desired}, maxSurge {surge} and maxUnavailable {unavailable}, so at "
+        f"least {minimum} must be available and at most {maximum} may exist. "
+        f"Old: {', '.join(sets[:-1])}. New: {sets[-1]}."
     )
     return Case((deployment, old, new), expected, text=text, judge=judge)
 
@@ -244,11 +251,11 @@ UNUSUAL = ["a pod has failed", "the template has changed again", "replicas has c
 def _play_rollout(
     random: Random, deployment: Object, events: list[str]
 ) -> tuple[list[int], list[int], str]:
-    """Return the sizes and the available pods after some events, and the last unusual event.
+    """Return the sizes and the available pods after some events, and the unusual ones.
 
     Each case comes from a rollout, so that it is a state that the reader's function can meet.
     """
-    spec, story = deployment["spec"], ""
+    spec, unusual = deployment["spec"], list[str]()
     sizes, ready = [spec["replicas"], 0], [spec["replicas"], 0]
     for event in events[: random.randint(0, len(events))]:
         ready = list(map(min, sizes, ready))  # the status has lagged behind the last sync
@@ -264,8 +271,9 @@ def _play_rollout(
             sizes, ready = [*sizes, 0], [*ready, 0]
         else:
             spec["replicas"] = max(spec["replicas"] + random.choice([-2, -1, 2]), 1)
-        if event in UNUSUAL:
-            story = f"{event} during the rollout. Now "
+        if event in UNUSUAL and event not in unusual:
+            unusual.append(event)
+    story = f"during the rollout, {' and '.join(unusual)}. Now " if unusual else ""
     return sizes, ready, story
 
 

@@ -7,9 +7,17 @@ from copy import deepcopy
 from itertools import takewhile
 from typing import Any
 
+from kcm_lite.api.validation.content import is_qualified_name
 from kcm_lite.mini.objects import Object, changed, condition
 from kcm_lite.notebook._exercises import Answer, Mistake
-from kcm_lite.notebook._exercises.mini.rig import FLAGS, guarded, lookup, new_sandbox, simulated
+from kcm_lite.notebook._exercises.mini.rig import (
+    FLAGS,
+    guarded,
+    lookup,
+    new_sandbox,
+    simulated,
+    trying,
+)
 from kcm_lite.sim import Sandbox
 from kcm_lite.trace import ApiWrite
 
@@ -28,11 +36,15 @@ class Story:
     def after(self, step: str) -> None:
         """Let the reader's controller react to a step."""
         self.steps.append(step)
-        self.sandbox.run_for(40)
+        with trying(self.case()):
+            self.sandbox.run_for(40)
+
+    def case(self) -> str:
+        return f"Case: {'; '.join(self.steps)}"
 
     def expect(self, is_true: object, diagnosis: str) -> None:
         if not is_true:
-            raise Mistake(f"{diagnosis}\nCase: {'; '.join(self.steps)}")
+            raise Mistake(f"{diagnosis}\n{self.case()}")
 
     def find(self, kind: str) -> Object | None:
         objects = self.sandbox.read_all(f"{kind.lower()}s")
@@ -82,6 +94,7 @@ def check_sync_children(sync: Answer) -> None:
             is_repaired = sandbox.read(f"{kind}/{name}").get(field) == desired
             story.expect(is_repaired or not is_ours, "the edit stays. Call `ensure` in every sync.")
 
+        story.steps.clear()  # the edits do not matter from here on
         sandbox.patch(f"website/{name}", {"metadata": {"finalizers": ["example.com/wait"]}})
         sandbox.delete(f"website/{name}")
         sandbox.delete(f"configmap/{name}")
@@ -89,7 +102,7 @@ def check_sync_children(sync: Answer) -> None:
         problem = "your sync created a child for a terminating Website. Check `is_terminating`."
         story.expect(not story.find("ConfigMap"), problem)
         sandbox.patch(f"website/{name}", {"metadata": {"finalizers": None}})
-        story.after("the Website is gone")
+        story.after("the Website is gone, so the cache no longer has it")
 
 
 @simulated("the pod template changes with the pages, and with nothing else.", is_async=False)
@@ -103,12 +116,13 @@ def check_pod_metadata(pod_metadata: Answer) -> None:
     def result(**fields: Any) -> Object:
         version = {"generation": 2, "resourceVersion": "2"} if fields else {}
         edited = changed(changed(website, "spec", **fields), "metadata", **version)
-        if not isinstance(found := pod_metadata(deepcopy(edited)), dict):
-            raise Mistake("return a dictionary with `labels` and `annotations`.")
-        return found
+        match found := pod_metadata(deepcopy(edited)):
+            case {"labels": dict()} if isinstance(found.get("annotations", {}), dict):
+                return dict(found)
+        raise Mistake('return two dictionaries, as in `{"labels": {...}, "annotations": {...}}`.')
 
     first, label = result(), f"{lookup('GROUP')}/website"
-    if first.get("labels", {}).get(label) != "blog":
+    if first["labels"].get(label) != "blog":
         raise Mistake(f"the pods need the label {label}, with the Website's name.")
     for step, pages in [
         ("a user edits a page", PAGES | {"about.html": "New"}),
@@ -131,6 +145,9 @@ def check_pod_metadata(pod_metadata: Answer) -> None:
     annotations = result(pages={"index.html": "x" * 300_000}).get("annotations", {})
     if not annotations or not all(isinstance(value, str) for value in annotations.values()):
         raise Mistake("put the fingerprint into `annotations`, whose values are strings.")
+    for name in annotations:
+        if problems := is_qualified_name(str(name).lower()):
+            raise Mistake(f"the API server rejects the annotation {name!r}: {problems[0]}")
     if len(json.dumps(annotations)) > 256 * 1024:
         raise Mistake("annotations can hold only 256 kB, so store a `fingerprint` of the pages.")
     if "hash" in pod_metadata.__code__.co_names:
@@ -159,6 +176,17 @@ def check_sync_website(sync: Answer) -> None:
         is_protected = any(w.name == name and w.new and w.new.metadata.finalizers for w in before)
         story.expect(is_protected, "the record was created before the Website had a finalizer.")
 
+        sandbox.delete(f"website/{name}")
+        story.after("a user deletes it")
+        advice = (
+            "Start with `with_finalizer` in place of the cache lookup and the `is_terminating` "
+            "check. Pass it `delete_record`, and stop if it returns None."
+        )
+        story.expect(not has_record(), f"the record leaks. {advice}")
+
+    with _story(sync) as story:
+        sandbox = story.sandbox
+        story.after("a user creates a Website")
         outage = {"fault": "callError", "error": "internal", "verb": "delete", "for": 60}
         sandbox.inject(outage | {"resource": "configmaps"})
         sandbox.delete(f"website/{name}")
