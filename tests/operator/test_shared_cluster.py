@@ -312,6 +312,14 @@ def test_the_condition_says_that_the_deployment_is_paused(cluster):
         assert cluster.wait_for_reason("Paused")["status"] == "False"
 
 
+def test_a_status_update_keeps_the_record_of_who_owns_the_spec(cluster):
+    with cluster.operator():
+        cluster.create_website()
+        cluster.finish_rollout()
+    entries = cluster.get("websites/blog")["metadata"]["managedFields"]
+    assert [entry["manager"] for entry in entries if "f:spec" in entry["fieldsV1"]] == ["other"]
+
+
 @only_real
 def test_updates_are_recorded_under_the_operators_name(cluster):
     with cluster.operator():

@@ -104,7 +104,7 @@ def resolved(value: Any, ours: Any) -> Any:
         ours = ours if isinstance(ours, dict) else {}
         fields = {str(name): resolved(value[name], ours.get(name)) for name in value}
         return {name: field for name, field in fields.items() if field is not None}
-    if isinstance(value, list | tuple):
+    if isinstance(value, (list, tuple)):
         return [resolved(item, None) for item in value]
     return ours if value is KEEP else value
 

@@ -53,9 +53,9 @@ def pick(value: Any, tree: Object) -> Any:
     """Return the part of a value that a tree names."""
     if not tree or value is None:
         return value
-    keys = [key for key in tree if key != "."]  # "." stands for the value itself
-    if isinstance(value, dict):
-        return {key[2:]: pick(value.get(key[2:]), tree[key]) for key in keys}
+    if isinstance(value, dict):  # the key "." stands for the value itself
+        return {key[2:]: pick(value.get(key[2:]), tree[key]) for key in tree if key != "."}
+    keys = [key for key in tree if key != "."]
     return [pick(item, tree[key]) for item in value for key in keys if has_key(item, key)]
 
 

@@ -8,7 +8,7 @@ from .controller import Controller, update_status
 from .fields import fingerprint
 from .history import history_of
 from .names import OPERATOR
-from .objects import Object, condition, key_of, timestamp
+from .objects import Object, changed, condition, key_of, timestamp
 
 Readiness = tuple[bool, str, str]  # whether an object is ready, the reason and the message
 StatusOf = Callable[[Controller, Object], tuple[Readiness, Object]]  # with other status fields
@@ -25,7 +25,9 @@ async def reporting(
         computed, fields = status_of(controller, obj)
         conditions = with_condition(controller.client, obj, "Ready", *(readiness or computed))
         common = {"conditions": conditions, "observedGeneration": obj["metadata"]["generation"]}
-        await update_status(controller, obj, **(fields | common))
+        # A status update ignores managedFields, and its expectation would keep them in memory.
+        trimmed = changed(obj, "metadata", managedFields=None)
+        await update_status(controller, trimmed, **(fields | common))
 
     try:
         yield
