@@ -1,7 +1,6 @@
 """The first part shows all of kcm_lite.mini, in order, and its experiments match its text."""
 
 import ast
-import json
 import re
 from collections import Counter
 from itertools import pairwise
@@ -174,7 +173,6 @@ RESULTS = {
     "closing-skew": r" 1\.0 s  manager-2  Became(?s:.*)12\.0 s  manager-1  Lost",
     "closing-one-leader": r"manager-2  Standing by.*\n$",
     "closing-stories": r"(\d+) of \1 stories",
-    "closing-ttl-run": r"Job for 40 s. Your manager kept it for 40 s",
     "operator-blog": r"blog +2 (?s:.*)blog +2/2(?s:.*)(blog-.* Running.*\n){2}",
     "operator-repair-steps": r"a handler queues default/blog(?s:.*)Deployment blog: replicas 2",
     "reliable-update": r"^\d{3,} writes",
@@ -190,46 +188,39 @@ RESULTS = {
     "reliable-cleans-up": r"running, .*: 0\n.*restarting, .*: 0\nNo fault changed",
 }
 """What the text says about each experiment, as a pattern for its output or its plot's caption."""
+SOLVED_RESULTS = {"closing-ttl-run": r"Job for 40 s. Your manager kept it for 40 s"}
+"""The same, for the experiments that need the solution of an exercise."""
 
 
 def shown(cell):
     data = [output.get("data", {}) for output in cell.outputs]
-    return printed(cell) + "".join(d.get("text/markdown") or d.get("text/plain", "") for d in data)
-
-
-def check_player(html, chapter):
-    """It calls no cache stale for a kind that is not watched, and hides the chapter's solutions."""
-    if not (data := re.search(r'class="kcm-data"[^>]*>(.*?)</script>', html)):
-        assert "kcm-film" not in html
-        return
-    (run,) = json.loads(data[1])["runs"]
-    changes = [*run["start"], *(c for beat in run["beats"] for c in beat.get("changes", ()))]
-    chips = [change[3:] for change in changes if change[0] == "put"]
-    for kind in re.findall(r"(\w+): not watched", str(chips)):
-        stale = [beat["say"] for beat in run["beats"] if "stale" in beat["say"]]
-        assert [text for text in stale if kind.lower() in text.lower()] == []
-    for blank in (c for c in EXPORTED if c.target and NOTEBOOKS[c.chapter - 1] == chapter):
-        name = blank.target.rpartition(".")[2]
-        titles = [
-            tone for text, tone in chips if re.match(rf"{blank.module}\.py: .*\b{name}$", text)
-        ]
-        assert all("kcm-solution" in tone for tone in titles), blank.id
+    texts = [each.get("text/markdown") or each.get("text/plain", "") for each in data]
+    return printed(cell) + "".join(text.removeprefix("[Plot] ") for text in texts)
 
 
 @pytest.mark.parametrize("chapter", NOTEBOOKS)
-def test_the_experiments_match_the_text_and_the_solutions_pass(chapter):
-    notebook = read(chapter)
-    solve_exercises(notebook)
-    execute(notebook, skip_cells_with_tag="skip-execution")
-    for cell in notebook.cells:
+def test_the_experiments_match_the_text(chapter):
+    """tests/browser checks that the saved outputs are those of the build."""
+    for cell in read(chapter).cells:
         if cell.id in RESULTS:
             assert re.search(RESULTS[cell.id], shown(cell)), (cell.id, shown(cell))
-        for output in cell.get("outputs", ()):
-            check_player(output.get("data", {}).get("text/html", ""), chapter)
+    assert len(tagged(read(chapter), "widget")) == (chapter not in NOTEBOOKS[7:])
+
+
+@pytest.mark.parametrize("chapter", NOTEBOOKS)
+def test_the_solutions_pass(chapter):
+    notebook = read(chapter)
+    solve_exercises(notebook)
+    needed = {
+        cell.id for cell in EXPORTED + tagged(notebook, "setup") + tagged(notebook, "exercise")
+    }
+    notebook.cells = [cell for cell in notebook.cells if cell.id in {*needed, *SOLVED_RESULTS}]
+    for cell in execute(notebook).cells:
+        if cell.id in SOLVED_RESULTS:
+            assert re.search(SOLVED_RESULTS[cell.id], shown(cell)), (cell.id, shown(cell))
     exercises = [printed(cell) for cell in tagged(notebook, "exercise")]
     assert all(text.startswith("Passed") for text in exercises), exercises
     assert exercises or tagged(notebook, "book-version")
-    assert len(tagged(notebook, "widget")) == (chapter not in NOTEBOOKS[7:])
 
 
 @pytest.mark.parametrize(("chapter", "limit"), [(8, 200), (9, 350)])
@@ -238,7 +229,7 @@ def test_the_pages_about_the_operator_are_short(chapter, limit):
 
 
 def test_every_expected_result_has_a_cell():
-    assert RESULTS.keys() <= {cell.id for cell in read_cells()}
+    assert {*RESULTS, *SOLVED_RESULTS} <= {cell.id for cell in read_cells()}
 
 
 def test_a_shorter_timeout_has_the_benefit_and_the_cost_that_the_text_describes():

@@ -1,11 +1,14 @@
 """On the site, readers can move the backoff and the replicas, and ask their own questions."""
 
+import json
+import re
+
 import nbformat
 import pytest
 from jupyter_cache import get_cache
 from playwright.sync_api import expect
 
-from kcm_lite._workbook.cells import NOTEBOOKS
+from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from tests.support.livecell import Reader
 from tests.support.tools import ROOT
 from tools.outputs import kept_outputs
@@ -82,11 +85,43 @@ def test_the_readers_own_cell(reader):
     assert cell.code.input_value() == OWN_WIDGET and reader.notice.is_hidden()
 
 
+def built_cells(site, name):
+    (cache,) = site.parent.glob(".jupyter_cache-*")
+    _, built = get_cache(cache).merge_match_into_file(str(ROOT / f"book/{name}.ipynb"))
+    return built.cells
+
+
+def check_player(html, chapter):
+    """It calls no cache stale for a kind that is not watched, and hides the chapter's solutions."""
+    data = re.search(r'class="kcm-data"[^>]*>(.*?)</script>', html)
+    (run,) = json.loads(data[1])["runs"]
+    changes = [*run["start"], *(c for beat in run["beats"] for c in beat.get("changes", ()))]
+    chips = [change[3:] for change in changes if change[0] == "put"]
+    for kind in re.findall(r"(\w+): not watched", str(chips)):
+        stale = [beat["say"] for beat in run["beats"] if "stale" in beat["say"]]
+        assert [text for text in stale if kind.lower() in text.lower()] == []
+    for blank in (c for c in read_cells() if c.target and NOTEBOOKS[c.chapter - 1] == chapter):
+        name = blank.target.rpartition(".")[2]
+        titles = [
+            tone for text, tone in chips if re.match(rf"{blank.module}\.py: .*\b{name}$", text)
+        ]
+        assert all("kcm-solution" in tone for tone in titles), blank.id
+
+
+@pytest.mark.parametrize("name", NOTEBOOKS)
+def test_no_player_says_anything_false_or_shows_a_solution(site, name):
+    outputs = [output for cell in built_cells(site, name) for output in cell.get("outputs", ())]
+    players = [
+        html for o in outputs if "kcm-film" in (html := o.get("data", {}).get("text/html", ""))
+    ]
+    assert players or name in (NOTEBOOKS[6], NOTEBOOKS[8])
+    for html in players:
+        check_player(html, name)
+
+
 @pytest.mark.parametrize("name", NOTEBOOKS)
 def test_the_saved_outputs_are_those_of_the_build(site, name):
-    path = ROOT / f"book/{name}.ipynb"
-    (cache,) = site.parent.glob(".jupyter_cache-*")
-    _, built = get_cache(cache).merge_match_into_file(str(path))
-    for saved, executed in zip(nbformat.read(path, as_version=4).cells, built.cells, strict=True):
+    notebook = nbformat.read(ROOT / f"book/{name}.ipynb", as_version=4)
+    for saved, executed in zip(notebook.cells, built_cells(site, name), strict=True):
         if saved.cell_type == "code":
             assert saved.outputs == kept_outputs(executed), f"{saved.id} is stale; run make export"

@@ -9,12 +9,14 @@ import pytest
 
 from kcm_lite._workbook.cells import FORMAT, NOTEBOOKS, Cell, read_cells
 from kcm_lite.sim import _sandbox
-from tests.notebook.support import execute, read
+from tests.notebook.support import read
 from tests.support.tools import ROOT
 from tests.workbook.support import BOOK, save
 
 sys.path.append(str(ROOT / "_ext"))
 from kcm_book import folding, in_chapter, part_one
+
+PLOT_OR_PLAYER = re.compile(r"^\[Plot\]|\n +\d+\.\d{3} s  ")
 
 
 def run(*cells, settings=None, version=FORMAT, **drafts):
@@ -33,21 +35,17 @@ def run(*cells, settings=None, version=FORMAT, **drafts):
 @pytest.mark.parametrize("name", NOTEBOOKS)
 def test_every_cell_prints_what_it_prints_in_the_notebook(name):
     cells = {cell.id: cell for cell in read_cells() if part_one.is_runnable(cell)}
-    notebook = read(name)
-    notebook.cells = [c for c in notebook.cells if "needs-kernel" not in c.metadata.get("tags", ())]
     before = set(_sandbox._open)
-    for executed in execute(notebook).cells:
-        if (cell := cells.get(executed.id)) is None or "download" in cell.tags:
+    for saved in read(name).cells:
+        if (cell := cells.get(saved.id)) is None or "download" in cell.tags:
             continue
         output = run(cell.id)
         assert "traceback" not in output, output["traceback"]
         if cell.module:
             assert folding.summary(cell.source, cell.tags) == ""
             continue
-        expected = "".join(
-            f"{item.data['text/plain']}\n" if "execution_count" in item else item.get("text", "")
-            for item in executed.outputs
-        )
+        texts = [item.get("text") or f"{item.data['text/plain']}\n" for item in saved.outputs]
+        expected = "".join(text for text in texts if not PLOT_OR_PLAYER.search(text))
         assert output["text"] == expected, cell.filename
         assert ("controls" in output) == ("widget" in cell.tags)
     assert set(_sandbox._open) == before
