@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from itertools import pairwise
+from pathlib import Path
 from typing import Any
 
 from kcm_lite._edits import EDITED_MODULES
@@ -28,6 +29,9 @@ from kcm_lite.viz.show import WIDTH
 CHAPTERS = ("deployment", "expectations", "job", "mini", "options", "replicaset", "startup")
 MAX_CALLS = 100_000
 UNANSWERED = "replace `raise NotImplementedError` with your code."
+UNREGISTERED = (
+    'CONTROLLERS has no "ttl-after-finished" entry. Register your builder under that name.'
+)
 BANNER = (
     '<p style="margin: 0; padding: .3rem .7rem; font-weight: 600; border-radius: .25rem; '
     'color: white; background: {color}">{text}</p>'
@@ -57,7 +61,7 @@ class Feedback:
     traceback: str = ""
 
     def show(self) -> None:
-        if self.message != UNANSWERED:
+        if self.message not in (UNANSWERED, UNREGISTERED):  # or there is nothing to judge yet
             show_verdict(self.passed)
         text = f"{'Passed' if self.passed else 'Not yet'}: {self.message}"
         lines = [textwrap.fill(line, WIDTH, break_on_hyphens=False) for line in text.splitlines()]
@@ -178,7 +182,7 @@ def explain_error(error: Exception, *, raised_by_answer: bool = True) -> Feedbac
     frames: list[traceback.FrameSummary] = []
     for caller, frame in pairwise(report.stack):
         if not _is_library(frame.filename):
-            if caller.filename.startswith(__path__[0]):  # the answer starts here, below any worker
+            if "_exercises" in Path(caller.filename).parts:  # leave out the worker that called it
                 frames.clear()
             frames.append(frame)
     report.stack[:] = frames

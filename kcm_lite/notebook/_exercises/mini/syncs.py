@@ -222,9 +222,7 @@ def check_rolling_update(random: Random, size: int) -> Case:
         if any(after > before for after, before in zip(actual[:-1], sizes, strict=False)):
             return "an old ReplicaSet must never scale up."
         if not min(sizes[-1], desired) <= actual[-1] <= desired:
-            return (
-                f"the new ReplicaSet must move toward a size of {desired}, and never exceed it."
-            )
+            return f"the new ReplicaSet must move toward a size of {desired}, and never exceed it."
         if actual[-1] > sizes[-1] and sum(actual) > maximum:
             return f"that makes {sum(actual)} pods, but the maximum is {maximum}."
         if (left := sum(map(min, actual, sizes, ready))) < min(

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.mini.objects import Object, condition, key_of, parse_time
 from kcm_lite.notebook._chapters.workloads import workload
-from kcm_lite.notebook._exercises import Answer, Mistake
+from kcm_lite.notebook._exercises import UNREGISTERED, Answer, Mistake
 from kcm_lite.notebook._exercises.mini.objects import NAMES
 from kcm_lite.notebook._exercises.mini.rig import (
     BUSY,
@@ -95,7 +95,7 @@ def _start(sandbox: Sandbox, run: Answer) -> Counter[str]:
     known, polls = lookup("CONTROLLERS"), Counter[str]()
     entry = "ttl" if "ttl" in known and TTL not in known else TTL  # its name in older notebooks
     if entry not in known:
-        raise Mistake(f'CONTROLLERS has no "{TTL}" entry. Register your builder under that name.')
+        raise Mistake(UNREGISTERED)
 
     def count_event(old: Object | None, new: Object | None) -> None:
         if new:  # a reader's informer may list again from time to time
