@@ -24,7 +24,8 @@ NAMES = {"name": "shop-operator"}
 HOME, NUMBERS = "my-operator", itertools.count()
 ROOTS = {"websites": "/apis/example.com/v1", "deployments": "/apis/apps/v1"}
 WEBSITE = {"apiVersion": "example.com/v1", "kind": "Website", "metadata": {"name": "blog"}}
-only_real = pytest.mark.parametrize("cluster", ["real"], indirect=True)
+REAL = pytest.param("real", marks=pytest.mark.slow)
+only_real = pytest.mark.parametrize("cluster", [REAL], indirect=True)
 
 
 class Cluster:
@@ -111,7 +112,7 @@ def real(tmp_path_factory):
         yield api, folder, install(api, folder)
 
 
-@pytest.fixture(params=["sandbox", pytest.param("real", marks=pytest.mark.slow)])
+@pytest.fixture(params=["sandbox", REAL])
 def cluster(request):
     """A cluster in which the operator runs only within ``with cluster.operator():``."""
     if request.param == "real":

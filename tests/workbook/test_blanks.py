@@ -1,6 +1,7 @@
 """An answer in a blank is checked, and takes the place of the book's function from there on."""
 
 import ast
+import gc
 import textwrap
 
 import pytest
@@ -153,6 +154,7 @@ def test_an_exception_has_its_case_and_a_traceback_that_starts_in_the_answer():
 def test_a_missing_await_is_one_line_below_the_diagnosis(blank, name):
     result = feedback(blank, book_answer(blank).replace(f"await {name}", name))
     assert result.message.splitlines()[2:] == [f"Warning: coroutine '{name}' was never awaited"]
+    gc.collect()  # a warning from here would reach the reader in a later cell, and fails the test
 
 
 UNUSUAL = {

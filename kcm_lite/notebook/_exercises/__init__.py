@@ -114,12 +114,14 @@ def _find_checker(name: str) -> Checker:
 
 def _run(checker: Checker, function: Answer) -> Feedback:
     """Put each warning, such as that of a missing `await`, once below the diagnosis."""
-    with warnings.catch_warnings(record=True, action="always", category=RuntimeWarning) as caught:
+    lines: list[str] = []
+    with warnings.catch_warnings(action="always", category=RuntimeWarning):
+        # Keep only the text, because a recorded warning would keep the whole simulation alive.
+        warnings.showwarning = lambda message, *_, **__: lines.append(f"Warning: {message}")
         feedback = _feedback_of(checker, function)
         if feedback.traceback:
             gc.collect()  # a coroutine warns when it is freed, and an exception can still hold it
-    lines = dict.fromkeys(f"Warning: {each.message}" for each in caught)
-    return replace(feedback, message="\n".join([feedback.message, *lines]))
+    return replace(feedback, message="\n".join([feedback.message, *dict.fromkeys(lines)]))
 
 
 def _feedback_of(checker: Checker, function: Answer) -> Feedback:
