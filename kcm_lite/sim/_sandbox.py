@@ -54,14 +54,6 @@ class SentRequest(NamedTuple):
     code: int
 
 
-class LogEntry(NamedTuple):
-    """A message that a manager has logged."""
-
-    time: float
-    identity: str
-    text: str
-
-
 class Sandbox(Cluster):
     """A `Cluster` in which you supply the controller manager, such as `kcm_lite.mini`.
 
@@ -86,7 +78,7 @@ class Sandbox(Cluster):
         self.ensure_namespace("kube-system")
         enable(self.server.registry, FIELD_OWNERS)
         self.requests: list[SentRequest] = []
-        self.log: list[LogEntry] = []
+        self.log: list[tuple[float, str, str]] = []
         self._main: Callable[[Connection], Awaitable[object]]
         self._built_in, self._closing = self.manager, False
         self.manager = ManagerProcess(self.transport, self.trace, self._start_process)
@@ -353,7 +345,7 @@ def _capture(record: logging.LogRecord) -> bool:
     if connection is None:
         return True
     sandbox = connection.sandbox
-    sandbox.log.append(LogEntry(sandbox.now, connection.identity, record.getMessage()))
+    sandbox.log.append((sandbox.now, connection.identity, record.getMessage()))
     if record.exc_info and (error := record.exc_info[1]):
         asyncio.get_running_loop().call_soon(_raise, sandbox, error)
     return False

@@ -141,6 +141,15 @@ def test_a_wrong_answer_gets_its_diagnosis(chapter, old, new, message):
     assert not result.passed and message in result.message
 
 
+def test_a_cleanup_that_hides_its_failure_is_rejected():
+    quiet = (
+        "async def quiet(*args):\n    try: await delete_record(*args)\n    except Exception: pass"
+    )
+    answer = book_answer("sync_website").replace("delete_record", "quiet")
+    result = feedback("sync_website", f"{quiet}\n\n{answer}")
+    assert not result.passed and "removed while the record still exists" in result.message
+
+
 def test_an_exception_has_its_case_and_a_traceback_that_starts_in_the_answer():
     code = book_answer("sync_children").replace("website is None or ", "")
     result = feedback("sync_children", code)
