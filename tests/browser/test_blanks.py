@@ -76,9 +76,7 @@ def test_a_wrong_answer_shows_its_failing_case_and_the_corrected_one_is_download
         "background-color", "rgba(0, 0, 0, 0)"
     )
     reader.open(7)
-    with reader.page.expect_download() as download:
-        reader.cell("closing-download").button("Download").click()
-    download.value.save_as(wheel := tmp_path / "download.whl")
+    wheel, _ = reader.cell("closing-download").download(tmp_path)
     source = zipfile.Path(wheel, "my_manager/expectations.py").read_text()
     assert "        self.queue.add_after(key, my_wait)\n" in source and "remaining" not in source
 

@@ -61,11 +61,8 @@ def test_an_edit_in_chapter_3_reaches_chapter_5_and_the_download(reader, tmp_pat
     reader.notice.get_by_role("button", name="Undo reset").click()
 
     reader.open(7)
-    cell = reader.cell("closing-download")
-    with reader.page.expect_download() as download:
-        cell.button("Download").click()
-    download.value.save_as(wheel := tmp_path / download.value.suggested_filename)
-    assert "chapter 3, cell slow-start in pods.py" in cell.result.inner_text()
+    wheel, output = reader.cell("closing-download").download(tmp_path)
+    assert "chapter 3, cell slow-start in pods.py" in output
 
     reader.notice.get_by_role("link", name="slow-start").click()
     reader.page.wait_for_url("**/3_replicaset.html#cell-slow-start")  # it scrolls again on load
@@ -79,12 +76,8 @@ def test_an_edit_in_chapter_3_reaches_chapter_5_and_the_download(reader, tmp_pat
 
 def download_project(reader, cell_id, folder):
     """Return the project's folder, and the cell's output."""
-    cell = reader.cell(cell_id)
-    with reader.page.expect_download() as download:
-        cell.button("Download").click()
-    download.value.save_as(path := folder / download.value.suggested_filename)
-    cell.button("Download").wait_for()
-    return zipfile.Path(path, "my-operator/"), cell.result.inner_text()
+    path, output = reader.cell(cell_id).download(folder)
+    return zipfile.Path(path, "my-operator/"), output
 
 
 def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader, tmp_path):

@@ -29,6 +29,14 @@ class Cell:
         self.button("Run").click()
         return self.output()
 
+    def download(self, folder):
+        """Press Download, and return the file's path and the cell's text."""
+        with self.page.expect_download() as download:
+            self.button("Download").click()
+        download.value.save_as(path := folder / download.value.suggested_filename)
+        self.button("Download").wait_for()  # the file arrives before the run has finished
+        return path, self.result.inner_text()
+
     def lines(self):
         """Return the points of each line in the first plot."""
         return self.result.locator(".kcm-plot[data-drawn]").first.evaluate(
