@@ -57,7 +57,13 @@ def started_lab(home: Path) -> Iterator[str]:
             yield f"http://127.0.0.1:{port}/lab?token={token}&reset"
         finally:
             server.terminate()
-            server.wait(timeout=120)
+            try:
+                server.wait(timeout=10)
+            except subprocess.TimeoutExpired:
+                # Jupyter Server can stop its event loop, and then wait forever for an idle
+                # worker thread of AnyIO. Its kernels exit when their parent is gone.
+                server.kill()
+                server.wait()
 
 
 def write_kernel_spec(folder: Path, python: str) -> None:
