@@ -28,6 +28,22 @@ async def test_none_removes_a_field_of_ours(rig):
     assert stored["data"] == {"a": "MQ=="}
 
 
+@pytest.mark.parametrize("field", ["data", "stringData"])
+@pytest.mark.parametrize("value", [271828, b"271828", {"nested": "271828"}], ids=type)
+@with_rig
+async def test_an_error_names_the_key_of_a_secret_but_not_its_value(rig, field, value):
+    with pytest.raises(TypeError, match=f"Secret {rig.key}: pin must be a string") as error:
+        await rig.sync(rig.child("Secret", **{field: {"pin": value}}))
+    assert "271828" not in str(error.value) and rig.sent == []
+
+
+@with_rig
+async def test_the_rejection_of_a_secret_that_is_not_base64_has_no_value(rig):
+    with pytest.raises(rig.reader.APIError, match="Secret") as error:
+        await rig.sync(rig.child("Secret", data={"pin": "271828!"}))
+    assert "271828" not in str(error.value)
+
+
 @with_rig
 async def test_every_character_is_stored_unchanged(rig):
     text = " ".join(map(chr, [*range(0xD800), *range(0xE000, 0x10100), 0x1F600, 0x10FFFF]))

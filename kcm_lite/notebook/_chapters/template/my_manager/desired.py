@@ -85,8 +85,12 @@ def new_manifest(informer: Informer | None, desired: Object, ours: Object) -> Ob
     manifest: Object = resolved({"apiVersion": version} | desired, ours)
     labels = manifest["metadata"].get("labels", {})
     manifest["metadata"]["labels"] = MANAGED_BY | labels | required_labels(informer)
-    if manifest["kind"] == "Secret":  # stringData is never stored, so nobody can own it
-        for name, text in manifest.pop("stringData", {}).items():
+    if manifest["kind"] == "Secret":
+        texts = manifest.pop("stringData", {})  # it is never stored, so nobody can own it
+        for name, value in (manifest.get("data", {}) | texts).items():
+            if not isinstance(value, str):  # the API server's rejection would quote the value
+                raise TypeError(f"Secret {key_of(manifest)}: {name} must be a string")
+        for name, text in texts.items():
             manifest.setdefault("data", {})[name] = b64encode(text.encode()).decode()
     if version in ("apps/v1", "batch/v1"):
         # The API server restores each of these from the other, so pods would keep an account.
