@@ -11,6 +11,7 @@ from kcm_lite.notebook._chapters import package
 from kcm_lite.sim import Sandbox
 from kcm_lite.testing.served import served
 from tests.operator.rig import loaded_names
+from tests.support.controlplane import ABSENT_COMPONENTS
 
 NUMBERS = itertools.count()
 
@@ -37,7 +38,7 @@ def reader():
 
 @pytest.fixture(scope="module")
 def serve():
-    with served(controllers="-*", nodes=0, disable="attacher") as cluster:
+    with served(controllers="-*", nodes=0, disable=ABSENT_COMPONENTS) as cluster:
         yield cluster
 
 

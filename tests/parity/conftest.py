@@ -10,6 +10,7 @@ import pytest
 
 from kcm_lite.testing.served import served
 from tests.parity.client import Client, Pair
+from tests.support.controlplane import ABSENT_COMPONENTS
 from tests.support.manifests import manifest, secret
 from tests.support.serve import collection_of
 from tests.support.webhooks import configuration, deny, rule, webhook_server
@@ -19,7 +20,7 @@ NUMBERS = itertools.count()
 
 @pytest.fixture(scope="session")
 def simulated_server():
-    with served(controllers="-*", nodes=0, disable="attacher") as cluster:
+    with served(controllers="-*", nodes=0, disable=ABSENT_COMPONENTS) as cluster:
         yield Client(cluster.kubeconfig)
 
 

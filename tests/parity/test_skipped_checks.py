@@ -4,6 +4,7 @@ import pytest
 
 from kcm_lite.testing.served import served
 from tests.parity.client import Client, Pair
+from tests.support.controlplane import ABSENT_COMPONENTS
 from tests.support.manifests import config_map, manifest, secret
 from tests.support.serve import MERGE, collection_of
 from tests.support.webhooks import ADMISSION, SKIPPED, announced, rule, webhook
@@ -18,7 +19,7 @@ def labeled(obj, **labels):
 @pytest.fixture(scope="module")
 def simulated_server():
     """A separate server, so that the shared one has no skipped checks to warn about."""
-    with served(controllers="-*", nodes=0) as cluster:
+    with served(controllers="-*", nodes=0, disable=ABSENT_COMPONENTS) as cluster:
         yield Client(cluster.kubeconfig)
 
 

@@ -13,6 +13,9 @@ from tests.support.ports import reserved_port
 from tests.support.programs import require
 
 STARTUP_TIMEOUT = 180
+# Disable these in a simulated server that is compared with this one. They write in the
+# background, so a test's result would depend on whether they have run yet.
+ABSENT_COMPONENTS = ["kubelet", "scheduler", "provisioner", "attacher", "loadbalancer"]
 
 
 @contextmanager
