@@ -172,24 +172,27 @@ async def claim_objects(manager: ControllerRefManager[T], objects: Iterable[T]) 
     claimed: list[T] = []
     errors: list[Exception] = []
     for obj in objects:
-        claim = classify(manager.controller, manager.selector, obj)
-        if claim is Claim.NOT_MINE:
-            continue
         try:
-            if claim is Claim.ADOPT:
-                await adopt(manager, obj)
-            elif claim is Claim.RELEASE:
-                await release(manager, obj)
-                continue
-        except NotFound:
-            continue  # the object was deleted, so there is nothing to adopt or release
+            if await _claim_object(manager, obj):
+                claimed.append(obj)
         except Exception as error:
             errors.append(error)
-            continue
-        claimed.append(obj)
     if errors:
         raise ClaimError(errors, claimed)
     return claimed
+
+
+async def _claim_object(manager: ControllerRefManager[T], obj: T) -> bool:
+    """Adopt or release one object if necessary, and return whether the controller owns it."""
+    claim = classify(manager.controller, manager.selector, obj)
+    try:
+        if claim is Claim.ADOPT:
+            await adopt(manager, obj)
+        elif claim is Claim.RELEASE:
+            await release(manager, obj)
+    except NotFound:
+        return False  # the object was deleted, so there is nothing to adopt or release
+    return claim in (Claim.MINE, Claim.ADOPT)
 
 
 # %% book/kubernetes/18_owner_references.ipynb#a742972c

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kcm_lite.api.apps import ReplicaSet
+from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.errors import StatusError
 from kcm_lite.controllers.deployment.history import cleanup_deployment
 from kcm_lite.controllers.deployment.limits import (
@@ -84,19 +84,27 @@ async def rollout_recreate(dc: DeploymentController, view: SyncState) -> None:
     """Scale the old ReplicaSets to zero, wait for their pods to stop, then scale up the new one."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
     active_old = active(old)
-    for rs in active_old:
-        await scale_replica_set(dc, view.d, rs, 0, "the strategy is Recreate")
+    await _scale_down_old(dc, view.d, active_old)
     if not active_old and not old_pods_running(dc, view, new, old):
         if new is None:
             new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
         assert new is not None
-        await scale_replica_set(dc, view.d, new, wanted(view.d), "the old pods are gone")
+        await _scale_up_new(dc, view.d, new)
         if deployment_complete(view.d, view.d.status):
             await cleanup_deployment(dc, view.d, old)
     elif not active_old:
         left = sum(rs.status.replicas for rs in old)
         decide(dc, view.d, "hold", view.d, f"Recreate: waiting for old pods ({left} in status)")
     await sync_rollout_status(dc, view, new, old)
+
+
+async def _scale_down_old(dc: DeploymentController, d: Deployment, old: list[ReplicaSet]) -> None:
+    for rs in old:
+        await scale_replica_set(dc, d, rs, 0, "the strategy is Recreate")
+
+
+async def _scale_up_new(dc: DeploymentController, d: Deployment, new: ReplicaSet) -> None:
+    await scale_replica_set(dc, d, new, wanted(d), "the old pods are gone")
 
 
 def old_pods_running(

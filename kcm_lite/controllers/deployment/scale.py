@@ -71,7 +71,8 @@ async def scale(
     """
     only = find_active_or_latest(new, old)
     if only is not None:
-        await scale_replica_set(dc, d, only, wanted(d), "no other ReplicaSet is active")
+        if wanted(only) != wanted(d):
+            await scale_replica_set(dc, d, only, wanted(d), "no other ReplicaSet is active")
     elif is_saturated(d, new):
         for rs in active(by_creation(old)[::-1]):
             await scale_replica_set(dc, d, rs, 0, "the new ReplicaSet is fully available")

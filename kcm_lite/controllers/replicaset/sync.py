@@ -112,6 +112,16 @@ def _record_wait(rsc: ReplicaSetController[W], key: str) -> None:
 async def claim_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) -> Found:
     """Adopt matching orphans, release pods that no longer match, and return the owned pods."""
     every = filter_pods_by_owner(rsc.pods.indexer, rs, orphans=True)
+    active = await _claim_active_pods(rsc, rs, selector, filter_active_pods(every))
+    terminating: list[Pod] = filter_claimed_pods(rs, selector, filter_terminating_pods(every))
+    states: Counter[PodState] = Counter(state_of(pod) for pod in [*active, *terminating])
+    return Found(states, active)
+
+
+async def _claim_active_pods(
+    rsc: ReplicaSetController[W], rs: W, selector: Selector, pods: list[Pod]
+) -> list[Pod]:
+    """Return those of ``pods`` that the ReplicaSet owns after adopting and releasing."""
     key = object_key(rs)
 
     async def patch(pod: Pod, body: dict[str, Any]) -> None:
@@ -123,11 +133,7 @@ async def claim_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) ->
     async def can_adopt() -> None:
         await recheck_deletion_timestamp(rsc.client, rs)
 
-    manager = ControllerRefManager(rs, selector, can_adopt, patch)
-    active: list[Pod] = await claim_objects(manager, filter_active_pods(every))
-    terminating: list[Pod] = filter_claimed_pods(rs, selector, filter_terminating_pods(every))
-    states: Counter[PodState] = Counter(state_of(pod) for pod in [*active, *terminating])
-    return Found(states, active)
+    return await claim_objects(ControllerRefManager(rs, selector, can_adopt, patch), pods)
 
 
 # %% book/kubernetes/09_replicaset_in_depth.ipynb#6923024b
