@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 
 from kcm_lite import _edits
 from kcm_lite.notebook import _exercises, _export, _live
+from kcm_lite.notebook._calls.show import follow_calls
 from kcm_lite.notebook._chapters import blanks as _blanks
 from kcm_lite.notebook._chapters import download as _download
 from kcm_lite.notebook._chapters.download import download_manager, download_project
@@ -38,6 +39,7 @@ __all__ = [
     "enable_live_cells",
     "explore",
     "export_package",
+    "follow_calls",
     "open_chapter",
     "plot_steps",
     "restore",

@@ -43,6 +43,8 @@ def changed_modules() -> frozenset[str]:
 
 
 def is_as_tested(tracker: str) -> bool:
-    """Whether no code that a tracker mirrors has been edited, on disk or in memory."""
+    """Whether a tracker may run: no code that it mirrors is edited, and no calls are recorded."""
+    if _edits.FAST_PATHS_BYPASSED:
+        return False
     edited = changed_modules() | _edits.MODULES_WITH_EDITED_CODE
     return not edited or edited.isdisjoint(MIRRORED[tracker])

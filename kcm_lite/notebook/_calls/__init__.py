@@ -1,0 +1,8 @@
+"""Show a run of the full manager as a tree of calls, under the names of Kubernetes' Go functions.
+
+- ``show``: ``follow_calls``
+- ``names``: the table of Go names, ``go_names.toml``
+- ``recorder``, ``summaries``: the calls, and the words for their arguments and results
+- ``recording``, ``tree``: their rows, and the lines of the tree
+- ``page``: the interactive tree, with ``tree.js`` and ``tree.css``
+"""

@@ -1,0 +1,63 @@
+"""The table of Go names, from which the call trees, the reference page and site search are made."""
+
+from __future__ import annotations
+
+import tomllib
+from functools import cache
+from importlib.resources import files
+
+import msgspec
+
+RELEASE = "v1.36.2"
+SOURCE = f"https://github.com/kubernetes/kubernetes/blob/{RELEASE}/"
+
+MAIN, INFORMER, WORKER = "main", "informer", "worker"
+ROOT_CALLERS = (MAIN, INFORMER, WORKER)
+"""The callers that a tree omits, because they only wait for work. Their calls are its roots."""
+
+
+class GoFunction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """One row of the table.
+
+    Attributes:
+        subject: The group of rows, such as ``Job``.
+        file: The function's path in Kubernetes, or an empty string if `RELEASE` does not have it.
+        full_name: Its name, with the type if it is a method.
+        python: The definitions that play its part, as ``module:name`` within ``kcm_lite``.
+        mini: Their counterparts within ``kcm_lite.mini``.
+        page: The page of ``book/kubernetes`` that teaches it. Without a ``#section``, that is the
+            cell that defines the first name in ``python``.
+        note: Why there is no Python function, or how it differs.
+        callers: The functions under which a tree may show it. If there are none, trees omit it.
+    """
+
+    subject: str
+    file: str
+    full_name: str
+    python: tuple[str, ...] = ()
+    mini: tuple[str, ...] = ()
+    page: str = ""
+    note: str = ""
+    callers: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """The function's name without its type."""
+        return self.full_name.rpartition(".")[2]
+
+    @property
+    def url(self) -> str:
+        """The address of the function's file."""
+        return SOURCE + self.file
+
+
+@cache
+def go_functions() -> tuple[GoFunction, ...]:
+    """Return the rows of the table."""
+    text = files("kcm_lite.notebook._calls").joinpath("go_names.toml").read_text(encoding="utf-8")
+    return tuple(
+        msgspec.convert({"subject": subject, "file": file, "full_name": name, **row}, GoFunction)
+        for subject, by_file in tomllib.loads(text).items()
+        for file, by_name in by_file.items()
+        for name, row in by_name.items()
+    )

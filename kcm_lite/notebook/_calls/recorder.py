@@ -1,0 +1,236 @@
+"""Record the calls of the Python functions that the table of Go names lists.
+
+The recorder is a trace function, as a debugger is, so the controllers contain no code for it. Each
+row of the table names the Go functions that call it, and a Python call is recorded only in such a
+place. This is how a Job creates a pod::
+
+    Python                       recorded as
+    manage_job                   manageJob
+      create_missing               (nothing: it has no row)
+        slow_start_batch           (nothing: upstream's manageJob does not call slowStartBatch)
+          create_pods              CreatePodsWithGenerateName, inside manageJob
+
+The same rule chooses among several names. In a ReplicaSet's sync, the caller of ``create_pods`` is
+``slowStartBatch``, so it is ``CreatePods``. That in turn is a caller of
+``CreatePodsWithGenerateName``, so the one Python call is recorded as both, one inside the other.
+
+A task's calls belong to the call that created the task, as a goroutine's do.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dis
+import sys
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from types import CodeType, FrameType
+from typing import Any
+
+from kcm_lite import _edits
+from kcm_lite.client.clientset import Client
+from kcm_lite.clock import VirtualClock
+from kcm_lite.eventloop import Loop
+from kcm_lite.notebook._calls import summaries
+from kcm_lite.notebook._calls.names import MAIN, ROOT_CALLERS, GoFunction, go_functions
+
+MAX_CALLS = 20_000
+
+
+@dataclass(eq=False)
+class Call:
+    """One call, under its Go name.
+
+    Attributes:
+        module, code: The Python function that ran.
+        result: A summary of the return value or the error.
+        requests: The API requests that it sent, other than through its children.
+        resumed: Whether it began before the recording did.
+        finished: Whether it has returned or raised.
+    """
+
+    function: GoFunction
+    module: str
+    code: CodeType
+    time: float
+    arguments: str
+    resumed: bool
+    result: str = ""
+    finished: bool = False
+    requests: list[str] = field(default_factory=list)
+    children: list[Call] = field(default_factory=list)
+
+    def walk(self, depth: int = 0) -> Iterator[tuple[int, Call]]:
+        """Yield this call and everything inside it, each with its depth."""
+        yield depth, self
+        for child in self.children:
+            yield from child.walk(depth + 1)
+
+
+@dataclass
+class _Activation:
+    """A Python call, and the Go calls that it stands for, outermost first."""
+
+    calls: list[Call]
+    arguments: summaries.Values
+    error: BaseException | None = None
+
+
+class Recorder:
+    """Records calls between `start` and `stop`.
+
+    Attributes:
+        roots: The handlers, the syncs and the steps of startup, in the order in which they began.
+        stopped_at: The time at which `MAX_CALLS` was reached, or None.
+    """
+
+    def __init__(self, clock: VirtualClock) -> None:
+        self.roots: list[Call] = []
+        self.stopped_at: float | None = None
+        self._clock = clock
+        self._count = 0
+        self._activations: dict[FrameType, _Activation] = {}
+        self._task_creators: dict[FrameType, Call] = {}
+        self._previous = sys.gettrace()
+        # By name, because a reader's edit replaces a function's code object. The controllers' rows
+        # come last in the table and are tried first, because they wrap those of the work queue.
+        self._rows: dict[str, dict[str, list[GoFunction]]] = defaultdict(lambda: defaultdict(list))
+        for function in reversed(go_functions()):
+            for path in function.python if function.callers else ():
+                module, _, name = path.partition(":")
+                self._rows[name][f"kcm_lite.{module}"].append(function)
+
+    def start(self) -> None:
+        """Begin to record."""
+        _edits.FAST_PATHS_BYPASSED = True
+        sys.settrace(self._on_call)
+
+    def stop(self) -> None:
+        """Stop recording, and let the rest of the run proceed at full speed."""
+        sys.settrace(self._previous)
+        _edits.FAST_PATHS_BYPASSED = False
+        for frame in self._activations:
+            frame.f_trace = None  # a coroutine can outlive the recording
+        self._activations.clear()
+        self._task_creators.clear()
+
+    def _on_call(self, frame: FrameType, event: str, argument: Any) -> Any:
+        """Handle the start of any Python function, or the resumption of a coroutine."""
+        code = frame.f_code
+        if code.co_qualname in self._rows:
+            return self._enter(frame)
+        if code is Loop.create_task.__code__:
+            self._note_task(frame)
+        elif code is Client.call.__code__:
+            self._note_request(frame)
+        return None
+
+    def _enter(self, frame: FrameType) -> Any:
+        if frame in self._activations:
+            return self._on_event
+        module = frame.f_globals.get("__name__", "")
+        rows = self._rows[frame.f_code.co_qualname].get(module)
+        if not rows or self._is_another_cluster():
+            return None
+        values = summaries.Values(frame.f_locals, self._clock.now())
+        caller, same_task = self._caller(frame)
+        chain = _chain(rows, caller.function, values) if caller else []
+        if not chain:
+            caller, chain = None, _root_chain(rows, values, inside_a_call=same_task)
+        if not chain:
+            return None
+        if self._count + len(chain) > MAX_CALLS:
+            self.stopped_at = self._clock.time()
+            self.stop()
+            return None
+        self._count += len(chain)
+        resumed = frame.f_lineno != frame.f_code.co_firstlineno
+        calls = []
+        for function in chain:
+            arguments = summaries.arguments(function, values)
+            call = Call(function, module, frame.f_code, self._clock.time(), arguments, resumed)
+            (caller.children if caller else self.roots).append(call)
+            calls.append(call)
+            caller = call
+        self._activations[frame] = _Activation(calls, values)
+        frame.f_trace_lines = False
+        return self._on_event
+
+    def _on_event(self, frame: FrameType, event: str, argument: Any) -> Any:
+        """Handle an exception in a recorded function, its return, or its suspension."""
+        activation = self._activations.get(frame)
+        if activation is None:
+            return None
+        if event == "exception" and not isinstance(argument[1], StopIteration):
+            activation.error = argument[1]
+        elif event == "return":
+            # Python reports an await and an uncaught exception as a return too.
+            returned = dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
+            if returned:
+                self._finish(frame, argument)
+            elif activation.error is not None and argument is None:
+                self._finish(frame, activation.error)
+            activation.error = None
+        return self._on_event
+
+    def _finish(self, frame: FrameType, result: object) -> None:
+        activation = self._activations.pop(frame)
+        for call in activation.calls:
+            call.finished = True
+            call.result = summaries.result(call.function, activation.arguments, result)
+
+    def _caller(self, frame: FrameType) -> tuple[Call | None, bool]:
+        """Return the innermost recorded call around a frame, and whether it is in the same task."""
+        outer: FrameType | None = frame
+        while outer is not None:
+            if outer in self._activations:
+                return self._activations[outer].calls[-1], True
+            if outer in self._task_creators:
+                return self._task_creators[outer], False
+            outer = outer.f_back
+        return None, False
+
+    def _note_task(self, frame: FrameType) -> None:
+        caller, _ = self._caller(frame)
+        start = getattr(frame.f_locals["coro"], "cr_frame", None)
+        if caller is not None and not caller.finished and start is not None:
+            self._task_creators[start] = caller
+
+    def _note_request(self, frame: FrameType) -> None:
+        caller, _ = self._caller(frame)
+        values = frame.f_locals
+        # A broadcaster writes the Events in the background, and no caller waits for them.
+        if caller is None or caller.finished or values["kind"].KIND == "Event":
+            return
+        words = values["verb"], values["kind"].KIND, values["rest"].get("subresource")
+        caller.requests.append(" ".join(word for word in words if word))
+
+    def _is_another_cluster(self) -> bool:
+        try:
+            loop = asyncio.get_running_loop()
+        except RuntimeError:
+            return False
+        return isinstance(loop, Loop) and loop is not self._clock
+
+
+def _chain(
+    rows: list[GoFunction], caller: GoFunction, values: summaries.Values
+) -> list[GoFunction]:
+    """Return the Go functions that a Python call stands for inside ``caller``, outermost first."""
+    for row in rows:
+        if caller.full_name in row.callers and summaries.applies(row, values):
+            return [row, *_chain([other for other in rows if other is not row], row, values)]
+    return []
+
+
+def _root_chain(
+    rows: list[GoFunction], values: summaries.Values, *, inside_a_call: bool
+) -> list[GoFunction]:
+    """Return the Go functions that a Python call stands for if it is a root."""
+    # Our command does in one function what upstream's main does in several steps.
+    allowed = {MAIN} if inside_a_call else set(ROOT_CALLERS)
+    for row in rows:
+        if allowed.intersection(row.callers) and summaries.applies(row, values):
+            return [row, *_chain(rows, row, values)]
+    return []

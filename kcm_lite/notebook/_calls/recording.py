@@ -1,0 +1,177 @@
+"""What ``follow_calls`` has recorded, as rows, as text and as data for the interactive tree."""
+
+from __future__ import annotations
+
+import inspect
+import textwrap
+from collections.abc import Collection, Iterator
+from difflib import get_close_matches
+from functools import cache
+from typing import Any
+
+from kcm_lite.api._codec.secretvalues import redact, secret_data
+from kcm_lite.controllers._setup.builtin import ALL_REGISTERED
+from kcm_lite.notebook._calls import page, tree
+from kcm_lite.notebook._calls.names import go_functions
+from kcm_lite.notebook._calls.recorder import MAX_CALLS, Call, Recorder
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.trace import ApiWrite
+
+AGENTS = {
+    "replicaset-controller",
+    "replication-controller",
+    "deployment-controller",
+    "job-controller",
+}
+"""The controllers whose calls are recorded. ReplicationControllers use the ReplicaSet's code."""
+SMALL_TREE = 60
+"""An interactive tree with more lines than this starts folded."""
+MAX_RESULT = 200  # characters
+
+
+def check_names(names: Collection[str]) -> None:
+    """Reject a name at which no tree can be unfolded."""
+    shown = {name for row in go_functions() if row.callers for name in (row.name, row.full_name)}
+    for name in names:
+        if name in shown:
+            continue
+        if any(name in (row.name, row.full_name) for row in go_functions()):
+            remedy = 'see the reference page "Go names" for its Python counterpart'
+            raise ValueError(f'unfold: trees do not show "{name}"; {remedy}')
+        close = get_close_matches(str(name), sorted(shown), n=1)
+        remedy = f'did you mean "{close[0]}"?' if close else 'use a name such as "manageReplicas"'
+        raise ValueError(f'unfold: unknown Go function "{name}"; {remedy}')
+
+
+class Calls:
+    """The calls of a ``with`` block. They are available once the block has ended.
+
+    Attributes:
+        rows: A dictionary for each call, in the order of the tree.
+        notes: What the tree does not show although it happened.
+    """
+
+    def __init__(self, cluster: Cluster, unfold: Collection[str]) -> None:
+        self.rows: list[dict[str, Any]] = []
+        self.notes: list[str] = []
+        self._cluster, self._unfold = cluster, unfold
+        self._first_record = len(cluster.trace.records)
+        self._roots: list[Call] = []
+
+    def collect(self, recorder: Recorder) -> None:
+        """Take the calls of a recorder that has stopped."""
+        self._roots = tree.handlers_by_controller(recorder.roots)
+        calls = [pair for root in self._roots for pair in root.walk()]
+        secrets = self._secrets()
+        hidden = cache(lambda text: redact(text, secrets))
+        for _, call in calls:
+            call.arguments = hidden(call.arguments)
+            call.result = textwrap.shorten(hidden(call.result), MAX_RESULT, placeholder=" ...")
+            if not call.finished:
+                call.result = "still running"
+        self.rows = [_row(root, depth, call) for root in self._roots for depth, call in root.walk()]
+        self.notes = list(self._notes(recorder))
+
+    def _secrets(self) -> set[str]:
+        writes = self._cluster.trace.of(ApiWrite, resource="secrets")
+        return {value for write in writes if write.new for value in secret_data(write.new).values()}
+
+    def _notes(self, recorder: Recorder) -> Iterator[str]:
+        if not self._roots:
+            yield (
+                "No calls were recorded. Inside the block, change a ReplicaSet, a Deployment or "
+                "a Job of this cluster, and then call its run_for."
+            )
+        if recorder.stopped_at is not None:
+            yield (
+                f"Recording stopped at {recorder.stopped_at:.3f} s, at the limit of {MAX_CALLS:,} "
+                "calls. The run continued. Use fewer pods or a shorter block."
+            )
+        if resumed := [root.function.name for root in self._roots if root.resumed]:
+            names = ", ".join(dict.fromkeys(resumed))
+            yield f"{names} began before the block, so its earlier calls are missing."
+        if others := self._other_controllers():
+            yield (
+                f"Not shown: {', '.join(others)}, which also wrote to the API server. The tree has "
+                "only startup and the ReplicaSet, Deployment and Job controllers."
+            )
+        called = {call.function for root in self._roots for _, call in root.walk()}
+        for name in self._unfold if self._roots else ():
+            if not any(name in (function.name, function.full_name) for function in called):
+                yield f"The recording has no call of {name}."
+
+    def _other_controllers(self) -> list[str]:
+        records = self._cluster.trace.records[self._first_record :]
+        writers = {record.agent for record in records if isinstance(record, ApiWrite)}
+        return sorted(writers & {each.agent for each in ALL_REGISTERED.values()} - AGENTS)
+
+    def _lines(self, *, interactive: bool) -> list[tree.Line]:
+        lines = tree.merged(self._roots)
+        if self._unfold:
+            tree.unfold_around(lines, self._unfold)
+        elif not interactive or len(self.rows) <= SMALL_TREE:
+            tree.unfold_all(lines)
+        return lines
+
+    def __repr__(self) -> str:
+        return "\n".join([*tree.as_text(self._lines(interactive=False)), *self.notes])
+
+    def _repr_html_(self) -> str:
+        return page.html(self.data())
+
+    def data(self) -> dict[str, Any]:
+        """Return what ``tree.js`` draws. Each function's source is included only once."""
+        functions: dict[Any, tuple[int, Call]] = {}
+
+        def describe(line: tree.Line) -> dict[str, Any]:
+            call = line.calls[0]
+            number, _ = functions.setdefault((call.function, call.code), (len(functions), call))
+            content = {
+                "arguments": line.arguments,
+                "result": line.result,
+                "requests": line.requests(with_children=False),
+                "allRequests": line.requests(with_children=True),
+                "times": tree.times(len(line.calls)),
+                "unfolded": line.unfolded,
+                "children": [describe(child) for child in line.children],
+            }
+            present = {key: value for key, value in content.items() if value}
+            return {"function": number, "time": round(call.time, 3), **present}
+
+        return {
+            "lines": [describe(line) for line in self._lines(interactive=True)],
+            "functions": [_function(call) for _, call in functions.values()],
+            "unfold": list(self._unfold),
+            "notes": self.notes,
+        }
+
+
+def _row(root: Call, depth: int, call: Call) -> dict[str, Any]:
+    return {
+        "time": call.time,
+        "depth": depth,
+        "name": call.function.name,
+        "file": call.function.file,
+        "arguments": call.arguments,
+        "result": call.result,
+        "controller": root.function.subject,
+        "requests": len(call.requests),
+        "python": f"{call.module}.{call.code.co_qualname}",
+    }
+
+
+def _function(call: Call) -> dict[str, str]:
+    try:
+        source = textwrap.dedent(inspect.getsource(call.code))
+    except OSError:
+        source = "# The source code is not available here."
+    function = call.function
+    return {
+        "name": function.name,
+        "fullName": function.full_name,
+        "subject": function.subject,
+        "file": function.file,
+        "url": function.url,
+        "python": f"{call.module}.{call.code.co_qualname}",
+        "source": source,
+    }
