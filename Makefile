@@ -10,8 +10,8 @@
 # make coverage  report the branch coverage of kcm_lite.mini and the toolkit, after make test COVERAGE=1
 # make mutants   measure how many small changes to those two the tests catch (SAMPLE=200 SEED=1)
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
-# make export    write kcm_lite/ from the notebooks, set which cells collapse, refresh the first
-#                part's saved outputs, and remove those of all other notebooks
+# make export    write kcm_lite/ from the notebooks, set which cells collapse, refresh the saved
+#                outputs of the first part and "Follow the calls", and remove all others
 # make pictures  save the README's plots from the built book
 # make clean     remove what was built; make clean-all removes the environment too
 #
@@ -83,13 +83,14 @@ differential: $(VENV)/dev-ready
 	$(BIN)/pytest -q tests/kubelet/small_manager.py
 
 STRIP := $(BIN)/nbstripout --keep-id --extra-keys metadata.language_info
-WITHOUT_OUTPUTS := book/index.ipynb book/*/*.ipynb
+WITH_OUTPUTS := $(wildcard book/[1-9]_*.ipynb) book/kubernetes/00a_follow_the_calls.ipynb
+WITHOUT_OUTPUTS := $(filter-out $(WITH_OUTPUTS),$(wildcard book/*.ipynb book/*/*.ipynb))
 
 lint: $(VENV)/dev-ready
 	$(BIN)/python tools/tangle.py --check
 	$(BIN)/python tools/collapse.py --check
 	$(STRIP) --verify $(WITHOUT_OUTPUTS)
-	$(STRIP) --verify --keep-output book/[1-9]_*.ipynb
+	$(STRIP) --verify --keep-output $(WITH_OUTPUTS)
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff format --check --isolated --line-length 88 book/[1-9]_*.ipynb kcm_lite/mini
@@ -99,7 +100,7 @@ lint: $(VENV)/dev-ready
 
 export: $(VENV)/dev-ready
 	$(STRIP) $(WITHOUT_OUTPUTS)
-	$(STRIP) --keep-output book/[1-9]_*.ipynb
+	$(STRIP) --keep-output $(WITH_OUTPUTS)
 	$(BIN)/python tools/tangle.py
 	$(BIN)/python tools/collapse.py
 	$(BIN)/python tools/outputs.py

@@ -17,6 +17,7 @@ parts:
   - caption: How Kubernetes does it
     chapters:
       - file: book/kubernetes/00_overview
+      - file: book/kubernetes/00a_follow_the_calls
       - file: book/kubernetes/01_startup_in_depth
         sections:
           - file: book/kubernetes/02_leader_election
@@ -86,6 +87,7 @@ parts:
           - file: book/reference/scenario_file
           - file: book/reference/json_output
           - file: book/reference/pytest_plugin
+          - file: book/reference/go_names
           - file: book/reference/kubernetes_versions
           - file: book/reference/all_52_controllers
           - file: book/reference/defaults_and_limits

@@ -1,7 +1,7 @@
-"""Run the first part's notebooks, and save their text and tables in them.
+"""Run the first part's notebooks and *Follow the calls*, and save their text and tables in them.
 
 Someone who reads a notebook in the repository then sees its results. Plots become their captions,
-and a player becomes its list of steps, so the files stay small and their diffs readable.
+and a player or a tree becomes text, so the files stay small and their diffs readable.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ sys.path.append(str(ROOT / "_ext"))
 from kcm_book.cells import PLOTLY, join_streams  # noqa: E402
 from kcm_book.execute import Execution  # noqa: E402
 
+WITH_OUTPUTS = (*NOTEBOOKS, "kubernetes/00a_follow_the_calls")
 WITHOUT_OUTPUT = {"widget", "interact", "skip-execution"}
 """The tags of cells that have only controls or a download."""
 TIMEOUT = 600  # seconds for a cell
@@ -68,7 +69,7 @@ def refreshed(path: Path) -> str:
 def main() -> int:
     """Refresh all notebooks. If one fails, change none of them."""
     os.environ["KCM_STATIC_BOOK"] = "1"  # the same outputs as on the site, which a test compares
-    paths = [ROOT / "book" / f"{name}.ipynb" for name in NOTEBOOKS]
+    paths = [ROOT / "book" / f"{name}.ipynb" for name in WITH_OUTPUTS]
     with ThreadPoolExecutor(min(os.cpu_count() or 1, 4)) as pool:
         runs = {path: pool.submit(refreshed, path) for path in paths}
     for path, run in runs.items():

@@ -16,6 +16,7 @@
 - ``reference``: the API reference
 - ``source_pages``: the links on the pages of source code
 - ``manual``, ``scenario_format``: the generated reference pages and the scenario schema
+- ``go_names``: the table of Go names, and the cells that it links to
 - ``search``: the ranking of search results
 - ``light``: what a page need not load
 - ``live``: Python in the reader's browser

@@ -13,7 +13,9 @@ from myst_nb.sphinx_ import HideCodeCellNode
 from nbformat import NotebookNode
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
+from kcm_book import go_names
 from kcm_book.folding import EXPORT
+from kcm_lite.notebook._calls.names import GoFunction
 
 PLOTLY = "application/vnd.plotly.v1+json"
 EXPLORER = "application/vnd.kcm-explorer.v1+json"
@@ -30,7 +32,7 @@ TEMPLATE = ("autotypenumbers", "colorway", "colorscale", "hovermode", "title", "
 
 
 class ExportBadge(SphinxPostTransform):
-    """Replace a cell's ``#| export module`` line by a caption that names the file."""
+    """Replace a cell's ``#| export module`` line by a caption with its file and Go functions."""
 
     default_priority = 210  # after myst-nb hides inputs (199): it looks at a cell's first child
     formats = ("html",)
@@ -60,9 +62,24 @@ class ExportBadge(SphinxPostTransform):
                     "", "", label, refuri=address, internal=True, reftitle=title
                 )
             badge = nodes.paragraph("", "", label, nodes.Text(" "), name, classes=["kcm-export"])
+            add_go_links(badge, go_names.taught_by(match["module"], code))
             cell["classes"].append("kcm-exported")
             folded = next(cell.findall(HideCodeCellNode), None)
             (cell if folded is None else folded).insert(0, badge)
+
+
+def add_go_links(badge: nodes.paragraph, functions: list[GoFunction]) -> None:
+    """Link a cell's label to its Go functions, and make it the target of links from them."""
+    badge["ids"] += dict.fromkeys(map(go_names.cell_anchor, functions))
+    by_name: dict[str, GoFunction] = {}
+    for function in functions:
+        if function.file:
+            by_name.setdefault(function.name, function)
+    for index, (name, function) in enumerate(by_name.items()):
+        badge += nodes.Text(", " if index else " · in Go: ")
+        title = f"{function.full_name} in {function.file}"
+        code = nodes.literal(name, name)
+        badge += nodes.reference("", "", code, refuri=function.url, reftitle=title)
 
 
 class BreakLongNames(SphinxPostTransform):

@@ -16,6 +16,7 @@ from types import ModuleType
 from typing import Any
 
 from kcm_lite.notebook import _exercises, _live, _plots
+from kcm_lite.notebook._calls import show as calls
 
 CELL, EXPORTED, EXPERIMENT = "<cell>", "<exported cell>", "<experiment>"
 """The file names in tracebacks."""
@@ -76,7 +77,8 @@ async def run(code: str, exported: str, send: Callable[[str], None]) -> bool:
         exported: The source of an exported cell to apply first, or an empty string. Edits from
             earlier runs are discarded.
         send: Receives each item of output as a JSON object with ``text``, ``traceback``,
-            ``figure`` and ``caption``, or ``verdict``, which says whether an answer has passed.
+            ``figure`` and ``caption``, ``calls`` for a tree of calls, or ``verdict``, which says
+            whether an answer has passed.
     """
     output = Output(send)
 
@@ -97,10 +99,11 @@ async def capture(
     explain: Callable[[BaseException], str],
 ) -> bool:
     """Call ``work`` with a fresh namespace, send its output, and return whether it succeeded."""
-    before = sys.modules["__main__"], _plots.renderer, _exercises.show_verdict
+    before = sys.modules["__main__"], _plots.renderer, calls.renderer, _exercises.show_verdict
     # A real module, because dataclasses and msgspec resolve annotations through sys.modules.
     sys.modules["__main__"] = module = ModuleType("__main__")
     _plots.renderer = output.plot
+    calls.renderer = lambda recorded: output.emit(calls=recorded.data())
     _exercises.show_verdict = lambda passed: output.emit(verdict=passed)
     failure = ""
     try:
@@ -115,7 +118,7 @@ async def capture(
                 'which the guide "Use the sandbox" describes.\n'
             )
     finally:
-        sys.modules["__main__"], _plots.renderer, _exercises.show_verdict = before
+        sys.modules["__main__"], _plots.renderer, calls.renderer, _exercises.show_verdict = before
     output.send_tail()
     if failure:
         output.emit(traceback=failure[-HEAD:])

@@ -32,6 +32,7 @@ import kcm_lite
 from kcm_book import npm, part_one
 from kcm_book.folding import EXPORT
 from kcm_book.progress import report
+from kcm_lite.notebook._calls import page as calls_page
 from kcm_lite.notebook._chapters import library
 from kcm_lite.reconcile._incremental import mirrors
 from kcm_lite.sim._loader import examples
@@ -74,6 +75,7 @@ RARE_IN_PACKAGE = re.compile(
     r"""kcm_lite/(
         cli/ | remote/ | serve/ | _compat/(?!__init__) | apiserver/_auth/(?!__init__|users)
         | controllers/(_bootstrap|_certificates|_nodeipam|_volume|cronjob|disruption|endpoint)
+        | notebook/_calls/(?!__init__|show)
         | notebook/_exercises/(?!__init__|mini/) | sim/_analysis/ | sim/_loader/(?!__init__|example)
         | testing/(_fixtures|_isolation|_server|plugin)
     )""",
@@ -285,6 +287,7 @@ def prepare(app: Sphinx, env: BuildEnvironment) -> list[str]:
     site = Path(app.outdir)
     if pages and app.builder.format == "html" and collect(site.parent, site):
         part_one.pack(Path(app.srcdir), site / FOLDER / "chapters.zip")
+        (site / FOLDER / "calls.html").write_text(calls_page.html(None), encoding="utf-8")
         (site / FOLDER / "library.whl").write_bytes(library.build())
     return pages
 

@@ -23,7 +23,7 @@ from sphinx.config import Config
 from sphinx.ext import napoleon
 from sphinx.ext.napoleon.docstring import GoogleDocstring
 
-from kcm_book import scenario_format
+from kcm_book import go_names, scenario_format
 from kcm_book.scenario_format import Key, Section
 from kcm_lite import cli
 from kcm_lite.cli._controllermanager import own_flag_help
@@ -254,6 +254,7 @@ GENERATORS: dict[str, Callable[..., Iterator[str]]] = {
     "python-object": python_object,
     "assertion-functions": assertion_functions,
     "operator-toolkit": operator_toolkit,
+    "go-names": go_names.tables,
 }
 
 

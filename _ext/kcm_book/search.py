@@ -2,14 +2,19 @@
 
 Sphinx gives the same score to every page that contains a word. The glossary already says which page
 explains each term, so its links become index entries, which Sphinx ranks highest.
+
+Sphinx can find neither a Go function that a page knows only by its Python name, nor a part of a
+Chinese word. The search page therefore gets its own list of each, which ``search_scorer.js`` reads.
 """
 
 from __future__ import annotations
 
+import json
 import re
 from functools import cache
 from pathlib import Path
 from posixpath import dirname, normpath
+from typing import Any
 
 from docutils import nodes
 from sphinx import addnodes
@@ -18,12 +23,16 @@ from sphinx.config import Config
 from sphinx.search.en import SearchEnglish
 from sphinx.util.nodes import traverse_parent
 
-from kcm_book import part_one
+from kcm_book import go_names, part_one
+from kcm_lite.notebook._calls.names import go_functions
 
 GLOSSARY = "book/reference/glossary.md"
 ENTRY = re.compile(
     r"^(?P<term>\S.*)\n  .*See \[[^\]]+\]\((?P<page>[\w./]+)\.\w+\)\.$", re.MULTILINE
 )
+
+CHINESE = re.compile(r"^(?P<term>\S.*)\n  (?P<chinese>[^.]*[\u4e00-\u9fff][^.]*)\.", re.MULTILINE)
+NAMES = "search_names.js"
 
 
 def index_glossary_terms(app: Sphinx, doctree: nodes.document) -> None:
@@ -55,6 +64,34 @@ def index_go_names(app: Sphinx, doctree: nodes.document) -> None:
                 section.append(addnodes.index(entries=[entry]))
 
 
+def write_names(app: Sphinx, error: Exception | None) -> None:
+    """Write the lists of Go names and Chinese terms, each with the place that it leads to."""
+    glossary = Path(app.srcdir, GLOSSARY)
+    if error or app.builder.format != "html" or not glossary.exists():
+        return
+    functions = []
+    for row in go_functions():
+        page, anchor = go_names.place(row)
+        python = ", ".join(go_names.python_names(row))
+        about = f"in Python, {python}" if row.file and python else row.note.replace("`", "")
+        functions.append({"name": row.full_name, "about": about, "page": page, "anchor": anchor})
+    anchors = app.env.domaindata["std"]["objects"]
+    terms = [
+        {**entry.groupdict(), "anchor": anchors["term", entry["term"]][1]}
+        for entry in CHINESE.finditer(glossary.read_text(encoding="utf-8"))
+    ]
+    content = json.dumps({"functions": functions, "terms": terms})
+    Path(app.outdir, "_static", NAMES).write_text(f"var kcmNames = {content};", encoding="utf-8")
+
+
+def load_names(
+    app: Sphinx, pagename: str, templatename: str, context: dict[str, Any], doctree: object
+) -> None:
+    """Load those lists on the search page."""
+    if pagename == "search" and Path(app.srcdir, GLOSSARY).exists():
+        app.add_js_file(NAMES)
+
+
 def use_scorer(app: Sphinx, config: Config) -> None:
     """Replace Sphinx's default weights."""
     config.html_search_scorer = str(Path(__file__).with_name("search_scorer.js"))
@@ -75,3 +112,5 @@ def setup(app: Sphinx) -> None:
     app.connect("config-inited", use_scorer)
     app.connect("doctree-read", index_glossary_terms)
     app.connect("doctree-read", index_go_names)
+    app.connect("html-page-context", load_names)
+    app.connect("build-finished", write_names)

@@ -22,7 +22,7 @@ if (typeof Search !== "undefined") {
   const isContent = (word) => !FILLER.has(word) && !stopwords.includes(word);
   const content = (text) => splitQuery(text.toLowerCase().replace(/['’]s\b/g, "")).filter(isContent);
   const stems = (text) => content(text).map((word) => new Stemmer().stemWord(word));
-  const { _parseQuery, performTermsSearch } = Search;
+  const { _parseQuery, _performSearch, performTermsSearch } = Search;
 
   // "What is an informer?" searches for "informer", and so does "how do informers work".
   Search._parseQuery = (query) => {
@@ -53,5 +53,47 @@ if (typeof Search !== "undefined") {
       result[4] += 10 * matches + (terms.size > 1 && matches >= terms.size ? 10 : 0);
     }
     return [...results.values()];
+  };
+
+  const GLOSSARY = "book/reference/glossary";
+  function result(page, anchor, description) {
+    const { docnames, titles, filenames } = Search._index;
+    const file = docnames.indexOf(page);
+    return [page, titles[file], `#${anchor}`, description, 1000, filenames[file]];
+  }
+
+  // Accepts "addRS", "rsc.addRS()", "ReplicaSetController.addRS" and a type's name.
+  function goFunctions(query) {
+    const wanted = query.trim().replace(/\(.*\)$/, "");
+    const last = (name) => name.split(".").at(-1);
+    // "Get" is a Go name, but "get" is only a word. "syncjob" can only be a Go name.
+    const same = (name, text) => name === text || (/[a-z][A-Z]/.test(name) && name.toLowerCase() === text.toLowerCase());
+    const matchers = [
+      (name) => name.includes(".") && same(name, wanted),
+      (name) => /^[\w.]+$/.test(wanted) && same(last(name), last(wanted)),
+      (name) => /[a-z][A-Z]/.test(name.split(".")[0]) && same(name.split(".")[0], wanted),
+    ];
+    const found = matchers.map((matches) => kcmNames.functions.filter(({ name }) => matches(name))).find(({ length }) => length);
+    return (found ?? []).map(({ name, about, page, anchor }) => result(page, anchor, `${name}: ${about}`));
+  }
+
+  // Chinese has no spaces between words, so a query can be part of a term, or contain one.
+  function chineseTerms(query) {
+    const parts = query.match(/\p{Script=Han}+/gu) ?? [];
+    const distance = ({ chinese }) => Math.min(...chinese.split("，").flatMap((word) =>
+      parts.filter((part) => word.includes(part) || part.includes(word)).map((part) => Math.abs(word.length - part.length))));
+    return kcmNames.terms.filter((term) => distance(term) < Infinity).sort((a, b) => distance(a) - distance(b))
+      .map(({ term, chinese, anchor }) => result(GLOSSARY, anchor, `${chinese}: ${term}`));
+  }
+
+  // Sphinx shows the results from the last to the first.
+  Search._performSearch = (query, ...parsed) => {
+    const results = _performSearch(query, ...parsed);
+    if (typeof kcmNames === "undefined") return results;
+    const named = [...goFunctions(query), ...chineseTerms(query)].reverse();
+    // For a word such as "release", the glossary's meaning comes before the Go function.
+    const isTerm = kcmNames.terms.some(({ term }) => term === query.trim());
+    results.splice(isTerm ? -1 : results.length, 0, ...named);
+    return results;
   };
 }

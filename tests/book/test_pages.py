@@ -115,14 +115,15 @@ def test_pages_link_only_to_files_that_exist() -> None:
 def test_a_file_name_is_taken_from_the_title(page: Path) -> None:
     title = re.findall(r"^# (.*)", markdown(page), re.MULTILINE)[0]
     words = iter(re.findall(r"\w+", title.lower()))
-    assert all(word in words for word in re.sub(r"^\d+_", "", page.stem).split("_")), title
+    assert all(word in words for word in re.sub(r"^\d+[a-z]?_", "", page.stem).split("_")), title
 
 
 def test_chapters_are_numbered_in_reading_order() -> None:
     toc = files(yaml.safe_load((ROOT / "_toc.yml").read_text(encoding="utf-8")))
-    for folder, first in (("book", 1), ("book/kubernetes", 0)):
+    for folder in ("book", "book/kubernetes"):
         names = [posixpath.basename(f) for f in toc[1:] if posixpath.dirname(f) == folder]
-        assert [int(name.split("_")[0]) for name in names] == [*range(first, first + len(names))]
+        numbers = [name.split("_")[0] for name in names]
+        assert numbers == sorted(set(numbers))
 
 
 @pytest.mark.parametrize("page", support.MAIN_CHAPTERS)

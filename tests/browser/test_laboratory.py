@@ -11,7 +11,7 @@ from playwright.sync_api import expect
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from tests.support.livecell import Reader
 from tests.support.tools import ROOT
-from tools.outputs import kept_outputs
+from tools.outputs import WITH_OUTPUTS, kept_outputs
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -119,7 +119,7 @@ def test_no_player_says_anything_false_or_shows_a_solution(site, name):
         check_player(html, name)
 
 
-@pytest.mark.parametrize("name", NOTEBOOKS)
+@pytest.mark.parametrize("name", WITH_OUTPUTS)
 def test_the_saved_outputs_are_those_of_the_build(site, name):
     notebook = nbformat.read(ROOT / f"book/{name}.ipynb", as_version=4)
     for saved, executed in zip(notebook.cells, built_cells(site, name), strict=True):

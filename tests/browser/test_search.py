@@ -5,6 +5,7 @@ from urllib.parse import quote_plus
 
 import pytest
 
+from kcm_lite.notebook._calls.names import go_functions
 from tests.support.browser import new_context
 
 pytestmark = pytest.mark.book
@@ -33,11 +34,12 @@ PAGES = {
 FIRST = {
     "what is an informer": "1_startup",
     "write my own operator": "8_write_an_operator",
-    "syncReplicaSet": "3_replicaset",
-    "slowStartBatch": "3_replicaset",
-    "manageJob": "4_job",
-    "rolloutRolling": "5_deployment",
-    "SatisfiedExpectations": "6_expectations",
+    "syncReplicaSet": "kubernetes/09_replicaset_in_depth",
+    "rsc.addRS()": "kubernetes/09_replicaset_in_depth",
+    "what is requeueStuckDeployment": "kubernetes/14_deployment_status",
+    "Controller.addPod": "kubernetes/12_job_policies",
+    "ActivePodsWithRanks": "kubernetes/10_scale_down",
+    "StartControllers": "kubernetes/01_startup_in_depth",
     "OOMKilled": "guides/how_pods_behave",
     "how do I test my operator?": "kubernetes/31_test_your_operator",
     "how does a rolling update work": "5_deployment",
@@ -78,6 +80,31 @@ def test_the_right_page_is_in_the_top_three_and_the_api_reference_is_last(rankin
 @pytest.mark.parametrize("query", FIRST)
 def test_a_question_finds_the_right_page_first(ranking, query):
     assert ranking(query)[0] == FIRST[query]
+
+
+def test_every_go_name_leads_first_to_its_page(ranking):
+    pages = {}
+    for row in go_functions():
+        page = f"kubernetes/{row.page.partition('#')[0]}" if row.page else "reference/go_names"
+        for name in {row.name, row.full_name}:
+            pages.setdefault(name, set()).add(page)
+    for name, wanted in pages.items():
+        # For a word such as "release", the glossary's meaning can come first.
+        assert wanted.intersection(ranking(name)[: 2 if name.islower() else 1]), name
+
+
+def test_a_go_name_also_finds_the_first_part(ranking):
+    assert ranking("manageJob")[:2] == ["kubernetes/12_job_policies", "4_job"]
+
+
+@pytest.mark.parametrize(
+    ("query", "term"),
+    [("墓碑", "tombstone"), ("期望", "expectations"), ("什么是慢启动", "slow-start")],
+)
+def test_a_part_of_a_chinese_term_finds_the_term(watched, query, term):
+    search(watched, query)
+    links = watched.page.locator("#search-results ul.search li > a")
+    assert f"#term-{term}" in links.evaluate_all("links => links.map((link) => link.hash)")[:2]
 
 
 def test_the_page_shows_the_ranking(watched, ranking):

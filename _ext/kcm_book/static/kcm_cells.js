@@ -31,6 +31,21 @@
     } catch { /* the entry is corrupt */ }
   }
 
+  // The markup is the site's own. The reader's run is only data, which the tree inserts as text.
+  const TREE = new URL("live/calls.html", document.currentScript.src);
+  let tree;
+  async function showCalls(calls, holder) {
+    holder.setAttribute("aria-live", "off"); // or a screen reader would read out every line
+    try {
+      const answer = tree ? undefined : await fetch(TREE);
+      if (answer?.ok) tree = await answer.text();
+    } catch { /* reported below */ }
+    if (!tree) return holder.append(make("pre", "The tree could not be downloaded. Run the cell again.", "kcm-problem"));
+    const fragment = new Range().createContextualFragment(tree);
+    fragment.querySelector(".kcm-data").textContent = JSON.stringify(calls);
+    holder.append(fragment);
+  }
+
   class Cell {
     // An exported cell and its experiment are each other's partner, and always run together.
     partner;
@@ -178,7 +193,7 @@
       }
     }
 
-    show({ text, traceback, figure, caption, verdict }) {
+    show({ text, traceback, figure, caption, calls, verdict }) {
       const last = this.result.lastElementChild;
       if (verdict !== undefined) { // the feedback's text follows
         this.result.appendChild(make("pre", undefined, verdict ? "kcm-passed" : "kcm-not-passed")).append("");
@@ -186,6 +201,8 @@
         const [root, draw] = makePlot(figure, caption);
         this.result.append(root);
         draw();
+      } else if (calls) {
+        showCalls(calls, this.result.appendChild(make("div")));
       } else if (traceback) {
         this.result.append(make("pre", traceback, "kcm-problem"));
       } else if (last?.matches("pre")) {

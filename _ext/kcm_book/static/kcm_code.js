@@ -1,19 +1,20 @@
-// Opens a page's folds: an appendix for a link into it, and all code with one switch. What the
+// Opens a page's folds: those around the target of a link, and all code with one switch. What the
 // reader chose for that switch holds on every page.
 (() => {
   "use strict";
   const KEY = "kcm-all-code";
 
   // Not every browser opens a fold for a link into it, and none does for printing.
-  function openAppendix() {
+  function openTarget() {
     const target = document.getElementById(location.hash.slice(1));
-    const appendix = target?.closest(".kcm-appendix:not([open])");
-    if (!appendix) return;
-    appendix.open = true;
-    target.scrollIntoView();
+    let fold;
+    while ((fold = target?.closest("details:not([open])"))) {
+      fold.open = true;
+      target.scrollIntoView();
+    }
   }
-  openAppendix();
-  addEventListener("hashchange", openAppendix);
+  openTarget();
+  addEventListener("hashchange", openTarget);
   addEventListener("beforeprint", () => document.querySelectorAll(".kcm-appendix").forEach((fold) => { fold.open = true; }));
 
   const folds = [...document.querySelectorAll("details.hide.above-input")]
