@@ -64,21 +64,21 @@ parts:
     chapters:
       - file: book/guides/index
         sections:
-          - file: book/guides/paste_your_deployment
           - file: book/guides/edit_and_export_the_code
           - file: book/guides/use_the_sandbox
-          - file: book/guides/the_operator_toolkit
+          - file: book/guides/build_and_publish_the_book
+          - file: book/guides/paste_your_deployment
           - file: book/guides/simulate_your_manifests
           - file: book/guides/simulate_an_upgrade
           - file: book/guides/check_a_pull_request
           - file: book/guides/write_a_scenario
           - file: book/guides/how_pods_behave
           - file: book/guides/inject_faults
+          - file: book/guides/the_operator_toolkit
           - file: book/guides/serve_a_cluster
           - file: book/guides/test_with_pytest
           - file: book/guides/use_the_python_library
           - file: book/guides/run_on_a_real_api_server
-          - file: book/guides/build_and_publish_the_book
           - file: book/guides/upgrade
       - file: book/reference/index
         sections:
