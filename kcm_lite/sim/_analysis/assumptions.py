@@ -161,7 +161,7 @@ SINGLE_NODE_MODES = {"ReadWriteOnce", "ReadWriteOncePod"}
 
 
 def multi_attach_warnings(cluster: Cluster) -> list[str]:
-    """Return a warning for each ReadWriteOnce PVC that is shared by pods, or would be in a rollout.
+    """Return a warning for each ReadWriteOnce PVC that pods share, or would share in a rollout.
 
     Pods that happen to get the same node are reported too, because that is a matter of chance.
     """
@@ -179,7 +179,10 @@ def multi_attach_warnings(cluster: Cluster) -> list[str]:
 
 
 def _is_attached(cluster: Cluster, key: str) -> bool:
-    """Return whether a PVC's volume moves between nodes by attachment, or is unknown."""
+    """Return whether a PVC's volume must be detached from one node before another can use it.
+
+    An unknown volume is assumed to have this restriction.
+    """
     volume = cluster.kubelets._mounts.volume_of(key)
     if volume is None:
         return True
@@ -193,7 +196,10 @@ def _is_attached(cluster: Cluster, key: str) -> bool:
 def _shared_claims(
     cluster: Cluster, claims: Mapping[str, PersistentVolumeClaim]
 ) -> tuple[dict[str, str], dict[str, str]]:
-    """Return the warnings by PVC for concurrent pods on different nodes, and on the same node."""
+    """Return warnings about pods that use a PVC concurrently, in two dictionaries keyed by PVC.
+
+    The first is for pods on different nodes, and the second for pods on the same node.
+    """
     users: dict[str, dict[str, Pod]] = {}
     apart, together = dict[str, str](), dict[str, str]()
     placed = set()  # the pods that were created with a nodeName
@@ -234,7 +240,10 @@ def _shared_claims(
 
 
 def _rollout_risks(cluster: Cluster, claims: Mapping[str, PersistentVolumeClaim]) -> dict[str, str]:
-    """Return warnings by PVC for single-replica Deployments that keep the old pod in a rollout."""
+    """Return warnings, keyed by PVC, about rolling updates of Deployments with one replica.
+
+    Such an update can need the PVC for the new pod while the old pod is still using it.
+    """
     found = {}
     for d in cluster.objects(Deployment, namespace=""):
         pod = pod_from_template(d.spec.template, d.metadata.namespace)

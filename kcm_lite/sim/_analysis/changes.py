@@ -193,7 +193,7 @@ def helm_status(operation: Operation) -> str:
 
 
 def unfinished_installation(cluster: Cluster) -> list[str]:
-    """Say so if the run ended before Helm had installed the old release."""
+    """Return a message if the run ended before Helm had installed the old release."""
     return [
         f"{helm_status(operation)}, so the upgrade has not started"
         for operation in noted(cluster.trace, Operation)
@@ -236,7 +236,7 @@ def objects_before_upgrade(cluster: Cluster) -> dict[Ref, Object]:
 
 
 def objects_after(records: Iterable[Record]) -> dict[Ref, Object]:
-    """Return the objects of all kinds that exist after a part of a trace."""
+    """Return the objects of all kinds that exist after the given trace records."""
     objects: dict[Ref, Object] = {}
     for record in records:
         if isinstance(record, ApiWrite) and record.code < 300:
@@ -289,7 +289,7 @@ def abridged(error: str) -> str:
 
 
 def _why(result: Result) -> str:
-    """Return kubectl's error, and say if Helm would have avoided it."""
+    """Return kubectl's error, with a hint for a strategy change or a changed Helm hook."""
     text = abridged(result.error)
     if "spec.strategy.rollingUpdate: Forbidden" in text:
         return f"{text}; {KEPT_DEFAULT}"
@@ -341,7 +341,10 @@ def _keeps_pods(result: Result) -> str:
 
 
 def _configuration_users(cluster: Cluster) -> dict[Ref, list[tuple[Ref, bool]]]:
-    """Return the workloads and pods that use each ConfigMap or Secret, and if they can restart."""
+    """Return the workloads and standalone pods that use each ConfigMap or Secret.
+
+    Each is paired with whether a new pod would find all the objects and keys that it needs.
+    """
     out: dict[Ref, list[tuple[Ref, bool]]] = {}
     for kind in (*LONG_RUNNING, Pod):
         objects: Iterable[Any] = cluster.objects(kind, namespace="")

@@ -1,7 +1,7 @@
 """Decide whether a run passes the checks of ``--fail-on``, including ``regression``.
 
-A regression is a finding that the new manifests cause. To tell it from what the old ones cause too,
-the simulation is repeated with a restart of every workload in place of the upgrade.
+A regression is a finding that the new manifests cause. To recognize the problems that the old
+manifests already have, a second simulation restarts every workload instead of upgrading it.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class CheckResult(NamedTuple):
         failed: The findings that fail the checks.
         accepted: The findings that would fail them, but that the user has accepted.
         unused: A warning for each acceptance that has no effect.
-        excused: A heading for each group of the remaining findings, and those findings.
+        excused: The remaining findings, grouped under headings that say why they pass.
         entries: The lines that would accept the findings in ``failed``.
     """
 
@@ -64,7 +64,7 @@ class CheckResult(NamedTuple):
 
 
 def check(run: Run, found: Sequence[WorkloadOutcome]) -> CheckResult:
-    """Evaluate the checks of ``--fail-on``. Without any, an upgrade is checked for regressions."""
+    """Evaluate the checks of ``--fail-on``. For an upgrade, the default is ``regression``."""
     checks = run.scenario._checks or ((REGRESSION,) if is_upgrade(run) else ())
     if not checks:
         return CheckResult(run.ok, "", [], [], [], {}, [])
@@ -111,7 +111,7 @@ def _unused_acceptances(run: Run, failed: list[Finding], accepted: list[Finding]
 
 
 _FINDINGS: WeakKeyDictionary[Cluster, list[Finding]] = WeakKeyDictionary()
-"""Keeps each kind of report from repeating the simulations of an upgrade."""
+"""Caches the findings of a run, so that its reports do not each repeat the extra simulations."""
 
 
 def findings_of(run: Run, found: Sequence[WorkloadOutcome]) -> list[Finding]:
@@ -126,7 +126,7 @@ def findings_of(run: Run, found: Sequence[WorkloadOutcome]) -> list[Finding]:
 
 
 def _with_hidden(run: Run, findings: list[Finding]) -> list[Finding]:
-    """Add the regressions that the failures of what-if options hide."""
+    """Repeat the run without the failures of what-if options, and add any new regressions."""
     if (steps := (*calm_steps(run),)) == run.scenario.actions:
         return findings
     with rerun(run, steps) as calm:
@@ -142,7 +142,7 @@ def _with_hidden(run: Run, findings: list[Finding]) -> list[Finding]:
 
 
 def _compared(run: Run, found: Sequence[WorkloadOutcome]) -> list[Finding]:
-    """Return the findings of an upgrade, with an excuse for each that is no regression."""
+    """Return the findings of an upgrade, with an excuse for each that is not a regression."""
     upgrade = Upgrade(run)
     findings = with_blocking_pods(run, upgrade, _observed(run, upgrade, found))
     known = set[tuple[str, object]]()

@@ -18,8 +18,10 @@ CRASH_LOOP = "CrashLoopBackOff"
 STARTING_REASONS = ("", "ContainerCreating", "PodInitializing")
 
 LOOP_RESTARTS = 3
-"""A container is also in a crash loop while it runs between crashes. It counts as such if it has
-restarted this often, most recently within the time after which the kubelet resets its backoff."""
+"""The number of restarts from which a running container still counts as being in a crash loop.
+
+Its last restart must also be so recent that the kubelet has not reset its backoff.
+"""
 
 
 def statuses_of(pod: Pod) -> tuple[ContainerStatus, ...]:
@@ -33,8 +35,10 @@ def waiting_reason(status: ContainerStatus) -> str:
 
 
 def container_problem(pod: Pod) -> str:
-    """Return kubectl's STATUS and the kubelet's message, or an empty string if there is no more
-    to say than the pod's phase."""
+    """Return the STATUS that kubectl shows for a pod, followed by the kubelet's message.
+
+    The result is empty if the STATUS is only the pod's phase.
+    """
     shown = pod_status(pod)
     if shown == pod.status.phase:
         return ""
@@ -56,7 +60,7 @@ class Restarts:
     Attributes:
         count: The number of restarts, including those in pods that no longer exist.
         pods: The number of pods with a restart.
-        last: How the container that restarted last had terminated, if its status says.
+        last: The termination that caused the most recent restart, if the status reports it.
         looping: The names of the pods that are in a crash loop at the end of the run.
     """
 
@@ -74,7 +78,7 @@ class Restarts:
 def restarts_by_workload(
     trace: Trace, end: float, recovered: Container[str]
 ) -> dict[str, Restarts]:
-    """Return the restarts by the UID of the topmost controller, or of a pod that has none.
+    """Return the restarts, keyed by the UID of each top-level workload or standalone pod.
 
     ``recovered`` has the UIDs of the pods that are known to have stopped crashing by time ``end``.
     """

@@ -37,7 +37,8 @@ class CronRuns:
         reasons: Why runs were skipped.
         never_started: The number of pods that were deleted while Pending, or are long overdue.
         overdue: The UIDs of the Jobs that are old enough to have running pods.
-        retried: The UIDs of the Jobs with a pod that failed or restarted without a disruption.
+        retried: The UIDs of the Jobs with a pod that failed or restarted. Pods that were deleted
+            or disrupted do not count.
         replaced: The UIDs of the Jobs that were replaced before they finished.
         jobs: The last state of each of its Jobs, by UID.
     """

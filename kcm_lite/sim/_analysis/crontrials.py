@@ -55,7 +55,10 @@ def blocked_cron_jobs(
 
 
 def _demands(obj: object) -> object:
-    """Return what decides whether a CronJob's pods get a node. Most changes touch none of it."""
+    """Return the parts of a CronJob's Job spec that can keep its pods from being scheduled.
+
+    Most changes leave these parts alone, and then the CronJob needs no trial run.
+    """
     if not isinstance(obj, CronJob) or obj.spec.suspend:
         return None
     spec = to_wire(obj.spec.job_template.spec)
@@ -66,7 +69,7 @@ def _demands(obj: object) -> object:
 
 
 def _try_out(run: Run, cron_jobs: Sequence[CronJob]) -> Iterator[tuple[Ref, str]]:
-    """Repeat the run with a Job of each CronJob, and yield the cause for each that is blocked."""
+    """Run a trial Job for each CronJob, and yield each blocked CronJob with the cause."""
     steps, end = [*run.scenario.actions], run.scenario.until
     trials = {}
     for cron_job in cron_jobs:

@@ -52,9 +52,10 @@ def damage_of(upgrade: Upgrade, outcomes: Sequence[WorkloadOutcome]) -> Found:
 
 
 def _broken_templates(upgrade: Upgrade) -> Found:
-    """Yield the workloads whose next pod cannot start, unless their rollout already shows it.
+    """Yield a finding for each workload whose next pod cannot start.
 
-    A rollout shows nothing about a template while its pods wait for a node.
+    A workload with an unfinished rollout is skipped, because the rollout already shows the problem.
+    It is not skipped if a pod is still waiting for a node, because that pod has not tried to start.
     """
     cluster = upgrade.cluster
     waiting = [p.metadata for p in cluster.objects(Pod, namespace="") if not p.spec.node_name]
@@ -103,10 +104,10 @@ def _dependencies(spec: PodSpec) -> dict[tuple[str, ...], str]:
 
 
 def _dangling_reference(upgrade: Upgrade, namespace: str, old: PodSpec, new: PodSpec) -> str:
-    """Describe a reference that has left an object of the manifests for one that they lack.
+    """Describe a reference that has changed from a defined object to an undefined one.
 
-    Other missing objects are assumed to exist. This one is probably misspelled, because the object
-    that it replaces is still there.
+    An object that the manifests lack is normally assumed to exist. Here, the new name is probably
+    misspelled, because the manifests still define the object that the pod used before.
     """
 
     def exists(kind: str, name: str) -> bool:
@@ -159,7 +160,7 @@ def _blocking_budgets(upgrade: Upgrade) -> Found:
 
 
 def _why_no_eviction(budget: PodDisruptionBudget) -> str:
-    """Describe the pods and the remedy if a budget needs all of its pods, or cannot count them."""
+    """Describe the problem and its remedy if a budget can spare no pod, or cannot count them."""
     status, condition = budget.status, disruption_condition(budget.status)
     hangs = "so a node drain hangs"
     if condition and condition.reason == SYNC_FAILED:
@@ -175,7 +176,7 @@ def _why_no_eviction(budget: PodDisruptionBudget) -> str:
 def _why_none_at_minimum(
     upgrade: Upgrade, budget: PodDisruptionBudget, workloads: list[Ref]
 ) -> str:
-    """Describe the autoscalers that can remove all the pods that a budget has to spare."""
+    """Describe the problem if a budget allows no eviction once HPAs scale to their minimum."""
     spare, names = {}, []
     for hpa in upgrade.cluster.objects(
         HorizontalPodAutoscaler, namespace=budget.metadata.namespace
@@ -197,7 +198,10 @@ def _why_none_at_minimum(
 
 
 def _broken_autoscalers(outcomes: Sequence[WorkloadOutcome]) -> Found:
-    """Yield the autoscalers that cannot scale a built-in workload, unless it is scaled to zero."""
+    """Yield a finding for each HPA that cannot scale its Deployment or StatefulSet.
+
+    A workload with zero replicas is skipped, because that disables autoscaling on purpose.
+    """
     for outcome in outcomes:
         target, namespace = outcome.data.get("target", ""), outcome.data["namespace"]
         broken = outcome.state == "stuck" and not outcome.reason.startswith("ScalingDisabled")

@@ -79,7 +79,10 @@ def _stuck_hooks(run: Run) -> Found:
 
 
 def _stuck(run: Run, found: Sequence[WorkloadOutcome]) -> Found:
-    """Yield what has not finished, unless it was unhealthy before ``--apply`` and is unchanged."""
+    """Yield a finding for each workload, pod, drain, node upgrade or namespace that is stuck.
+
+    An object is skipped if it was unhealthy before ``--apply`` and the upgrade did not change it.
+    """
     cluster = run.cluster
     before = objects_before_upgrade(cluster)
     unhealthy = {ref for ref, obj in before.items() if verdict_of(obj) not in (None, "complete")}
@@ -127,7 +130,10 @@ def _problem(outcome: WorkloadOutcome) -> str:
 
 
 def _lack_of_nodes(run: Run, outcome: WorkloadOutcome) -> tuple[object, ...]:
-    """Identify a rollout that only waits for nodes, if the user has not described the nodes."""
+    """Return the `Finding.keys` of a rollout whose unavailable pods are all unschedulable.
+
+    The result is empty if the user has described the nodes, because the shortage is then real.
+    """
     cluster, namespace = run.cluster, outcome.data["namespace"]
     pods = (cluster.server.get(Pod, namespace, n) for n in outcome.data.get("notAvailable", ()))
     diagnoses = [cluster._scheduler.diagnoses.get(pod.metadata.uid) for pod in pods]

@@ -19,9 +19,10 @@ class Finding(NamedTuple):
 
     Attributes:
         name: ``stuck``, ``rejected``, ``outage``, or one of the findings of the check ``damage``.
-        keys: Identify the parts of the problem across runs. It is no regression if the findings of
-            that name in a restart of the old version cover them all. Without keys, it is one.
-        excuse: Why the finding is no regression, if it is none.
+        keys: Values that identify the parts of the problem, so that two runs can be compared. The
+            problem is not a regression if restarting the old version produces all of these keys
+            under the same name. A finding without keys is never excused in this way.
+        excuse: Why the finding is not a regression. Empty if it is one.
         reason: Why the user has accepted it, if they have.
     """
 
@@ -56,7 +57,7 @@ def ref_to(obj: Object) -> Ref:
 
 
 def ref_of_key(key: Key) -> Ref:
-    """Like `ref_to`. The key of a manifest can have a namespace although its kind has none."""
+    """Return a manifest's kind, namespace and name. A cluster-scoped kind gets no namespace."""
     entry = BUILT_IN.get((key[0], key[1]))
     return key[1], "" if entry and not entry.namespaced else key[2], key[3]
 

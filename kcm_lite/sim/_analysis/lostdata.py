@@ -19,7 +19,7 @@ CONTENTS = {
 
 
 def lost_data(upgrade: Upgrade) -> Found:
-    """Yield a finding for each deleted container of data, and each abandoned claim."""
+    """Yield a finding for each deleted PVC, Namespace or CRD, and each PVC left unmounted."""
     for ref in upgrade.deleted:
         if ref[0] in CONTENTS:
             text = f"the upgrade deletes {subject_of(ref)}, and {CONTENTS[ref[0]]}"
@@ -67,7 +67,10 @@ def _successors(upgrade: Upgrade, old: Ref) -> list[Ref]:
 def mounted_claims(
     version: Version, workload: Ref, *, writable: bool = False
 ) -> dict[Ref, set[str]]:
-    """Return the paths at which a workload mounts each claim. One pod stands for a StatefulSet."""
+    """Return the paths at which a workload mounts each PVC.
+
+    For a StatefulSet's claim templates, only the PVCs of its first pod are included.
+    """
     obj, spec = version.objects[workload], version.workloads[workload].spec
     names = {
         volume["name"]: source.get("claimName", "")

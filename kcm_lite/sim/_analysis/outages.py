@@ -76,8 +76,8 @@ class Outage:
 def service_outages(cluster: Cluster) -> list[Outage]:
     """Return the outages of a run, as the EndpointSlices show them to kube-proxy.
 
-    The wait for a Service's first ready endpoint is an outage only if it never ends. A port has an
-    outage of its own if it loses its endpoints at other times than the whole Service.
+    The time before a Service's first ready endpoint counts only if the Service never gets one. A
+    port is reported separately if its outages differ from those of the whole Service.
     """
     serving: dict[ServiceKey, dict[Port, set[str]]] = {}  # the slices that serve each port
     by_name: dict[ServiceKey, dict[str, Port]] = {}  # slices refer to a port by its name
@@ -154,7 +154,10 @@ def _serves(endpoints: EndpointSlice, agent: str) -> bool:
 
 
 def _expected_pods(cluster: Cluster) -> Iterator[Pod]:
-    """Yield the active pods, and one for each workload, which may fail to create its own."""
+    """Yield the active pods, and a pod from the template of each ReplicaSet and StatefulSet.
+
+    The templates cover the workloads that should have pods but have failed to create any.
+    """
     yield from filter(is_pod_active, cluster.objects(Pod, namespace=""))
     workloads: list[ReplicaSet | StatefulSet] = [
         *cluster.objects(ReplicaSet, namespace=""),

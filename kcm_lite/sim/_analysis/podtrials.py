@@ -1,4 +1,4 @@
-"""Find the StatefulSets whose corrected template waits forever for a broken pod of the old one."""
+"""Find the StatefulSets that cannot roll out a corrected template because an old pod is broken."""
 
 from __future__ import annotations
 
@@ -17,9 +17,10 @@ TRIAL_TIME = 900.0  # enough for a long grace period and a slow start
 
 
 def with_blocking_pods(run: Run, upgrade: Upgrade, findings: list[Finding]) -> list[Finding]:
-    """Make a stuck StatefulSet a regression if deleting its old pods gives it ready ones.
+    """Mark a stuck StatefulSet as a regression if deleting its old pods would repair it.
 
-    Otherwise, the new template is as broken as the old one, perhaps only in the simulation.
+    If the replacement pods do not become ready either, the finding is left unchanged. The new
+    template is then as broken as the old one, although perhaps only in the simulation.
     """
     final, end = FinalState(run.cluster), run.scenario.until
     suspects = {f.ref: _outdated_pods(final, upgrade, f.ref) for f in findings if f.name == "stuck"}

@@ -1,4 +1,4 @@
-"""Decide whether a gap is the planned price of ``strategy: Recreate``."""
+"""Decide whether a gap in availability is the intended effect of ``strategy: Recreate``."""
 
 from __future__ import annotations
 
@@ -10,14 +10,21 @@ from kcm_lite.sim._analysis.versions import Version
 
 
 def is_planned_gap(version: Version, ref: Ref) -> bool:
-    """Return whether a Deployment is a recreated single writer, or a Service has only such."""
+    """Return whether an outage of a workload or a Service is intended.
+
+    It is if the workload is a single writer, or if the Service selects only single writers.
+    """
     obj = version.objects.get(ref)
     workloads = [*version.selected_by(obj)] if isinstance(obj, Service) else [ref]
     return bool(workloads) and all(_is_single_writer(version, own) for own in workloads)
 
 
 def _is_single_writer(version: Version, ref: Ref) -> bool:
-    """One pod that writes to a volume counts, as does a controller, which has no clients."""
+    """Return whether a workload is a Deployment that must not run two pods concurrently.
+
+    It must have one replica and the ``Recreate`` strategy. Its pod must also have a hostPath volume
+    or a writable PVC, or else have no clients, as is typical of a controller.
+    """
     obj = version.objects.get(ref)
     spec = value_at(obj, "spec.strategy.type"), value_at(obj, "spec.replicas")
     if ref not in version.workloads or spec != ("Recreate", 1):
@@ -29,5 +36,8 @@ def _is_single_writer(version: Version, ref: Ref) -> bool:
 
 
 def _has_clients(service: Service) -> bool:
-    """Many controllers have a Service only so that their metrics are scraped."""
+    """Return whether a Service has a port that is not for metrics.
+
+    Many controllers have a Service only so that their metrics can be scraped.
+    """
     return not all("metrics" in port.name for port in service.spec.ports)

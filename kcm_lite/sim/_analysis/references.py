@@ -27,7 +27,7 @@ Pods = Mapping[Ref, Pod]  # one for each workload
 
 
 def broken_references(upgrade: Upgrade) -> Found:
-    """Yield what routes, Services and pods refer to in vain because of the change."""
+    """Yield a finding for each reference of a route, Service or pod that the change breaks."""
     yield from _backends(upgrade)
     for ref, service in upgrade.new.objects.items():
         if isinstance(service, Service) and isinstance(
@@ -72,7 +72,10 @@ def _backends(upgrade: Upgrade) -> Found:
 
 
 def _is_typo(upgrade: Upgrade, missing: Ref) -> bool:
-    """Tell a misspelled Service from a related one elsewhere, such as web-auth next to web."""
+    """Return whether the name of a missing Service looks like a misspelling of an existing one.
+
+    The lengths must be similar, so that ``web-auth`` is not taken for a misspelling of ``web``.
+    """
     names = (ref[2] for ref in upgrade.new.objects if ref[:2] == missing[:2])
     return bool(nearest(missing[2], (n for n in names if abs(len(n) - len(missing[2])) <= 1)))
 
@@ -102,10 +105,14 @@ def _target_ports(upgrade: Upgrade, ref: Ref, old: Service, new: Service) -> Fou
 
 
 def _unable(before: Pods, former: ServicePort, after: Pods, port: ServicePort) -> Iterator[Ref]:
-    """Yield the workloads that a Service's port newly reaches, but that do not seem to open it.
+    """Yield the workloads that now get traffic from a Service's port, but seem not to listen on it.
 
-    A container need not declare the ports that it opens, so it takes more evidence: the old pods
-    declared the port, or the workload joins them and is a Job or declares other ports.
+    A container can listen on a port without declaring it, so a missing declaration is not enough.
+    One of these must also be true:
+
+    - A workload that the Service selected before did declare the target port.
+    - The Service selects this workload in addition to an earlier one, and the workload is a Job or
+      a CronJob, or declares other ports.
     """
     silent = {ref: pod for ref, pod in before.items() if not _declares(pod, former)}
     # A renamed workload is no news, and a canary opens the same ports as its original.
@@ -139,7 +146,7 @@ def _declares(pod: Pod, port: ServicePort) -> bool:
 
 
 def _program(pod: Pod) -> str:
-    """Identify what a pod runs, in any version."""
+    """Identify the program that a pod runs by its image and command, ignoring the image's tag."""
     main = pod.spec.containers[0]
     return str([repository_of(main), *map(main.extra.get, ("command", "args"))])
 

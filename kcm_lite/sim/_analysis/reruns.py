@@ -1,4 +1,4 @@
-"""Variants of a run with ``--apply``, which the checks compare it with."""
+"""Repeat a run that has ``--apply`` with variations, so that the checks can compare the results."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ DISRUPTIONS = {
 
 @contextmanager
 def rerun(run: Run, steps: Iterable[Step], **settings: Any) -> Iterator[Run]:
-    """Repeat a run with other actions, and other fields of its scenario."""
+    """Repeat a run with other actions. ``settings`` replaces other fields of its scenario."""
     actions = tuple(replace(step, _waits=False) for step in steps)
     repeated = run_scenario(replace(run.scenario, actions=actions, **settings), detail=False)
     try:
@@ -39,7 +39,8 @@ def rerun(run: Run, steps: Iterable[Step], **settings: Any) -> Iterator[Run]:
 def restart_steps(run: Run) -> Iterator[Step]:
     """Yield the actions of a run, with a restart of the old workloads in place of the change.
 
-    New Services are still created, because they share the gaps of the pods that they select.
+    New Services are still created. Otherwise, a gap in availability that the old pods already have
+    would count as a regression of a new Service that selects them.
     """
     before = objects_before_upgrade(run.cluster)
     for step in run.scenario.actions:

@@ -100,7 +100,7 @@ def input_warnings(run: Run) -> list[str]:
 
 
 def how_to_accept(run: Run) -> str:
-    """Return the sentence that introduces the entries for the file of acceptances."""
+    """Return the sentence that tells the user how to accept the failed findings."""
     return f"if a finding is intended, add its line with a reason to {run.scenario._accept_file}"
 
 
@@ -145,7 +145,7 @@ def _listed(names: Collection[str], brief: bool) -> str:
 
 
 def _unknown_nodes(run: Run) -> list[str]:
-    """Warn about misspelled node names, with which ``count: 0`` would always pass."""
+    """Warn about unknown node names in assertions, because ``count: 0`` would always pass."""
     assertions = [e for e in run.scenario.expect if e._node]
     if not assertions:
         return []

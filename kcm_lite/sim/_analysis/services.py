@@ -69,14 +69,18 @@ def backend_problems(cluster: Cluster) -> Iterator[tuple[Inert, Backend, str]]:
 
 
 def has_port(service: Service, port: int | str | None) -> bool:
-    """Return whether a Service has a port. One of the type ExternalName need not list any."""
+    """Return whether a Service has a port. An ExternalName Service accepts every port."""
     spec = service.spec
     anything = port is None or spec.type == "ExternalName"
     return anything or any(port in (own.port, own.name) for own in spec.ports)
 
 
 def _current_manifests(cluster: Cluster) -> Iterator[Inert]:
-    """Yield the objects that can have backends as they are stored, or else as they were applied."""
+    """Yield the objects that can refer to a Service, such as routes and webhook configurations.
+
+    Each is yielded as it is stored now. If the cluster does not serve its kind, it is yielded as it
+    was applied.
+    """
     for obj in (obj for obj in cluster.inert if obj.kind in KNOWN_KINDS):
         if not cluster._serves(obj):
             yield obj
@@ -85,7 +89,7 @@ def _current_manifests(cluster: Cluster) -> Iterator[Inert]:
 
 
 def index_pods(pods: Iterable[Pod]) -> Indexer[Pod]:
-    """Index pods for `pods_of`. Unlike those of an informer, they need no unique names."""
+    """Index pods for `pods_of`. Unlike in an informer's cache, their names need not be unique."""
     indexer = Cache(Pod).indexer
     for number, pod in enumerate(pods):
         indexer.put(str(number), pod)

@@ -25,11 +25,11 @@ from kcm_lite.sim.scenario.run import Run
 
 
 class Version:
-    """The stored objects at one time, and some of their manifests.
+    """The objects of the cluster either before or after the upgrade.
 
     Attributes:
         untyped: The manifests of the kinds that have no class, even if their CRD is missing.
-        jobs: A pod of each Job that applying the version runs, including hooks.
+        jobs: A sample pod for each Job that runs when this version is applied, including hooks.
     """
 
     def __init__(
@@ -49,7 +49,7 @@ class Version:
 
     @cached_property
     def workloads(self) -> dict[Ref, Pod]:
-        """A pod of each workload that keeps running or creating pods, except for hooks."""
+        """A sample pod for each long-running workload and each CronJob, except for Helm hooks."""
         return {
             ref: pod_from_template(template, ref[1])
             for ref, obj in self.objects.items()
@@ -62,7 +62,7 @@ class Version:
         return ref in self.objects or (ref[0] == "Secret" and ref[1:] in self.products)
 
     def selected_by(self, service: Service, *, jobs: bool = False) -> dict[Ref, Pod]:
-        """Return the `workloads`, and perhaps the `jobs`, that give a Service endpoints."""
+        """Return the `workloads` whose pods a Service selects. With ``jobs``, include Jobs too."""
         if not service.spec.selector or service.spec.type == "ExternalName":
             return {}
         return {
@@ -73,7 +73,7 @@ class Version:
         }
 
     def workload_of(self, pod: Pod) -> Ref:
-        """Return the workload that controls a pod, directly or not, or else the pod."""
+        """Return the top-level workload that controls a pod, or the pod itself if it has none."""
         obj: Object = pod
         for _ in range(2):  # such as a ReplicaSet, and then its Deployment
             if owner := controller_of(obj):

@@ -58,7 +58,7 @@ def _out_of_service(node: str) -> str:
 
 
 def binding_problem(cluster: Cluster, pod: Pod) -> str:
-    """Return the PVCs that the scheduler waits for after it has chosen a pod's node, if any."""
+    """Describe the PVCs that must still be bound after the scheduler has chosen a pod's node."""
     if pod.metadata.uid not in cluster._scheduler.assumed:
         return ""
     names = [claim.metadata.name for claim in claims_of(cluster._storage, pod).delayed]
@@ -163,7 +163,7 @@ def _location_hints(cluster: Cluster, claim: str, volume: OpenObject) -> Iterato
 
 
 def _holder(cluster: Cluster, pod: Pod) -> tuple[str, str, list[Pod]] | None:
-    """Return the PVC that a pod waits for, the other node that has it, and its pods there."""
+    """Return the PVC that a pod waits for, the node it is attached to, and its users there."""
     kubelets, mounts = cluster.kubelets, cluster.kubelets._mounts
     obstacle = mounts.obstacle(pod)
     if obstacle is None or not obstacle.attachment:

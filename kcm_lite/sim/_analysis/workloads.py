@@ -459,8 +459,8 @@ def _missed_runs(
 def _why_failing(cron_job: CronJob, runs: CronRuns, cluster: Cluster) -> str:
     """Return why the Jobs of a CronJob's current template do not succeed, if that is known.
 
-    A run can end before such a Job is due or has used up its retries. With ``concurrencyPolicy:
-    Replace``, the Job may never get that far.
+    This does not wait for a Job to fail, because the run can end before the Job is due or has used
+    up its retries. With ``concurrencyPolicy: Replace``, each Job may be replaced before it fails.
     """
     pod = pod_from_template(cron_job.spec.job_template.spec.template, cron_job.metadata.namespace)
     jobs = {
@@ -547,7 +547,11 @@ def autoscaler_outcomes(cluster: Cluster) -> list[WorkloadOutcome]:
 def _autoscaler_outcome(
     hpa: HorizontalPodAutoscaler, steps: Mapping[Ref, list[int]], starting: set[str]
 ) -> WorkloadOutcome:
-    """Return an HPA's outcome; ``starting`` has the namespaces with pods too new for metrics."""
+    """Return an HPA's outcome.
+
+    ``starting`` has the namespaces whose newest pods have no metrics yet. In those namespaces,
+    missing metrics do not make an HPA stuck.
+    """
     namespace, ref, status = hpa.metadata.namespace, hpa.spec.scale_target_ref, hpa.status
     subject, target = name_of(hpa), f"{ref.kind}/{ref.name}"
     sizes = steps.get((ref.kind, namespace, ref.name), [])
