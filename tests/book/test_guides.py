@@ -196,6 +196,13 @@ def test_the_readme_reports_the_recorded_results():
     assert faults["failed"] == 0, "the README says that all anomalies have known causes"
 
 
+def test_fidelity_names_the_version_that_ran_the_stories():
+    version = json.loads((guides.BOOK / "data/differential.json").read_bytes())["kcm_lite"]
+    cells = json.loads((guides.BOOK / "reference/fidelity.ipynb").read_bytes())["cells"]
+    (section,) = ("".join(c["source"]) for c in cells if c["source"][0].startswith("## Stories"))
+    assert f"from kcm-lite {version.rpartition('.')[0]}." in section
+
+
 def test_the_performance_page_lists_every_benchmark():
     page = (guides.BOOK / "reference/performance.md").read_text(encoding="utf-8")
     scripts = {path.stem for path in (ROOT / "benchmarks").glob("*.py")} - {"runs"}
