@@ -27,7 +27,7 @@ if (typeof Search !== "undefined") {
   // "What is an informer?" searches for "informer", and so does "how do informers work".
   Search._parseQuery = (query) => {
     const words = content(query.replace(/^(how .*) works?\W*$/i, "$1"));
-    const isQuestion = splitQuery(query.toLowerCase()).some((word) => FILLER.has(word));
+    const isQuestion = /\s/.test(query.trim()) && splitQuery(query.toLowerCase()).some((word) => FILLER.has(word));
     return _parseQuery(isQuestion && words.length ? words.join(" ") : query);
   };
 

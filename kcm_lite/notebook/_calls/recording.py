@@ -172,6 +172,7 @@ def _function(call: Call) -> dict[str, str]:
         "subject": function.subject,
         "file": function.file,
         "url": function.url,
-        "python": f"{call.module}.{call.code.co_qualname}",
+        "python": call.code.co_qualname,
+        "module": call.module,
         "source": source,
     }

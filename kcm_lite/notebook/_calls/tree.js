@@ -34,8 +34,8 @@
     }
 
     #build(root, unfold) {
-      const search = Object.assign(make("input"), { type: "search", placeholder: "Find a Go function", spellcheck: false, autocapitalize: "off" });
-      search.setAttribute("aria-label", "Find a Go function");
+      const search = Object.assign(make("input"), { type: "search", placeholder: "Find a call", spellcheck: false, autocapitalize: "off" });
+      search.setAttribute("aria-label", "Find a call by its Go name");
       search.addEventListener("input", () => this.#find(search.value.trim().toLowerCase()));
       search.addEventListener("keydown", ({ key }) => key === "Enter" && this.#nextMatch());
       this.status = make("span", "status");
@@ -118,12 +118,12 @@
       this.selected = line;
     }
 
-    #describe({ fullName, file, url, python, source }) {
+    #describe({ fullName, file, url, python, module, source }) {
       const link = Object.assign(make("a", "", file.split("/").pop()), { href: url, title: file, target: "_blank", rel: "noopener" });
       const go = make("p");
       go.append("Go: ", make("span", "name", fullName), " in ", link);
       const ours = make("p");
-      ours.append("Python: ", make("span", "name", python));
+      ours.append("Python: ", make("span", "name", python), ` in ${module}`);
       const code = Object.assign(make("div", "source", source), { tabIndex: 0 });
       code.setAttribute("role", "region");
       code.setAttribute("aria-label", `Source of ${python}`);
