@@ -103,6 +103,7 @@ export: $(VENV)/dev-ready
 	$(STRIP) --keep-output $(WITH_OUTPUTS)
 	$(BIN)/python tools/tangle.py
 	$(BIN)/python tools/collapse.py
+	$(BIN)/python tools/reading_times.py
 	$(BIN)/python tools/outputs.py
 
 pictures: book $(VENV)/dev-ready

@@ -52,7 +52,7 @@ sphinx:
       book/09_deployment: book/kubernetes/13_deployment_in_depth
       book/09a_sets_and_status: book/kubernetes/14_deployment_status
       book/09b_revisions_and_scaling: book/kubernetes/15_revisions_and_scaling
-      book/09c_rollout_surprises: book/kubernetes/16_rolling_update_pitfalls
+      book/09c_rollout_surprises: book/kubernetes/13_deployment_in_depth
       book/10_expectations: book/kubernetes/17_expectations_in_depth
       book/11_owner_references: book/kubernetes/18_owner_references
       book/11a_garbage_collection: book/kubernetes/19_garbage_collection
@@ -114,22 +114,25 @@ sphinx:
       book/kubernetes/09_deployment: book/kubernetes/13_deployment_in_depth
       book/kubernetes/09a_sets_and_status: book/kubernetes/14_deployment_status
       book/kubernetes/09b_revisions_and_scaling: book/kubernetes/15_revisions_and_scaling
-      book/kubernetes/09c_rollout_surprises: book/kubernetes/16_rolling_update_pitfalls
+      book/kubernetes/09c_rollout_surprises: book/kubernetes/13_deployment_in_depth
       book/kubernetes/10_expectations: book/kubernetes/17_expectations_in_depth
       book/kubernetes/11_owner_references: book/kubernetes/18_owner_references
       book/kubernetes/11a_garbage_collection: book/kubernetes/19_garbage_collection
       book/kubernetes/12_cases: book/kubernetes/27_case_library
       book/kubernetes/12a_case_list: book/reference/list_of_cases
       book/kubernetes/13_laboratory: book/kubernetes/28_fault_injection
-      book/kubernetes/14_more_controllers: book/kubernetes/20_more_controllers
+      book/kubernetes/14_more_controllers: book/kubernetes/00_overview
       book/kubernetes/15_statefulset_daemonset: book/kubernetes/21_statefulset_daemonset
+      book/kubernetes/16_rolling_update_pitfalls: book/kubernetes/13_deployment_in_depth
       book/kubernetes/16_cronjob: book/kubernetes/22_cronjob
       book/kubernetes/17_autoscaling: book/kubernetes/23_autoscaling
       book/kubernetes/18_node_dies: book/kubernetes/24_when_a_node_dies
       book/kubernetes/19_endpoints: book/kubernetes/25_endpoints
       book/kubernetes/19a_volumes: book/kubernetes/26_volumes
+      book/kubernetes/20_more_controllers: book/kubernetes/00_overview
       book/kubernetes/20_your_own_controller: book/kubernetes/30_your_own_controller
       book/kubernetes/21_test_your_operator: book/kubernetes/31_test_your_operator
+      book/kubernetes/32_summary: book/kubernetes/20_summary
       book/kubernetes/89_appendices: book/kubernetes/29_virtual_time
       book/kubernetes/90_clients_events_metrics: book/kubernetes/01_startup_in_depth
       book/kubernetes/91_pods: book/kubernetes/09_replicaset_in_depth
@@ -143,7 +146,7 @@ sphinx:
       book/reference_json: book/reference/json_output
       book/reference_pytest: book/reference/pytest_plugin
       book/reference_scenario: book/reference/scenario_file
-      book/summary: book/kubernetes/32_summary
+      book/summary: book/kubernetes/20_summary
       book/try_it: book/guides/paste_your_deployment
     # A cell that raises fails the build; allow_errors alone does not do that.
     nb_execution_raise_on_error: true

@@ -18,6 +18,8 @@ parts:
     chapters:
       - file: book/kubernetes/00_overview
       - file: book/kubernetes/00a_follow_the_calls
+  - caption: The articles' controllers
+    chapters:
       - file: book/kubernetes/01_startup_in_depth
         sections:
           - file: book/kubernetes/02_leader_election
@@ -28,8 +30,7 @@ parts:
         sections:
           - file: book/kubernetes/06_deletion
       - file: book/kubernetes/07_informers
-        sections:
-          - file: book/kubernetes/08_work_queue
+      - file: book/kubernetes/08_work_queue
       - file: book/kubernetes/09_replicaset_in_depth
         sections:
           - file: book/kubernetes/10_scale_down
@@ -40,19 +41,21 @@ parts:
         sections:
           - file: book/kubernetes/14_deployment_status
           - file: book/kubernetes/15_revisions_and_scaling
-          - file: book/kubernetes/16_rolling_update_pitfalls
       - file: book/kubernetes/17_expectations_in_depth
       - file: book/kubernetes/18_owner_references
         sections:
           - file: book/kubernetes/19_garbage_collection
-      - file: book/kubernetes/20_more_controllers
-        sections:
-          - file: book/kubernetes/21_statefulset_daemonset
-          - file: book/kubernetes/22_cronjob
-          - file: book/kubernetes/23_autoscaling
-          - file: book/kubernetes/24_when_a_node_dies
-          - file: book/kubernetes/25_endpoints
-          - file: book/kubernetes/26_volumes
+      - file: book/kubernetes/20_summary
+  - caption: The other controllers
+    chapters:
+      - file: book/kubernetes/21_statefulset_daemonset
+      - file: book/kubernetes/22_cronjob
+      - file: book/kubernetes/23_autoscaling
+      - file: book/kubernetes/24_when_a_node_dies
+      - file: book/kubernetes/25_endpoints
+      - file: book/kubernetes/26_volumes
+  - caption: Testing controllers
+    chapters:
       - file: book/kubernetes/27_case_library
         sections:
           - file: book/kubernetes/28_fault_injection
@@ -60,7 +63,6 @@ parts:
       - file: book/kubernetes/30_your_own_controller
         sections:
           - file: book/kubernetes/31_test_your_operator
-      - file: book/kubernetes/32_summary
   - caption: Use the package
     chapters:
       - file: book/guides/index

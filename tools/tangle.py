@@ -9,6 +9,10 @@ cells, of several notebooks if need be, make one module. Imports are hoisted to 
 together with their comments, and merged. A cell's import of the very module that it ships to
 is dropped. A string at the top of the module's first cell becomes its docstring.
 
+A page shows a module's important functions first, and the rest at its end. The notebook's
+``export_order`` metadata therefore lists the IDs of its exported cells in the order of their
+modules. A cell that is not listed follows all the cells of its module that are above it.
+
 The cells of ``mini`` follow the rules of `kcm_lite._workbook.modules` instead, in which a later
 definition replaces an earlier one.
 
@@ -257,7 +261,7 @@ def files_of(entry: object) -> Iterator[str]:
             yield from files_of(item)
 
 
-def export_cells(path: Path, notebook: str, problems: list[str]) -> Iterator[Cell]:
+def export_cells(path: Path, notebook: str, problems: list[str]) -> list[Cell]:
     """The export cells of a notebook; what is wrong with any of its cells goes to ``problems``."""
     try:
         content: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
@@ -267,8 +271,12 @@ def export_cells(path: Path, notebook: str, problems: list[str]) -> Iterator[Cel
         ]
     except (ValueError, KeyError, TypeError) as error:
         problems.append(f"{notebook}: not a notebook ({type(error).__name__}: {error})")
-        return
-    seen = set[str]()
+        return []
+    order = content.get("metadata", {}).get("export_order", [])
+    if not isinstance(order, list) or not all(isinstance(each, str) for each in order):
+        problems.append(f"{notebook}: the export_order in its metadata must be a list of cell IDs")
+        return []
+    seen, exported = set[str](), []
     for number, (kind, source, cell_id) in enumerate(cells):
         if not cell_id:
             problems.append(f"{notebook}, cell {number}: no id")
@@ -289,7 +297,23 @@ def export_cells(path: Path, notebook: str, problems: list[str]) -> Iterator[Cel
                     "use '#| export package.module', in lower case, as the cell's first line"
                 )
         if match:
-            yield Cell(notebook, cell_id, match["module"], code)
+            exported.append(Cell(notebook, cell_id, match["module"], code))
+    return in_module_order(exported, order)
+
+
+def in_module_order(cells: list[Cell], order: list[str]) -> list[Cell]:
+    """Sort a page's exported cells by ``order``, which may lack some and name deleted ones."""
+    ordered = [cell for cell in cells if cell.id in order]
+    ordered.sort(key=lambda cell: order.index(cell.id))
+    for position, cell in enumerate(cells):
+        if cell.id in order:
+            continue
+        siblings = [other for other in ordered if other.module == cell.module]
+        above = [other for other in siblings if other in cells[:position]]
+        # Even a cell at the top of the page follows the one with the module's docstring.
+        previous = above[-1:] or siblings[:1]
+        ordered.insert(ordered.index(previous[0]) + 1 if previous else len(ordered), cell)
+    return ordered
 
 
 def parse(cell: Cell) -> ast.Module:

@@ -1,8 +1,8 @@
 """Which code is folded on the site, and how each fold is labelled.
 
-Exported code and plotting code are folded unless the cell is tagged ``open`` or ``live``, but the
-first part's package is never folded. The label says what is inside and how long it is. Downloaded
-notebooks are not changed.
+Plotting code is folded unless the cell is tagged ``open`` or ``live``. An exported cell is never
+folded: it is either part of the lesson, or in the closed section at the end of its page. The label
+says what is inside and how long it is. Downloaded notebooks are not changed.
 """
 
 from __future__ import annotations
@@ -42,21 +42,19 @@ class FoldCode(SphinxPostTransform):
 
 def summary(code: str, tags: list[str] | tuple[str, ...] = ()) -> str:
     """Return the label of a cell's fold, or an empty string if its code is not folded."""
+    if EXPORT.match(code) or any(tag in OPEN or tag.startswith("remove") for tag in tags):
+        return ""
     hidden = any(tag.startswith("hide") or tag == "widget" for tag in tags)
-    if OPEN.intersection(tags) or any(tag.startswith("remove") for tag in tags):
+    tree = _parsed(code)
+    if not (hidden or _draws(tree)):
         return ""
-    export, tree = EXPORT.match(code), _parsed(code)
-    if export and export["module"].startswith("mini."):
-        return ""
-    if not (hidden or export or _draws(tree)):
-        return ""
-    size = sum(1 for line in code.splitlines() if line.strip() and not EXPORT.match(f"{line}\n"))
+    size = sum(1 for line in code.splitlines() if line.strip())
     if "solution" in tags:
         label = "Solution"  # its comment or its names could give the answer away
     elif comment := COMMENT.match(code):
         label = comment["text"].replace("`", "").rstrip(". ")
     else:
-        label = _content(tree, bool(export))
+        label = _content(tree)
     return f"{label} · {size} {'line' if size == 1 else 'lines'}"
 
 
@@ -77,7 +75,7 @@ def _draws(body: list[ast.stmt]) -> bool:
     return isinstance(last.value.func, ast.Name) and last.value.func.id in DRAWING
 
 
-def _content(body: list[ast.stmt], ships: bool) -> str:
+def _content(body: list[ast.stmt]) -> str:
     """Say what a cell has: the first thing that it defines with what that does, or its purpose."""
     if _draws(body):
         return "Plotting code"
@@ -87,14 +85,5 @@ def _content(body: list[ast.stmt], ships: bool) -> str:
         names = ", ".join(node.name for node in found)
         text = (ast.get_docstring(found[0]) or "").partition("\n")[0].replace("`", "")
         return f"{names}: {text.rstrip('.')}" if len(found) == 1 and text else names
-    body = [node for node in body if "= TypeVar(" not in ast.unparse(node)]  # "T" says nothing
-    if all(isinstance(node, ast.Import | ast.ImportFrom | ast.Expr) for node in body):
-        return "Imports" if ships or len(body) > 1 else "Code"
-    constants = [
-        target.id
-        for node in body
-        if isinstance(node, ast.Assign)
-        for target in node.targets
-        if isinstance(target, ast.Name)
-    ]
-    return ", ".join(constants[:4]) if ships and constants else "Code"
+    only_imports = all(isinstance(node, ast.Import | ast.ImportFrom | ast.Expr) for node in body)
+    return "Imports" if only_imports and len(body) > 1 else "Code"

@@ -45,7 +45,7 @@ Explorer(
 )""",
     ),
     code("figure", "captioned(go.Figure(go.Bar(y=[1, 2]), {'height': 200}), 'Two bars.')"),
-    text("link", "[A Markdown page](kubernetes/32_summary.md)"),
+    text("link", "[A Markdown page](kubernetes/20_summary.md)"),
 ]
 
 EDIT = [
@@ -204,7 +204,7 @@ def test_plots_fit_the_notebook_and_links_open_rendered(page, run_all):
 
 def test_the_file_browser_opens_markdown_rendered(page):
     open_path = "(path) => void jupyterapp.commands.execute('filebrowser:open-path', {path})"
-    page.evaluate(open_path, "kubernetes/32_summary.md")
+    page.evaluate(open_path, "kubernetes/20_summary.md")
     page.locator(".jp-MarkdownViewer h1").wait_for()
     page.evaluate(CLOSE_SUMMARY)
 
@@ -219,7 +219,7 @@ def test_no_plot_offers_to_upload_itself(page, run_all):
 
 
 CLOSE_SUMMARY = """
-[...jupyterapp.shell.widgets("main")].find(({ title }) => title.label === "32_summary.md").dispose()
+[...jupyterapp.shell.widgets("main")].find(({ title }) => title.label === "20_summary.md").dispose()
 """
 FILLED = """
 (output) => {

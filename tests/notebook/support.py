@@ -5,6 +5,7 @@ import re
 import shutil
 import sys
 import tempfile
+from itertools import takewhile
 from pathlib import Path
 
 import nbformat
@@ -44,6 +45,15 @@ def read(chapter):
 
 def tagged(notebook, tag):
     return [cell for cell in notebook.cells if tag in cell.metadata.get("tags", ())]
+
+
+def is_exported(cell):
+    return cell.source.startswith("#| export")
+
+
+def lesson(notebook):
+    """Return the cells before a page's supporting code."""
+    return list(takewhile(lambda cell: cell.id != "supporting-code", notebook.cells))
 
 
 def exported_cell(notebook, module, text):

@@ -14,6 +14,7 @@ from tests.notebook.support import (
     NOTEBOOKS,
     execute,
     exported_cell,
+    lesson,
     printed,
     read,
     suggested_edit,
@@ -55,7 +56,7 @@ def test_the_invited_edit_changes_the_chapter(chapter):
     (experiment,) = tagged(edited, "experiment")
     module, old, new = suggested_edit(experiment)
     cell = exported_cell(edited, module, old)
-    assert {"open", "live"} <= set(cell.metadata.tags)
+    assert "live" in cell.metadata.tags and cell in lesson(edited)
     cell.source = cell.source.replace(old, new)
     execute(edited)
 
@@ -161,7 +162,6 @@ OTHER_EDITS = {
 def test_an_edit_to_an_exported_cell_changes_a_cluster(chapter, module, old, new):
     shipped = shipped_api_writes()
     cell = exported_cell(CHAPTERS[chapter], module, old)
-    assert "open" in cell.metadata.tags
     try:
         SESSION.run_cell(cell.source.replace(old, new), "<cell>", {})
         assert api_writes() != shipped

@@ -17,7 +17,7 @@
   addEventListener("hashchange", openTarget);
   addEventListener("beforeprint", () => document.querySelectorAll(".kcm-appendix").forEach((fold) => { fold.open = true; }));
 
-  const folds = [...document.querySelectorAll("details.hide.above-input")]
+  const folds = [...document.querySelectorAll("details.hide.above-input, #supporting-code > details")]
     .filter((fold) => !fold.closest(".tag_solution"));
   const title = document.querySelector("article h1");
   if (!folds.length || !title) return;
