@@ -31,6 +31,8 @@ def test_on_a_desktop(context: BrowserContext, site: Path, page_path: str) -> No
     watched = Watched(context.new_page(), site.as_uri() + "/")
     watched.open(page_path)
     assert watched.page.evaluate(MISLABELLED) == []
+    if page_path.startswith("book/kubernetes/"):
+        a_lesson_is_short(watched)
     plots_follow_the_theme(watched)
     explorers = watched.page.locator("figure.kcm-explorer:not(#kcm-opening *)")
     for explorer in explorers.all():
@@ -127,6 +129,14 @@ CONTRASTS = """
   });
 }
 """
+
+
+def a_lesson_is_short(watched: Watched) -> None:
+    """It has at most 18 screens, and at most eight folds besides its closed supporting code."""
+    page = watched.page
+    assert page.evaluate("document.documentElement.scrollHeight") <= 18 * 800
+    assert page.locator("article details:not(#supporting-code *)").count() <= 8
+    assert page.locator("#supporting-code .cell:visible").count() == 0
 
 
 def plots_follow_the_theme(watched: Watched) -> None:

@@ -1,6 +1,7 @@
 """The exporter: what the notebooks say becomes the package, or is refused by name and cell."""
 
 import ast
+import json
 from collections.abc import Callable
 from pathlib import Path
 
@@ -49,6 +50,37 @@ def run(root: Path, *arguments: str) -> int:
 
 
 # What comes out
+
+
+def with_export_order(root: Path, order: object) -> Path:
+    path = root / "book/a.ipynb"
+    content = json.loads(path.read_bytes())
+    content["metadata"]["export_order"] = order
+    path.write_text(json.dumps(content))
+    return root
+
+
+@pytest.mark.parametrize(
+    ("order", "result"),
+    [
+        ([], "ABCD"),
+        (["c3", "c1", "c2", "c0"], "DBCA"),
+        (["c3", "deleted", "c1", "c2", "c0"], "DBCA"),
+        (["c3", "c1", "c0"], "DBAC"),  # C is new, and can use all that is above it on the page
+        (["c3", "c2", "c1"], "DACB"),  # A is new, and must not displace the docstring
+    ],
+)
+def test_export_order_decides_the_order_in_a_module(
+    project: Project, order: list[str], result: str
+) -> None:
+    root = project(a=[f"#| export thing\n{name} = 1" for name in "ABCD"])
+    lines = module(with_export_order(root, order), "thing").splitlines()
+    assert "".join(line[0] for line in lines if line.endswith(" = 1")) == result
+
+
+def test_an_export_order_that_is_no_list_is_rejected(project: Project) -> None:
+    root = with_export_order(project(a=["#| export thing\nA = 1"]), "c0")
+    assert "book/a.ipynb: the export_order in its metadata must be a list" in refusal(root)
 
 
 def test_a_module_has_header_docstring_imports_and_marked_cells(project: Project) -> None:
