@@ -39,6 +39,7 @@ def test_every_fault_heals_and_three_violate_an_invariant(chapter):
         "split brain": {"size"},
         "clock skew": {"floor"},
     }
+    assert chapter["violated"]("clock skew") == "too few available"
     assert reports["clock skew"].whole < reports["none"].whole
     assert len({type(fault) for faults in chapter["FAULTS"].values() for fault in faults}) == 12
 
