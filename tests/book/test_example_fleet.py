@@ -10,7 +10,8 @@ import signal
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -21,6 +22,7 @@ from kcm_lite.api.core import ConfigMap, Event, Pod
 from kcm_lite.api.scheme import unregister
 from kcm_lite.controllers.registry import unregister_controller
 from kcm_lite.sim.faults.types import CallError, CrashManager, DropWatch, WatchLag
+from kcm_lite.testing.assertions import assert_never_fewer, assert_never_more
 from kcm_lite.testing.podcounts import pod_counts
 from kcm_lite.trace import ApiWrite
 from tests.parity.client import Client
@@ -39,9 +41,14 @@ def read(name):
     return (EXAMPLE / name).read_text(encoding="utf-8")
 
 
+def without_fold_label(cell):
+    folded = "hide-cell" in cell["metadata"]["tags"]
+    return "".join(cell["source"][1:] if folded else cell["source"])
+
+
 def test_the_cells_tagged_example_are_the_code_of_the_file():
     cells = [cell for cell in CELLS if "example" in cell["metadata"].get("tags", ())]
-    _fold_label, *shown = "\n\n\n".join("".join(cell["source"]) for cell in cells).splitlines()
+    shown = "\n\n\n".join(map(without_fold_label, cells)).splitlines()
     source = read("controller.py")
     _docstring, first, *_, last, _main_guard = ast.parse(source).body
     assert shown == source.splitlines()[first.lineno - 1 : last.end_lineno]
@@ -73,25 +80,33 @@ def test_the_answer_fixes_both_bugs_of_the_note_controller():
     assert run_cell("note-controller", retry, watch).count("True") == 4
 
 
-# ---- In the simulator. The chapter itself runs the lifecycle under faults and crashes.
+# ---- In the simulator
 
 
 @pytest.fixture
-def cluster():
-    """A cluster in which the Fleet "web" has three ready pods."""
+def registered():
+    """Register the example's kind and controller."""
     example = runpy.run_path(str(EXAMPLE / "controller.py"))
     example["register_fleet_kind"]()
     example["register_fleet_controller"](NAME, example["reconcile"])
-    try:
-        cluster = Cluster(controllers=[NAME, "garbage-collector"])
-        for name in ("crd.yaml", "rbac.yaml", "web.yaml"):
-            cluster.apply(read(name))
+    yield
+    unregister_controller(NAME)
+    unregister(example["Fleet"])
+
+
+def start(*faults):
+    cluster = Cluster(controllers=[NAME, "garbage-collector"], faults=faults)
+    for name in ("crd.yaml", "rbac.yaml", "web.yaml"):
+        cluster.apply(read(name))
+    return cluster
+
+
+@pytest.fixture
+def cluster(registered):
+    """A cluster in which the Fleet "web" has three ready pods."""
+    with closing(start()) as cluster:
         cluster.run_for(10)
         yield cluster
-        cluster.close()
-    finally:
-        unregister_controller(NAME)
-        unregister(example["Fleet"])
 
 
 def entries(cluster):
@@ -109,6 +124,62 @@ def assert_converged(cluster, replicas):
     assert fleet.status.observed_generation == fleet.metadata.generation
     assert {c.type: c.status for c in fleet.status.conditions}["Ready"] == "True"
     assert entries(cluster)["web.default"] == ",".join(sorted(p.status.pod_ip for p in pods))
+
+
+def check_lifecycle(*faults):
+    """Scale a Fleet up and down, and delete it. Return the number of writes."""
+    with closing(start(*faults)) as cluster:
+        cluster.run_for(0.5)
+        for replicas in (5, 2):
+            cluster.scale("fleet/web", replicas)
+            cluster.run_for(60)
+            assert_converged(cluster, replicas)
+            assert_never_fewer(cluster, "fleet/web", replicas)
+        assert_never_more(cluster, "fleet/web", 5)
+        cluster.delete("fleet/web")
+        cluster.run_for(60)
+        assert str(cluster.get("fleets")) == "No resources found."
+        assert not pod_names(cluster) and not entries(cluster)
+        return cluster.transport.writes
+
+
+@pytest.mark.parametrize(
+    "new_fault",
+    [
+        partial(CallError, error="internal", verb="create", resource="pods", until=10),
+        partial(CallError, error="internal", rate="30%", agent=NAME),
+        partial(CallError, error="reset", resource="pods", verb="create", times=1),
+        partial(DropWatch, at=0.4, lasts=2),
+        partial(WatchLag, resource="pods", seconds=1),
+        partial(WatchLag, resource="fleets", seconds=1),
+    ],
+)
+def test_the_lifecycle_survives_a_fault(registered, new_fault):
+    check_lifecycle(new_fault())  # A fault can name Fleets only after they are registered.
+
+
+def test_the_lifecycle_survives_a_crash_after_each_write(registered):
+    writes = check_lifecycle()
+    assert writes > 20
+    for write in range(1, writes + 1):
+        check_lifecycle(CrashManager(after_write=write))
+
+
+def test_a_conflict_in_the_directory_loses_no_address(registered):
+    with closing(start()) as cluster:
+        cluster.apply(read("web.yaml").replace("web", "api"))
+        cluster.scale("fleet/web", 1)
+        cluster.scale("fleet/api", 1)
+        cluster.run_for(10)
+        writes = [w for w in cluster.trace.of(ApiWrite, name="fleet-directory") if w.t > 2]
+        assert [write.code for write in writes] == [200, 409, 200]
+        assert len(entries(cluster)) == 2 and all(entries(cluster).values())
+
+
+def test_the_delayed_requeue_restores_a_deleted_directory(cluster):
+    cluster.delete("configmap/fleet-directory", namespace="fleet-system")
+    cluster.run_for(60)
+    assert_converged(cluster, 3)
 
 
 @pytest.mark.parametrize("replicas", [0, 1, 6])
@@ -255,7 +326,7 @@ def mark_ready(api, pod, address):
 
 
 def test_the_chapters_commands_work_with_only_the_rbac_rules_shown(control_plane, tmp_path):
-    install, start, use, delete, uninstall = re.findall(r"```sh\n(.*?)```", CHAPTER, re.DOTALL)
+    install, launch, use, delete, uninstall = re.findall(r"```sh\n(.*?)```", CHAPTER, re.DOTALL)
     api, terminal = control_plane, Terminal(tmp_path, control_plane.kubeconfig)
     api.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}})
     terminal.run(install)
@@ -263,7 +334,7 @@ def test_the_chapters_commands_work_with_only_the_rbac_rules_shown(control_plane
     denied = account.request("GET", f"{CORE}/configmaps")
     assert denied.status == 403 and f"system:serviceaccount:fleet-system:{NAME}" in denied.text
 
-    with ThreadPoolExecutor() as pool, terminal.running(start):
+    with ThreadPoolExecutor() as pool, terminal.running(launch):
         output = pool.submit(terminal.run, use)
         # Pods are rejected until their namespace has a default ServiceAccount.
         events = wait_for_items(api, "events", lambda found: any(e["count"] > 1 for e in found))
