@@ -33,20 +33,28 @@ def test_the_address_leads_back_to_the_settings(watched: Watched) -> None:
 
 def test_a_page_with_several_explorers(watched: Watched) -> None:
     """The one that is meant changes, and comes into view; so also while the page is open."""
-    page = f"{watched.origin}book/kubernetes/12_job_policies.html"
+    page = f"{watched.origin}book/kubernetes/19_garbage_collection.html"
     watched.page.goto(page)
-    explorers = watched.page.locator(".kcm-explorer").all()
+    # A link to the opening Explorer leads to its copy at the top of the page.
+    explorers = watched.page.locator(".kcm-explorer:not(.tag_opening *)").all()
+    assert len(explorers) > 1
     start = [settings(explorer) for explorer in explorers]
-    for name, changed in (
-        ("backoff-with-parallel-pods&backoffLimit=0&parallelism=4", 0),
-        ("deadline-or-backoff-limit&backoffLimit=0", 1),
-    ):
-        watched.page.goto(f"{page}#explorer={name}")
-        expect(explorers[changed].locator("input, select").first).to_have_value("0")
-        expect(explorers[changed]).to_be_in_viewport()
-        assert start[changed][0] != "0"
-    assert settings(explorers[0])[1] == "3"
-    assert settings(explorers[1])[1] == start[1][1]
+    links = []
+    for explorer in explorers:
+        previous, slider = watched.page.url, explorer.get_by_role("slider").first
+        slider.press("End" if slider.input_value() == "0" else "Home")
+        watched.page.wait_for_url(lambda url, previous=previous: url != previous)
+        links.append((watched.page.url, slider.input_value(), settings(explorer)))
+    watched.page.goto("about:blank")
+    watched.page.goto(page)
+    expected = [settings(explorer) for explorer in explorers]
+    assert expected == start
+    for number, (link, position, changed) in enumerate(links):
+        watched.page.goto(link)
+        expect(explorers[number].get_by_role("slider").first).to_have_value(position)
+        expect(explorers[number]).to_be_in_viewport()
+        expected[number] = changed
+        assert [settings(explorer) for explorer in explorers] == expected != start
     watched.check()
 
 
