@@ -62,24 +62,26 @@ class ExportBadge(SphinxPostTransform):
                     "", "", label, refuri=address, internal=True, reftitle=title
                 )
             badge = nodes.paragraph("", "", label, nodes.Text(" "), name, classes=["kcm-export"])
-            add_go_links(badge, go_names.taught_by(match["module"], code))
+            add_go_links(badge, match["module"], code)
             cell["classes"].append("kcm-exported")
             folded = next(cell.findall(HideCodeCellNode), None)
             (cell if folded is None else folded).insert(0, badge)
 
 
-def add_go_links(badge: nodes.paragraph, functions: list[GoFunction]) -> None:
+def add_go_links(badge: nodes.paragraph, module: str, code: str) -> None:
     """Link a cell's label to its Go functions, and make it the target of links from them."""
-    badge["ids"] += dict.fromkeys(map(go_names.cell_anchor, functions))
+    whole = go_names.taught_by(module, code)
+    badge["ids"] += dict.fromkeys(map(go_names.cell_anchor, whole))
     by_name: dict[str, GoFunction] = {}
-    for function in functions:
+    for function in [*whole, *go_names.partly_taught_by(module, code)]:
         if function.file:
             by_name.setdefault(function.name, function)
     for index, (name, function) in enumerate(by_name.items()):
-        badge += nodes.Text(", " if index else " · in Go: ")
+        separator = ", " if index else " · in Go: "
+        badge += nodes.Text(separator if function in whole else f"{separator}part of ")
         title = f"{function.full_name} in {function.file}"
-        code = nodes.literal(name, name)
-        badge += nodes.reference("", "", code, refuri=function.url, reftitle=title)
+        link_text = nodes.literal(name, name)
+        badge += nodes.reference("", "", link_text, refuri=function.url, reftitle=title)
 
 
 class BreakLongNames(SphinxPostTransform):

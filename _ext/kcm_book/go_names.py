@@ -38,13 +38,19 @@ def top_level(path: str) -> tuple[str, str]:
 
 
 def taught_by(module: str, code: str) -> list[GoFunction]:
-    """Return the Go functions whose parts an exported cell plays."""
+    """Return the Go functions whose Python counterparts an exported cell defines."""
     here = {(module, name) for name in defined_names(code)}
     return [
         row
         for row in go_functions()
         if row.python and "#" not in row.page and top_level(row.python[0]) in here
     ]
+
+
+def partly_taught_by(module: str, code: str) -> list[GoFunction]:
+    """Return the Go functions of which an exported cell has only a part."""
+    here = {(module, name) for name in defined_names(code)}
+    return [row for row in go_functions() if not here.isdisjoint(map(top_level, row.parts))]
 
 
 def cell_anchor(row: GoFunction) -> str:
@@ -94,7 +100,7 @@ def mini_chapters() -> dict[tuple[str, str], int]:
 
 def python_names(row: GoFunction) -> list[str]:
     """Return the names of a row's Python functions, without their modules."""
-    return [path.partition(":")[2].replace(".<locals>", "") for path in row.python]
+    return [path.partition(":")[2].replace(".<locals>", "") for path in (*row.python, *row.parts)]
 
 
 def tables() -> Iterator[str]:

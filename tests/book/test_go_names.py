@@ -46,6 +46,8 @@ def test_every_python_name_exists_or_the_row_says_why_not():
         assert row.python or row.note, row.full_name
         for path in row.mini:
             resolve("kcm_lite.mini", path)
+        for path in row.parts:
+            resolve("kcm_lite", path)
         for path in row.python:
             found = resolve("kcm_lite", path)
             if row.callers and "<locals>" not in path:  # the recorder goes by these two names

@@ -131,7 +131,8 @@ def test_the_controller_manager_guide_works_with_a_real_api_server(tmp_path):
         follow_with_servers(steps, tmp_path)
 
 
-def test_the_library_guide_works():
+def test_the_library_guide_works(tmp_path):
+    guides.follow("guides/use_the_python_library.md", tmp_path)
     source = "\n".join(block for _, block in guides.blocks("guides/use_the_python_library.md"))
     examples = doctest.DocTestParser().get_doctest(
         source, {}, "guides/use_the_python_library.md", None, 0

@@ -36,7 +36,9 @@ def bindings(cell):
 @pytest.mark.parametrize("name", EXPORTING)
 def test_a_page_ends_with_one_closed_section_of_exported_cells(name):
     cells = PAGES[name].cells
-    heading, *rest = cells[len(support.lesson(PAGES[name])) :]
+    heading, *rest, last = cells[len(support.lesson(PAGES[name])) :]
+    # Run All ends in the last cell, and JupyterLab would open the section that contains it.
+    assert last.source.startswith("## ") and last.metadata.tags == ["remove-cell"]
     assert heading.source.startswith("## Supporting code\n\n<!-- fold: ")
     assert heading.metadata["jp-MarkdownHeadingCollapsed"] is True
     assert rest and all(map(support.is_exported, rest))
@@ -53,7 +55,7 @@ def test_supporting_code_rebinds_no_name_of_an_experiment(name):
     for cell in lesson:
         bound |= bindings(cell) if cell.cell_type == "code" else {}
     own = {name for name, origin in bound.items() if origin == "the page"}
-    assert own & {name for cell in cells[len(lesson) + 1 :] for name in bindings(cell)} == set()
+    assert own & {name for cell in cells[len(lesson) + 1 : -1] for name in bindings(cell)} == set()
 
 
 @pytest.mark.parametrize("name", EXPORTING)
@@ -61,7 +63,9 @@ def test_each_open_cell_links_to_a_go_function(name):
     from kcm_book import go_names
 
     for cell in filter(support.is_exported, support.lesson(PAGES[name])):
-        functions = go_names.taught_by(cell.source.split()[2], cell.source)
+        module = cell.source.split()[2]
+        functions = go_names.taught_by(module, cell.source)
+        functions += go_names.partly_taught_by(module, cell.source)
         assert any(row.file for row in functions), f"{cell.id} needs a row in go_names.toml"
 
 

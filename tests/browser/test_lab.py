@@ -477,3 +477,23 @@ RESULT = """
   return plot && JSON.stringify([plot.data, plot.layout.shapes, plot.layout.annotations]);
 }
 """
+
+
+def test_a_tree_of_calls_keeps_the_arrow_keys_from_the_notebook(
+    page: Page, run_all: Callable[[str], None]
+) -> None:
+    run_all("kubernetes/00a_follow_the_calls.ipynb")
+    tree = page.locator(".kcm-calls").nth(2)
+    selected = tree.get_by_role("treeitem", selected=True)
+    tree.get_by_role("treeitem").filter(has_text="CanAdopt").click()
+    page.keyboard.press("ArrowDown")
+    selected.filter(has_text="PatchPod").wait_for()
+    assert "async def patch_pod(" in tree.get_by_role("region").inner_text()
+
+
+def test_the_supporting_code_is_closed(page: Page, run_all: Callable[[str], None]) -> None:
+    run_all("kubernetes/10_scale_down.ipynb")
+    assert page.locator(".jp-Cell:visible", has_text="def compare(").count() == 1
+    assert page.locator(".jp-Cell:visible", has_text="def age_ratios(").count() == 0
+    page.get_by_role("button", name=re.compile(r"\d+ cells? hidden")).click()
+    page.locator(".jp-Cell:visible", has_text="def age_ratios(").wait_for()

@@ -24,6 +24,7 @@ class GoFunction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         file: The function's path in Kubernetes, or an empty string if `RELEASE` does not have it.
         full_name: Its name, with the type if it is a method.
         python: The definitions that play its part, as ``module:name`` within ``kcm_lite``.
+        parts: Further definitions that have some of its code.
         mini: Their counterparts within ``kcm_lite.mini``.
         page: The page of ``book/kubernetes`` that teaches it. Without a ``#section``, that is the
             cell that defines the first name in ``python``.
@@ -35,6 +36,7 @@ class GoFunction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     file: str
     full_name: str
     python: tuple[str, ...] = ()
+    parts: tuple[str, ...] = ()
     mini: tuple[str, ...] = ()
     page: str = ""
     note: str = ""
