@@ -11,7 +11,8 @@
 # make mutants   measure how many small changes to those two the tests catch (SAMPLE=200 SEED=1)
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
 # make export    write kcm_lite/ from the notebooks, set which cells collapse, refresh the first
-#                part's saved outputs, and remove those of all other notebooks
+#                part's edition and saved outputs, and remove the outputs of all other notebooks
+# make pins      pin the newest versions in the three files of requirements
 # make pictures  save the README's plots from the built book
 # make clean     remove what was built; make clean-all removes the environment too
 #
@@ -32,7 +33,7 @@ AS_ROOT = $(if $(filter 0,$(shell id -u)),--allow-root)
 # Without cached bytecode, every kernel and subprocess would compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: book serve lab test test-all coverage mutants differential lint export pictures clean clean-all
+.PHONY: book serve lab test test-all coverage mutants differential lint export pins pictures clean clean-all
 .DELETE_ON_ERROR:
 
 # Sphinx warns only about pages that it reads, so after a failure it must read all of them again.
@@ -87,6 +88,7 @@ WITHOUT_OUTPUTS := book/index.ipynb book/*/*.ipynb
 
 lint: $(VENV)/dev-ready
 	$(BIN)/python tools/tangle.py --check
+	$(BIN)/python tools/stamp.py --check
 	$(BIN)/python tools/collapse.py --check
 	$(STRIP) --verify $(WITHOUT_OUTPUTS)
 	$(STRIP) --verify --keep-output book/[1-9]_*.ipynb
@@ -100,9 +102,13 @@ lint: $(VENV)/dev-ready
 export: $(VENV)/dev-ready
 	$(STRIP) $(WITHOUT_OUTPUTS)
 	$(STRIP) --keep-output book/[1-9]_*.ipynb
+	$(BIN)/python tools/stamp.py
 	$(BIN)/python tools/tangle.py
 	$(BIN)/python tools/collapse.py
 	$(BIN)/python tools/outputs.py
+
+pins: $(VENV)/pyvenv.cfg
+	$(BIN)/python tools/pins.py
 
 pictures: book $(VENV)/dev-ready
 	$(BIN)/python tools/pictures.py
@@ -122,13 +128,13 @@ $(VENV)/pyvenv.cfg:
 	  $(PYTHON) -m venv --clear $(VENV); }
 
 $(VENV)/book-ready: requirements.txt pyproject.toml setup.py | $(VENV)/pyvenv.cfg
-	$(BIN)/python -m pip install -q --disable-pip-version-check -r requirements.txt
+	$(BIN)/python tools/install.py requirements.txt
 	$(BIN)/python -m pip install -q --disable-pip-version-check --no-deps -e .
 	@touch $@
 
 # Most modules of the development tools are never imported, so pip need not compile them.
 $(VENV)/dev-ready: requirements-dev.txt $(VENV)/book-ready
-	$(BIN)/python -m pip install -q --disable-pip-version-check --no-compile -r requirements-dev.txt
+	$(BIN)/python tools/install.py requirements-dev.txt --no-compile
 	@touch $@
 
 $(VENV)/mutants-ready: requirements-mutants.txt $(VENV)/dev-ready

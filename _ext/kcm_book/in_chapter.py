@@ -14,12 +14,12 @@ from typing import Any
 import msgspec
 
 from kcm_book import in_cell
-from kcm_lite._workbook.cells import FORMAT, Cell, CellError, read_cells
-from kcm_lite._workbook.edits import edited_cells, header, reverted_definitions, with_drafts
+from kcm_book.drafts import Drafts
+from kcm_lite._workbook.cells import Cell, CellError, read_cells
+from kcm_lite._workbook.edits import edited_cells, reverted_definitions
 from kcm_lite._workbook.examples import prerequisites
 from kcm_lite._workbook.modules import Import, answer_in, defined_names, names_in, split_blank
-from kcm_lite._workbook.upgrade import upgrade
-from kcm_lite._workbook.workbook import Draft, Workbook
+from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import blanks, download, figures, package
 from kcm_lite.notebook._chapters.workspace import Workspace, with_experiments
 from kcm_lite.notebook._steps import show as steps
@@ -35,7 +35,7 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
     Args:
         request: A JSON object. ``cells`` has the IDs of the cells to run, ``drafts`` has the text
             of the edited cells by ID, ``bases`` has the book's text from which each draft started,
-            ``formats`` has each draft's format unless it is too old to have one,
+            ``editions`` has each draft's stamp, or null if it is too old to have one,
             and ``settings`` has a widget's choices by control label.
         send: Receives each item of output, as in `in_cell.run`. An item can also have ``file`` and
             ``content`` (in Base64), and a widget's figure comes with ``question`` and ``controls``.
@@ -44,16 +44,16 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
             An item with ``passed`` is the verdict on a blank, and ``warning`` is about an edit.
     """
     asked, output = json.loads(request), in_cell.Output(send)
-    workbook = _workbook(asked)
-    if workbook.merged:
-        output.emit(merged=msgspec.to_builtins(workbook.merged))
-    cells = workbook.cells
+    drafts = Drafts(book(), asked["drafts"], asked.get("bases", {}), asked.get("editions", {}))
+    cells: list[Cell] = []
     reached = 0
 
     async def work(namespace: dict[str, Any]) -> None:
         nonlocal reached
         package.load.cache_clear()  # an earlier run may have changed the package's variables
-        with _on_site(output, workbook, asked.get("settings", {})), closing_sandboxes():
+        workbook = _workbook(drafts, book()[_position(book(), asked["cells"][0])], output)
+        cells.extend(workbook.cells)
+        with _on_site(output, drafts, asked.get("settings", {})), closing_sandboxes():
             for cell_id in asked["cells"]:
                 reached = _position(cells, cell_id)
                 if not cells[reached].module:
@@ -70,17 +70,15 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
     return await in_cell.capture(work, output, lambda error: _explain(error, cells[: reached + 1]))
 
 
-def _workbook(asked: Mapping[str, Any]) -> Workbook:
-    """Apply the drafts. One is old if it says so, or if the book has changed its cell since."""
-    workbook, old = Workbook(with_drafts(book(), asked["drafts"]), book()), {}
-    for cell in book():
-        if cell.id in asked["drafts"]:
-            current = cell.source[len(header(cell)) :]
-            base = asked.get("bases", {}).get(cell.id, current)
-            version = asked.get("formats", {}).get(cell.id, 1)
-            if version < FORMAT or base.rstrip() != current.rstrip():
-                old[cell.id] = Draft(asked["drafts"][cell.id], base, version)
-    return upgrade(workbook, drafts=old) if old else workbook
+def _workbook(drafts: Drafts, cell: Cell, output: in_cell.Output) -> Workbook:
+    """Return the workbook for a cell, and send the drafts that are now up to date."""
+    if merged := drafts.merged():
+        output.emit(merged=msgspec.to_builtins(merged))
+    workbook = drafts.for_run(cell)
+    if "download" not in cell.tags:  # that prints its own
+        for warning in workbook.warnings:
+            output.emit(warning=warning[0].upper() + warning[1:])
+    return workbook
 
 
 def _position(cells: Sequence[Cell], cell_id: str) -> int:
@@ -119,9 +117,7 @@ async def _run_cell(workbook: Workbook, position: int, namespace: dict[str, Any]
 
 
 @contextmanager
-def _on_site(
-    output: in_cell.Output, workbook: Workbook, settings: Mapping[str, str]
-) -> Iterator[None]:
+def _on_site(output: in_cell.Output, drafts: Drafts, settings: Mapping[str, str]) -> Iterator[None]:
     """Send widgets, steps and downloads to the page."""
 
     def offer(path: Path) -> None:
@@ -130,7 +126,7 @@ def _on_site(
     before = figures.renderer, steps.renderer, download.reader_workbook, download.offer
     figures.renderer = partial(_show_widget, output, settings)
     steps.renderer = lambda run: output.emit(steps=msgspec.to_builtins(run))
-    download.reader_workbook, download.offer = lambda _: workbook, offer
+    download.reader_workbook, download.offer = drafts.for_download, offer
     try:
         yield
     finally:

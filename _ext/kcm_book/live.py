@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import os
 import posixpath
 import re
 import shutil
@@ -25,6 +26,7 @@ import yaml
 from docutils import nodes
 from sphinx.application import Sphinx
 from sphinx.environment import BuildEnvironment
+from sphinx.errors import ExtensionError
 from sphinx.transforms.post_transforms import SphinxPostTransform
 from sphinx.util.docutils import SphinxDirective
 
@@ -32,6 +34,7 @@ import kcm_lite
 from kcm_book import npm, part_one
 from kcm_book.folding import EXPORT
 from kcm_book.progress import report
+from kcm_lite._workbook import editions
 from kcm_lite.notebook._chapters import library
 from kcm_lite.reconcile._incremental import mirrors
 from kcm_lite.sim._loader import examples
@@ -68,8 +71,10 @@ MSGSPEC = (
 )
 """Its wheel for that Python."""
 TIMEOUT = 300  # seconds
+REQUIRED = "KCM_LITE_REQUIRE_LIVE_CELLS"
+"""A build that is to be published sets this variable to 1."""
 
-IN_BROWSER = ("in_cell.py", "in_chapter.py", "on_demand.py", "warm_up.py")
+IN_BROWSER = ("drafts.py", "in_cell.py", "in_chapter.py", "on_demand.py", "warm_up.py")
 RARE_IN_PACKAGE = re.compile(
     r"""kcm_lite/(
         cli/ | remote/ | serve/ | _compat/(?!__init__) | apiserver/_auth/(?!__init__|users)
@@ -115,6 +120,11 @@ def collect(build: Path, site: Path) -> bool:
     target = site / FOLDER
     shutil.rmtree(target, ignore_errors=True)
     if runtime is None or wheel is None:
+        if os.environ.get(REQUIRED) == "1":
+            raise ExtensionError(
+                f"The site's cells could not run, because a download has failed, and {REQUIRED} "
+                "is set. Build again when npm's registry and PyPI are reachable."
+            )
         return False
     target.mkdir(parents=True)
     for name in RUNTIME:
@@ -124,6 +134,7 @@ def collect(build: Path, site: Path) -> bool:
         precompile(archive, runtime, build / ".compiled")
     pack_apart("tzdata", "*", target / "zones.zip")
     pack_apart("kcm_lite", "*.py", target / "sources.zip")
+    pack_apart("kcm_lite", f"{editions.FOLDER.name}/{editions.RELEASED}", target / "editions.zip")
     modules = {
         "more_packages.zip": split(target / "packages.zip", RARE_IN_PACKAGE, "more_packages.zip"),
         "more_stdlib.zip": split(target / "python_stdlib.zip", RARE_IN_STDLIB, "more_stdlib.zip"),
@@ -167,7 +178,8 @@ def download_wheel(folder: Path) -> Path | None:
 def pack(wheel: Path, target: Path) -> None:
     """Write the packages into one archive: ours, msgspec, and of PyYAML what is Python."""
     package, reader = Path(kcm_lite.__file__).parent, Path(yaml.__file__).parent
-    ours = dict(_files(package, package.rglob("*")))
+    rare = set(editions.FOLDER.glob(editions.RELEASED))
+    ours = dict(_files(package, set(package.rglob("*")) - rare))
     for path, name in _files(examples.FOLDER, examples.FOLDER.iterdir()):
         ours[path] = f"{package.name}/{name}"  # in a checkout, they are outside the package
     with zipfile.ZipFile(target, "w", zipfile.ZIP_DEFLATED) as archive:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
 import zipfile
 from collections.abc import Iterator, Sequence
@@ -16,6 +15,7 @@ from sphinx.transforms.post_transforms import SphinxPostTransform
 import kcm_lite
 from kcm_book.cells import data_html
 from kcm_lite._workbook.cells import BOOK_VERSION, NOTEBOOKS, Cell, read_cells
+from kcm_lite._workbook.editions import edition_id
 from kcm_lite._workbook.edits import header, replacements
 from kcm_lite._workbook.modules import Statement
 from kcm_lite.notebook._chapters import toolkit, wheel
@@ -39,8 +39,7 @@ def cells_of(source: Path) -> list[Cell]:
 
 def digest(source: Path) -> str:
     """Return a hash of the exported cells, on which the outputs of later chapters depend."""
-    exported = [(cell.chapter, cell.id, cell.source) for cell in cells_of(source) if cell.module]
-    return hashlib.sha256(json.dumps(exported).encode()).hexdigest()[:8]
+    return edition_id(cells_of(source))
 
 
 def pack(source: Path, target: Path) -> None:
@@ -116,6 +115,7 @@ class MarkChapter(SphinxPostTransform):
                 node.insert(0, _badge(NEEDS_KERNEL))
         index = {
             "pages": NOTEBOOKS,
+            "edition": edition_id(cells),
             "chapter": PAGES.index(self.env.docname) + 1,
             "cells": [[c.id, c.chapter, _kind(c)] for c in cells if is_runnable(c)],
         }

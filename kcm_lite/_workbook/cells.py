@@ -23,8 +23,8 @@ NOTEBOOKS = (
 CHAPTERS = range(1, len(NOTEBOOKS) + 1)
 SHIPPED_CHAPTERS = 7
 """The last two notebooks build the reader's operator, which ``kcm_lite.mini`` does not have."""
-FORMAT = 4
-"""The format of the book's notebooks and of new drafts. ``kcm_chapter.js`` repeats it."""
+NO_STAMP = "1"
+"""The notebooks of the first release have no stamp, and later ones count them as format 1."""
 
 FOLDER = Path(__file__).parents[1] / "chapters"
 if not FOLDER.is_dir():  # in a checkout or an editable install, the book is next to the package
@@ -79,11 +79,11 @@ class Cell:
 
 @dataclass(frozen=True)
 class Notebook:
-    """A chapter's file. Two are equal unless the file was saved between them."""
+    """A chapter's file, whose stamp names its edition. Two are equal unless it was saved since."""
 
     path: Path = field(compare=False)
     saved_at: int
-    format: int
+    stamp: str
     cells: tuple[Cell, ...]
 
 
@@ -103,6 +103,11 @@ def find_notebook(folder: Path, chapter: int) -> Path | None:
     others = (path for path in folder.glob("*.ipynb") if path.stem not in NOTEBOOKS)
     copies = [path for path in others if is_chapter(path, chapter)]
     return copies[0] if len(copies) == 1 else None
+
+
+def book_notebook(chapter: int) -> Path:
+    """Return the book's file for a chapter. In a clone, the reader may have moved it away."""
+    return find_notebook(FOLDER, chapter) or FOLDER / f"{NOTEBOOKS[chapter - 1]}.ipynb"
 
 
 def is_chapter(path: Path, chapter: int) -> bool:
@@ -127,20 +132,23 @@ def read_notebook(path: Path | None, chapter: int) -> Notebook:
     Raises:
         CellError: The notebook is damaged or missing.
     """
-    path = path or find_notebook(FOLDER, chapter) or FOLDER / f"{NOTEBOOKS[chapter - 1]}.ipynb"
+    path = path or book_notebook(chapter)
     try:
         return Notebook(path, path.stat().st_mtime_ns, *_parse(path.read_bytes(), chapter))
     except OSError as error:
-        raise CellError(f"Cannot read {path} ({error.strerror}). Restore that file.") from None
+        problem = f"cannot be read ({error.strerror})"
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise CellError(
-            f"{path} is not a valid notebook ({error!r}). Save it again in JupyterLab, or "
-            "move it away to use the book's version."
-        ) from None
+        problem = f"is not a valid notebook ({type(error).__name__}: {error})"
+    if not path.exists():
+        raise CellError(f"{path} is missing. Restore that file.")
+    raise CellError(
+        f"{path} {problem}. Repair that file, or move it to another folder to go on without your "
+        "edits to it. Then run this cell again."
+    )
 
 
 @lru_cache(maxsize=2 * len(NOTEBOOKS))
-def _parse(content: bytes, chapter: int) -> tuple[int, tuple[Cell, ...]]:
+def _parse(content: bytes, chapter: int) -> tuple[str, tuple[Cell, ...]]:
     notebook = json.loads(content)
     cells: dict[str, Cell] = {}
     for cell in notebook["cells"]:
@@ -149,8 +157,8 @@ def _parse(content: bytes, chapter: int) -> tuple[int, tuple[Cell, ...]]:
             while cell_id in cells:  # some editors copy a cell together with its ID
                 cell_id += "-copy"
             cells[cell_id] = Cell(chapter, cell_id, "".join(cell["source"]), tags)
-    version = notebook.get("metadata", {}).get("kcm_lite", {}).get("format", 1)
-    return int(version), tuple(cells.values())
+    ours = notebook.get("metadata", {}).get("kcm_lite", {})
+    return str(ours.get("edition", ours.get("format", NO_STAMP))), tuple(cells.values())
 
 
 def last_needed(cells: Sequence[Cell], position: int) -> int:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import NamedTuple
 
 from kcm_lite._workbook.cells import (
     BOOK_VERSION,
@@ -12,42 +11,25 @@ from kcm_lite._workbook.cells import (
     CellError,
     last_needed,
 )
+from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.modules import answer_in
-
-
-@dataclass(frozen=True)
-class Draft:
-    """The text of an editor on the site, and the text and format from which it started."""
-
-    code: str
-    base: str
-    format: int
-
-
-class Template(NamedTuple):
-    """Files for the operator's project in place of the book's, and what to know about them."""
-
-    files: dict[str, str]
-    warning: str
 
 
 @dataclass
 class Workbook:
-    """The reader's version of the first part. Only `upgrade` sets the attributes after ``book``.
+    """The reader's version of the first part.
 
     Attributes:
         cells: The cells with the reader's edits.
         book: The cells without them.
-        merged: The drafts that have received the book's later changes, by cell ID.
-        unmerged: The IDs of the cells that could not receive them.
-        template: Set if the cells build a whole operator, which needs no toolkit.
+        warnings: What the reader must know about edits from other editions.
+        edition: The edition of the cells, if that can be another one than the current.
     """
 
     cells: list[Cell]
     book: list[Cell]
-    merged: dict[str, Draft] = field(default_factory=dict)
-    unmerged: set[str] = field(default_factory=set)
-    template: Template | None = None
+    warnings: list[str] = field(default_factory=list)
+    edition: Edition | None = None
 
     def exported(self, position: int) -> tuple[Cell, ...]:
         """Return the cells that make the package as it stands at a position.
@@ -62,10 +44,8 @@ class Workbook:
                     f"Your answer in {cell.filename} would never run, because the book's version "
                     "is not below it. Put that cell back below your answer, and save the notebook."
                 )
-        return self._reached(last_needed(self.cells, position))
-
-    def _reached(self, position: int) -> tuple[Cell, ...]:
-        return tuple(cell for cell in self.cells[: position + 1] if cell.module)
+        reached = self.cells[: last_needed(self.cells, position) + 1]
+        return tuple(cell for cell in reached if cell.module)
 
     def _precedes_book_version(self, index: int) -> bool:
         blank, below = self.cells[index], self.cells[last_needed(self.cells, index)]

@@ -9,7 +9,8 @@ from contextlib import contextmanager
 import pytest
 from playwright.sync_api import expect
 
-from kcm_lite._workbook.cells import FORMAT, NOTEBOOKS, read_cells
+from kcm_lite._workbook import editions
+from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from kcm_lite._workbook.edits import replacements
 from kcm_lite.notebook import workload
 from kcm_lite.notebook._chapters import library, toolkit
@@ -131,7 +132,31 @@ def test_released_drafts_survive_when_their_cells_move_or_change(reader, tmp_pat
         assert "DURATION = 30" in text and "self.lease" in text
 
 
-def test_a_new_draft_has_a_format_and_can_redefine_a_function_of_the_package(reader):
+def test_a_draft_of_a_dropped_cell_stops_its_page_until_it_is_set_aside(reader, tmp_path):
+    reader.open(8)
+    base = released_source("ensure", "ad94f52")
+    rank = released_source("deletion-rank", "762398e2")
+    drafts = {
+        "ensure": {"code": f"# Mine\n{base}", "base": base},
+        "deletion-rank": {"code": f"# Mine\n{rank}", "base": rank, "format": 4},
+    }
+    for cell_id, draft in drafts.items():
+        arguments = [f"kcm-draft:{reader.folder}#{cell_id}", json.dumps(draft)]
+        reader.page.evaluate("(args) => localStorage.setItem(...args)", arguments)
+    reader.page.reload()
+    assert "cell ensure, which is missing there" in reader.cell("operator-blog").run()
+    project, output = download_project(reader, "operator-download", tmp_path)
+    assert "your earlier edition" in output
+    for module in ("desired", "pods"):
+        assert "# Mine" in (project / f"my_manager/{module}.py").read_text()
+
+    reader.page.get_by_text("no longer in the book").click()
+    reader.page.get_by_role("button", name="Set this edit aside").click()
+    assert "Running" in reader.cell("operator-blog").run()
+    assert reader.page.locator(".kcm-orphans pre").inner_text().startswith("# Mine")
+
+
+def test_a_new_draft_has_its_edition_and_can_redefine_a_function_of_the_package(reader):
     reader.open(3)
     definition = "async def create_pods(controller, pod, count): pass\n"
     cell = reader.edit("replicaset-slow-start", "exceed_quota()", f"{definition}exceed_quota()")
@@ -139,7 +164,8 @@ def test_a_new_draft_has_a_format_and_can_redefine_a_function_of_the_package(rea
     cell.button("Reset").click()
     cell.button("Undo reset").click()
     key = f"kcm-draft:{reader.folder}#replicaset-slow-start"
-    assert reader.page.evaluate("(key) => JSON.parse(localStorage[key]).format", key) == FORMAT
+    stamp = reader.page.evaluate("(key) => JSON.parse(localStorage[key]).edition", key)
+    assert stamp == editions.current().id
 
 
 def install(wheel, folder):

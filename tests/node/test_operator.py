@@ -10,12 +10,11 @@ import pytest
 import yaml
 
 from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.upgrade.notebooks import released_cells
-from kcm_lite._workbook.upgrade.operator import released_template
 from kcm_lite.notebook._chapters import project
 from tests.support import operator
 from tests.support.node import python_volumes
 from tests.support.project import shell, unpack
+from tests.workbook.support import edition
 
 pytestmark = pytest.mark.slow
 
@@ -23,9 +22,9 @@ WAIT, GENERATION = "--timeout=5m", "--output=jsonpath={.metadata.generation}"
 eventually = partial(operator.eventually, timeout=300, interval=0.5)
 
 
-def build(cells, scratch, template=None):
+def build(cells, scratch, edition=None):
     """Return a project, whose folder "image" has what the Dockerfile installs."""
-    folder = unpack(project.build(cells, scratch, template=template), scratch)
+    folder = unpack(project.build(cells, scratch, edition=edition), scratch)
     image = folder / "image"
     (image / "source").mkdir(parents=True)
     script = [f"python3 -m venv {image}", f"PATH={image}/bin:$PATH"]
@@ -48,7 +47,7 @@ def build(cells, scratch, template=None):
 
 def test_the_operator_replaces_the_released_one_and_survives_the_loss_of_its_pods(node, tmp_path):
     folder = build(read_cells(), tmp_path / "new")
-    released = build(list(released_cells(3).values()), tmp_path / "released", released_template())
+    released = build(edition("ad94f52").cells, tmp_path / "released", edition("ad94f52"))
     own = partial(node.kubectl, "--namespace=my-operator")
 
     def holder(namespace="my-operator", name="my-operator"):

@@ -10,7 +10,6 @@ import pytest
 
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.modules import assemble
-from kcm_lite._workbook.upgrade.operator import with_released_operator
 from kcm_lite.mini.client import RateLimitedClient
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
@@ -19,6 +18,7 @@ from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._exercises import evaluate
 from kcm_lite.notebook._exercises.mini import values
 from kcm_lite.sim import Sandbox, _sandbox
+from tests.workbook.support import edition
 
 MODULES = "objects client controller leaderelection ownership pods job deployment options manager"
 
@@ -497,7 +497,9 @@ def copied_package(tmp_path_factory):
     """
     folder = tmp_path_factory.mktemp("reader")
     (folder / "copied_manager").mkdir()
-    for name, module in assemble(with_released_operator(read_cells())).items():
+    cells = [cell for cell in read_cells() if cell.chapter < 8]
+    cells += [cell for cell in edition("ad94f52").cells if cell.chapter == 8]
+    for name, module in assemble(cells).items():
         (folder / "copied_manager" / f"{name}.py").write_text(module.source(), encoding="utf-8")
     with pytest.MonkeyPatch.context() as patch:
         patch.syspath_prepend(folder)

@@ -4,12 +4,12 @@ import pytest
 import yaml
 
 from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.upgrade.notebooks import released_cells
 from kcm_lite.notebook._chapters import library, project, wheel
 from tests.book import guides
 from tests.support.controlplane import control_plane
 from tests.support.operator import install, running
 from tests.support.project import unpack
+from tests.workbook.support import edition
 
 pytestmark = pytest.mark.slow
 
@@ -20,12 +20,12 @@ RECORD = "/api/v1/namespaces/my-operator/configmaps/default.blog"
 MERGE = {"Content-Type": "application/merge-patch+json"}
 
 
-@pytest.mark.parametrize("version", [2, 3])
-def test_no_pod_restarts_and_every_object_is_ours(version, tmp_path, monkeypatch):
+@pytest.mark.parametrize("release", ["937e4b2", "ad94f52"])
+def test_no_pod_restarts_and_every_object_is_ours(release, tmp_path, monkeypatch):
     monkeypatch.setattr(library, "build", bytes)
     new, old = unpack(project.build(read_cells(), tmp_path), tmp_path), tmp_path / "old"
     (old / "my_manager").mkdir(parents=True)
-    for name, content in wheel.package_files(list(released_cells(version).values())).items():
+    for name, content in wheel.package_files(edition(release).cells).items():
         (old / name).write_bytes(content)
     with control_plane(tmp_path) as api:
         kubeconfig = install(api, new)
@@ -37,7 +37,7 @@ def test_no_pod_restarts_and_every_object_is_ours(version, tmp_path, monkeypatch
         before = api.request("GET", DEPLOYMENT).json()["spec"]
         metadata = {"name": "theirs", "annotations": {"my-operator/fingerprint": "1"}}
         stranger = api.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
-        if version == 2:
+        if release == "937e4b2":
             guides.follow("guides/upgrade.md", new, {"KUBECONFIG": str(kubeconfig)})
         assert "labels" not in api.request("GET", stranger).json()["metadata"]
 

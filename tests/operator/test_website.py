@@ -6,18 +6,17 @@ import secrets
 import textwrap
 import threading
 from contextlib import closing
-from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
 
 from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.upgrade.notebooks import released_cells
 from kcm_lite.notebook._chapters import package, project
 from kcm_lite.sim import Sandbox
 from tests.book import guides
 from tests.mini.workloads import crd
 from tests.operator.rig import loaded_names
+from tests.workbook.support import edition
 
 POLICY = {
     "podSelector": {},
@@ -340,36 +339,11 @@ def test_the_lease_and_the_records_follow_the_pods_namespace(sandbox, monkeypatc
     assert sandbox.read("configmap/default.blog", namespace="moved")
 
 
-NEW_PARAMETER = (
-    (2, "parse-flags"),
-    (2, "config"),
-)  # only an edit to a signature keeps these as they were
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("version", "cell_id"),
-    [
-        (version, c.id)
-        for version in (2, 3)
-        for c in read_cells()
-        if released_cells(version).get(c.id, c).source != c.source
-        and (version, c.id) not in NEW_PARAMETER
-    ],
-)
-def test_the_operator_works_if_an_edit_keeps_a_cell_as_it_was_released(sandbox, version, cell_id):
-    old = released_cells(version)[cell_id]
-    cells = [replace(c, source=old.source) if c.id == cell_id else c for c in read_cells()]
-    with package.loaded(cells):
-        start_blog(reader := loaded_names(), sandbox)
-    assert ready(reader, sandbox)["status"] == "True"
-
-
-@pytest.mark.parametrize("version", [2, 3])
-def test_a_released_controller_works_on_the_toolkit(sandbox, version):
-    """The upgrade guide tells readers to copy theirs. Version 2 calls `is_up_to_date`."""
+@pytest.mark.parametrize("release", ["937e4b2", "ad94f52"])
+def test_a_released_controller_works_on_the_toolkit(sandbox, release):
+    """The upgrade guide tells readers to copy theirs. The first one calls `is_up_to_date`."""
     cells = [cell for cell in read_cells() if cell.module != "website"]
-    cells += [cell for cell in released_cells(version).values() if cell.module == "website"]
+    cells += [cell for cell in edition(release).cells if cell.module == "website"]
     with package.loaded(cells):
         reader = loaded_names()
 

@@ -13,6 +13,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from sphinx.errors import ExtensionError
 
 from tests.support.manifests import autoscaler, stateful_set
 from tests.support.tools import ROOT, build_book, code, lay_book, text
@@ -78,7 +79,7 @@ def test_the_site_gets_the_runtime_and_the_archives(
     stdlib = zipfile.ZipFile(folder / "python_stdlib.zip").namelist()
     assert stdlib == ["encodings/cp437.py", "compiled"]
     archives = {"packages.zip", "more_packages.zip", "more_stdlib.zip", "sources.zip", "zones.zip"}
-    others = {"prism.mjs", "contents.json"}
+    others = {"prism.mjs", "contents.json", "editions.zip"}
     assert {path.name for path in folder.iterdir()} == {*live.RUNTIME, *archives, *others}
     modules = json.loads((folder / "contents.json").read_bytes())["modules"]
     assert modules["more_stdlib.zip"] == ["encodings.cp1252", "http"]
@@ -128,6 +129,9 @@ def test_without_the_runtime_nothing_else_is_fetched(
     monkeypatch.setattr(npm, "fetch", lambda package, build: None)
     assert not live.collect(tmp_path, tmp_path / "html")
     assert sources == []
+    monkeypatch.setenv(live.REQUIRED, "1")
+    with pytest.raises(ExtensionError, match="cells could not run"):
+        live.collect(tmp_path, tmp_path / "html")
 
 
 def test_a_book_without_the_files_leads_to_the_command_line(tmp_path: Path) -> None:

@@ -13,7 +13,8 @@ from pathlib import Path
 
 from jupyter_client.manager import KernelManager
 
-from kcm_lite._workbook.cells import FORMAT, NOTEBOOKS, Cell
+from kcm_lite._workbook import editions
+from kcm_lite._workbook.cells import NOTEBOOKS, Cell
 
 KINDS = ("JupyterLab", "VS Code", "no IDs")
 _numbers = count()
@@ -81,7 +82,8 @@ def write(path, cells):
         {"cell_type": "code", "id": c.id, "source": c.source, "metadata": {"tags": c.tags}}
         for c in cells
     ]
-    path.write_text(json.dumps({"cells": content, "metadata": {"kcm_lite": {"format": FORMAT}}}))
+    metadata = {"kcm_lite": {"edition": editions.current().id}}
+    path.write_text(json.dumps({"cells": content, "metadata": metadata}))
 
 
 class Editor:

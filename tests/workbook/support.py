@@ -2,9 +2,9 @@
 
 import zipfile
 
+from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell
 from kcm_lite._workbook.edits import header
-from kcm_lite._workbook.upgrade.notebooks import released_cells
 from tests.support.tools import ROOT, code, write_notebook
 
 
@@ -40,15 +40,20 @@ def save(folder, cells):
         write_notebook(folder / f"{name}.ipynb", own)
 
 
-def released_notebooks(folder, *names, version=1):
-    """Write some or all of the notebooks of an earlier format into a folder, and return it."""
-    commit = {1: "6816c2e", 2: "937e4b2", 3: "ad94f52"}[version]
-    with zipfile.ZipFile(ROOT / f"tests/data/released/first_part-{commit}.zip") as archive:
+def edition(release):
+    """Return the edition of a released commit."""
+    (found,) = (each for each in editions.released() if each.release == release)
+    return found
+
+
+def released_notebooks(folder, *names, release="6816c2e"):
+    """Write some or all of a release's notebooks into a folder, and return it."""
+    with zipfile.ZipFile(ROOT / f"tests/data/released/first_part-{release}.zip") as archive:
         archive.extractall(folder, names or None)
     return folder
 
 
-def released_source(cell_id, version=1):
-    """Return the text that the site's editor had for an exported cell in that format."""
-    cell = released_cells(version)[cell_id]
+def released_source(cell_id, release="6816c2e"):
+    """Return the text that the site's editor had for an exported cell in a release."""
+    (cell,) = (cell for cell in edition(release).cells if cell.id == cell_id)
     return cell.source[len(header(cell)) :]

@@ -4,11 +4,13 @@ import subprocess
 
 import pytest
 
+from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.edits import replacements, with_drafts
 from kcm_lite.notebook._chapters import download
 from tests.workbook.front_end import KINDS, Editor
 from tests.workbook.support import BOOK, save
+from tools import stamp
 
 pytestmark = pytest.mark.slow
 
@@ -139,6 +141,20 @@ def test_the_download_has_the_kernels_edits_and_those_saved_since(second, tmp_pa
     assert f"pip install {path.name}" in output and f'<a href="other/dist/{path.name}"' in output
 
 
+@pytest.mark.parametrize("name", ["1_startup.ipynb", "2_options_to_config.ipynb"])
+def test_an_unreadable_notebook_gives_one_error_until_it_is_repaired(second, tmp_path, name):
+    second.kernel.restart()
+    second.connect(tmp_path)
+    content = (tmp_path / name).read_text()
+    (tmp_path / name).write_text(f"<<<<<<< HEAD\n{content}")
+    output = second.run("setup-2")
+    assert output.count(f"{name} is not a valid notebook") == 1 and "Traceback" not in output
+    (tmp_path / name).write_text(content)
+    assert second.evaluate("print(1)") == "1\n"
+    (tmp_path / "5_deployment.ipynb").write_text("{")  # a later chapter is not needed
+    assert second.run_all() == ["", "", "20\n"]
+
+
 @pytest.mark.parametrize("has_git", [True, False])
 def test_edits_are_reported_in_a_clone_where_saving_overwrites_the_book(
     tmp_path, monkeypatch, capsys, has_git
@@ -147,6 +163,10 @@ def test_edits_are_reported_in_a_clone_where_saving_overwrites_the_book(
     save(tmp_path, book)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(download, "FOLDER", tmp_path)
+    (current := tmp_path / editions.CURRENT.name).write_bytes(editions.CURRENT.read_bytes())
+    editions.released()  # they stay where they are
+    monkeypatch.setattr(editions, "FOLDER", tmp_path)
+    monkeypatch.setattr(editions, "CURRENT", current)
     if has_git:
         for command in ("init", "add .", "-c user.name=a -c user.email=a@b commit -m book"):
             subprocess.run(["git", *command.split()], check=True, capture_output=True)
@@ -159,9 +179,10 @@ def test_edits_are_reported_in_a_clone_where_saving_overwrites_the_book(
         old.text, f"{old.text}  # Mine"
     )
     save(tmp_path, with_drafts(book, drafts))
-    if not has_git:
-        monkeypatch.setattr(download, "_committed_cells", lambda: read_cells(tmp_path))
+    if has_git:  # as make export does
+        for path, text in stamp.outdated_files(tmp_path, current).items():
+            path.write_text(text, encoding="utf-8")
     download.download_manager(tmp_path)
     output = " ".join(capsys.readouterr().out.split())
     assert "<chapter 3, cell deletion-rank> in pods.py" in output
-    assert (f"not in the package, because {new.cell.filename} replaces" in output) == has_git
+    assert f"not in the package, because {new.cell.filename} replaces" in output

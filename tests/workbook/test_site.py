@@ -1,17 +1,22 @@
 """The site's way to run a cell of the first part, without a browser."""
 
 import asyncio
+import base64
+import io
 import json
 import re
 import sys
+import zipfile
 
 import pytest
 
-from kcm_lite._workbook.cells import FORMAT, NOTEBOOKS, Cell, read_cells
+from kcm_lite._workbook import editions
+from kcm_lite._workbook.cells import NOTEBOOKS, Cell, read_cells
+from kcm_lite.notebook._chapters import library
 from kcm_lite.sim import _sandbox
 from tests.notebook.support import read
 from tests.support.tools import ROOT
-from tests.workbook.support import BOOK, save
+from tests.workbook.support import BOOK, released_source, save
 
 sys.path.append(str(ROOT / "_ext"))
 from kcm_book import folding, in_chapter, part_one
@@ -19,11 +24,10 @@ from kcm_book import folding, in_chapter, part_one
 PLOT_OR_PLAYER = re.compile(r"^\[Plot\]|\n +\d+\.\d{3} s  ")
 
 
-def run(*cells, settings=None, version=FORMAT, **drafts):
+def run(*cells, settings=None, old=None, **drafts):
     """Return the items of a run's output, joined by key."""
     items = []
-    formats = dict.fromkeys(drafts, version) if version else {}
-    asked = {"cells": cells, "drafts": drafts, "formats": formats, "settings": settings or {}}
+    asked = {"cells": cells, "drafts": drafts, "settings": settings or {}} | (old or {})
     request = json.dumps(asked)
     finished = asyncio.run(in_chapter.run(request, lambda item: items.append(json.loads(item))))
     output = {key: value for item in items for key, value in item.items()}
@@ -145,11 +149,55 @@ def test_the_plot_of_field_owners_gives_replicas_to_the_autoscaler_when_it_scale
     assert owners == {0: "nobody (a default)"} | dict.fromkeys([10, 20, 30], "autoscaler")
 
 
-@pytest.mark.parametrize(("version", "is_old"), [(FORMAT, False), (None, True)])
-def test_only_a_draft_without_a_format_gets_the_cells_that_have_moved(version, is_old):
-    cell = [cell for cell in read_cells() if cell.chapter == 1 and not cell.module][-1]
-    drafts = {cell.id: "print('Node', 'PLURALS' in globals())"}
-    assert run(cell.id, version=version, **drafts)["text"] == f"Node {is_old}\n"
+def run_old(cell, edits, release="6816c2e", stamp=None):
+    """Run a cell with drafts of a release. An edit is the old and the new text, by cell ID."""
+    bases = {cell_id: released_source(cell_id, release) for cell_id in edits}
+    drafts = {cell_id: bases[cell_id].replace(*edit) for cell_id, edit in edits.items()}
+    assert all(drafts[cell_id] != bases[cell_id] for cell_id in edits)
+    return run(cell, old={"bases": bases, "editions": dict.fromkeys(edits, stamp)}, **drafts)
+
+
+def downloaded(output, name):
+    return zipfile.ZipFile(io.BytesIO(base64.b64decode(output["content"]))).read(name).decode()
+
+
+@pytest.mark.parametrize(
+    ("release", "stamp"),
+    [(e.release, e.stamp if e.stamp not in "123" else None) for e in editions.released()]
+    + [("762398e2", 4), ("ad94f52", "unknown")],
+)
+def test_a_draft_of_any_edition_becomes_a_current_one(release, stamp):
+    output = run_old("job-scratch", {"elector": ("DURATION = 15", "DURATION = 30")}, release, stamp)
+    draft = output["merged"]["elector"]
+    assert draft["edition"] == editions.current().id and "warning" not in output
+    assert draft["code"] == draft["base"].replace("DURATION = 15", "DURATION = 30")
+
+
+def test_a_draft_that_does_not_fit_stops_its_chapter_and_downloads_its_own_edition(
+    tmp_path, monkeypatch
+):
+    monkeypatch.chdir(tmp_path)
+    edits = {"parse-flags": ("def parse_flags(", "def parse_flags(  # Mine\n    ")}
+    assert "traceback" not in run_old("startup-scratch", edits)
+    edits["elector"] = "DURATION = 15", "DURATION = 30"
+    output = run_old("job-scratch", edits)
+    assert "edit to <chapter 2, cell parse-flags>," in output["traceback"]
+    assert "choose Reset" in output["traceback"] and "merged" not in output
+    output = run_old("closing-download", edits)
+    assert "# Mine" in downloaded(output, "my_manager/options.py")
+    assert "log_level" not in downloaded(output, "my_manager/options.py")
+    assert "DURATION = 30" in downloaded(output, "my_manager/leaderelection.py")
+
+
+def test_a_draft_of_a_dropped_cell_is_in_the_download(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(library, "build", bytes)
+    edits = {"ensure": ("async def ensure(", "# Mine\nasync def ensure(")}
+    edits["operator-names"] = 'OPERATOR = "my-operator"', 'OPERATOR = "shop"'
+    assert "traceback" not in run_old("job-scratch", edits, "ad94f52")
+    output = run_old("operator-download", edits, "ad94f52")
+    assert "# Mine" in downloaded(output, "shop/my_manager/desired.py")
+    assert "delete other people's fields" in " ".join(output["text"].split())
 
 
 def test_the_cache_depends_on_exported_cells_of_every_chapter(tmp_path):

@@ -21,13 +21,14 @@
     } catch { /* storage is blocked */ }
   }
 
-  // Returns {code, base, format, reset}: the reader's text, the book's text and format that it
-  // started from, and whether Reset has set it aside. Only the first part has formats.
+  // Returns {code, base, edition, reset}: the reader's text, the book's text and edition that it
+  // started from, and whether Reset has set it aside. Only the first part has editions,
+  // which one release stored as a format.
   function readDraft(key) {
     const text = localStorage.getItem(key);
     try {
       const draft = JSON.parse(text);
-      return typeof draft?.code === "string" ? draft : undefined;
+      return typeof draft?.code === "string" ? { edition: draft.format, ...draft } : undefined;
     } catch { /* the entry is corrupt */ }
   }
 
@@ -124,16 +125,16 @@
 
     #edited() {
       const code = this.editor.field.value;
-      const { base, format } = this.#draft && !this.#draft.reset ? this.#draft : { base: this.original, format: this.format };
-      this.save(code === this.original ? undefined : { code, base, format });
+      const { base, edition } = this.#draft && !this.#draft.reset ? this.#draft : { base: this.original, edition: this.edition };
+      this.save(code === this.original ? undefined : { code, base, edition });
       this.say("Edited. Run to update the output.");
     }
 
     #resetOrUndo() {
-      const { code, format, reset } = this.#draft;
+      const { code, edition, reset } = this.#draft;
       const base = this.baseAfterReset; // replacing the text counts as an edit
       this.editor.replaceAll(reset ? code : this.original);
-      this.save({ code, base, format, reset: !reset });
+      this.save({ code, base, edition, reset: !reset });
       this.resetButton.focus();
       for (const cell of [this, this.partner]) {
         if (cell?.running) cell.runButton.click();

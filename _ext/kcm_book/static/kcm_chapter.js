@@ -2,7 +2,7 @@
 (() => {
   "use strict";
   const { Cell, Widget, ask, make, clear, readDraft, compareLines, hasDefinition } = window.kcmLive;
-  const { pages, chapter, cells } = JSON.parse(document.querySelector("#kcm-chapter script").textContent);
+  const { pages, edition, chapter, cells } = JSON.parse(document.querySelector("#kcm-chapter script").textContent);
   // All runnable cells of the first part, in reading order, and those of this page by ID.
   const index = cells.map(([id, number, kind]) => ({ id, number, kind }));
   const here = new Map();
@@ -78,7 +78,7 @@
 
     get hint() { return ""; }
     get outdated() { return OUTDATED; }
-    get format() { return 4; } // FORMAT in kcm_lite/_workbook/cells.py
+    get edition() { return edition; }
     get baseAfterReset() { return this.draft.base; } // a later run still has to merge
 
     showDraftState() {
@@ -91,12 +91,15 @@
     }
 
     message(chosen) {
-      const each = (field) => Object.fromEntries(index.filter(isEdited).map(({ id }) => [id, draftOf(id)[field]]));
+      // A draft counts even if the book has dropped its cell, because a download must not lose it.
+      const edited = [...new Set([...index.map(({ id }) => id), ...storedIds()])].filter((id) => isEdited({ id }));
+      const each = (field) => Object.fromEntries(edited.map((id) => [id, draftOf(id)[field] ?? null]));
       const drafts = this.#sent = each("code");
       const ids = [this.id, this.about.example].filter(Boolean);
       const settings = chosen ?? here.get(ids.at(-1)).widget?.settings;
-      const request = JSON.stringify({ cells: ids, drafts, bases: each("base"), formats: each("format"), settings });
-      return { does: "chapter", request, needsLibrary: this.source.includes("download_project") };
+      const request = JSON.stringify({ cells: ids, drafts, bases: each("base"), editions: each("edition"), settings });
+      const needsEditions = edited.some((id) => draftOf(id).edition !== edition);
+      return { does: "chapter", request, needsEditions, needsLibrary: this.source.includes("download_project") };
     }
 
     async run(started) {

@@ -55,9 +55,20 @@
     const count = ids.length === 1 ? "1 cell that is" : `${ids.length} cells that are`;
     fold.append(
       make("summary", `You have edited ${count} no longer in the book`),
-      make("p", "These edits have no effect, and are not in your download. Copy what you still need into a current cell, or into the files of your project."),
+      make("p", "If one of these edits changes your package, its chapter and the later ones stop, and your download is the earlier edition of the book. "
+        + "Copy what you still need into a current cell, and set the edit aside. Its text stays here."),
     );
-    for (const id of ids) fold.append(make("p", id, "kcm-export"), make("pre", draftOf(id).code));
+    for (const id of ids) {
+      const toggle = make("button");
+      const label = () => { toggle.textContent = draftOf(id).reset ? "Use this edit again" : "Set this edit aside"; };
+      toggle.addEventListener("click", () => {
+        setReset(id, !draftOf(id).reset);
+        label();
+      });
+      label();
+      const code = Object.assign(make("pre", draftOf(id).code), { id: `cell-${id}` });
+      fold.append(make("p", id, "kcm-export"), code, toggle);
+    }
     root.after(fold);
   }
 

@@ -93,7 +93,8 @@ async function zonesFor(python, text) {
 const sendTo = (id) => (json) => postMessage({ id, output: JSON.parse(json) });
 
 const does = {
-  async chapter(python, { id, request, needsLibrary }) {
+  async chapter(python, { id, request, needsLibrary, needsEditions }) {
+    if (needsEditions && !unpacked.has("editions.zip")) unpack(python, "editions.zip", await archive("editions.zip"));
     if (needsLibrary) python.FS.writeFile(`${FOLDER}/kcm_lite/library.zip`, new Uint8Array(await archive("library.whl")));
     await zonesFor(python, request);
     return python.pyimport("kcm_book.in_chapter").run(request, sendTo(id));

@@ -5,17 +5,15 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-import tempfile
 import textwrap
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from html import escape
 from pathlib import Path
 from urllib.parse import quote
 
-import kcm_lite
-from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, SHIPPED_CHAPTERS, Cell, read_cells
+from kcm_lite._workbook import editions
+from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, SHIPPED_CHAPTERS, Cell
 from kcm_lite._workbook.edits import (
     edited_cells,
     lost_edits,
@@ -24,7 +22,7 @@ from kcm_lite._workbook.edits import (
 )
 from kcm_lite._workbook.modules import answer_in, assemble
 from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import blanks, kernel, package, project, wheel
+from kcm_lite.notebook._chapters import blanks, kernel, package, project, toolkit, wheel
 from kcm_lite.notebook._chapters.folder import Folder
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH
@@ -107,7 +105,7 @@ def download_project(
     """
     workbook = _checked_workbook(len(NOTEBOOKS))
     names = {"name": name, "group": group, "namespace": namespace}
-    path = project.build(workbook.cells, Path(directory), _warn, workbook.template, **names)
+    path = project.build(workbook.cells, Path(directory), _warn, workbook.edition, **names)
     _print_edits(workbook)
     print(f"Unpack {path.name}, and start with {path.stem}/README.md.")
     offer(path)
@@ -117,6 +115,8 @@ def download_project(
 def _checked_workbook(last: int) -> Workbook:
     """Return the chapters up to one, unless a cell would lose its code."""
     workbook = reader_workbook(last)
+    for warning in workbook.warnings:
+        _warn(warning)
     cells = [cell for cell in workbook.cells if cell.chapter <= last]
     workbook.exported(len(cells) - 1)
     return replace(workbook, cells=cells, book=[c for c in workbook.book if c.chapter <= last])
@@ -124,9 +124,8 @@ def _checked_workbook(last: int) -> Workbook:
 
 def _print_edits(workbook: Workbook) -> None:
     book, cells = workbook.book, workbook.cells
-    edited = {*edited_cells(book, cells), *(_not_shipped(cells) if _in_clone() else ())}
     answers = [cell for cell in cells if cell.target and answer_in(cell)]
-    edited = {cell for cell in edited if not cell.target}.union(answers)
+    edited = {cell for cell in edited_cells(book, cells) if not cell.target}.union(answers)
     names = [f"  {cell.filename} in {cell.module}.py" for cell in cells if cell in edited]
     exported = {cell.id for cell in cells if cell.module}
     for cell in rearranged_cells(book, cells):
@@ -142,14 +141,9 @@ def _print_edits(workbook: Workbook) -> None:
     for warning in reverted_definitions(book, cells):
         _warn(warning)
     for blank in answers:
-        with package.loaded(cells):
+        with package.loaded(cells, toolkit.folder_of(workbook.edition)):
             if not blanks.check_answer(blank).passed:
                 _warn(f"your {blank.target} fails the check in {blank.filename}.")
-    for cell in (cell for cell in cells if cell.id in workbook.unmerged):
-        _warn(
-            f"{cell.filename} lacks the book's latest corrections, because you have edited the "
-            "same lines. Start from the book's current cell, and repeat your edit there."
-        )
     for library, cell in _extra_libraries(cells).items():
         _warn(f"{cell.filename} imports {library}. Add its package to your project's dependencies.")
 
@@ -168,7 +162,8 @@ def _extra_libraries(cells: Sequence[Cell]) -> dict[str, Cell]:
 
 
 def _warn(text: str) -> None:
-    print(_fill(f"Warning: {text}"))
+    for line in f"Warning: {text}".split("\n"):
+        print(line if line.startswith(" ") else _fill(line))  # a traceback keeps its layout
 
 
 def _in_clone() -> bool:
@@ -187,24 +182,13 @@ def _fill(text: str) -> str:
 
 
 def _committed_cells() -> list[Cell]:
-    """Return the cells of the last commit, or the saved ones if git does not have them."""
-    with tempfile.TemporaryDirectory() as folder:
-        for name in NOTEBOOKS:
-            with suppress(OSError, subprocess.CalledProcessError):
-                command = ["git", "-C", str(FOLDER), "show", f"HEAD:./{name}.ipynb"]
-                content = subprocess.run(command, capture_output=True, check=True).stdout
-                Path(folder, f"{name}.ipynb").write_bytes(content)
-        return read_cells(Path(folder))
-
-
-def _not_shipped(cells: Sequence[Cell]) -> set[Cell]:
-    """Return the cells with code that `kcm_lite.mini` does not have."""
-    found = set()
-    for name, module in assemble(c for c in cells if c.chapter <= SHIPPED_CHAPTERS).items():
-        path = Path(kcm_lite.__file__).parent / "mini" / f"{name}.py"
-        shipped = path.read_text(encoding="utf-8") if path.exists() else ""
-        found |= {s.cell for s in module.body if f"{s.text}\n" not in shipped}
-    return found
+    """Return the exported cells of the last commit, from before the reader's ``make export``."""
+    command = ["git", "-C", str(editions.FOLDER), "show", f"HEAD:./{editions.CURRENT.name}"]
+    try:
+        content = subprocess.run(command, capture_output=True, check=True).stdout
+    except (OSError, subprocess.CalledProcessError):
+        return list(editions.current().cells)
+    return list(editions.decode(content).cells)
 
 
 def _workbook_in_jupyter(last: int) -> Workbook:
@@ -218,8 +202,10 @@ def _workbook_in_jupyter(last: int) -> Workbook:
             f"your experiment with {name} is not in the download. To keep it, put it into "
             f"{experiment.origin.filename}."
         )
-    book = _committed_cells() if _in_clone() else read_cells()
-    return _folder().workbook(book, chapter.page if chapter else None)
+    workbook = _folder().for_download(chapter.page if chapter else None, last)
+    if _in_clone() and workbook.edition == editions.current():
+        workbook.book = _committed_cells()
+    return workbook
 
 
 def _offer_in_jupyter(path: Path) -> None:

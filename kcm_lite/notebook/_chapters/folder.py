@@ -4,22 +4,32 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
 
+from kcm_lite._workbook import editions
+from kcm_lite._workbook.carry import Edit, edits_in
 from kcm_lite._workbook.cells import (
     CHAPTERS,
-    FORMAT,
+    NO_STAMP,
     NOTEBOOKS,
     Cell,
+    CellError,
     Notebook,
+    book_notebook,
     find_notebook,
     is_chapter,
     read_notebook,
 )
+from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.page import Page
-from kcm_lite._workbook.upgrade import upgrade
-from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import blanks
+from kcm_lite._workbook.workbook import Workbook, check_directives
+from kcm_lite.notebook._chapters import blanks, updates
+
+REMEDY = (
+    "To move on, replace that notebook with the book's current one, and repeat your edits there. "
+    "Keep a copy of yours in another folder."
+)
 
 
 @dataclass(frozen=True)
@@ -43,25 +53,55 @@ class Folder:
 
     def read(self, chapter: int) -> Notebook:
         """Return a chapter as it is saved now. The book supplies one that the folder lacks."""
-        return read_notebook(self.find(chapter), chapter)
+        path = self.find(chapter) or book_notebook(chapter)
+        return read_notebook(path, chapter) if path.exists() else _stand_in(chapter)
 
-    def workbook(self, book: Sequence[Cell], page: Page | None, running: int = 0) -> Workbook:
-        """Return the saved cells, with those of the open page in place of its file.
+    def for_run(self, page: Page, position: str) -> Workbook:
+        """Return the workbook on which a cell of the open chapter runs."""
+        work, edition_of = self._work(page, page.chapter)
+        is_download = any(cell.id == position and "download" in cell.tags for cell in page.cells)
+        return updates.for_run(work, edition_of[page.chapter], page.chapter, is_download)
 
-        Args:
-            book: The cells without the reader's edits.
-            page: The open chapter, if any.
-            running: Its number, if the cells are for a run instead of a download.
-        """
-        cells: list[Cell] = []
-        old_formats = {}
-        for chapter in CHAPTERS:
-            saved = self.read(chapter)
-            cells += page.cells if page and page.chapter == chapter else saved.cells
-            if saved.format < FORMAT:
-                old_formats[chapter] = saved.format
-        workbook = Workbook(blanks.without_unused_answers(cells), list(book))
-        return upgrade(workbook, old_formats, running=running) if old_formats else workbook
+    def for_download(self, page: Page | None, last: int) -> Workbook:
+        """Return the workbook for a download of the chapters up to one."""
+        return updates.for_download(self._work(page, last)[0], last)
+
+    def _work(self, page: Page | None, last: int) -> tuple[updates.Work, dict[int, Edition]]:
+        """Read the saved cells, with those of the open page in place of its file."""
+        saved = {chapter: self._read_if_needed(chapter, last) for chapter in CHAPTERS}
+        cells = {
+            chapter: blanks.without_unused_answers(
+                page.cells if page and page.chapter == chapter else notebook.cells
+            )
+            for chapter, notebook in saved.items()
+        }
+        current = editions.current()
+
+        def cells_of(edition: Edition) -> list[Cell]:
+            own = [c for n in CHAPTERS if edition_of[n] == edition for c in cells[n]]
+            others = [c for c in edition.cells if edition_of[c.chapter] != edition]
+            return sorted(own + others, key=lambda cell: cell.chapter)
+
+        edition_of, warnings = _identify(tuple(saved.values()), current)
+        edits: list[Edit] = []
+        if set(edition_of.values()) != {current}:
+            for edition in dict.fromkeys(edition_of.values()):
+                chapters = [n for n in CHAPTERS if edition_of[n] == edition]
+                edits += edits_in(edition, [c for n in chapters for c in cells[n]], chapters)
+            for chapter in CHAPTERS[
+                : (page.chapter - 1) if page and page.chapter == last else last
+            ]:
+                for cell in cells[chapter]:  # a merge would take such a cell for a removed one
+                    check_directives(cell)
+        return updates.Work(current, cells_of, edits, REMEDY, warnings), edition_of
+
+    def _read_if_needed(self, chapter: int, last: int) -> Notebook:
+        try:
+            return self.read(chapter)
+        except CellError:
+            if chapter <= last:
+                raise
+            return _stand_in(chapter)
 
     def describe(self, last: int) -> list[str]:
         """Return lines that say where the chapters up to one come from."""
@@ -77,6 +117,36 @@ class Folder:
         if missing:
             lines.append("These chapters are the book's. To use yours, put them in that folder:")
         return lines + missing
+
+
+def _stand_in(chapter: int) -> Notebook:
+    """Return a chapter's exported cells without a file, as in a clone that has lost the book's."""
+    current = editions.current()
+    cells = tuple(cell for cell in current.cells if cell.chapter == chapter)
+    return Notebook(book_notebook(chapter), 0, current.id, cells)
+
+
+@lru_cache(maxsize=10)
+def _identify(saved: Sequence[Notebook], current: Edition) -> tuple[dict[int, Edition], list[str]]:
+    """Return the edition of each chapter, and a warning for each one that is an assumption."""
+    found, warnings = dict.fromkeys(CHAPTERS, current), []
+    for stamp in sorted({notebook.stamp for notebook in saved} - {current.id}):
+        chapters = [n for n in CHAPTERS if saved[n - 1].stamp == stamp]
+        cells = [cell for n in chapters for cell in saved[n - 1].cells if cell.module]
+        candidates = editions.with_stamp(stamp)
+        if not candidates:
+            names = ", ".join(saved[n - 1].path.name for n in chapters)
+            warnings.append(
+                f"kcm-lite does not know the edition {stamp!r} of {names}, and assumes the most "
+                "similar one. If the book has a newer release, update kcm-lite."
+            )
+        if not candidates or stamp == NO_STAMP:  # some tools remove a notebook's metadata
+            candidates = [*editions.released(), current, *candidates]
+        ids = {cell.id for edition in candidates for cell in edition.cells}
+        if stamp != NO_STAMP or any(cell.id in ids for cell in cells):
+            edition = editions.closest(candidates, cells, chapters)
+            found |= dict.fromkeys(chapters, current if edition == current else edition)
+    return found, warnings
 
 
 def locate(chapter: int, named: Path | None, previous: Folder | None) -> Folder:

@@ -40,7 +40,8 @@ class Listener(Protocol):
 class Hooks(ast.NodeTransformer):
     """Makes each cell call `enter_cell` first, and gives each widget the package of its cell."""
 
-    chapter: Listener
+    chapter: Listener | None = None
+    """It is missing if the first `open_chapter` has failed. Cells are then plain Python."""
     request: Request
 
     def __init__(self, shell: Any) -> None:
@@ -72,7 +73,9 @@ class Hooks(ast.NodeTransformer):
 
     def visit_Module(self, node: ast.Module) -> ast.Module:
         is_pending, self._is_pending = self._is_pending, False
-        if not is_pending or re.search(r"^open_chapter\(", self.request.source, re.MULTILINE):
+        if not is_pending or not self.chapter:
+            return node
+        if re.search(r"^open_chapter\(", self.request.source, re.MULTILINE):
             return node
         cell, body = Cell(0, "", self.request.source), []
         if cell.target:
@@ -98,6 +101,8 @@ class Hooks(ast.NodeTransformer):
 
     def _after_cell(self, _result: object) -> None:
         self._is_pending = self._is_running = False
+        if not self.chapter:
+            return
         self.chapter.leave()
         if comm := sys.modules.get("comm"):  # each widget talks to the front end through a comm
             comms = list(comm.get_comm_manager().comms)
@@ -108,7 +113,7 @@ class Hooks(ast.NodeTransformer):
         position, data = self._widgets.get(content.get("comm_id")), content.get("data", {})
         # Front ends also send updates by themselves, such as the text of an output area.
         is_input = data.get("method") == "custom" or {"value", "index"} & set(data.get("state", ()))
-        if position and is_input and not self._is_running:
+        if self.chapter and position and is_input and not self._is_running:
             with suppress(Exception):  # a widget has no place for the error; the next cell shows it
                 self.chapter.go_to(position)
 
@@ -116,6 +121,7 @@ class Hooks(ast.NodeTransformer):
 def enter_cell(shell: Any) -> None:
     __tracebackhide__ = "__ipython_bottom__"  # hides this frame in IPython
     hooks = Hooks.of(shell)
+    assert hooks.chapter
     try:
         hooks.chapter.enter(hooks.request)
     except Exception as error:

@@ -20,12 +20,11 @@ from typing import Any
 from kcm_lite._workbook.cells import (
     BOOK_VERSION,
     CHAPTERS,
-    FORMAT,
     NOTEBOOKS,
+    SHIPPED_CHAPTERS,
     Cell,
     CellError,
     last_needed,
-    read_cells,
 )
 from kcm_lite._workbook.edits import lost_edits, reverted_definitions
 from kcm_lite._workbook.modules import assemble, parse
@@ -53,8 +52,8 @@ class Chapter:
 
     def __init__(self, folder: Folder, page: Page, workspace: Workspace, shell: Any) -> None:
         self.folder, self.page, self.workspace, self._shell = folder, page, workspace, shell
-        self._book = read_cells()
         self._at_start: list[Cell] = []
+        self._warned: set[str] = set()
         self._file: Path | None = folder.named or folder.find(page.chapter) or folder.path
         self._running = Cell(page.chapter, "", "")
 
@@ -63,16 +62,10 @@ class Chapter:
         """The place of the cell that ran last, for `go_to`."""
         return self.page.position
 
-    @property
-    def earlier_format(self) -> int | None:
-        """The format of the notebook, unless that is the current one."""
-        return self.page.saved.format if self.page.saved.format < FORMAT else None
-
     def start(self) -> None:
         """Load the package of the earlier chapters."""
         self.follow_file()
         self.page.position = self.page.cells[0].id if self.page.cells else ""
-        self._at_start = self._workbook().cells
         self._load(self.position)
 
     def go_to(self, position: str) -> None:
@@ -115,7 +108,7 @@ class Chapter:
         self._running = cell
         if cell.module:
             _report_end(ended)
-            self._report(cell, workbook.cells, index)
+            self._report(cell, workbook, index)
         else:
             for warning in blanks.failed_answers(workbook.cells[:index]):
                 print(f"Warning: {warning}")
@@ -128,11 +121,21 @@ class Chapter:
         """Apply the remaining definitions of a cell that has finished."""
         self.define(self.workspace.overlooked())
 
-    def _workbook(self) -> Workbook:
-        return self.folder.workbook(self._book, self.page, running=self.page.chapter)
+    def _workbook(self, position: str) -> Workbook:
+        """Return the reader's cells, and print each warning about their editions once."""
+        workbook = self.folder.for_run(self.page, position)
+        self._at_start = self._at_start or workbook.cells
+        warnings = list(workbook.warnings)
+        if workbook.edition and workbook.edition.warning and self.page.chapter > SHIPPED_CHAPTERS:
+            warnings.append(workbook.edition.warning)
+        for warning in warnings:
+            if warning not in self._warned:
+                print(f"Warning: {warning}")
+        self._warned.update(warnings)
+        return workbook
 
     def _load(self, position: str) -> tuple[Workbook, int]:
-        workbook = self._workbook()
+        workbook = self._workbook(position)
         own = [i for i, cell in enumerate(workbook.cells) if cell.chapter >= self.page.chapter]
         index = next((i for i in own if workbook.cells[i].id == position), own[0])
         try:
@@ -178,8 +181,9 @@ class Chapter:
             html = f"<small>{escape(text)}</small>"
             self._shell.display_pub.publish({"text/plain": text, "text/html": html})
 
-    def _report(self, cell: Cell, cells: list[Cell], index: int) -> None:
+    def _report(self, cell: Cell, workbook: Workbook, index: int) -> None:
         """Say what an exported cell has changed, and which edits to it will not last."""
+        cells = workbook.cells
         if cell.target:
             self.workspace.bind_answer(cell)
         if is_static():  # the site highlights the changes instead
@@ -189,7 +193,7 @@ class Chapter:
         elif BOOK_VERSION not in cell.tags:  # that would give the answer away
             _print_changes(cells[: index + 1])
         with suppress(SyntaxError, CellError):  # a later cell is broken, and says so when it runs
-            for warning in reverted_definitions(self._book, cells[: index + 1]):
+            for warning in reverted_definitions(workbook.book, cells[: index + 1]):
                 print(f"Warning: {warning}")
             for old, new in lost_edits(self._at_start, cells):
                 if old.cell == cells[index]:

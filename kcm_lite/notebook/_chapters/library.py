@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 import kcm_lite
-from kcm_lite._workbook.cells import CHAPTERS, FOLDER, read_notebook
+from kcm_lite._workbook.cells import CHAPTERS, FOLDER, book_notebook
 from kcm_lite.notebook._chapters import archives, wheel
 from kcm_lite.sim._loader import examples
 
@@ -27,7 +27,7 @@ def build() -> bytes:
 
     files = _read(PACKAGE, "", _sources(PACKAGE))
     files |= _read(examples.FOLDER, "examples/", _sources(examples.FOLDER))
-    files |= _read(FOLDER, "chapters/", (read_notebook(None, n).path for n in CHAPTERS))
+    files |= _read(FOLDER, "chapters/", filter(Path.exists, map(book_notebook, CHAPTERS)))
     installed = distribution("kcm-lite")
     header = (installed.read_text("METADATA") or installed.read_text("PKG-INFO") or "").split("\n")
     metadata = ["Metadata-Version: 2.4", f"Version: {kcm_lite.__version__}"]

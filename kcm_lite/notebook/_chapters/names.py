@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from typing import Any
 
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.modules import Module, assemble
@@ -55,6 +56,17 @@ def renamed(cells: Sequence[Cell], names: Mapping[str, str | None]) -> list[Cell
                 source = f"#| export mini.names\n{line}"
                 cells.append(replace(cells[-1], id=f"project-{argument}", source=source))
     return cells
+
+
+def fixed(names: Mapping[str, str | None]) -> dict[str, Any]:
+    """Return what stands in for ``names.py`` in an edition that does not have that module."""
+    for argument, value in names.items():
+        if value not in (None, DEFAULTS[argument]):
+            raise ValueError(
+                f"{argument}: got {value!r}; your edits need an earlier edition of the book, whose "
+                "project has fixed names, so omit this argument"
+            )
+    return {CONSTANTS[argument]: DEFAULTS[argument] for argument in DEFAULTS} | {"with_names": str}
 
 
 def outdated_mentions(files: Mapping[str, bytes], names: Mapping[str, str]) -> list[str]:

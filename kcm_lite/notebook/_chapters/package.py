@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from importlib.machinery import ModuleSpec
 from importlib.util import module_from_spec
+from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
@@ -48,10 +49,15 @@ class Experiment:
 
 
 @lru_cache(maxsize=1)
-def load(cells: tuple[Cell, ...], experiments: tuple[Experiment, ...] = ()) -> dict[str, Any]:
+def load(
+    cells: tuple[Cell, ...],
+    experiments: tuple[Experiment, ...] = (),
+    files: Path | None = toolkit.FOLDER,
+) -> dict[str, Any]:
     """Run exported cells as a new package, and return the names in all of its modules.
 
-    After an error, the previous package stays in place.
+    The folder ``files`` has the modules that no cell defines. After an error, the previous package
+    stays in place.
 
     Raises:
         CellError: A function uses a name that its module does not have.
@@ -59,7 +65,7 @@ def load(cells: tuple[Cell, ...], experiments: tuple[Experiment, ...] = ()) -> d
     """
     for cell in cells:
         _register(cell.filename, cell.source)
-    loader, previous = _Loader(cells, experiments), _unload()
+    loader, previous = _Loader(cells, experiments, files), _unload()
     if experiments and getattr(_loader_of(previous.get(NAME)), "cells", None) == cells:
         # An experiment may wrap the old function, which must then see the new classes.
         loader.reused = previous
@@ -75,11 +81,11 @@ def load(cells: tuple[Cell, ...], experiments: tuple[Experiment, ...] = ()) -> d
 
 
 @contextmanager
-def loaded(cells: Iterable[Cell]) -> Iterator[None]:
+def loaded(cells: Iterable[Cell], files: Path | None = toolkit.FOLDER) -> Iterator[None]:
     """Load a package for one block, so that it does not hide an installed one afterward."""
     modules, names = _unload(), dict(current)
     try:
-        load.__wrapped__(tuple(cell for cell in cells if cell.module))
+        load.__wrapped__(tuple(cell for cell in cells if cell.module), (), files)
         yield
     finally:
         _unload()
@@ -110,15 +116,17 @@ def describe(error: BaseException) -> str:
 class _Loader(importlib.abc.Loader):
     """Runs the modules of one package, when Python's import system asks for them."""
 
-    def __init__(self, cells: tuple[Cell, ...], experiments: tuple[Experiment, ...]) -> None:
-        self.cells, self.experiments = cells, experiments
+    def __init__(
+        self, cells: tuple[Cell, ...], experiments: tuple[Experiment, ...], files: Path | None
+    ) -> None:
+        self.cells, self.experiments, self.files = cells, experiments, files
         self.modules = {"__init__": Module()} | assemble(cells)
         self.reused: dict[str, ModuleType] = {}
 
     def spec_of(self, full_name: str) -> ModuleSpec:
         spec = ModuleSpec(full_name, self)
         if full_name == NAME:  # Python looks there for the modules that no cell defines
-            spec.submodule_search_locations = [str(toolkit.FOLDER)]
+            spec.submodule_search_locations = [str(self.files)] if self.files else []
         return spec
 
     def create_module(self, spec: ModuleSpec) -> ModuleType | None:

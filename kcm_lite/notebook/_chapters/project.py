@@ -8,12 +8,12 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from kcm_lite._workbook.cells import Cell, CellError
+from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.modules import assemble, imported_from
-from kcm_lite._workbook.workbook import Template
 from kcm_lite.api._codec.yaml import ManifestError, load_documents
 from kcm_lite.notebook._chapters import archives, library, names, package, toolkit, wheel
 
-TEMPLATE = Path(__file__).with_name("template")
+TEMPLATE = toolkit.FOLDER.parent
 """Apart from the toolkit, its files have placeholders for names, and the extra suffix ``.txt``."""
 MANIFESTS = {
     "CRD": "manifests/1-crd.yaml",
@@ -29,7 +29,7 @@ def build(
     cells: Sequence[Cell],
     directory: Path,
     warn: Callable[[str], None] = print,
-    template: Template | None = None,
+    edition: Edition | None = None,
     **chosen: str | None,
 ) -> Path:
     """Write the project as a ZIP file, and return its path.
@@ -38,18 +38,22 @@ def build(
         cells: The cells of all chapters.
         directory: Where to write the file.
         warn: Receives each warning.
-        template: The other files, if the cells build a whole operator without the toolkit.
+        edition: The edition of the cells, which supplies the other files.
         chosen: The ``name``, ``group`` and ``namespace``, if they differ from those in the cells.
 
     Raises:
         Exception: The package does not load (see `package.load`), or a manifest or name is bad.
     """
-    cells = names.renamed(cells, chosen)
-    if not template:
-        toolkit.check_module_names(cells)
-    with package.loaded(cells):
-        constants, manifests = package.namespace_of("names"), package.namespace_of("manifests")
-        if not template:
+    folder = toolkit.folder_of(edition)
+    if edition and all(cell.module != "names" for cell in edition.cells):
+        constants = names.fixed(chosen)
+    else:
+        constants, cells = {}, names.renamed(cells, chosen)
+    toolkit.check_module_names(cells, folder)
+    with package.loaded(cells, folder):
+        constants |= package.namespace_of("names")
+        manifests = package.namespace_of("manifests")
+        if "operator" in toolkit.sources(folder):
             _check_command(warn)
     values = {key: constants.get(constant, "") for key, constant in names.CONSTANTS.items()}
     for argument, value in values.items():
@@ -61,11 +65,11 @@ def build(
         del files[f"{package.NAME}/manifests.py"]
     for warning in names.outdated_mentions(files, values):
         warn(warning)
-    if template:
-        warn(template.warning)
-    else:
-        files |= {f"{package.NAME}/{m}.py": text.encode() for m, text in toolkit.sources().items()}
-    for name, text in (template.files if template else _read_template()).items():
+    if edition and edition.warning:
+        warn(edition.warning)
+    for module, text in toolkit.sources(folder).items():
+        files[f"{package.NAME}/{module}.py"] = text.encode()
+    for name, text in _read_template(folder.parent).items():
         text = constants["with_names"](text.replace("KCM_LITE_WHEEL", library.NAME))
         files.setdefault(HIDDEN.get(name, name), text.encode())  # a cell can replace a manifest
     for constant, name in MANIFESTS.items():
@@ -83,10 +87,10 @@ def build(
     return path
 
 
-def _read_template() -> dict[str, str]:
+def _read_template(folder: Path) -> dict[str, str]:
     return {
-        path.relative_to(TEMPLATE).with_suffix("").as_posix(): path.read_text(encoding="utf-8")
-        for path in sorted(TEMPLATE.rglob("*.txt"))
+        path.relative_to(folder).with_suffix("").as_posix(): path.read_text(encoding="utf-8")
+        for path in sorted(folder.rglob("*.txt"))
     }
 
 

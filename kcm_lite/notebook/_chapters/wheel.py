@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import ast
 import hashlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import kcm_lite
-from kcm_lite._workbook.cells import FOLDER, SHIPPED_CHAPTERS, Cell
-from kcm_lite._workbook.modules import assemble
+from kcm_lite._workbook.cells import FOLDER, SHIPPED_CHAPTERS, Cell, CellError
+from kcm_lite._workbook.modules import Import, assemble, defined_names
 from kcm_lite.notebook._chapters import archives, package
 
 COMMAND = "my-manager"
@@ -33,10 +34,11 @@ def build(cells: Sequence[Cell], directory: Path) -> Path:
     """Write the wheel and return its path. The same code gives the same bytes.
 
     Raises:
-        Exception: The package does not load; see `package.load`.
+        Exception: The package does not load without the operator; see `package.load`.
     """
     cells = [cell for cell in cells if cell.chapter <= SHIPPED_CHAPTERS]
-    with package.loaded(cells):  # to check it
+    _check_imports(cells)
+    with package.loaded(cells, files=None):  # to check it
         files = package_files(cells)
     # pip skips a version that is already installed. The letter stops it from reading a number.
     code = b"\0".join(name.encode() + b"\0" + text for name, text in files.items())
@@ -51,6 +53,43 @@ def build(cells: Sequence[Cell], directory: Path) -> Path:
     content = archives.wheel_files(package.NAME, version, files, info)
     path.write_bytes(archives.zipped(content, compress=False))
     return path
+
+
+def _check_imports(cells: Sequence[Cell]) -> None:
+    """Loading the package misses an import that is in a function, or that a browser cannot run."""
+    modules = assemble(cells)
+    in_init = modules["__init__"].statements if "__init__" in modules else []
+    known = set(modules).union(*(defined_names(statement.node) for statement in in_init))
+    for statement in (each for module in modules.values() for each in module.statements):
+        for node in _unguarded_imports(statement.node):
+            for name in _own_modules(node):
+                if name not in known:
+                    raise CellError(
+                        f"{statement.cell.filename}, line {node.lineno}: the wheel has no "
+                        f"{name}.py, so this import would fail. Remove it, or use "
+                        "download_project(), which also has the operator and its toolkit."
+                    )
+
+
+def _unguarded_imports(node: ast.AST) -> Iterator[Import]:
+    """Yield the imports, apart from those that may be meant to fail or never to run."""
+    if isinstance(node, Import):
+        yield node
+    elif not isinstance(node, ast.Try | ast.If):
+        for child in ast.iter_child_nodes(node):
+            yield from _unguarded_imports(child)
+
+
+def _own_modules(node: Import) -> Iterator[str]:
+    """Yield the name that follows the package's in each path that an import has."""
+    prefix = []
+    if isinstance(node, ast.ImportFrom):
+        prefix = [package.NAME] if node.level else []
+        prefix += node.module.split(".") if node.module else []
+    for alias in node.names:
+        first, *rest = [*prefix, *alias.name.split(".")]
+        if first == package.NAME and rest and rest[0] != "*":
+            yield rest[0]
 
 
 def package_files(cells: Sequence[Cell]) -> dict[str, bytes]:

@@ -39,13 +39,14 @@ class Workspace:
         self._namespace, self._duration = namespace, duration
         self._cells: tuple[Cell, ...] = ()
         self._book: dict[str, Cell] = {}
+        self._toolkit = toolkit.FOLDER
         self._bound: dict[str, Any] = {}
         self._imported: set[str] = set()
 
     def load(self, workbook: Workbook, cells: tuple[Cell, ...]) -> None:
         """Load some of a workbook's exported cells, and bind their names."""
-        if not workbook.template:
-            toolkit.check_module_names(cells)
+        self._toolkit = toolkit.folder_of(workbook.edition)
+        toolkit.check_module_names(cells, self._toolkit)
         self._book = {cell.id: cell for cell in workbook.book if cell.module}
         self._bind(self._load(cells))
 
@@ -137,7 +138,7 @@ class Workspace:
             if (origin := self._origin(name, cells)) and origin.id == experiment.origin.id
         )
         self._imported |= {name for name in list(sys.modules) if package.has_module(name)}
-        names = package.load(cells, in_effect)
+        names = package.load(cells, in_effect, self._toolkit)
         self._cells = cells
         return names
 

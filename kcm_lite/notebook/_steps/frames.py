@@ -12,7 +12,7 @@ from functools import cache, lru_cache
 from types import CodeType, FrameType
 from typing import NamedTuple
 
-from kcm_lite._workbook.cells import read_cells
+from kcm_lite._workbook import editions
 from kcm_lite.notebook._steps.moments import Source
 
 HELPERS = ("client.py", "controller.py", "desired.py", "fields.py", "pods.py")
@@ -96,7 +96,7 @@ def source_of(stack: Sequence[Call]) -> Source:
 @cache
 def _blanks() -> set[tuple[str, str]]:
     """Return the file and the name of each function that the reader is invited to write."""
-    return {(f"{cell.module}.py", cell.target) for cell in read_cells() if cell.target}
+    return {(f"{cell.module}.py", cell.target) for cell in editions.current().cells if cell.target}
 
 
 @lru_cache(maxsize=500)

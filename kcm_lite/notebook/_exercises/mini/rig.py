@@ -9,6 +9,7 @@ from copy import deepcopy
 from functools import partial
 from typing import Any
 
+from kcm_lite._workbook.cells import NO_STAMP
 from kcm_lite.clock import RunLimit
 from kcm_lite.mini import client, controller, informer, manager, options, ownership, pods, workqueue
 from kcm_lite.notebook._chapters import kernel, package
@@ -60,7 +61,7 @@ def in_virtual_time(
 
 def is_first_format() -> bool:
     """Return whether the reader's notebook is from before some exercises were corrected."""
-    return kernel.opened is not None and kernel.opened.earlier_format == 1
+    return kernel.opened is not None and kernel.opened.page.saved.stamp == NO_STAMP
 
 
 def _check(

@@ -1,4 +1,4 @@
-"""Carry a reader's edit over to a newer version of the same cell."""
+"""Carry a reader's edit over to another version of the same cell."""
 
 from __future__ import annotations
 
@@ -42,9 +42,9 @@ def merge(base: str, edited: str, current: str) -> str | None:
 
 
 def lacks_changes(base: str, edited: str, current: str) -> bool:
-    """Return whether the reader's version has none of the lines that the book has added."""
-    added = set(current.split("\n")).difference(base.split("\n"))
-    return bool(added) and added.isdisjoint(edited.split("\n"))
+    """Return whether the reader's version has missed the addition or removal of a line."""
+    before, mine, book = (set(text.rstrip().split("\n")) for text in (base, edited, current))
+    return bool((book - before) - mine or (before - book) & mine)
 
 
 def _changes(base: list[str], text: str) -> list[Change]:

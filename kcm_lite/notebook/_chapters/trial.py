@@ -1,0 +1,95 @@
+"""A short run of each controller, which shows whether merged cells still fit together.
+
+It asks only that each controller acts and raises no error, because a reader may have changed what
+a controller does on purpose.
+"""
+
+from __future__ import annotations
+
+import ast
+import importlib
+import io
+import linecache
+from collections.abc import Iterator, Sequence
+from contextlib import closing, redirect_stdout
+from functools import lru_cache
+from pathlib import Path
+
+from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell, CellError
+from kcm_lite._workbook.modules import defined_names
+from kcm_lite.notebook._chapters import package, stories
+from kcm_lite.notebook._chapters.workloads import workload
+from kcm_lite.sim import Sandbox
+
+
+@lru_cache(maxsize=100)
+def failure(cells: tuple[Cell, ...], toolkit: Path) -> str:
+    """Return the error of some exported cells, or an empty string if they pass."""
+    sources = dict(linecache.cache)  # tracebacks must still quote the package that is running
+    try:
+        with redirect_stdout(io.StringIO()), package.loaded(cells, toolkit):
+            _run_manager()
+            if any(cell.chapter > SHIPPED_CHAPTERS for cell in cells):
+                _run_operator()
+    except (Exception, SystemExit) as error:
+        return package.describe(error)
+    finally:
+        linecache.cache.update(sources)
+    return ""
+
+
+def cannot_vouch_for(kept: Cell, book: Sequence[Cell]) -> bool:
+    """Return whether a cell that lacks the book's changes matters to code that needs a socket.
+
+    For example, an old ``Config`` passes the trial without a field that only the command reads.
+    """
+    if kept.module in package.HTTP_SIDE:
+        return True
+    needed = {
+        node.attr
+        for cell in book
+        if cell.module in package.HTTP_SIDE
+        for node in ast.walk(ast.parse(cell.source))
+        if isinstance(node, ast.Attribute)
+    }
+    provided = {name for cell in book if cell.id == kept.id for name in _members(cell)}
+    return bool(needed & provided.difference(_members(kept)))
+
+
+def _members(cell: Cell) -> Iterator[str]:
+    """Yield the names of a cell's methods, fields and attributes."""
+    for node in ast.walk(ast.parse(cell.source)):
+        if isinstance(node, ast.ClassDef):
+            for member in node.body:
+                yield from defined_names(member)
+        elif isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store):
+            yield node.attr
+
+
+def _run_manager() -> None:
+    run, config = package.namespace_of("manager")["run"], package.current["new_config"]()
+    with closing(Sandbox(lag=stories.LAG, detail=False).start(run, config)) as sandbox:
+        sandbox.apply(workload("ReplicaSet", "replicaset", replicas=3))
+        sandbox.apply(workload("Deployment", "deployment", replicas=2))
+        sandbox.apply(workload("Job", "job", command="sleep 1"))
+        sandbox.apply(workload("Job", "failing", command="exit 1", backoffLimit=1))
+        stories.wait(sandbox, 10)
+        apps = {pod["metadata"].get("labels", {}).get("app") for pod in sandbox.read_all("pods")}
+        for name in ("replicaset", "deployment", "job"):
+            if name not in apps:
+                raise CellError(f"The {name} controller has created no pod after 10 seconds.")
+        sandbox.scale("replicaset/replicaset", 1)
+        sandbox.set_image("deployment/deployment", {"app": "app:2"})
+        stories.wait(sandbox, 15)
+
+
+def _run_operator() -> None:
+    run, manifests = package.namespace_of("manager")["run"], package.namespace_of("manifests")
+    config = importlib.import_module(f"{package.NAME}.operator").operator_config()
+    with closing(Sandbox(controllers=[], detail=False)) as sandbox:
+        sandbox.ensure_namespace(config.lease["namespace"])
+        sandbox.apply(manifests["CRD"])
+        sandbox.apply(manifests["EXAMPLE"])
+        stories.wait(sandbox.start(run, config), 10)
+        if all(sent.method == "GET" or "/leases" in sent.path for sent in sandbox.requests):
+            raise CellError("The operator has written nothing for its example after 10 seconds.")

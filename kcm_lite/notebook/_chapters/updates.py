@@ -1,0 +1,154 @@
+"""The two rules for a reader whose work is from another edition of the book.
+
+1. A notebook runs on its own edition, so its text stays true.
+2. A download, or a newer chapter, gets the reader's edits by a merge. The result counts only if no
+   edit is lost and it passes a `trial`. Otherwise, the download is the reader's own edition, and
+   the chapter stops.
+
+For example, a reader has put a comment on the signature of ``parse_flags``, which has since gained
+a parameter. The merge keeps their cell, so the current ``new_config`` fails in the trial. Their
+chapters still run, and their download has the ``new_config`` that fits their cell.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+
+from kcm_lite._workbook.carry import Edit, Obstacle, carry
+from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell
+from kcm_lite._workbook.editions import Edition, released
+from kcm_lite._workbook.workbook import Workbook
+from kcm_lite.notebook._chapters import toolkit, trial
+
+
+@dataclass
+class Work:
+    """A reader's notebooks, or their drafts on the site.
+
+    Attributes:
+        current: The book's edition.
+        cells_of: Returns an edition's cells, with the edits that were made to that edition.
+        edits: The edits to all editions. It can be empty if all of them are to the current one.
+        remedy: How to bring an edit to the current edition by hand.
+        warnings: What had to be assumed about the editions.
+    """
+
+    current: Edition
+    cells_of: Callable[[Edition], list[Cell]]
+    edits: Sequence[Edit]
+    remedy: str
+    warnings: list[str] = field(default_factory=list)
+
+
+def for_run(work: Work, edition: Edition, chapter: int, is_download: bool = False) -> Workbook:
+    """Return the workbook for a cell in a chapter of some edition.
+
+    Raises:
+        Obstacle: The chapter is a current one, and an edit that it needs does not fit.
+    """
+    last = max(chapter, SHIPPED_CHAPTERS)
+    try:
+        try:
+            workbook = merged(work, edition, last)
+        except Obstacle:  # an edit to a later chapter must not stop this one
+            workbook = merged(work, edition, chapter)
+    except Obstacle as obstacle:
+        if is_download:  # the cell needs only the project's names, and `for_download` does the rest
+            names = [edit for edit in work.edits if edit.cell.module == "names"]
+            return merged(replace(work, edits=names), edition, chapter)
+        if edition == work.current:
+            raise Obstacle(
+                "This chapter stops, because your edits to an earlier edition of the book do not "
+                f"fit the current edition. {obstacle}\n{work.remedy} Until then, a download has "
+                "your earlier edition, with your edits."
+            ) from None
+        book = list(edition.cells)
+        warning = (
+            "this notebook runs without your edits to other editions of the book, because they "
+            f"do not fit its own edition. {obstacle}"
+        )
+        return Workbook(work.cells_of(edition), book, [*work.warnings, warning], edition)
+    places = {cell.id: cell for cell in workbook.cells}
+    for edit in _foreign_edits(work, edition, last):
+        moved = places.get(edit.cell.id, edit.cell)
+        if edit.cell.chapter <= chapter <= moved.chapter and edit.cell.chapter < moved.chapter:
+            workbook.warnings.append(
+                f"the book has moved {edit.cell.filename}, so your edit to it applies only from "
+                f"{moved.filename} on."
+            )
+    return workbook
+
+
+def for_download(work: Work, last: int) -> Workbook:
+    """Return the workbook for a download of the chapters up to one.
+
+    Raises:
+        Obstacle: No edition can take all of the edits.
+    """
+    try:
+        return merged(work, work.current, last)
+    except Obstacle as error:
+        obstacle = error
+    own = {edit.edition for edit in _foreign_edits(work, work.current, last)}
+    for edition in reversed(released()):
+        if edition not in own or (last > SHIPPED_CHAPTERS and not edition.files):
+            continue
+        with suppress(Obstacle):
+            workbook = merged(work, edition, last)
+            workbook.warnings.append(
+                "this download is your earlier edition of the book, with your edits, because "
+                f"they do not fit the current edition. {obstacle}\n{work.remedy}"
+            )
+            return workbook
+    raise Obstacle(
+        "No earlier edition of the book can make this download with all of your edits, and they "
+        f"do not fit the current edition. {obstacle}\n{work.remedy}"
+    )
+
+
+def merged(work: Work, target: Edition, last: int) -> Workbook:
+    """Return an edition with the reader's edits to the chapters up to one.
+
+    Raises:
+        Obstacle: An edit would be lost, or the package fails the trial.
+    """
+    start, edits = work.cells_of(target), _foreign_edits(work, target, last)
+    if not edits:
+        return Workbook(start, list(target.cells), list(work.warnings), target)
+
+    def failure(some: Sequence[Edit], cells: Sequence[Cell]) -> str:
+        end = max(last, SHIPPED_CHAPTERS)
+        tried = tuple(c for c in carry(some, cells, target)[0] if c.module and c.chapter <= end)
+        return trial.failure(tried, toolkit.folder_of(target))
+
+    cells, conflicts = carry(edits, start, target)
+    # A mistake in the target's own notebooks is an ordinary error, so first try without those.
+    if (error := failure(edits, target.cells)) and failure(edits, start):
+        named = [edit for edit in edits if edit.cell.filename in error]
+        needed = (e for e in edits if not failure([o for o in edits if o != e], target.cells))
+        names = ", ".join(edit.cell.filename for edit in list(needed) or named or edits)
+        raise Obstacle(f"With your edit to {names}, the package fails there:\n{error.rstrip()}")
+    for edit in conflicts:
+        if trial.cannot_vouch_for(edit.cell, target.cells):
+            raise Obstacle(
+                f"You have edited lines of {edit.cell.filename} that the book has changed too, and "
+                "the code for a real cluster may need that change."
+            )
+    warnings = [
+        f"{edit.cell.filename} lacks the book's changes to it, because you have edited the same "
+        f"lines. {work.remedy}"
+        for edit in conflicts
+    ]
+    return Workbook(cells, list(target.cells), [*work.warnings, *warnings], target)
+
+
+def _foreign_edits(work: Work, target: Edition, last: int) -> list[Edit]:
+    """Return the edits to other editions, if either edition has their cell by a chapter."""
+    reached = {cell.id for cell in target.cells if cell.chapter <= last}
+    return [
+        edit
+        for edit in work.edits
+        if edit.edition != target and (edit.cell.chapter <= last or edit.cell.id in reached)
+    ]

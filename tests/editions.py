@@ -1,0 +1,102 @@
+"""Store the first part of a release, so that readers' copies of its notebooks keep working.
+
+python -m tests.editions COMMIT  # reads that commit from git, whatever is checked out
+
+The edition goes into ``kcm_lite/_editions/``. The notebooks, and what they print with that
+release's own package, go into ``tests/data/released/``, where ``tests/compat/`` finds them.
+"""
+
+import argparse
+import io
+import json
+import os
+import subprocess
+import tempfile
+import zipfile
+from pathlib import Path
+
+import nbformat
+
+from kcm_lite._workbook import editions
+from kcm_lite._workbook.cells import CHAPTERS, find_notebook, read_notebook
+from kcm_lite.notebook._chapters import archives, project
+from tests.notebook.support import ROOT, execute, printed, solve_exercises
+from tools.stamp import encode
+
+RELEASED = ROOT / "tests/data/released"
+NOT_COMPARED = {"widget", "interact", "needs-kernel", "download"}
+"""The tags of cells that have only controls, need a socket, or follow the rule for downloads."""
+
+
+def results(path):
+    """Run a notebook with its exercises solved, and return what each experiment prints, by ID."""
+    notebook = nbformat.read(path, as_version=4)
+    solve_exercises(notebook)
+    notebook.cells = [
+        cell
+        for cell in notebook.cells
+        if cell.source.startswith("#|") or NOT_COMPARED.isdisjoint(cell.metadata.get("tags", ()))
+    ]
+    execute(notebook, cwd=path.parent)
+    # An exported cell prints only the kernel's own messages, whose wording can change.
+    experiments = (cell for cell in notebook.cells if not cell.source.startswith("#|"))
+    return {cell.id: printed(cell) for cell in experiments if printed(cell)}
+
+
+def without_outputs(path):
+    notebook = nbformat.read(path, as_version=4)
+    for cell in notebook.cells:
+        if cell.cell_type == "code":
+            cell.outputs = []
+    return f"{nbformat.writes(notebook)}\n".encode()
+
+
+def store_edition(commit, checkout):
+    earlier = editions.released()
+    paths = {chapter: find_notebook(checkout / "book", chapter) for chapter in CHAPTERS}
+    notebooks = [read_notebook(path, chapter) for chapter, path in paths.items() if path]
+    cells = [cell for notebook in notebooks for cell in notebook.cells if cell.module]
+    template = checkout / project.TEMPLATE.relative_to(ROOT)
+    files = {
+        path.relative_to(template).as_posix(): path.read_text(encoding="utf-8")
+        for path in sorted(template.rglob("*"))
+        if path.suffix in (".py", ".txt")
+    }
+    edition = editions.Edition(editions.edition_id(cells), cells, commit, notebooks[0].stamp, files)
+    path = editions.FOLDER / f"{len(earlier) + 1:03}-{commit}.json"
+    path.write_text(encode(edition, *earlier[-1:]), encoding="utf-8", newline="\n")
+
+
+def record_notebooks(commit, checkout):
+    paths = sorted(checkout.glob("book/[1-9]_*.ipynb"))
+    os.environ["PYTHONPATH"] = str(checkout)  # the kernels import that release's package
+    record = {path.name: results(path) for path in paths}
+    notebooks = {path.name: without_outputs(path) for path in paths}
+    (RELEASED / f"first_part-{commit}.zip").write_bytes(archives.zipped(notebooks, compress=True))
+    text = f"{json.dumps(record, indent=1)}\n"
+    (RELEASED / f"first_part-{commit}.json").write_text(text, encoding="utf-8", newline="\n")
+
+
+def main():
+    parser = argparse.ArgumentParser(
+        prog="python -m tests.editions",
+        description=__doc__,
+        formatter_class=argparse.RawTextHelpFormatter,
+    )
+    parser.add_argument("commit", help="the released commit")
+    commit = parser.parse_args().commit
+    if any(edition.release.startswith(commit[:7]) for edition in editions.released()):
+        parser.error(f"{commit} is already stored in {editions.FOLDER}")
+    archive = subprocess.run(
+        ["git", "archive", "--format=zip", commit], cwd=ROOT, stdout=subprocess.PIPE
+    )
+    if archive.returncode:
+        parser.error(f"git cannot read the commit {commit!r}; pass the hash of a release")
+    with tempfile.TemporaryDirectory() as checkout:
+        zipfile.ZipFile(io.BytesIO(archive.stdout)).extractall(checkout)
+        record_notebooks(commit, Path(checkout))
+        store_edition(commit, Path(checkout))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,276 @@
+"""Edits that readers made to a released edition survive the book's later changes."""
+
+import json
+import random
+import shutil
+import zipfile
+from dataclasses import replace
+
+import pytest
+
+from kcm_lite._workbook import editions
+from kcm_lite._workbook.carry import Obstacle, carry, edits_in
+from kcm_lite._workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, Cell, CellError, read_cells
+from kcm_lite._workbook.editions import Edition
+from kcm_lite._workbook.merge import merge
+from kcm_lite._workbook.page import Page
+from kcm_lite.notebook import download_manager, download_project
+from kcm_lite.notebook._chapters import library, package, toolkit, wheel
+from kcm_lite.notebook._chapters.folder import Folder
+from tests.released import RECORD
+from tests.workbook.support import edition, exported, released_notebooks
+from tools import stamp
+
+RELEASES = [each.release for each in editions.released()]
+every_release = pytest.mark.parametrize("release", RELEASES)
+SIGNATURE = "def parse_flags("
+
+
+def change(folder, old, new):
+    """Replace text in the exported cells of a folder's notebooks."""
+    count = 0
+    for path in folder.glob("*.ipynb"):
+        notebook = json.loads(path.read_bytes())
+        for cell in notebook["cells"]:
+            if (source := "".join(cell["source"])).startswith("#|"):
+                cell["source"], count = source.replace(old, new), count + source.count(old)
+        path.write_text(json.dumps(notebook))
+    assert count
+
+
+def add_cell(path, source):
+    notebook = json.loads(path.read_bytes())
+    notebook["cells"].append({"cell_type": "code", "id": "mine", "source": source, "metadata": {}})
+    path.write_text(json.dumps(notebook))
+
+
+def opened(path, chapter):
+    """Return the workbook of a chapter, and the names in the package at its end."""
+    folder = Folder(path)
+    workbook = folder.for_run(Page(chapter, folder.read(chapter)), "")
+    cells = workbook.exported(sum(cell.chapter <= chapter for cell in workbook.cells) - 1)
+    with package.loaded(cells, toolkit.folder_of(workbook.edition)):
+        return workbook, dict(package.current)
+
+
+@pytest.fixture
+def download(tmp_path, monkeypatch, capsys):
+    """Return what a download from the test's folder prints, and its files."""
+
+    def run(function=download_manager, **names):
+        with zipfile.ZipFile(function(**names)) as archive:
+            files = {n.removeprefix("my-operator/"): archive.read(n) for n in archive.namelist()}
+        return " ".join(capsys.readouterr().out.split()), files
+
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(library, "build", bytes)
+    return run
+
+
+@pytest.mark.parametrize(
+    ("edited", "current", "merged"),
+    [
+        ("A b c", "a b C", "A b C"),
+        ("A b c", "a B c", "A B c"),
+        ("a B c", "a B c", "a B c"),
+        ("a b mine c", "a b book c", "a b mine book c"),
+        ("a c", "a b c d", "a c d"),
+        ("a X c", "a Y c", None),
+        ("a b mine c", "a", None),
+        ("a b c (", "A b c", None),
+    ],
+)
+def test_merging(edited, current, merged):
+    texts = [text and text.replace(" ", "\n") for text in ("a b c", edited, current, merged)]
+    assert merge(*texts[:3]) == texts[3]
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_a_merge_has_every_line_that_either_side_added_and_none_that_it_removed(seed):
+    def edit(side):
+        choices = [[[line]] * 8 + [[], [f"{side}{line}"], [line, f"{side}{line}"]] for line in base]
+        return [line for options in choices for line in rng.choice(options)]
+
+    rng, base, merges = random.Random(seed), [f"x{n}" for n in range(10)], 0
+    for _ in range(200):
+        mine, book = edit("mine"), edit("book")
+        if (merged := merge(*map("\n".join, (base, mine, book)))) is not None:
+            merges += 1
+            expected = {*mine, *book} - (set(base) - ({*mine} & {*book}))
+            assert sorted(merged.split()) == sorted(expected)
+    assert 50 < merges < 200
+
+
+OLD = [exported(name, f"{name.upper()} = 1") for name in "ab"]
+OLD += [exported("c", "C = 1", "job"), exported("d", "D = 1", chapter=2)]
+NEW = [OLD[0], OLD[3], replace(OLD[2], chapter=2), exported("e", "A = 2", chapter=2)]
+
+
+def carried(cells, start=NEW):
+    """Carry a version of `OLD` to `NEW`, which drops b, moves c and replaces A."""
+    edits = list(edits_in(Edition("old", OLD), cells, CHAPTERS))
+    return " ".join(f"{c.id}{c.chapter}" for c in carry(edits, start, Edition("new", NEW))[0])
+
+
+@pytest.mark.parametrize(
+    ("cells", "result"),
+    [
+        (OLD, "a1 d2 c2 e2"),
+        (OLD[:3], "a1 c2 e2"),
+        ([*OLD[:3], exported("x", "X = 1"), OLD[3]], "a1 x1 d2 c2 e2"),
+        ([*OLD[:3], exported("x", "X = C", "job"), OLD[3]], "a1 d2 c2 x2 e2"),
+        ([*OLD[:3], replace(OLD[3], chapter=1)], "a1 d1 c2 e2"),
+    ],
+)
+def test_a_cell_that_the_reader_has_added_moved_or_removed_stays_so(cells, result):
+    assert carried(cells) == result
+
+
+@pytest.mark.parametrize(
+    ("edited", "start", "message"),
+    [
+        (exported("b", "B = 5"), NEW, "cell b>, which is missing"),
+        (exported("a", "A = 5"), NEW, "A in <chapter 1, cell a>, but <chapter 2, cell e> replaces"),
+        (exported("a", "A = 5"), [exported("a", "A = 6"), *NEW[1:]], "differently in two editions"),
+    ],
+)
+def test_an_edit_that_would_be_lost_is_an_obstacle(edited, start, message):
+    with pytest.raises(Obstacle, match=message):
+        carried([edited if cell.id == edited.id else cell for cell in OLD], start)
+
+
+def test_the_last_release_has_its_edition():
+    header = RECORD.read_text(encoding="utf-8").partition("\n")[0]
+    assert header.split()[-1] == RELEASES[-1], "run: python -m tests.editions COMMIT"
+
+
+def test_only_exported_cells_decide_the_stamp(tmp_path):
+    for name in NOTEBOOKS:
+        shutil.copy(FOLDER / f"{name}.ipynb", tmp_path)
+    add_cell(tmp_path / "4_job.ipynb", "print(1)")
+    assert stamp.outdated_files(tmp_path, editions.CURRENT) == {}
+    change(tmp_path, SIGNATURE, f"# Mine\n{SIGNATURE}")
+    assert len(stamp.outdated_files(tmp_path, editions.CURRENT)) == len(NOTEBOOKS) + 1
+    released_notebooks(tmp_path, "4_job.ipynb")
+    with pytest.raises(CellError, match=r"4_job\.ipynb has the edition '1'"):
+        stamp.outdated_files(tmp_path, editions.CURRENT)
+
+
+def test_current_notebooks_need_no_released_edition(monkeypatch, tmp_path):
+    monkeypatch.delattr(editions, "released")
+    assert opened(tmp_path, 9)[0].cells == read_cells()
+
+
+@every_release
+def test_unedited_notebooks_run_on_their_edition_and_download_the_current_one(tmp_path, release):
+    folder = Folder(released_notebooks(tmp_path, release=release))
+    workbook = opened(tmp_path, 7)[0]
+    assert [c for c in workbook.cells if c.module] == edition(release).cells
+    assert (workbook.edition, workbook.warnings) == (edition(release), [])
+    cells = folder.for_download(None, len(NOTEBOOKS)).cells
+    assert [c for c in cells if c.module] == editions.current().cells
+
+
+@pytest.mark.parametrize(("metadata", "warnings"), [({}, 0), ({"kcm_lite": {"edition": "x"}}, 1)])
+def test_without_a_known_stamp_the_most_similar_edition_runs(tmp_path, metadata, warnings):
+    path = released_notebooks(tmp_path, "7_run_your_manager.ipynb", release="ad94f52")
+    path /= "7_run_your_manager.ipynb"
+    path.write_text(json.dumps(json.loads(path.read_bytes()) | {"metadata": metadata}))
+    workbook = opened(tmp_path, 7)[0]
+    assert (workbook.edition, len(workbook.warnings)) == (edition("ad94f52"), warnings)
+
+
+@pytest.mark.parametrize("names", [(), ("1_startup.ipynb",)], ids=["old", "current"])
+def test_a_cell_at_the_end_of_chapter_1_is_there_in_chapter_3(tmp_path, names):
+    released_notebooks(tmp_path, *names, release="937e4b2")
+    add_cell(tmp_path / "1_startup.ipynb", "#| export mini.objects\nMINE = 1")
+    assert opened(tmp_path, 3)[1]["MINE"] == 1
+
+
+def test_an_edit_follows_its_cell_into_another_chapter(tmp_path, download):
+    change(released_notebooks(tmp_path, "2_options_to_config.ipynb"), "4 * 2**20", "8 * 2**20")
+    (warning,) = opened(tmp_path, 3)[0].warnings
+    assert "applies only from <chapter 7, cell connect> on" in warning
+    output, files = download()
+    source = files["my_manager/connection.py"].decode()
+    assert "8 * 2**20" in source and "def pod_settings" in source and "Warning" not in output
+
+
+def test_a_conflict_keeps_the_readers_cell_with_a_warning(tmp_path, download):
+    change(released_notebooks(tmp_path), "Seconds=600", "Seconds=60")
+    output, files = download()
+    assert output.count("Warning") == output.count("lacks the book's changes") == 1
+    assert any(b"Seconds=60" in content for content in files.values())
+    assert b"def pod_settings" in files["my_manager/connection.py"]
+
+
+def test_if_a_merge_fails_the_download_is_the_readers_edition_and_new_chapters_stop(
+    tmp_path, download
+):
+    released_notebooks(tmp_path, *(f"{name}.ipynb" for name in NOTEBOOKS[:2]))
+    change(tmp_path, SIGNATURE, f"{SIGNATURE}  # Mine\n    ")
+    change(tmp_path, "DURATION = 15", "DURATION = 30")
+    output, files = download()
+    assert "your earlier edition" in output and "edit to <chapter 2, cell parse-flags>," in output
+    assert wheel.package_files(opened(tmp_path, 2)[0].cells).items() <= files.items()
+    with pytest.raises(Obstacle, match=r"(?s)edit to <chapter 2, cell parse-flags>, .*To move on"):
+        opened(tmp_path, 3)
+    with pytest.raises(Obstacle, match="No earlier edition"):  # that one has no operator
+        download(download_project)
+    shutil.copy(FOLDER / "1_startup.ipynb", tmp_path)
+    assert opened(tmp_path, 1)[0].edition == editions.current()
+
+
+def test_an_old_notebook_runs_even_if_newer_edits_do_not_fit(tmp_path):
+    shutil.copy(FOLDER / "3_replicaset.ipynb", released_notebooks(tmp_path))
+    change(tmp_path, "raise NotImplementedError", "return None")
+    (warning,) = opened(tmp_path, 5)[0].warnings
+    assert "runs without your edits to other editions" in warning
+
+
+@pytest.mark.parametrize("release", ["937e4b2", "ad94f52"])
+def test_an_edit_to_the_old_ensure_gives_that_project_with_its_warning(tmp_path, download, release):
+    released_notebooks(tmp_path, release=release)
+    assert "my_manager/owners.py" in download(download_project)[1]
+    change(tmp_path, "async def ensure(", "# Mine\nasync def ensure(")
+    output, files = download(download_project)
+    assert "can delete other people's fields" in output and "my_manager/owners.py" not in files
+    assert b"# Mine" in files["my_manager/desired.py"]
+    assert b"readinessProbe" not in files["manifests/3-deployment.yaml"]
+    assert "Warning" not in download()[0]
+    with pytest.raises(Obstacle, match="ensure>, which is missing"):
+        opened(tmp_path, 9)
+
+
+def test_in_a_clone_an_unreadable_notebook_can_be_moved_away(tmp_path, monkeypatch, download):
+    for name in NOTEBOOKS:
+        shutil.copy(FOLDER / f"{name}.ipynb", tmp_path)
+    monkeypatch.setattr("kcm_lite._workbook.cells.FOLDER", tmp_path)
+    (tmp_path / "3_replicaset.ipynb").write_text("{")
+    with pytest.raises(CellError, match="move it to another folder"):
+        opened(tmp_path, 4)
+    (tmp_path / "3_replicaset.ipynb").unlink()
+    assert "sync_replica_set" in opened(tmp_path, 4)[1] and "No cell is edited" in download()[0]
+
+
+def test_a_misspelled_directive_in_an_old_notebook_does_not_remove_its_cell(tmp_path, download):
+    change(released_notebooks(tmp_path), "#| export mini.job", "# | export mini.job")
+    with pytest.raises(CellError, match="has no effect in <chapter 4"):
+        download()
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "from .supervision import supervised",
+        "def mine():\n    from . import supervision",
+        "def mine():\n    import my_manager.website",
+        "if True:\n    from .supervision import supervised",
+    ],
+)
+def test_a_wheel_that_lacks_a_module_is_rejected_at_the_cell(tmp_path, code):
+    cells = [*read_cells(), Cell(6, "mine", f"#| export mini.mine\n{code}")]
+    with pytest.raises((CellError, ImportError)) as caught:
+        wheel.build(cells, tmp_path)
+    assert "<chapter 6, cell mine>" in package.describe(caught.value)
+    assert not any(tmp_path.iterdir())
