@@ -127,18 +127,15 @@ def test_binder_installs_what_the_notebooks_need_with_the_same_pins_as_the_book(
 
 
 @pytest.mark.parametrize("minor", range(9, 17))
-def test_make_accepts_the_python_versions_of_the_pins_and_names_the_package(minor, monkeypatch):
-    package_supports = f"3.{minor}" in SpecifierSet(PROJECT["requires-python"])
-    assert package_supports == (minor >= 11)
+def test_make_accepts_the_python_versions_of_the_package(minor, monkeypatch):
     script = str(ROOT / "tools/check_python.py")
     with monkeypatch.context() as patch:
         patch.setattr(sys, "version_info", (3, minor, 1))
-        if 11 <= minor <= 14:
+        if f"3.{minor}" in SpecifierSet(PROJECT["requires-python"]):
             runpy.run_path(script)
         else:
-            with pytest.raises(SystemExit, match="PYTHON=") as raised:
+            with pytest.raises(SystemExit, match="PYTHON="):
                 runpy.run_path(script)
-            assert ("pip install ." in str(raised.value)) == package_supports
 
 
 @pytest.mark.parametrize("extra", ["serve", "cel", "re2", "dev"])

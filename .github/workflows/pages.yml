@@ -10,11 +10,17 @@ jobs:
     timeout-minutes: 30
     env:
       KCM_LITE_REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
+      KCM_LITE_REQUIRE_LIVE_CELLS: "1"
+      KCM_LITE_REQUIRE_PROGRAMS: "1"
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
-        with: {python-version: "3.11", cache: pip, cache-dependency-path: requirements.txt}
+        with: {python-version: "3.11", cache: pip, cache-dependency-path: "requirements*.txt"}
       - run: make book
+      - name: Run a cell of the built site in Chrome
+        run: |
+          make .venv/dev-ready
+          .venv/bin/pytest tests/browser/test_chapters.py -k test_a_new_draft
       - uses: actions/upload-pages-artifact@v5
         with: {path: _build/html}
   deploy:

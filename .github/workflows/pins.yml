@@ -1,0 +1,18 @@
+# Shows whether the project still works with today's releases. It commits nothing.
+name: Fresh pins
+on:
+  schedule: [{cron: "17 4 * * 1"}]
+  workflow_dispatch:
+permissions: {contents: read}
+jobs:
+  check:
+    runs-on: ubuntu-latest
+    container: python:3.11-bookworm
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+      - uses: mamba-org/setup-micromamba@v3
+        with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
+      - run: make pins
+      - run: git -c safe.directory="$PWD" diff
+      - run: .ci/run

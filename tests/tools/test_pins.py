@@ -1,0 +1,50 @@
+"""The scripts that install the pins and regenerate them."""
+
+import subprocess
+import sys
+
+import pytest
+from packaging.requirements import Requirement
+
+from tests.support.tools import ROOT
+from tools import install, pins
+
+
+def pinned(*files):
+    lines = (line for file in files for line in (ROOT / file).read_text("utf-8").splitlines())
+    found = (line.partition("#")[0].strip() for line in lines if not line.startswith(("#", "-")))
+    return {pins.normalized(pin.partition("==")[0]): pin for pin in found}
+
+
+@pytest.mark.parametrize(
+    ("wanted", "files"),
+    [
+        (pins.BINDER, ["binder/requirements.txt"]),
+        (pins.BOOK, ["requirements.txt"]),
+        (pins.DEV, ["requirements.txt", "requirements-dev.txt"]),
+    ],
+)
+def test_the_pins_satisfy_the_lists_from_which_they_are_made(wanted, files):
+    versions = {name: pin.partition("==")[2] for name, pin in pinned(*files).items()}
+    limits = [name + limit for name, (limit, _) in pins.LIMITS.items() if name in versions]
+    for requirement in map(Requirement, [*wanted, *limits]):
+        assert versions[pins.normalized(requirement.name)] in requirement.specifier
+
+
+def test_a_rewritten_file_keeps_its_heading_and_explains_a_limit():
+    new = {"jupyter-book": "jupyter-book==1.1", "b": "B==2"}
+    assert pins.rewritten("# Why\n-r other.txt\na==1\n", new).splitlines() == [
+        *("# Why", "-r other.txt", "B==2"),
+        "jupyter-book==1.1  # version 2 is another program",
+    ]
+
+
+@pytest.mark.parametrize("status", [0, 1])
+def test_a_newer_python_gets_wheels_or_else_advice(status, monkeypatch, capsys):
+    commands = []
+    with monkeypatch.context() as patch:
+        patch.setattr(subprocess, "call", lambda command: commands.append(command) or status)
+        patch.setattr(sys, "version_info", (3, 15, 1))
+        assert install.main(str(ROOT / "requirements.txt")) == status
+    assert {"--only-binary=:all:", "numpy", pinned("requirements.txt")["pandas"]} <= {*commands[0]}
+    assert ("make book PYTHON=python3.14" in capsys.readouterr().err) == bool(status)
