@@ -1,6 +1,6 @@
 # make book      build the site (sets everything up on a machine with nothing but Python)
 # make serve     build it and serve it on this machine
-# make lab       open the notebooks in JupyterLab
+# make lab       open the notebooks in JupyterLab (NOTEBOOKS=../my-notebooks opens your copies)
 #                (PORT=8889 chooses another port, for both)
 # make test      run the quick tests, and report those that have become slow
 # make test-all  run the slow ones too, which have the marker pytest.mark.slow
@@ -10,8 +10,9 @@
 # make coverage  report the branch coverage of kcm_lite.mini and the toolkit, after make test COVERAGE=1
 # make mutants   measure how many small changes to those two the tests catch (SAMPLE=200 SEED=1)
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
-# make export    write kcm_lite/ from the notebooks, set which cells collapse, refresh the first
-#                part's edition and saved outputs, and remove the outputs of all other notebooks
+# make export    write kcm_lite/ from the notebooks, set which cells collapse, refresh the saved
+#                outputs of the first part and "Follow the calls", and remove all others;
+#                it also stamps the first part with its edition
 # make pins      pin the newest versions in the three files of requirements
 # make pictures  save the README's plots from the built book
 # make clean     remove what was built; make clean-all removes the environment too
@@ -46,7 +47,7 @@ serve: book
 	@$(BIN)/python -m http.server $(or $(PORT),8000) --bind 127.0.0.1 --directory _build/html
 
 lab: $(VENV)/dev-ready
-	$(BIN)/jupyter lab --notebook-dir=book --port=$(or $(PORT),8888) $(AS_ROOT) \
+	$(BIN)/jupyter lab --notebook-dir="$(or $(NOTEBOOKS),book)" --port=$(or $(PORT),8888) $(AS_ROOT) \
 	  --LabApp.app_settings_dir=binder
 
 # The tests of a file share fixtures such as servers, so each file stays in one process.
@@ -84,14 +85,15 @@ differential: $(VENV)/dev-ready
 	$(BIN)/pytest -q tests/kubelet/small_manager.py
 
 STRIP := $(BIN)/nbstripout --keep-id --extra-keys metadata.language_info
-WITHOUT_OUTPUTS := book/index.ipynb book/*/*.ipynb
+WITH_OUTPUTS := $(wildcard book/[1-9]_*.ipynb) book/kubernetes/00a_follow_the_calls.ipynb
+WITHOUT_OUTPUTS := $(filter-out $(WITH_OUTPUTS),$(wildcard book/*.ipynb book/*/*.ipynb))
 
 lint: $(VENV)/dev-ready
 	$(BIN)/python tools/tangle.py --check
 	$(BIN)/python tools/stamp.py --check
 	$(BIN)/python tools/collapse.py --check
 	$(STRIP) --verify $(WITHOUT_OUTPUTS)
-	$(STRIP) --verify --keep-output book/[1-9]_*.ipynb
+	$(STRIP) --verify --keep-output $(WITH_OUTPUTS)
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff format --check --isolated --line-length 88 book/[1-9]_*.ipynb kcm_lite/mini
@@ -101,7 +103,7 @@ lint: $(VENV)/dev-ready
 
 export: $(VENV)/dev-ready
 	$(STRIP) $(WITHOUT_OUTPUTS)
-	$(STRIP) --keep-output book/[1-9]_*.ipynb
+	$(STRIP) --keep-output $(WITH_OUTPUTS)
 	$(BIN)/python tools/stamp.py
 	$(BIN)/python tools/tangle.py
 	$(BIN)/python tools/collapse.py

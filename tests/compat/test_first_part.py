@@ -1,11 +1,16 @@
 """Readers' copies of the first part's notebooks, of each release, still print what they did."""
 
 import json
+import shutil
 
 import pytest
 
 from kcm_lite._workbook import editions
+from kcm_lite._workbook.cells import FOLDER
+from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.notebook._chapters.wheel import package_files
 from tests.editions import RELEASED, results
+from tests.support.project import sh_blocks, shell
 from tests.support.trials import trials
 from tests.workbook.support import released_notebooks
 
@@ -45,3 +50,23 @@ def test_a_stored_notebook_prints_what_it_printed(tmp_path, edition, name):
         if stamp == edition.stamp and expected.pop(cell_id, None):
             assert text in " ".join(actual.pop(cell_id).split())
     assert actual == expected
+
+
+def test_the_guides_recipe_keeps_an_answer_through_git_pull(tmp_path):
+    commit = "git add . && git -c user.name=a -c user.email=a@b commit --no-gpg-sign -m book"
+    origin, clone = tmp_path / "origin", tmp_path / "clone"
+    released_notebooks(origin / "book", release="ad94f52")
+    shell(f"git init && {commit} && git clone . ../clone", origin)
+    path = clone / "book/3_replicaset.ipynb"
+    path.write_bytes(path.read_bytes().replace(b"raise NotImplementedError", b"return 'mine'"))
+    for name in FOLDER.glob("[1-9]_*.ipynb"):
+        shutil.copy(name, origin / "book")
+    shell(commit, origin)
+
+    (recipe,) = (block for block in sh_blocks("guides/upgrade.md") if "git pull" in block)
+    shell(f"if git pull; then exit 1; fi\n{recipe}", clone)
+    assert path.read_bytes() == (FOLDER / path.name).read_bytes()
+    with pytest.raises(AssertionError, match="mkdir"):  # that would overwrite the answer
+        shell(recipe, clone)
+    files = package_files(Folder(tmp_path / "my-notebooks").for_download(None, 7).cells)
+    assert b"return 'mine'" in files["my_manager/pods.py"]
