@@ -115,8 +115,13 @@ class Drafts:
         edition = editions.closest(named or editions.released(), with_drafts(cells, self._bases))
         if edition == self._current:
             edition = self._current
-        own = {cell.id: cell for cell in edition.cells}
-        return [self._edit(edition, own.get(cell.id, cell)) for cell in cells]
+        edits = []
+        for cell in cells:
+            # Drafts without a stamp can be from several editions, so the closest may lack a cell.
+            choices = edition, self._current, *reversed(editions.released())
+            pairs = ((each, own) for each in choices for own in each.cells if own.id == cell.id)
+            edits.append(self._edit(*next(pairs)))
+        return edits
 
     def _edit(self, edition: Edition, cell: Cell) -> Edit:
         # Messages link to the page on which the reader finds the cell now.

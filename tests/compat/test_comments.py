@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tokenize
 import zipfile
+from functools import cache
 from itertools import count
 
 import pytest
@@ -19,7 +20,8 @@ from kcm_lite.notebook._chapters import library, trial
 from kcm_lite.testing._server.admin import Admin
 from kcm_lite.testing.served import served
 from tests.support.operator import eventually
-from tests.workbook.support import released_notebooks
+from tests.support.trials import trials
+from tests.workbook.support import released_notebooks, tried_editions
 
 pytestmark = pytest.mark.slow
 
@@ -38,9 +40,20 @@ def commented(cell):
     return next((text for text in texts if not merge(cell.source, text, current.source)), texts[0])
 
 
-def code_of(sources):
+@cache
+def code_of(source):
     """Return a key that is the same for texts that differ only in comments."""
-    return hash(tuple(ast.dump(ast.parse(source)) for source in sources))
+    return hash(ast.dump(ast.parse(source)))
+
+
+def chosen_cells(edition):
+    """Usually, try the cells that the book has changed since, and a sample of the others."""
+    current = {(cell.chapter, cell.id, cell.source) for cell in editions.current().cells}
+    return [
+        cell
+        for index, cell in enumerate(edition.cells)
+        if (cell.chapter, cell.id, cell.source) not in current or index % trials(20, full=1) == 0
+    ]
 
 
 @pytest.fixture(scope="module")
@@ -55,7 +68,7 @@ def known():
     results, failure = {}, trial.failure
 
     def failure_once(cells, toolkit):
-        key = code_of(cell.source for cell in cells), toolkit
+        key = tuple(code_of(cell.source) for cell in cells), toolkit
         if key not in results:
             results[key] = failure(cells, toolkit)
         return results[key]
@@ -88,12 +101,12 @@ def check_manager(cluster, wheel):
             manager.kill()
 
 
-@pytest.mark.parametrize("edition", editions.released(), ids=lambda edition: edition.release)
+@pytest.mark.parametrize("edition", tried_editions(), ids=lambda edition: edition.release)
 def test_a_comment_reaches_a_download_that_works(
     edition, known, cluster, tmp_path, monkeypatch, capsys
 ):
     monkeypatch.chdir(released_notebooks(tmp_path, release=edition.release))
-    for cell in edition.cells:
+    for cell in chosen_cells(edition):
         (path,) = tmp_path.glob(f"{cell.chapter}_*.ipynb")
         notebook = json.loads(saved := path.read_bytes())
         next(c for c in notebook["cells"] if c["id"] == cell.id)["source"] = commented(cell)
@@ -105,7 +118,7 @@ def test_a_comment_reaches_a_download_that_works(
         assert cell.target or f"cell {cell.id}> in" in edited, cell.filename
         with zipfile.ZipFile(download) as archive:
             names = [n for n in archive.namelist() if n.endswith(".py") and "my_manager/" in n]
-            key = code_of(archive.read(name) for name in names)
+            key = tuple(code_of(archive.read(name)) for name in names)
         if key in known:
             continue
         known.add(key)

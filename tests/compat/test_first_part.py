@@ -5,14 +5,12 @@ import shutil
 
 import pytest
 
-from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import FOLDER
 from kcm_lite.notebook._chapters.folder import Folder
 from kcm_lite.notebook._chapters.wheel import package_files
 from tests.editions import RELEASED, results
 from tests.support.project import sh_blocks, shell
-from tests.support.trials import trials
-from tests.workbook.support import released_notebooks
+from tests.workbook.support import released_notebooks, tried_editions
 
 pytestmark = pytest.mark.slow
 
@@ -31,16 +29,14 @@ def recorded(edition):
     return json.loads((RELEASED / f"first_part-{edition.release}.json").read_bytes())
 
 
-def cases():
-    """Usually, leave out the book's own edition, and the first of two with the same format."""
-    chosen = {edition.stamp: edition for edition in editions.released()}.values()
-    chosen = [edition for edition in chosen if edition != editions.current()]
-    for edition in editions.released() if trials(False, full=True) else chosen:
-        for name in recorded(edition):
-            yield pytest.param(edition, name, id=f"{edition.release}-{name}")
-
-
-@pytest.mark.parametrize(("edition", "name"), list(cases()))
+@pytest.mark.parametrize(
+    ("edition", "name"),
+    [
+        pytest.param(e, name, id=f"{e.release}-{name}")
+        for e in tried_editions()
+        for name in recorded(e)
+    ],
+)
 def test_a_stored_notebook_prints_what_it_printed(tmp_path, edition, name):
     expected = recorded(edition)[name]
     actual = results(released_notebooks(tmp_path, name, release=edition.release) / name)

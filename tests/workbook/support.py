@@ -6,6 +6,7 @@ from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell
 from kcm_lite._workbook.edits import header
 from tests.support.tools import ROOT, code, write_notebook
+from tests.support.trials import trials
 
 
 def exported(cell_id, source, module="pods", chapter=1):
@@ -44,6 +45,14 @@ def edition(release):
     """Return the edition of a released commit."""
     (found,) = (each for each in editions.released() if each.release == release)
     return found
+
+
+def tried_editions():
+    """Usually, leave out the book's own edition, and the first of two with the same format."""
+    if trials(False, full=True):
+        return editions.released()
+    by_stamp = {each.stamp: each for each in editions.released()}
+    return [each for each in by_stamp.values() if each != editions.current()]
 
 
 def released_notebooks(folder, *names, release="6816c2e"):

@@ -27,8 +27,8 @@ from kcm_lite._workbook.workbook import Workbook, check_directives
 from kcm_lite.notebook._chapters import blanks, updates
 
 REMEDY = (
-    "To move on, replace that notebook with the book's current one, and repeat your edits there. "
-    "Keep a copy of yours in another folder."
+    "To move on, keep a copy of that notebook in another folder, replace it with the book's "
+    "current one, and repeat your edits there."
 )
 
 
@@ -58,7 +58,7 @@ class Folder:
 
     def for_run(self, page: Page, position: str) -> Workbook:
         """Return the workbook on which a cell of the open chapter runs."""
-        work, edition_of = self._work(page, page.chapter)
+        work, edition_of = self._work(page, page.chapter - 1)
         is_download = any(cell.id == position and "download" in cell.tags for cell in page.cells)
         return updates.for_run(work, edition_of[page.chapter], page.chapter, is_download)
 
@@ -67,8 +67,13 @@ class Folder:
         return updates.for_download(self._work(page, last)[0], last)
 
     def _work(self, page: Page | None, last: int) -> tuple[updates.Work, dict[int, Edition]]:
-        """Read the saved cells, with those of the open page in place of its file."""
-        saved = {chapter: self._read_if_needed(chapter, last) for chapter in CHAPTERS}
+        """Read the saved cells, with those of the open page in place of its file.
+
+        Raises:
+            CellError: The open chapter is damaged, or one up to ``last`` is.
+        """
+        needed = {*CHAPTERS[:last], page.chapter if page else last}
+        saved = {chapter: self._read(chapter, chapter in needed) for chapter in CHAPTERS}
         cells = {
             chapter: blanks.without_unused_answers(
                 page.cells if page and page.chapter == chapter else notebook.cells
@@ -88,18 +93,16 @@ class Folder:
             for edition in dict.fromkeys(edition_of.values()):
                 chapters = [n for n in CHAPTERS if edition_of[n] == edition]
                 edits += edits_in(edition, [c for n in chapters for c in cells[n]], chapters)
-            for chapter in CHAPTERS[
-                : (page.chapter - 1) if page and page.chapter == last else last
-            ]:
+            for chapter in CHAPTERS[:last]:
                 for cell in cells[chapter]:  # a merge would take such a cell for a removed one
                     check_directives(cell)
         return updates.Work(current, cells_of, edits, REMEDY, warnings), edition_of
 
-    def _read_if_needed(self, chapter: int, last: int) -> Notebook:
+    def _read(self, chapter: int, is_needed: bool) -> Notebook:
         try:
             return self.read(chapter)
         except CellError:
-            if chapter <= last:
+            if is_needed:
                 raise
             return _stand_in(chapter)
 

@@ -60,7 +60,7 @@ def _check_imports(cells: Sequence[Cell]) -> None:
     modules = assemble(cells)
     in_init = modules["__init__"].statements if "__init__" in modules else []
     known = set(modules).union(*(defined_names(statement.node) for statement in in_init))
-    for statement in (each for module in modules.values() for each in module.statements):
+    for statement in (s for module in modules.values() for s in module.statements if s.imports):
         for node in _unguarded_imports(statement.node):
             for name in _own_modules(node):
                 if name not in known:
