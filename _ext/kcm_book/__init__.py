@@ -95,6 +95,7 @@ def drop_thebe(
 def setup(app: Sphinx) -> dict[str, Any]:
     """Register everything with Sphinx."""
     os.environ["KCM_STATIC_BOOK"] = "1"  # the kernels inherit it; Explorer asks for it
+    os.environ["PYTHON_COLORS"] = "0"  # newer Pythons color messages that some cells parse
     os.environ["PYTHONSTARTUP"] = str(HERE / "in_kernel.py")
     gc.set_threshold(200_000)  # Sphinx keeps most of its objects, so collections free little
     atexit.register(gc.freeze)
