@@ -107,6 +107,7 @@ export: $(VENV)/dev-ready
 	$(BIN)/python tools/stamp.py
 	$(BIN)/python tools/tangle.py
 	$(BIN)/python tools/collapse.py
+	$(BIN)/python tools/reading_times.py
 	$(BIN)/python tools/outputs.py
 
 pins: $(VENV)/pyvenv.cfg
