@@ -137,8 +137,8 @@ def test_a_draft_of_a_dropped_cell_stops_its_page_until_it_is_set_aside(reader, 
     base = released_source("ensure", "ad94f52")
     rank = released_source("deletion-rank", "762398e2")
     drafts = {
-        "ensure": {"code": f"# Mine\n{base}", "base": base},
-        "deletion-rank": {"code": f"# Mine\n{rank}", "base": rank, "format": 4},
+        "ensure": {"code": f"{base}\nMINE = 1", "base": base},
+        "deletion-rank": {"code": f"{rank}\nMINE = 1", "base": rank, "format": 4},
     }
     for cell_id, draft in drafts.items():
         arguments = [f"kcm-draft:{reader.folder}#{cell_id}", json.dumps(draft)]
@@ -148,12 +148,12 @@ def test_a_draft_of_a_dropped_cell_stops_its_page_until_it_is_set_aside(reader, 
     project, output = download_project(reader, "operator-download", tmp_path)
     assert "your earlier edition" in output
     for module in ("desired", "pods"):
-        assert "# Mine" in (project / f"my_manager/{module}.py").read_text()
+        assert "MINE = 1" in (project / f"my_manager/{module}.py").read_text()
 
     reader.page.get_by_text("no longer in the book").click()
     reader.page.get_by_role("button", name="Set this edit aside").click()
     assert "Running" in reader.cell("operator-blog").run()
-    assert reader.page.locator(".kcm-orphans pre").inner_text().startswith("# Mine")
+    assert reader.page.locator(".kcm-orphans pre").inner_text().endswith("MINE = 1")
 
 
 def test_a_new_draft_has_its_edition_and_can_redefine_a_function_of_the_package(reader):
