@@ -1,6 +1,6 @@
 # make book      build the site (sets everything up on a machine with nothing but Python)
 # make serve     build it and serve it on this machine
-# make lab       open the notebooks in JupyterLab
+# make lab       open the notebooks in JupyterLab (NOTEBOOKS=../my-notebooks opens your copies)
 #                (PORT=8889 chooses another port, for both)
 # make test      run the quick tests, and report those that have become slow
 # make test-all  run the slow ones too, which have the marker pytest.mark.slow
@@ -11,7 +11,9 @@
 # make mutants   measure how many small changes to those two the tests catch (SAMPLE=200 SEED=1)
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
 # make export    write kcm_lite/ from the notebooks, set which cells collapse, refresh the saved
-#                outputs of the first part and "Follow the calls", and remove all others
+#                outputs of the first part and "Follow the calls", and remove all others;
+#                it also stamps the first part with its edition
+# make pins      pin the newest versions in the three files of requirements
 # make pictures  save the README's plots from the built book
 # make clean     remove what was built; make clean-all removes the environment too
 #
@@ -32,7 +34,7 @@ AS_ROOT = $(if $(filter 0,$(shell id -u)),--allow-root)
 # Without cached bytecode, every kernel and subprocess would compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: book serve lab test test-all coverage mutants differential lint export pictures clean clean-all
+.PHONY: book serve lab test test-all coverage mutants differential lint export pins pictures clean clean-all
 .DELETE_ON_ERROR:
 
 # Sphinx warns only about pages that it reads, so after a failure it must read all of them again.
@@ -45,7 +47,7 @@ serve: book
 	@$(BIN)/python -m http.server $(or $(PORT),8000) --bind 127.0.0.1 --directory _build/html
 
 lab: $(VENV)/dev-ready
-	$(BIN)/jupyter lab --notebook-dir=book --port=$(or $(PORT),8888) $(AS_ROOT) \
+	$(BIN)/jupyter lab --notebook-dir="$(or $(NOTEBOOKS),book)" --port=$(or $(PORT),8888) $(AS_ROOT) \
 	  --LabApp.app_settings_dir=binder
 
 # The tests of a file share fixtures such as servers, so each file stays in one process.
@@ -88,6 +90,7 @@ WITHOUT_OUTPUTS := $(filter-out $(WITH_OUTPUTS),$(wildcard book/*.ipynb book/*/*
 
 lint: $(VENV)/dev-ready
 	$(BIN)/python tools/tangle.py --check
+	$(BIN)/python tools/stamp.py --check
 	$(BIN)/python tools/collapse.py --check
 	$(STRIP) --verify $(WITHOUT_OUTPUTS)
 	$(STRIP) --verify --keep-output $(WITH_OUTPUTS)
@@ -101,10 +104,14 @@ lint: $(VENV)/dev-ready
 export: $(VENV)/dev-ready
 	$(STRIP) $(WITHOUT_OUTPUTS)
 	$(STRIP) --keep-output $(WITH_OUTPUTS)
+	$(BIN)/python tools/stamp.py
 	$(BIN)/python tools/tangle.py
 	$(BIN)/python tools/collapse.py
 	$(BIN)/python tools/reading_times.py
 	$(BIN)/python tools/outputs.py
+
+pins: $(VENV)/pyvenv.cfg
+	$(BIN)/python tools/pins.py
 
 pictures: book $(VENV)/dev-ready
 	$(BIN)/python tools/pictures.py
@@ -124,13 +131,13 @@ $(VENV)/pyvenv.cfg:
 	  $(PYTHON) -m venv --clear $(VENV); }
 
 $(VENV)/book-ready: requirements.txt pyproject.toml setup.py | $(VENV)/pyvenv.cfg
-	$(BIN)/python -m pip install -q --disable-pip-version-check -r requirements.txt
+	$(BIN)/python tools/install.py requirements.txt
 	$(BIN)/python -m pip install -q --disable-pip-version-check --no-deps -e .
 	@touch $@
 
 # Most modules of the development tools are never imported, so pip need not compile them.
 $(VENV)/dev-ready: requirements-dev.txt $(VENV)/book-ready
-	$(BIN)/python -m pip install -q --disable-pip-version-check --no-compile -r requirements-dev.txt
+	$(BIN)/python tools/install.py requirements-dev.txt --no-compile
 	@touch $@
 
 $(VENV)/mutants-ready: requirements-mutants.txt $(VENV)/dev-ready
