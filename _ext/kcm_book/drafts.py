@@ -113,7 +113,9 @@ class Drafts:
         cells = [cell for cell in cells if self._old[cell.id] == stamp]
         # The site is also published between releases, so a stamp can be unknown.
         edition = editions.closest(named or editions.released(), with_drafts(cells, self._bases))
-        if edition == self._current:
+        if (
+            edition == self._current
+        ):  # equal, but only this object has the cells that export nothing
             edition = self._current
         edits = []
         for cell in cells:

@@ -55,7 +55,7 @@ def partly_taught_by(module: str, code: str) -> list[GoFunction]:
 
 def cell_anchor(row: GoFunction) -> str:
     """Return the ID of the label of the cell that defines a row's Python function."""
-    return nodes.make_id("-".join(top_level(row.python[0])))
+    return str(nodes.make_id("-".join(top_level(row.python[0]))))
 
 
 def place(row: GoFunction) -> tuple[str, str]:

@@ -70,6 +70,7 @@ if (typeof Search !== "undefined") {
     const same = (name, text) => name === text || (/[a-z][A-Z]/.test(name) && name.toLowerCase() === text.toLowerCase());
     const matchers = [
       (name) => name.includes(".") && same(name, wanted),
+      (name) => /^[\w.]+$/.test(wanted) && last(name) === last(wanted), // claimPods is not ClaimPods
       (name) => /^[\w.]+$/.test(wanted) && same(last(name), last(wanted)),
       (name) => /[a-z][A-Z]/.test(name.split(".")[0]) && same(name.split(".")[0], wanted),
     ];

@@ -112,7 +112,7 @@ def _record_wait(rsc: ReplicaSetController[W], key: str) -> None:
 async def claim_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) -> Found:
     """Adopt matching orphans, release pods that no longer match, and return the owned pods."""
     every = filter_pods_by_owner(rsc.pods.indexer, rs, orphans=True)
-    active = await _claim_active_pods(rsc, rs, selector, filter_active_pods(every))
+    active: list[Pod] = await _claim_active_pods(rsc, rs, selector, filter_active_pods(every))
     terminating: list[Pod] = filter_claimed_pods(rs, selector, filter_terminating_pods(every))
     states: Counter[PodState] = Counter(state_of(pod) for pod in [*active, *terminating])
     return Found(states, active)
