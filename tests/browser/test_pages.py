@@ -29,10 +29,11 @@ def test_on_a_desktop(context: BrowserContext, site: Path, page_path: str) -> No
     All that without a server, from the file system.
     """
     watched = Watched(context.new_page(), site.as_uri() + "/")
+    if page_path.startswith("book/kubernetes/"):
+        watched.page.goto(watched.origin + page_path)  # `open` would also open the supporting code
+        a_lesson_is_short(watched)
     watched.open(page_path)
     assert watched.page.evaluate(MISLABELLED) == []
-    if page_path.startswith("book/kubernetes/"):
-        a_lesson_is_short(watched)
     plots_follow_the_theme(watched)
     explorers = watched.page.locator("figure.kcm-explorer:not(#kcm-opening *)")
     for explorer in explorers.all():
