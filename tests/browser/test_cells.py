@@ -68,7 +68,7 @@ def test_every_live_cell_runs_in_the_browser(watched, chapter):
             assert "Passed:" in output, output
         elif not "".join(source["source"]).startswith("#|"):
             output = cell.run()
-            assert "Done" in cell.root.get_by_role("status").inner_text(), output
+            assert "Done" in cell.root.get_by_role("status").first.inner_text(), output
             for printed in cell.root.locator(".cell_output .stream pre").all_text_contents():
                 assert printed.strip() in output
         if source in tagged(chapter, "experiment"):
