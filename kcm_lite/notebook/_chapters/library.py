@@ -14,7 +14,19 @@ PACKAGE = Path(kcm_lite.__file__).parent
 NAME = archives.wheel_name(PACKAGE.name, kcm_lite.__version__)
 PREBUILT = PACKAGE / "library.zip"
 """The site supplies this file, because the browser has only compiled modules."""
-SUFFIXES = (".py", ".pyi", ".typed", ".yaml", ".yml", ".json", ".txt", ".html", ".css", ".js")
+SUFFIXES = (
+    ".py",
+    ".pyi",
+    ".typed",
+    ".yaml",
+    ".yml",
+    ".json",
+    ".toml",
+    ".txt",
+    ".html",
+    ".css",
+    ".js",
+)
 """The modules, and the package data in ``pyproject.toml``."""
 FIELDS = ("Name", "Summary", "License-", "Requires-", "Provides-")
 
