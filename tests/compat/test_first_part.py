@@ -16,12 +16,18 @@ pytestmark = pytest.mark.slow
 
 # These cells print the answer of a checker or a helper that has changed, which no edition keeps.
 CHANGED = {
-    ("1", "options-exercise-select"): "the exercise has since been corrected",
-    ("1", "expectations-exercise-named"): "the exercise has since been tightened",
-    ("1", "closing-check"): "the exercise has since been tightened",
-    ("1", "closing-stories"): "12 of 12 stories have the same outcome",
-    ("2", "operator-search"): "AssertionError: 1 of",
-    ("3", "operator-search"): "AssertionError: 1 of",
+    ("6816c2e", "options-exercise-select"): "the exercise has since been corrected",
+    ("6816c2e", "expectations-exercise-named"): "the exercise has since been tightened",
+    ("6816c2e", "closing-check"): "the exercise has since been tightened",
+    ("6816c2e", "closing-stories"): "12 of 12 stories have the same outcome",
+    ("3c9ad5c", "options-exercise-select"): "the first entry that names a controller decides",
+    ("3c9ad5c", "expectations-exercise-named"): "has finished, and was not replaced",
+    ("3c9ad5c", "closing-stories"): "12 of 12 stories have the same outcome",
+    ("3c9ad5c", "operator-survives"): "No fault changed the outcome",
+    ("3c9ad5c", "operator-cleans-up"): "No fault changed the outcome",
+    ("3c9ad5c", "operator-search"): "AssertionError: 1 of",
+    ("937e4b2", "operator-search"): "AssertionError: 1 of",
+    ("ad94f52", "operator-search"): "AssertionError: 1 of",
 }
 
 
@@ -42,8 +48,8 @@ def test_a_stored_notebook_prints_what_it_printed(tmp_path, edition, name):
     actual = results(released_notebooks(tmp_path, name, release=edition.release) / name)
     if edition.warning and name.startswith("8"):
         expected["operator-setup"] = f"Warning: {edition.warning}\n"
-    for (stamp, cell_id), text in CHANGED.items():
-        if stamp == edition.stamp and expected.pop(cell_id, None):
+    for (release, cell_id), text in CHANGED.items():
+        if release == edition.release and expected.pop(cell_id, None):
             assert text in " ".join(actual.pop(cell_id).split())
     assert actual == expected
 
