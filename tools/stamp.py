@@ -1,5 +1,7 @@
 """Stamp the first part's notebooks with their edition, and write it to ``current.json``.
 
+It also adds the IDs of their plain cells to ``examples.json``.
+
 python tools/stamp.py          # part of make export
 python tools/stamp.py --check  # part of make lint
 """
@@ -8,12 +10,16 @@ from __future__ import annotations
 
 import argparse
 import json
+import re
 import sys
 from pathlib import Path
 
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import CHAPTERS, FOLDER, CellError, find_notebook, read_notebook
 from kcm_lite._workbook.editions import Edition
+
+GENERATED_ID = re.compile(r"[-0-9a-f]{8,}")
+"""An editor has made up such an ID, so the cell is one that a reader has added to their clone."""
 
 
 def encode(edition: Edition, previous: Edition | None = None) -> str:
@@ -52,6 +58,11 @@ def outdated_files(folder: Path, current: Path) -> dict[Path, str]:
     files = {}
     if not current.exists() or current.read_text(encoding="utf-8") != encode(edition):
         files[current] = encode(edition)
+    examples = current.with_name(editions.EXAMPLES.name)
+    listed = set(json.loads(examples.read_bytes())) if examples.exists() else set()
+    plain = {cell.id for notebook in notebooks for cell in notebook.cells if not cell.module}
+    if new := {cell_id for cell_id in plain - listed if not GENERATED_ID.fullmatch(cell_id)}:
+        files[examples] = f"{json.dumps(sorted(listed | new), indent=0)}\n"
     for notebook in notebooks if usual != edition.id else ():
         content = json.loads(notebook.path.read_bytes())
         content["metadata"]["kcm_lite"] = {"edition": edition.id}

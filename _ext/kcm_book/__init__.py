@@ -1,6 +1,7 @@
 """The book's Sphinx extension: pages that need neither a kernel nor another site.
 
 - ``execute``, ``client``, ``kernels``, ``kernel_template``, ``in_kernel``: running notebooks
+- ``in_lab``: the figures behind the controls of a lab
 - ``cache``: which notebooks run again after a change
 - ``progress``: progress messages
 - ``cells``: the badge of exported cells; plotly figures and Explorers as HTML

@@ -5,6 +5,7 @@ MyST-NB alone executes one notebook at a time and has no way to configure the ke
 
 from __future__ import annotations
 
+import ast
 import re
 import signal
 import sys
@@ -13,7 +14,7 @@ import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import CancelledError, ThreadPoolExecutor, as_completed
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -35,6 +36,7 @@ from kcm_lite.viz.sweep import cores
 ANSI_COLOR = re.compile(r"\x1b\[[\d;]*m")
 WIDGET_STATE = "application/vnd.jupyter.widget-state+json"
 WIDGET_VIEW = "application/vnd.jupyter.widget-view+json"
+IN_LAB = Path(__file__).with_name("in_lab.py")
 MAX_KERNELS = 4  # limits memory use, because each kernel may start a process per core for a sweep
 
 
@@ -66,7 +68,8 @@ class Execution:
             else:
                 self._kernel.transport = "ipc"
                 self._kernel.ip = str(Path(sockets, "kernel"))
-            client.execute(cwd=str(self.path.parent), cleanup_kc=True)
+            with _precomputing_labs(self.notebook):
+                client.execute(cwd=str(self.path.parent), cleanup_kc=True)
         _unwrap_widgets(self.notebook)
         return time.monotonic() - start
 
@@ -80,6 +83,23 @@ class Execution:
     def _check_cancelled(self, **_: object) -> None:
         if self._cancelled.is_set():
             raise CancelledError
+
+
+@contextmanager
+def _precomputing_labs(notebook: nbformat.NotebookNode) -> Iterator[None]:
+    """Let each cell tagged ``interact`` end with an Explorer, which then replaces its widget."""
+    labs = []
+    for cell in notebook.cells:
+        tags = cell.metadata.get("tags", ())
+        if "interact" in tags and "skip-execution" not in tags:
+            labs.append((cell, cell.source))
+            functions = [n.name for n in ast.parse(cell.source).body if hasattr(n, "name")]
+            # Importing the extension would load Sphinx into the kernel.
+            call = f"__import__('runpy').run_path({str(IN_LAB)!r})['precomputed']"
+            cell.source += f"\n{call}({functions[-1]}, {dict(cell.metadata.get('site_steps', {}))})"
+    yield
+    for cell, source in labs:
+        cell.source, cell.outputs = source, cell.outputs[-1:]
 
 
 def _unwrap_widgets(notebook: nbformat.NotebookNode) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import base64
+import copy
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -18,15 +19,18 @@ from kcm_book.drafts import Drafts
 from kcm_lite._workbook.cells import Cell, CellError, read_cells
 from kcm_lite._workbook.edits import edited_cells, reverted_definitions
 from kcm_lite._workbook.examples import prerequisites
-from kcm_lite._workbook.modules import Import, answer_in, defined_names, names_in, split_blank
+from kcm_lite._workbook.modules import answer_in, defined_names, names_in, split_blank
 from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import blanks, download, figures, package
-from kcm_lite.notebook._chapters.workspace import Workspace, with_experiments
+from kcm_lite.notebook._chapters import bindings, blanks, download, figures, package
+from kcm_lite.notebook._chapters.workspace import Workspace
 from kcm_lite.notebook._steps import show as steps
 from kcm_lite.sim._sandbox import closing_sandboxes
 
 book = cache(read_cells)
-DURATION = "in the cell that defines it and those below it on this page, until you reset it"
+DURATION = (
+    "in the rest of its cell. A top-level `def`, `class` or `=` also reaches the cells below it on "
+    "this page, until you reset the cell."
+)
 
 
 async def run(request: str, send: Callable[[str], None]) -> bool:
@@ -50,7 +54,7 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
 
     async def work(namespace: dict[str, Any]) -> None:
         nonlocal reached
-        package.load.cache_clear()  # an earlier run may have changed the package's variables
+        workspace = Workspace(namespace, DURATION)
         workbook = _workbook(drafts, book()[_position(book(), asked["cells"][0])], output)
         cells.extend(workbook.cells)
         with _on_site(output, drafts, asked.get("settings", {})), closing_sandboxes():
@@ -59,7 +63,7 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
                 if not cells[reached].module:
                     for warning in blanks.failed_answers(cells[:reached]):
                         output.emit(warning=warning)
-                await _run_cell(workbook, reached, namespace)
+                await _run_cell(workbook, reached, workspace, namespace)
                 if cells[reached].target:
                     output.emit(passed=(passed := blanks.report(cells[reached])))
                     if answer_in(cells[reached]) and not passed:
@@ -88,32 +92,40 @@ def _position(cells: Sequence[Cell], cell_id: str) -> int:
     raise CellError("The book has changed since this page was loaded. Reload the page.")
 
 
-async def _run_cell(workbook: Workbook, position: int, namespace: dict[str, Any]) -> None:
+async def _run_cell(
+    workbook: Workbook, position: int, workspace: Workspace, namespace: dict[str, Any]
+) -> None:
     cells, cell, exported = workbook.cells, workbook.cells[position], workbook.exported(position)
-    workspace = Workspace(namespace, DURATION)
+    workspace.experiments.clear()
     workspace.load(workbook, exported)
+    workspace.rebind()
     if cell.target:
         tree = ast.Module([statement.node for statement in split_blank(cell)[1]], [])
+        tree = copy.deepcopy(tree)  # the statements are cached, and are about to be rewritten
         workspace.bind_answer(cell)
         redefinable: set[str] = set()
     elif cell.module:
         return
     else:
         tree = ast.parse(cell.source, cell.filename)
-        tree = with_experiments(tree, partial(workspace.define, cell))
         ids = {each.id for each in exported}
         redefinable = {n for c in (*exported, *book()) if c.id in ids for n in names_in(c)}
     if not tree.body:
         return
+    workspace.start_cell(cell)
     for index, node in prerequisites(book(), cells, position, redefinable):
+        names, above = defined_names(node) & redefinable, workbook.exported(index)
+        is_replaced = not all(workspace.is_from(name, above) for name in names)
+        code = ast.Module([node], [])
+        if not is_replaced:
+            code = bindings.rewritten(code, workspace)
         in_cell.register(cells[index].source, cells[index].filename)
-        code = compile(ast.Module([node], []), cells[index].filename, "exec", dont_inherit=True)
-        exec(code, namespace)
-        if not isinstance(node, Import) and (names := defined_names(node) & redefinable):
-            workspace.define(cells[index], sorted(names), workbook.exported(index))
-        if any(later.module for later in cells[index : position + 1]):
-            workspace.rebind()  # as in Jupyter, an exported cell rebinds all names
-    await in_cell.execute(cell.source, cell.filename, namespace, tree)
+        exec(compile(code, cells[index].filename, "exec", dont_inherit=True), namespace)
+        if is_replaced:
+            workspace.rebind(names)  # a later exported cell has taken them back
+    await in_cell.execute(
+        cell.source, cell.filename, namespace, bindings.rewritten(tree, workspace)
+    )
 
 
 @contextmanager

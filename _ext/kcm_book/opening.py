@@ -34,6 +34,14 @@ class RepeatOpening(SphinxPostTransform):
             copy = nodes.raw(text=DATA.sub("", html), format="html")
             output = nodes.container("", copy, classes=["cell_output"])
             place = nodes.container("", output, ids=[TARGET], classes=["cell", TARGET])
+            if "widget" in cell["cell_metadata"]["tags"]:  # the first part has not yet explained it
+                place += _link_to_original(cell.parent["ids"][0])
             first = next(self.document.findall(nodes.paragraph))
             first.parent.insert(first.parent.index(first) + 1, place)
             return
+
+
+def _link_to_original(section: str) -> nodes.paragraph:
+    link = nodes.reference("", "The experiment below", refid=section)
+    before, after = "This chapter builds the code behind this plot. ", " explains the controls."
+    return nodes.paragraph("", "", nodes.Text(before), link, nodes.Text(after))

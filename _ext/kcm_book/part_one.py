@@ -28,6 +28,7 @@ SCRIPTS = [
     f"kcm_{name}.js" for name in ("editor", "cells", "changes", "widget", "chapter", "edits")
 ]
 NEEDS_KERNEL = "runs on Binder or with <code>make lab</code>, but not in this page"
+LAB = "its controls work here; to edit its code, use Binder or <code>make lab</code>"
 
 Replacements = Sequence[tuple[Statement, Statement]]
 
@@ -112,7 +113,7 @@ class MarkChapter(SphinxPostTransform):
                 node["classes"].append("kcm-blank" if cell.target else "kcm-exported")
                 node.insert(0, _badge(" · ".join(_facts(cell, replaced))))
             elif "needs-kernel" in cell.tags:
-                node.insert(0, _badge(NEEDS_KERNEL))
+                node.insert(0, _badge(LAB if "interact" in cell.tags else NEEDS_KERNEL))
         index = {
             "pages": NOTEBOOKS,
             "edition": edition_id(cells),

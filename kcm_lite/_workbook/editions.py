@@ -20,6 +20,8 @@ from kcm_lite._workbook.cells import Cell
 FOLDER = Path(__file__).parents[1] / "_editions"
 CURRENT = FOLDER / "current.json"
 RELEASED = "[0-9]*.json"
+EXAMPLES = FOLDER / "examples.json"
+"""The IDs of the plain cells that the book has ever had. Any other plain cell is the reader's."""
 
 
 @dataclass(frozen=True)
@@ -80,6 +82,16 @@ def released() -> list[Edition]:
     for path in sorted(FOLDER.glob(RELEASED)):
         editions.append(decode(path.read_bytes(), editions[-1] if editions else None))
     return editions
+
+
+def example_ids() -> frozenset[str]:
+    """Return the IDs in `EXAMPLES`."""
+    return _read_examples(EXAMPLES, EXAMPLES.stat().st_mtime_ns)
+
+
+@lru_cache(maxsize=1)
+def _read_examples(path: Path, _saved_at: int) -> frozenset[str]:
+    return frozenset(json.loads(path.read_bytes()))
 
 
 def with_stamp(stamp: str) -> list[Edition]:

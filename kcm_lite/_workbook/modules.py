@@ -235,6 +235,33 @@ def imported_from(modules: dict[str, Module], name: str) -> set[str]:
     }
 
 
+def needed_at_load(modules: dict[str, Module]) -> set[str]:
+    """Return the names whose values the modules can read while they load, and not only later."""
+    statements = [s for module in modules.values() for s in module.statements]
+    uses = {statement.name: statement.uses for statement in statements}
+    needed, called = set[str](), set[str]()
+    for node in (part for statement in statements for part in _run_at_load(statement.node)):
+        match node:
+            case ast.Name(name, ast.Load()) | ast.Attribute(attr=name):
+                needed.add(name)
+            case ast.alias(name, str()):
+                needed.add(name)
+            case ast.Call() | ast.ClassDef() | ast.FunctionDef() | ast.AsyncFunctionDef():
+                callers = [node] if isinstance(node, ast.Call) else node.decorator_list
+                called |= {n.id for c in callers for n in ast.walk(c) if isinstance(n, ast.Name)}
+    while (more := called.union(*(uses.get(name, ()) for name in called))) != called:
+        called = more
+    return needed | called
+
+
+def _run_at_load(node: ast.AST) -> Iterator[ast.AST]:
+    yield node
+    is_function = isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
+    for child in ast.iter_child_nodes(node):
+        if not (is_function and isinstance(child, ast.stmt)):
+            yield from _run_at_load(child)
+
+
 def names_in(cell: Cell) -> set[str]:
     """Return the names that an exported cell defines in its module. An invalid cell has none."""
     try:

@@ -20,15 +20,17 @@ from kcm_lite.notebook._chapters import download as _download
 from kcm_lite.notebook._chapters.download import download_manager, download_project
 from kcm_lite.notebook._chapters.figures import explore
 from kcm_lite.notebook._chapters.kernel import open_chapter
+from kcm_lite.notebook._chapters.standalone import load_package
 from kcm_lite.notebook._chapters.stories import both_managers, compare_stories
 from kcm_lite.notebook._chapters.workloads import workload
 from kcm_lite.notebook._live import modules as _modules
 from kcm_lite.notebook._live.kernel import enable_live_cells
-from kcm_lite.notebook._plots import Plot, plot_steps
+from kcm_lite.notebook._plots import PALETTE, Plot, plot_steps
 from kcm_lite.notebook._steps.show import step_through
 from kcm_lite.viz.explorer import Control  # noqa: F401 (the chapters import it from here)
 
 __all__ = [
+    "PALETTE",
     "Plot",
     "both_managers",
     "check",
@@ -40,6 +42,7 @@ __all__ = [
     "explore",
     "export_package",
     "follow_calls",
+    "load_package",
     "open_chapter",
     "plot_steps",
     "restore",

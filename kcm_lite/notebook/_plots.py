@@ -23,6 +23,7 @@ PALETTE = {
     "violet": COLOURS["terminating"],
     "red": COLOURS["failed"],
 }
+"""The colors of the book's plots, by name. They suit both a light and a dark page."""
 
 
 @dataclass(frozen=True)
@@ -72,6 +73,10 @@ class Plot:
         for line in [] if steps else figure["data"][: len(series)]:
             line |= {"x": line["x"][:-1], "y": line["y"][:-1], "mode": "lines+markers"}
             line["line"]["shape"] = "linear"
+        # Small counts have no fractions. A limit can extend the axis beyond them.
+        heights = [*(limits or {}).values(), *(y for line in figure["data"] for y in line["y"])]
+        if all(height in range(7) for height in heights):
+            figure["layout"]["yaxis"]["dtick"] = 1
         annotate(figure, marks, limits or {}, shade)
         return cls(figure, caption)
 
@@ -189,8 +194,6 @@ def _step_figure(series: Series, x: str, y: str, reference: tuple[str, float] | 
         ends = [(start, value), (end, value)]
         data.append(_line(label, ends, color=SETS[0], width=1.5, dash="dot"))
     y_axis: Json = {"title": {"text": _text(y)}, "rangemode": "tozero"}
-    if all(value in range(7) for line in data for value in line["y"]):
-        y_axis["dtick"] = 1  # small counts have no fractions
     return _figure(data, xaxis={"title": {"text": _text(x)}}, yaxis=y_axis)
 
 

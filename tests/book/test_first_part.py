@@ -53,7 +53,6 @@ def test_no_package_cell_is_folded_unless_it_solves_a_blank(chapter):
 @pytest.fixture
 def load():
     yield lambda cells: package.load(tuple(cells))
-    package.load.cache_clear()
     package.current.clear()
 
 

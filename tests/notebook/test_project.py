@@ -36,7 +36,6 @@ def archive(tmp_path_factory):
     sources = {cell.id: cell.source for cell in solved.cells}
     cells = [replace(cell, source=sources.get(cell.id, cell.source)) for cell in read_cells()]
     yield project.build(cells, tmp_path_factory.mktemp("download"))
-    package.load.cache_clear()
     package.current.clear()
 
 

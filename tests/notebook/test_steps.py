@@ -72,7 +72,6 @@ def edited():
         return package.load(tuple(with_drafts(cells, drafts)))
 
     yield load
-    package.load.cache_clear()
     package.current.clear()
 
 

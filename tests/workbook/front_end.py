@@ -154,10 +154,10 @@ class Editor:
         return [self.run(cell.id) for cell in self.cells]
 
     def evaluate(self, source):
-        """Run code in a new cell, and return its output without the note about its place."""
+        """Run code in a new cell, and return its output."""
         output = self.run(cell_id := self.add(source))
         del self.cells[self.index(cell_id)]
-        return re.sub(r"<small>.*?</small>", "", output)
+        return output
 
     def download(self, module):
         """Return what a download says, and the text of one of its modules, if it has that."""

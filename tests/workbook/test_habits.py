@@ -12,14 +12,12 @@ pytestmark = pytest.mark.slow
 BOOK = read_cells()
 EDIT = "2 * batch", "10 * batch"
 PROBE = """
-import asyncio, unittest.mock
 async def batches():
     sizes = []
     async def count(requests):
         sizes.append(len([request.close() for request in requests]))
-    names = create_pods.__globals__
-    with unittest.mock.patch.dict(names, concurrently=count):
-        await create_pods(None, {}, 7)
+    names = create_pods.__globals__ | {"concurrently": count}
+    await type(create_pods)(create_pods.__code__, names)(None, {}, 7)
     return sizes
 print(await batches())"""
 """Takes the place of the example below ``slow-start``, because a simulation takes much longer."""
@@ -45,7 +43,7 @@ def opened(kernel, kind, tmp_path):
 def page(opened):
     """Chapter 3, after the reader has run ``slow-start`` and the example below it."""
     editor = opened(3)
-    editor.example = editor.add(PROBE, below="slow-start")
+    editor.example = editor.rewrite("replicaset-slow-start", PROBE)
     editor.save()
     assert (editor.run("slow-start"), editor.run(editor.example)) == ("", DOUBLED)
     return editor
@@ -55,9 +53,9 @@ def edited_function(page):
     return page.source("slow-start").partition("\n")[2].replace(*EDIT)
 
 
-@pytest.mark.parametrize("ending", ["slow-start", "replicaset-setup", "deletion"])
+@pytest.mark.parametrize("ending", ["slow-start", "replicaset-setup", "del"])
 def test_a_pasted_definition_is_a_temporary_experiment(page, ending):
-    output = page.run(new := page.add(edited_function(page)))
+    output = page.evaluate(edited_function(page))
     assert "replaces the one in <chapter 3, cell slow-start>\nuntil" in output
     assert "To keep it" in output
     page.save()
@@ -67,11 +65,10 @@ def test_a_pasted_definition_is_a_temporary_experiment(page, ending):
     output, source = page.download("pods")
     assert "experiment with create_pods is not in the download" in output and EDIT[0] in source
     page.run("pod-requests")
-    assert page.evaluate("print(create_pods.__module__)") == "my_manager.pods\n"
+    assert page.kernel.quietly("print(create_pods.__module__)") == "my_manager.pods\n"
     assert page.run(page.example) == EDITED
-    if ending == "deletion":
-        page.delete(new)
-        page.save()
+    if ending == "del":
+        assert page.evaluate("del create_pods") == "The experiment with create_pods has ended.\n"
     else:
         page.run(ending)
     assert page.run(page.example).endswith(DOUBLED)
@@ -251,8 +248,7 @@ seen = []
 def show(n):
     with unittest.mock.patch("my_manager.pods.create_pod", n):
         seen.append((create_pods.__globals__["create_pod"], my_manager.pods.create_pod))"""
-    widget = page.add(code, below="slow-start")
-    page.save()
+    widget = page.rewrite(page.example, code)
     opened = list(kernel.messages(page.start(widget)))
     (slider,) = (m for m in opened if "'_model_name': 'IntSliderModel'" in str(m))
     page.run("replicaset-setup")

@@ -32,7 +32,7 @@ def second(kernel, tmp_path):
 
 def test_an_early_example_still_gives_the_early_result(chapter):
     assert chapter.run("early") == "early 1\n"
-    assert "NameError" in chapter.evaluate("extra")
+    assert "NameError" in chapter.kernel.quietly("extra")
     assert chapter.run("late") == "late 2\n"
 
 
@@ -72,15 +72,6 @@ def test_a_cell_that_could_belong_in_two_places_has_to_be_saved(chapter):
     assert "cell naive> or <chapter 1, cell better>. Save the notebook" in chapter.run(new)
     chapter.save()
     assert [chapter.run("early"), chapter.run("late")] == ["early 1\n", "late 3\n"]
-
-
-def test_an_unsaved_plain_cell_says_where_it_runs(chapter):
-    chapter.run("early")
-    new = chapter.add("%%capture out\nprint(batch())")
-    assert "runs after &lt;chapter 1, cell early&gt;. Save" in chapter.run(new)
-    assert chapter.evaluate("out.show()") == "1\n"
-    chapter.save()
-    assert (chapter.run(new), chapter.evaluate("out.show()")) == ("", "2\n")
 
 
 def test_the_names_are_back_after_a_reset(chapter):

@@ -83,6 +83,9 @@ class Reader:
         output = self.editor.run(cell.id)
         is_told = bool(re.search(r"This cell (is not in|has the text).*[Ss]ave", output))
         saved = {each.id: each.source for each in self.saved}
+        is_recognized = self.editor.kind == "JupyterLab" or saved.get(cell.id) == cell.source
+        if not cell.module and not (cell.id in saved and is_recognized):
+            return  # it can count as the reader's own cell; see test_own_cells.py
         if cell.id not in saved:
             assert is_told, output
         elif self.editor.kind == "JupyterLab" or [*saved.values()].count(cell.source) == 1:

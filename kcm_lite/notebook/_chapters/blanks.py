@@ -20,6 +20,13 @@ folder = Path()
 """The folder of the notebooks, which has `SET_ASIDE`. Opening a chapter sets it."""
 evaluate: Callable[[str, Any], Any] | None = None
 """Returns a checker's feedback. `kcm_lite.notebook` sets it, as the checkers import this folder."""
+WITHOUT_KERNEL = """<style>
+.jp-OutputArea-output.jupyter-widgets:not(:has(*)) { font-size: 0 }
+.jp-OutputArea-output.jupyter-widgets:not(:has(*))::after {
+  content: "To see these controls, run the cell again."; font-size: var(--jp-ui-font-size1)
+}
+</style>"""
+"""In a saved notebook, JupyterLab shows an error for each widget of an earlier kernel."""
 _verdicts: dict[str, bool] = {}
 """Whether each answer has passed its last check, by its text."""
 
@@ -62,7 +69,7 @@ def without_unused_answers(cells: Sequence[Cell]) -> list[Cell]:
 def show_in_jupyter(blank: Cell, book_version: Cell) -> None:
     """Show the feedback, and a button that switches between the two versions."""
     import ipywidgets
-    from IPython.display import display
+    from IPython.display import HTML, display
 
     button, text = ipywidgets.Button(layout={"width": "16rem"}), ipywidgets.HTML()
     code = f"<pre style='line-height: 1.3'>{escape(book_version.source)}</pre>"
@@ -86,7 +93,8 @@ def show_in_jupyter(blank: Cell, book_version: Cell) -> None:
         report(blank)
     show(_is_set_aside(blank))
     button.on_click(switch)
-    display(button, text)
+    display(ipywidgets.Box([button, text], layout={"flex_flow": "column"}))
+    display(HTML(WITHOUT_KERNEL))
 
 
 def _path(blank: Cell) -> Path:

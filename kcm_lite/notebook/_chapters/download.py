@@ -200,7 +200,7 @@ def _workbook_in_jupyter(last: int) -> Workbook:
     for name, experiment in chapter.workspace.experiments.items() if chapter else ():
         _warn(
             f"your experiment with {name} is not in the download. To keep it, put it into "
-            f"{experiment.origin.filename}."
+            f"{experiment.place}."
         )
     workbook = _folder().for_download(chapter.page if chapter else None, last)
     if _in_clone() and workbook.edition == editions.current():

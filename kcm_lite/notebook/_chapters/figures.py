@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass
 from typing import Any
 
@@ -45,13 +46,15 @@ def _show_in_jupyter(widget: Widget) -> None:
     from IPython.display import display
 
     chapter = kernel.opened
-    position = chapter.position if chapter else ""
+    place = chapter.place if chapter else None
     captions: dict[str, str] = {}
 
     def build(**settings: Any) -> go.Figure:
-        if chapter:  # the reader may have run an earlier cell since
-            chapter.go_to(position)
-        with closing_sandboxes():
+        with ExitStack() as stack, closing_sandboxes():
+            if chapter and place:  # the reader may have run an earlier cell since
+                chapter.go_to(place)
+                if not place.is_own:
+                    stack.enter_context(chapter.workspace.without_variables())
             plot = widget.experiment(**settings)
         captions[repr(settings)] = plot.caption
         return go.Figure(plot.figure)

@@ -106,6 +106,11 @@ class Folder:
                 raise
             return _stand_in(chapter)
 
+    def unused_copies(self, chapter: int) -> list[Path]:
+        """Return the other files for a chapter."""
+        used, paths = self.find(chapter), sorted(self.path.glob("*.ipynb"))
+        return [path for path in paths if path != used and is_chapter(path, chapter)]
+
     def describe(self, last: int) -> list[str]:
         """Return lines that say where the chapters up to one come from."""
         found = {chapter: self.find(chapter) for chapter in CHAPTERS[:last]}
@@ -113,9 +118,8 @@ class Folder:
         for chapter, path in found.items():
             if path and path.stem != NOTEBOOKS[chapter - 1]:
                 lines.append(f"  Chapter {chapter} is {path.name}.")
-            for other in sorted(self.path.glob("*.ipynb")):
-                if other != path and is_chapter(other, chapter):
-                    lines.append(f"  {other.name} is a copy of chapter {chapter}, and is not used.")
+            for other in self.unused_copies(chapter):
+                lines.append(f"  {other.name} is a copy of chapter {chapter}, and is not used.")
         missing = [f"  {NOTEBOOKS[chapter - 1]}.ipynb" for chapter in found if not found[chapter]]
         if missing:
             lines.append("These chapters are the book's. To use yours, put them in that folder:")

@@ -14,7 +14,8 @@ from typing import Any, NamedTuple, Protocol
 
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.modules import split_blank
-from kcm_lite.notebook._chapters.workspace import with_experiments
+from kcm_lite.notebook._chapters import bindings
+from kcm_lite.notebook._chapters.workspace import Workspace
 from kcm_lite.notebook._live.kernel import call_of
 
 
@@ -26,15 +27,22 @@ class Request(NamedTuple):
     deleted: Sequence[str]
 
 
+class Place(NamedTuple):
+    """Where a cell has run. The reader's own cells move on from there as the chapter runs."""
+
+    cell_id: str
+    is_own: bool = False
+
+
 class Listener(Protocol):
     """The part of `kernel.Chapter` that the hooks call."""
 
-    @property
-    def position(self) -> str: ...
+    workspace: Workspace
+    place: Place
+
     def enter(self, request: Request) -> None: ...
-    def define(self, names: list[str]) -> None: ...
     def leave(self) -> None: ...
-    def go_to(self, position: str) -> None: ...
+    def go_to(self, place: Place) -> None: ...
 
 
 class Hooks(ast.NodeTransformer):
@@ -47,8 +55,9 @@ class Hooks(ast.NodeTransformer):
     def __init__(self, shell: Any) -> None:
         self._shell = shell
         self._message: object = None
-        self._is_pending = self._is_running = False
-        self._widgets: dict[str, str] = {}
+        self._inner_cells = 0
+        self._is_pending = self._is_running = self._is_in_callback = False
+        self._widgets: dict[str, Place] = {}
 
     @classmethod
     def of(cls, shell: Any) -> Hooks:
@@ -60,6 +69,7 @@ class Hooks(ast.NodeTransformer):
         shell.events.register("pre_run_cell", hooks._before_cell)
         shell.events.register("post_run_cell", hooks._after_cell)
         shell.events.register("pre_execute", hooks._before_callback)
+        shell.events.register("post_execute", hooks._after_callback)
         return hooks
 
     def metadata(self) -> dict[str, Any]:
@@ -73,17 +83,20 @@ class Hooks(ast.NodeTransformer):
 
     def visit_Module(self, node: ast.Module) -> ast.Module:
         is_pending, self._is_pending = self._is_pending, False
-        if not is_pending or not self.chapter:
+        if not self.chapter or not self._is_running:
             return node
         if re.search(r"^open_chapter\(", self.request.source, re.MULTILINE):
             return node
+        if not is_pending:  # a magic such as %%time runs part of the cell
+            return bindings.rewritten(node, self.chapter.workspace)
         cell, body = Cell(0, "", self.request.source), []
         if cell.target:
             with suppress(SyntaxError):  # enter_cell reports it
                 lines = {statement.node.lineno for statement in split_blank(cell)[1]}
                 body = [statement for statement in node.body if statement.lineno in lines]
         elif not cell.module:
-            body = with_experiments(node, self.chapter.define).body
+            body = node.body
+        body = bindings.rewritten(ast.Module(body, []), self.chapter.workspace).body
         return ast.Module(call_of(__name__, "enter_cell(get_ipython())").body + body, [])
 
     def _current_message(self) -> dict[str, Any]:
@@ -92,30 +105,43 @@ class Hooks(ast.NodeTransformer):
     def _before_cell(self, info: Any) -> None:
         message = self._current_message()
         if message and message is self._message:
-            return  # a magic such as %%capture runs part of the same cell
+            self._inner_cells += 1  # a magic such as %%capture runs part of the same cell
+            return
         sent = self.metadata()
         self.request = Request(
             sent.get("cellId") or "", info.raw_cell, sent.get("deletedCells", ())
         )
         self._message, self._is_pending, self._is_running = message, True, True
+        self._inner_cells = 0
 
     def _after_cell(self, _result: object) -> None:
+        if self._inner_cells:
+            self._inner_cells -= 1
+            return
         self._is_pending = self._is_running = False
         if not self.chapter:
             return
         self.chapter.leave()
         if comm := sys.modules.get("comm"):  # each widget talks to the front end through a comm
             comms = list(comm.get_comm_manager().comms)
-            self._widgets = {each: self._widgets.get(each, self.chapter.position) for each in comms}
+            self._widgets = {each: self._widgets.get(each, self.chapter.place) for each in comms}
 
     def _before_callback(self) -> None:
         content = self._current_message().get("content", {})
-        position, data = self._widgets.get(content.get("comm_id")), content.get("data", {})
+        place, data = self._widgets.get(content.get("comm_id")), content.get("data", {})
         # Front ends also send updates by themselves, such as the text of an output area.
         is_input = data.get("method") == "custom" or {"value", "index"} & set(data.get("state", ()))
-        if self.chapter and position and is_input and not self._is_running:
+        if self.chapter and place and is_input and not self._is_running:
+            self._is_in_callback = True
             with suppress(Exception):  # a widget has no place for the error; the next cell shows it
-                self.chapter.go_to(position)
+                self.chapter.go_to(place)
+                if not place.is_own:
+                    self.chapter.workspace.put_variables_aside()
+
+    def _after_callback(self) -> None:
+        if self.chapter and self._is_in_callback:
+            self._is_in_callback = False
+            self.chapter.workspace.restore_variables()
 
 
 def enter_cell(shell: Any) -> None:

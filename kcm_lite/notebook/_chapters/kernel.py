@@ -4,6 +4,9 @@ The package is the notebook as it was last saved, plus the cells that have run s
 reader runs an early example again, IPython first calls `Chapter.enter`. That reads the files, asks
 the `Page` which cell this is, and has the `Workspace` load the exported cells up to there. The
 example therefore still shows its failure. An exported cell does nothing but that call.
+
+Only the book's plain cells are pinned to their place like that. The reader's own ones get the
+package as far as the chapter has run, so their place does not matter, and neither does saving.
 """
 
 from __future__ import annotations
@@ -13,10 +16,10 @@ import os
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from html import escape
 from pathlib import Path
 from typing import Any
 
+from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import (
     BOOK_VERSION,
     CHAPTERS,
@@ -24,21 +27,24 @@ from kcm_lite._workbook.cells import (
     SHIPPED_CHAPTERS,
     Cell,
     CellError,
+    find_notebook,
     last_needed,
 )
 from kcm_lite._workbook.edits import lost_edits, reverted_definitions
-from kcm_lite._workbook.modules import assemble, parse
+from kcm_lite._workbook.modules import assemble, names_in, parse
 from kcm_lite._workbook.page import Page, is_same_text
 from kcm_lite._workbook.workbook import Workbook, check_directives
 from kcm_lite.notebook._chapters import blanks, package
 from kcm_lite.notebook._chapters.folder import Folder, locate
-from kcm_lite.notebook._chapters.hooks import Hooks, Request
+from kcm_lite.notebook._chapters.hooks import Hooks, Place, Request
 from kcm_lite.notebook._chapters.workspace import Workspace
 from kcm_lite.notebook._live import NOT_APPLIED
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import is_static
 
-DURATION = "until you run that cell or this chapter's first cell, or delete this one and save"
+SCRATCH = "scratch"
+"""The tag of the empty cell at the end of a chapter."""
+DURATION = "until you run `del {name}`, the cell that defines it, or this chapter's first cell."
 
 
 class Chapter:
@@ -48,6 +54,7 @@ class Chapter:
         folder: The reader's notebooks.
         page: The cells of this one.
         workspace: Its variables and experiments.
+        place: Where the last cell has run.
     """
 
     def __init__(self, folder: Folder, page: Page, workspace: Workspace, shell: Any) -> None:
@@ -55,24 +62,23 @@ class Chapter:
         self._at_start: list[Cell] = []
         self._warned: set[str] = set()
         self._file: Path | None = folder.named or folder.find(page.chapter) or folder.path
-        self._running = Cell(page.chapter, "", "")
-
-    @property
-    def position(self) -> str:
-        """The place of the cell that ran last, for `go_to`."""
-        return self.page.position
+        self._reached: set[str] = set()
+        self._last_working: tuple[Workbook, int, tuple[Cell, ...]] | None = None
+        self.place = Place("")
 
     def start(self) -> None:
         """Load the package of the earlier chapters."""
         self.follow_file()
+        self._report_copies()
         self.page.position = self.page.cells[0].id if self.page.cells else ""
-        self._load(self.position)
+        self.place = Place(self.page.position)
+        self._load(self.place)
 
-    def go_to(self, position: str) -> None:
+    def go_to(self, place: Place) -> None:
         """Load the package as it stands at a cell, for a widget that the cell has made."""
         self.follow_file()
-        is_there = any(cell.id == position for cell in self.page.cells)
-        self._load(position if is_there else self.position)
+        is_there = place.is_own or any(cell.id == place.cell_id for cell in self.page.cells)
+        self._load(place if is_there else Place(self.page.position))
 
     def follow_file(self) -> None:
         """Catch up with the saved notebook, and say so if that is now another file."""
@@ -82,30 +88,46 @@ class Chapter:
         elif path != self._file:
             print(f"Warning: cannot find this notebook, so saving has no effect. {self._remedy()}")
         self._file = path
-        if self.page.follow(self.folder.read(self.page.chapter)):
-            _report_end(self.workspace.end(lambda each: not self._is_saved(each.cell)))
+        before, furthest = self.page.cells, self._furthest()
+        if self.page.follow(self.folder.read(self.page.chapter)) and furthest:
+            # That cell may be gone, or may have had a temporary ID.
+            above = before[: [cell.id for cell in before].index(furthest) + 1]
+            ids = {cell.id for cell in above if cell.module}
+            gone = [cell for cell in above if cell.module and cell not in self.page.cells]
+            for cell in self.page.cells:
+                if cell.id in ids or any(is_same_text(cell.source, old.source) for old in gone):
+                    self._reached.add(cell.id)
 
     def enter(self, request: Request) -> None:
         """Prepare for a plain cell, or apply an exported cell completely or not at all."""
+        self.workspace.apply_changes()  # a callback or a thread may have made some
         self.follow_file()
-        deleted = set(request.deleted) - {request.cell_id}
-        for cell in self.page.delete(deleted):
+        for cell in self.page.delete(set(request.deleted) - {request.cell_id}):
             print(f"The deleted {cell.filename} stays in your package until you save.")
-        _report_end(self.workspace.end(lambda each: each.cell.id in deleted))
         before = self.page.cells, self.page.position, dict(self.workspace.experiments)
         try:
             cell, assumption = self.page.run(request.cell_id, request.source)
             check_directives(cell)
-            if assumption:
+            is_own = self._is_own(cell)
+            if assumption and not is_own:
                 self._state(assumption, cell)
-            ended = self.workspace.end(lambda each: _is_ended_by(each, cell))
-            workbook, index = self._load(self.position)
+            ended = [] if is_own else self.workspace.end(lambda each: _is_ended_by(each, cell))
+            # The book's empty cell is the reader's, but it stands at the end of the chapter.
+            is_placed = not is_own or SCRATCH in cell.tags
+            place = Place(self.page.position if is_placed else self._furthest(), is_own)
+            workbook, index = self._load(place)
         except BaseException as error:
             self.page.cells, self.page.position, self.workspace.experiments = before
             if Cell(0, "", request.source).module:
                 error.add_note(NOT_APPLIED)
             raise
-        self._running = cell
+        self.place = place
+        self._reached.add(place.cell_id)
+        self.workspace.start_cell(cell)
+        if cell.module:
+            self.workspace.rebind(names_in(cell))
+        if not is_own:
+            self.workspace.put_variables_aside()
         if cell.module:
             _report_end(ended)
             self._report(cell, workbook, index)
@@ -113,13 +135,37 @@ class Chapter:
             for warning in blanks.failed_answers(workbook.cells[:index]):
                 print(f"Warning: {warning}")
 
-    def define(self, names: list[str]) -> None:
-        """Apply the definitions that the running plain cell has just made."""
-        self.workspace.define(self._running, names)
-
     def leave(self) -> None:
-        """Apply the remaining definitions of a cell that has finished."""
-        self.define(self.workspace.overlooked())
+        """Give the reader their variables back, after a cell has finished."""
+        self.workspace.restore_variables()
+
+    def _is_own(self, cell: Cell) -> bool:
+        """Return whether a cell is a plain one that the reader has added, or the empty one."""
+        if cell.module or SCRATCH in cell.tags:
+            return not cell.module
+        examples, saved = editions.example_ids(), {each.id for each in self.page.saved.cells}
+        # If a tool has replaced all IDs, any saved cell can be the book's.
+        return cell.id not in (examples if saved & examples else saved)
+
+    def _furthest(self, also: str = "") -> str:
+        """Return the ID of the lowest of the book's cells that has run, if any has."""
+        reached = {*self._reached, also}
+        return next((cell.id for cell in reversed(self.page.cells) if cell.id in reached), "")
+
+    def _report_copies(self) -> None:
+        """Say which file counts, if the folder has several for this chapter."""
+        chapter, folder = self.page.chapter, self.folder
+        counted = find_notebook(folder.path, chapter)
+        name = counted.name if counted else "the book's version"
+        if folder.named and self._file == folder.named != counted:
+            print(
+                f"This notebook is a copy. Later chapters read {name}, and not your edits here.",
+                f"To change that, move the other files of this chapter out of {folder.path}.",
+                sep="\n",
+            )
+        elif not folder.named and folder.unused_copies(chapter):
+            copies = ", ".join(path.name for path in folder.unused_copies(chapter))
+            print(f"This chapter and later ones read {name}, and not {copies}.")
 
     def _workbook(self, position: str) -> Workbook:
         """Return the reader's cells, and print each warning about their editions once."""
@@ -134,20 +180,39 @@ class Chapter:
         self._warned.update(warnings)
         return workbook
 
-    def _load(self, position: str) -> tuple[Workbook, int]:
+    def _load(self, place: Place) -> tuple[Workbook, int]:
+        """Load the package for a cell. A broken one does not stop the reader's own cells."""
+        if not place.is_own:
+            return self._load_at(place.cell_id)
+        try:
+            return self._load_at(self._furthest(place.cell_id), for_own_cell=True)
+        except CellError as error:
+            if not self._last_working:
+                raise
+            print(f"Warning: this runs the last version of your package that worked. {error}")
+            workbook, index, cells = self._last_working
+            self.workspace.load(workbook, cells, is_kept=True)
+            return workbook, index
+
+    def _load_at(self, position: str, for_own_cell: bool = False) -> tuple[Workbook, int]:
         workbook = self._workbook(position)
         own = [i for i, cell in enumerate(workbook.cells) if cell.chapter >= self.page.chapter]
         index = next((i for i in own if workbook.cells[i].id == position), own[0])
+        is_furthest = position == self._furthest(position)
         try:
-            self.workspace.load(workbook, tuple(map(self._for_debugger, workbook.exported(index))))
+            cells = tuple(map(self._for_debugger, workbook.exported(index)))
+            self.workspace.load(workbook, cells, is_kept=is_furthest)
         except Exception as error:
             text = package.describe(error)
-            if workbook.cells[index].module and workbook.cells[index].filename in text:
+            cell = workbook.cells[index]
+            if cell.module and cell.filename in text and not for_own_cell:
                 raise
             raise CellError(
                 f"Your package does not load.\n{text}"
                 "Fix that cell, and run it or save its notebook."
             ) from None
+        if is_furthest:
+            self._last_working = workbook, index, cells
         return workbook, index
 
     def _for_debugger(self, cell: Cell) -> Cell:
@@ -156,10 +221,6 @@ class Chapter:
             return cell
         name = self._shell.compile.get_code_name(cell.source, cell.source, 0)
         return replace(cell, debugger_file=name) if os.path.exists(name) else cell
-
-    def _is_saved(self, cell: Cell) -> bool:
-        saved = self.page.saved.cells
-        return any(c.id == cell.id or is_same_text(c.source, cell.source) for c in saved)
 
     def _remedy(self) -> str:
         if self.folder.find(self.page.chapter):
@@ -175,11 +236,7 @@ class Chapter:
         else:
             name = self.page.saved.path.name
             text = f"This cell is not in the saved {name}, and {assumption}. {self._remedy()}"
-        if cell.module:
-            print(text)
-        else:  # it must not look like the cell's own output
-            html = f"<small>{escape(text)}</small>"
-            self._shell.display_pub.publish({"text/plain": text, "text/html": html})
+        print(text)
 
     def _report(self, cell: Cell, workbook: Workbook, index: int) -> None:
         """Say what an exported cell has changed, and which edits to it will not last."""
@@ -227,16 +284,21 @@ def open_chapter(number: int) -> None:
         page = Page(number, folder.read(number))
     page.notice(hooks.metadata().get("cellId", ""))
     workspace = opened.workspace if opened else Workspace(shell.user_ns, DURATION)
-    workspace.experiments.clear()
+    workspace.forget_packages()
     blanks.folder = folder.path
     hooks.chapter = opened = Chapter(folder, page, workspace, shell)
     opened.start()
 
 
 def _is_ended_by(experiment: package.Experiment, cell: Cell) -> bool:
-    """A blank ends an experiment too, or its check would test the experiment."""
+    """Return whether one of the book's cells ends an experiment.
+
+    An example starts without the changes of its last run, so that undoing an edit restores its
+    result. A blank ends an experiment too, or its check would test the experiment.
+    """
     is_answered = experiment.name == cell.target.partition(".")[0]
-    return is_answered or cell.id in (experiment.cell.id, experiment.origin.id)
+    is_origin = experiment.origin is not None and experiment.origin.id == cell.id
+    return is_answered or is_origin or experiment.cell.id == cell.id
 
 
 def _report_end(names: Sequence[str]) -> None:

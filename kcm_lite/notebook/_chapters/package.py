@@ -10,8 +10,8 @@ import sys
 import traceback
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
-from functools import lru_cache
+from dataclasses import dataclass, field
+from functools import cached_property, lru_cache
 from importlib.machinery import ModuleSpec
 from importlib.util import module_from_spec
 from pathlib import Path
@@ -24,9 +24,11 @@ from kcm_lite._workbook.modules import (
     Statement,
     assemble,
     defined_names,
+    needed_at_load,
     replaced_by_answer,
 )
 from kcm_lite.notebook._chapters import toolkit
+from kcm_lite.notebook._live.patching import MISSING
 from kcm_lite.notebook._live.source import undefined_globals
 
 NAME = "my_manager"
@@ -40,44 +42,132 @@ current: dict[str, Any] = {}
 
 @dataclass(frozen=True, eq=False)
 class Experiment:
-    """A value from a plain ``cell``, in place of the definition in the exported cell ``origin``."""
+    """A value from a plain ``cell``, in place of the definition in the exported cell ``origin``.
+
+    A name of the toolkit has no origin. ``original`` is the value that it has replaced.
+    """
 
     name: str
     value: object
-    origin: Cell
+    original: object
+    origin: Cell | None
     cell: Cell
 
+    @property
+    def place(self) -> str:
+        """Where the definition is, for messages."""
+        if self.origin:
+            return self.origin.filename
+        return f"the toolkit's {toolkit.module_of(self.name)}.py"
 
-@lru_cache(maxsize=1)
-def load(
-    cells: tuple[Cell, ...],
-    experiments: tuple[Experiment, ...] = (),
-    files: Path | None = toolkit.FOLDER,
-) -> dict[str, Any]:
-    """Run exported cells as a new package, and return the names in all of its modules.
 
-    The folder ``files`` has the modules that no cell defines. After an error, the previous package
-    stays in place.
+@dataclass
+class Package:
+    """One version of the package. Two are equal if they are made of the same code.
 
-    Raises:
-        CellError: A function uses a name that its module does not have.
-        Exception: Whatever the cells raise.
+    Attributes:
+        cells: The exported cells.
+        experiments: The values that replace some of their definitions.
+        files: The folder with the modules that no cell defines.
+        names: The names in all of its modules, once it has been activated.
     """
-    for cell in cells:
-        _register(cell.filename, cell.source)
-    loader, previous = _Loader(cells, experiments, files), _unload()
-    if experiments and getattr(_loader_of(previous.get(NAME)), "cells", None) == cells:
-        # An experiment may wrap the old function, which must then see the new classes.
-        loader.reused = previous
-    try:
-        names = _import_all(loader)
-    except BaseException:
+
+    cells: tuple[Cell, ...]
+    experiments: tuple[Experiment, ...] = ()
+    files: Path | None = toolkit.FOLDER
+    names: dict[str, Any] = field(default_factory=dict, compare=False)
+    _loader: _Loader | None = field(default=None, compare=False)
+
+    def activate(self) -> None:
+        """Make this the package that imports find. The first call runs its cells.
+
+        After an error, the previous package stays in place.
+
+        Raises:
+            CellError: A function uses a name that its module does not have.
+            Exception: Whatever the cells raise.
+        """
+        for cell in self.cells:
+            _register(cell.filename, cell.source)
+        previous = _unload()
+        if self._loader:
+            sys.modules.update(self._loader.imported)
+        else:
+            try:
+                self._run_cells(_Loader(self.cells, self.experiments, self.files))
+            except BaseException:
+                _unload()
+                sys.modules.update(previous)
+                raise
+        self._publish()
+
+    def change(self, name: str, value: object, experiments: tuple[Experiment, ...]) -> None:
+        """Start, change or end the experiment with a name, in the active package.
+
+        That is an assignment in each module that has the name. The cells run again only if they
+        need the name while they load, for example as a base class, or if the value is `MISSING`.
+        """
+        assert self._loader
+        self.experiments = experiments
+        if value is not MISSING and name not in self._loader.needed_at_load:
+            self._assign(name, value)
+        else:
+            self._run_cells_again(name)
+        self._publish()
+
+    def module_of(self, name: str) -> str:
+        """Return the full name of the module that defines a name."""
+        assert self._loader
+        for short_name, module in self._loader.modules.items():
+            if any(statement.name == name for statement in module.body):
+                return f"{NAME}.{short_name}".removesuffix(".__init__")
+        return f"{NAME}.{toolkit.module_of(name)}"
+
+    def _run_cells(self, loader: _Loader) -> None:
+        self.names, self._loader = _import_all(loader), loader
+        for each in self.experiments:
+            if not each.origin and each.name in self.names:
+                self._assign(each.name, each.value)
+
+    def _run_cells_again(self, changed: str) -> None:
+        """Run the cells in the same modules, so that old functions see the new definitions."""
+        assert self._loader
+        patches = self._loader.patches(changed)
+        loader = _Loader(self.cells, self.experiments, self.files)
         _unload()
-        sys.modules.update(previous)
-        raise
-    current.clear()
-    current.update(names)
-    return names
+        loader.reused = self._loader.imported
+        try:
+            self._run_cells(loader)
+        except BaseException:
+            sys.modules.update(loader.reused)
+            for module, variables in self._loader.variables.items():
+                vars(module).update(variables)
+            raise
+        finally:
+            for module, name, value in patches:
+                setattr(module, name, value)
+
+    def _assign(self, name: str, value: object) -> None:
+        assert self._loader
+        home, old = self.module_of(name), self.names.get(name)
+        for full_name, module in list(sys.modules.items()):
+            if has_module(full_name) and (
+                full_name == home or vars(module).get(name, MISSING) is old
+            ):
+                setattr(module, name, value)
+                if module in self._loader.variables:
+                    self._loader.variables[module][name] = value
+        self.names[name] = value
+
+    def _publish(self) -> None:
+        current.clear()
+        current.update(self.names)
+
+
+def load(cells: tuple[Cell, ...], files: Path | None = toolkit.FOLDER) -> dict[str, Any]:
+    """Run exported cells as a new package, and return its names. See `Package.activate`."""
+    (new := Package(cells, files=files)).activate()
+    return new.names
 
 
 @contextmanager
@@ -85,7 +175,7 @@ def loaded(cells: Iterable[Cell], files: Path | None = toolkit.FOLDER) -> Iterat
     """Load a package for one block, so that it does not hide an installed one afterward."""
     modules, names = _unload(), dict(current)
     try:
-        load.__wrapped__(tuple(cell for cell in cells if cell.module), (), files)
+        load(tuple(cell for cell in cells if cell.module), files)
         yield
     finally:
         _unload()
@@ -122,6 +212,21 @@ class _Loader(importlib.abc.Loader):
         self.cells, self.experiments, self.files = cells, experiments, files
         self.modules = {"__init__": Module()} | assemble(cells)
         self.reused: dict[str, ModuleType] = {}
+        self.imported: dict[str, ModuleType] = {}  # with the toolkit's, as of the last `_unload`
+        self.variables: dict[ModuleType, dict[str, Any]] = {}  # as the cells left them
+
+    @cached_property
+    def needed_at_load(self) -> set[str]:
+        return needed_at_load(self.modules)
+
+    def patches(self, excluded: str) -> list[tuple[ModuleType, str, object]]:
+        """Return the variables that the reader has set in the modules, as ``patch`` does."""
+        return [
+            (module, name, value)
+            for module, variables in self.variables.items()
+            for name, value in vars(module).items()
+            if name != excluded and value is not variables.get(name, value)
+        ]
 
     def spec_of(self, full_name: str) -> ModuleSpec:
         spec = ModuleSpec(full_name, self)
@@ -139,17 +244,22 @@ class _Loader(importlib.abc.Loader):
         source = self.modules[name]
         module.__file__ = f"<{NAME}/{name}.py>"  # inspect looks there for the source of a class
         _register(module.__file__, source.source())
-        values = {each.name: each.value for each in self.experiments if each.origin.module == name}
+        values = {e.name: e.value for e in self.experiments if e.origin and e.origin.module == name}
         for cell, node in source.imports():
             exec(_compile_node(cell, node), namespace)
         namespace.update(values)  # after a cell is split, only the experiment defines its name
         for statement in source.body:
+            if isinstance(update := statement.node, ast.AugAssign) and (
+                getattr(update.target, "id", "") in values
+            ):
+                continue  # it would modify the reader's value
             exec(_compile(statement.cell, statement.node)[0], namespace)
             if answer := source.answers.get(statement.name):
                 _use_answer(module, statement, answer)
             if statement.name in values:
                 namespace[statement.name] = values[statement.name]
         _check_names(name, self.modules, namespace)
+        self.variables[module] = dict(namespace)
 
 
 class _Finder:
@@ -176,7 +286,10 @@ def _short_name(full_name: str) -> str:
 
 
 def _unload() -> dict[str, ModuleType]:
-    return {key: sys.modules.pop(key) for key in list(sys.modules) if has_module(key)}
+    modules = {key: sys.modules.pop(key) for key in list(sys.modules) if has_module(key)}
+    if loader := _loader_of(modules.get(NAME)):
+        loader.imported = modules
+    return modules
 
 
 def _import_all(loader: _Loader) -> dict[str, Any]:

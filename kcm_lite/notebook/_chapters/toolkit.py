@@ -36,6 +36,7 @@ def sources(folder: Path = FOLDER) -> dict[str, str]:
     return {path.stem: path.read_text(encoding="utf-8") for path in sorted(folder.glob("*.py"))}
 
 
+@cache
 def module_of(name: str) -> str | None:
     """Return the module that defines a name, if any."""
     definition = re.compile(rf"^((async def|def|class) {name}\b|{name}(: .*)? = )", re.MULTILINE)

@@ -1,58 +1,119 @@
-"""Give plain cells the package's names, and let their definitions take effect in the package.
+"""Give plain cells the package's names, and let their changes take effect in the package.
 
 Suppose that a plain cell defines ``create_pods``. Python first creates the function as usual, so it
-sees the notebook's variables. `with_experiments` has added a call below the definition, which then
-loads the package again with this function in place of the one from the cell ``slow-start``. The
-experiment applies wherever that cell's version would, so an early example still shows its failure.
+sees the notebook's variables. `bindings` has added a call below the definition, which then puts
+this function in place of the one from the cell ``slow-start``. The experiment applies wherever that
+cell's version would, so an early example still shows its failure.
+
+Suppose instead that it sets ``condition = table.waited > 100``. That has the name of one of the
+package's functions only by accident, so it stays the reader's variable. The book's examples need
+the function, so the variable is put aside while one of them runs.
 """
 
 from __future__ import annotations
 
-import ast
 import importlib
 import sys
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
+import textwrap
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from types import FunctionType, ModuleType
 from typing import Any
 
 from kcm_lite._workbook.cells import Cell, CellError
-from kcm_lite._workbook.modules import Import, defined_names, names_in, split_blank
+from kcm_lite._workbook.modules import names_in, split_blank
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import package, toolkit
-from kcm_lite.notebook._live.kernel import call_of
+from kcm_lite.notebook._chapters.package import Experiment, Package
+from kcm_lite.notebook._live.patching import MISSING, store
+from kcm_lite.viz.show import WIDTH
 
 
 class Workspace:
     """The variables of plain cells, in Jupyter or on the site.
 
     Attributes:
-        experiments: The definitions from plain cells, by name.
+        experiments: The changes from plain cells, by name.
+        known_names: The names that the package has at any point of the book.
+        is_dynamic: Whether a cell has used the variables as a dictionary; see `bindings`.
 
     Args:
         namespace: The variables.
-        duration: Tells the reader how long an experiment lasts.
+        duration: Tells the reader how long an experiment with ``{name}`` lasts.
     """
 
     def __init__(self, namespace: dict[str, Any], duration: str) -> None:
-        self.experiments: dict[str, package.Experiment] = {}
+        self.experiments: dict[str, Experiment] = {}
+        self.known_names: set[str] = set()
+        self.is_dynamic = False
         self._namespace, self._duration = namespace, duration
-        self._cells: tuple[Cell, ...] = ()
         self._book: dict[str, Cell] = {}
-        self._toolkit = toolkit.FOLDER
+        self._package = self._kept = Package((), (), toolkit.FOLDER)
         self._bound: dict[str, Any] = {}
+        self._seen: dict[str, Any] = {}  # the variables with those names, at the last look
+        self._aside: dict[str, Any] = {}
         self._imported: set[str] = set()
+        self._running = Cell(0, "", "")
+        self._announced: set[str] = set()
 
-    def load(self, workbook: Workbook, cells: tuple[Cell, ...]) -> None:
-        """Load some of a workbook's exported cells, and bind their names."""
-        self._toolkit = toolkit.folder_of(workbook.edition)
-        toolkit.check_module_names(cells, self._toolkit)
+    def load(self, workbook: Workbook, cells: tuple[Cell, ...], is_kept: bool = False) -> None:
+        """Load some of a workbook's exported cells, and bind their names.
+
+        The package for the reader's own cells ``is_kept`` while the book's examples use earlier
+        versions, so it still has their patches afterward.
+        """
+        files = toolkit.folder_of(workbook.edition)
+        toolkit.check_module_names(cells, files)
         self._book = {cell.id: cell for cell in workbook.book if cell.module}
-        self._bind(self._load(cells))
+        wanted = Package(cells, self._in_effect(cells), files)
+        self._imported |= {name for name in list(sys.modules) if package.has_module(name)}
+        kept = (each for each in (self._package, self._kept) if each == wanted)
+        wanted = next(kept, wanted)
+        wanted.activate()
+        self._package = wanted
+        if is_kept:
+            self._kept = wanted
+        self._bind()
+        self.known_names.update(self._bound, *map(names_in, self._book.values()))
 
-    def rebind(self) -> None:
-        """Bind all of the package's names again, even those that a plain cell has used."""
-        self._namespace.update(self._bound)
+    def forget_packages(self) -> None:
+        """End all experiments, and run the exported cells again at the next load."""
+        self.experiments.clear()
+        self._package = self._kept = Package((), (), toolkit.FOLDER)
+
+    def start_cell(self, cell: Cell) -> None:
+        """Attribute the changes from now on to a cell."""
+        self._running, self._announced = cell, set()
+
+    def rebind(self, names: Iterable[str] | None = None) -> None:
+        """Bind some or all of the package's names again, even if the reader has used them."""
+        for name in self._bound if names is None else self._bound.keys() & names:
+            self._namespace[name] = self._seen[name] = self._bound[name]
+
+    def put_variables_aside(self) -> None:
+        """Give all of the package's names their meaning, until `restore_variables`."""
+        for name, value in self._bound.items():
+            if self._namespace.get(name, value) is not value:
+                self._aside[name] = self._namespace[name]
+        self.rebind()
+
+    def restore_variables(self) -> None:
+        """Bring back the reader's variables, except those that have been assigned since."""
+        for name, value in self._aside.items():
+            if self._namespace.get(name, MISSING) is self._bound.get(name, MISSING):
+                self._namespace[name] = self._seen[name] = value
+        self._aside = {}
+
+    @contextmanager
+    def without_variables(self) -> Iterator[None]:
+        """Put the reader's variables aside for a block, unless they already are."""
+        is_outermost = not self._aside
+        self.put_variables_aside()
+        try:
+            yield
+        finally:
+            if is_outermost:
+                self.restore_variables()
 
     def bind_answer(self, blank: Cell) -> None:
         """Let a blank call its function by the name in the cell, even if that is a method."""
@@ -60,69 +121,117 @@ class Workspace:
         if owner and split_blank(blank)[1]:
             self._namespace[name] = getattr(self._bound[owner], name)
 
-    def end(self, is_over: Callable[[package.Experiment], bool]) -> list[str]:
+    def end(self, is_over: Callable[[Experiment], bool]) -> list[str]:
         """End some experiments from the next load on, and return their names."""
         names = [name for name, experiment in self.experiments.items() if is_over(experiment)]
         for name in names:
             del self.experiments[name]
         return names
 
-    def define(self, cell: Cell, names: Iterable[str], above: Sequence[Cell] | None = None) -> None:
-        """Start an experiment for each of the package's names that a plain cell has just bound.
+    def is_from(self, name: str, cells: Sequence[Cell]) -> bool:
+        """Return whether the loaded package has the definition of a name that some cells have."""
+        return self._origin(name, cells) == self._origin(name, self._package.cells)
 
-        Args:
-            cell: The plain cell.
-            names: The names that its statement binds.
-            above: The exported cells above it, if more than those are loaded.
-        """
+    def apply_changes(self, names: Iterable[str] | None = None) -> None:
+        """Give the package the new value of some names, or of all that have one."""
+        __tracebackhide__ = True
+        for name in self._changed(self._seen if names is None else names):
+            self._change(name, self._namespace.get(name, MISSING))
+
+    def reject_changes(self) -> None:
+        """Raise a `CellError` if a name has changed, and the package may have run without it."""
+        for name in self._changed(self._seen):
+            if name not in self._namespace:  # as after %reset
+                self._change(name, MISSING)
+        names = self._changed(self._seen)
+        if names:
+            self.rebind(names)
+            raise CellError(
+                f"{', '.join(names)} changed in code that kcm-lite cannot follow, so the change is "
+                "undone, and the results above may lack it.\n"
+                f"Assign it in the cell itself, or use patch:\n{self._patch_example(names[0])}"
+            )
+
+    def warn_of_local(self, name: str) -> None:
+        """Say that a local variable does not change the package's constant of that name."""
+        if self._origin(name, self._package.cells):
+            print(
+                f"Warning: {name} is a local variable here, so your package does not see it.",
+                f"Declare it `global` in a function, or use patch:\n{self._patch_example(name)}",
+                sep="\n",
+            )
+
+    def _patch_example(self, name: str) -> str:
+        return (
+            "    from unittest.mock import patch\n"
+            f'    with patch("{self._package.module_of(name)}.{name}", value):\n'
+            "        ..."
+        )
+
+    def _changed(self, names: Iterable[str]) -> list[str]:
+        """Return the names whose new value is meant for the package."""
+        changed = []
         for name in names:
-            value = self._namespace.get(name, self._bound.get(name))
-            # An ordinary variable, such as size = 3, has the same name only by accident.
-            if value is self._bound.get(name) or not (callable(value) or name.isupper()):
+            value = self._namespace.get(name, MISSING)
+            if value is self._seen.get(name, value):
                 continue
-            if origin := self._origin(name, self._cells if above is None else above):
-                if origin == self._origin(name, self._cells):
-                    self._start(package.Experiment(name, value, origin, cell))
-            elif name in self._bound and (module := toolkit.module_of(name)):
-                print(
-                    f"Your package still uses the {name} in {module}.py, which is a file of the "
-                    "toolkit. To change it, edit that file in your download."
-                )
+            if value is MISSING or self._is_change(name, value):
+                changed.append(name)
+            else:
+                self._seen[name] = value
+        return changed
 
-    def overlooked(self) -> list[str]:
-        """Return the names that were redefined out of our sight, as in a ``%%time`` cell."""
-        return [
-            name
-            for name, old in self._bound.items()
-            if (new := self._namespace.get(name)) is not old
-            and isinstance(new, FunctionType | type)
-            and new.__module__ == "__main__"
-            and self._origin(name, self._cells)
-        ]
+    def _is_change(self, name: str, value: object) -> bool:
+        """Tell a constant, a function or a class from a variable that only has the same name."""
+        if not name.isupper() and (not callable(value) or _is_from_library(name, value)):
+            return False
+        return bool(self._origin(name, self._package.cells) or toolkit.module_of(name))
 
-    def _start(self, experiment: package.Experiment) -> None:
-        before, name = dict(self.experiments), experiment.name
-        own = {k: v for k, v in self._namespace.items() if v is not self._bound.get(k, v)}
-        self.experiments[name] = experiment
+    def _change(self, name: str, value: object) -> None:
+        __tracebackhide__ = True
+        before = dict(self.experiments)
+        # An experiment with another version of the definition has another original.
+        earlier = [each for each in self._package.experiments if each.name == name]
+        original = earlier[0].original if earlier else self._bound[name]
+        if value is MISSING or value is original:
+            if self.experiments.pop(name, None):
+                self._update_package(name, value)
+            if name in before and value is MISSING:
+                print(f"The experiment with {name} has ended.")
+            self.rebind([name])
+            return
+        origin = self._origin(name, self._package.cells)
+        self.experiments[name] = experiment = Experiment(
+            name, value, original, origin, self._running
+        )
         try:
-            self._bind(self._load(self._cells))
+            self._update_package(name, value)
         except BaseException as error:  # the modules are half loaded
             self.experiments = before
-            package.load.cache_clear()
-            self._bind(self._load(self._cells))
+            self._update_package(name, MISSING)
             if not isinstance(error, Exception):
                 raise
             raise CellError(
                 f"Your package does not load with this {name}, so it keeps its own.\n"
                 f"{package.describe(error)}Correct the definition, or choose another name."
             ) from None
-        self._namespace.update(own)  # the cell is still running
-        print(
-            f"Experiment: this {name} replaces the one in {experiment.origin.filename}",
-            f"{self._duration}.",
-            "It is not in later chapters or downloads. To keep it, put it into that cell.",
-            sep="\n",
-        )
+        if name not in self._announced:
+            self._announced.add(name)
+            print(
+                f"Experiment: this {name} replaces the one in {experiment.place}",
+                textwrap.fill(self._duration.format(name=name), WIDTH),
+                "It is not in later chapters or downloads. To keep it, put it there.",
+                sep="\n",
+            )
+
+    def _update_package(self, name: str, value: object) -> None:
+        # One statement can bind several names, and each of them still has to be applied.
+        pending = {n: self._namespace.get(n, MISSING) for n in self._changed(self._seen)}
+        self._package.change(name, value, self._in_effect(self._package.cells))
+        self._bind()
+        self.rebind([name])
+        for other in pending.keys() - {name}:
+            store(self._namespace, other, pending[other])
 
     def _origin(self, name: str, cells: Sequence[Cell]) -> Cell | None:
         """Return the last cell that defines a name, or that did before the reader split it."""
@@ -131,27 +240,27 @@ class Workspace:
                 return cell
         return None
 
-    def _load(self, cells: tuple[Cell, ...]) -> dict[str, Any]:
-        in_effect = tuple(
+    def _in_effect(self, cells: Sequence[Cell]) -> tuple[Experiment, ...]:
+        def id_of(cell: Cell | None) -> str:
+            return cell.id if cell else ""
+
+        return tuple(
             experiment
             for name, experiment in self.experiments.items()
-            if (origin := self._origin(name, cells)) and origin.id == experiment.origin.id
+            if id_of(self._origin(name, cells)) == id_of(experiment.origin)
         )
-        self._imported |= {name for name in list(sys.modules) if package.has_module(name)}
-        names = package.load(cells, in_effect, self._toolkit)
-        self._cells = cells
-        return names
 
-    def _bind(self, names: dict[str, Any]) -> None:
-        before, self._bound = self._bound, names
-        if names is before:
-            for name, value in names.items():  # after %reset
-                self._namespace.setdefault(name, value)
-            return
-        for name in before.keys() - names.keys():
-            if not _is_imported(before[name]):  # the notebook may import it too
-                self._namespace.pop(name, None)
-        self._namespace.update(names)
+    def _bind(self) -> None:
+        before, self._bound = self._bound, dict(self._package.names)
+        for name in before.keys() - self._bound.keys():
+            # The notebook may import it too.
+            if self._namespace.get(name) is before[name] and not _is_imported(before[name]):
+                del self._namespace[name]
+        for name, value in self._bound.items():
+            own = self._namespace.get(name, value)
+            if own is value or own is before.get(name, MISSING) or self._is_change(name, own):
+                self._namespace[name] = value
+        self._seen = {name: self._namespace[name] for name in self._bound}
         self._repeat_imports()
 
     def _repeat_imports(self) -> None:
@@ -167,29 +276,20 @@ class Workspace:
                     self._namespace[name] = getattr(importlib.import_module(value.__module__), name)
 
 
-on_definition: Callable[[list[str]], None] | None = None
-"""Receives the names that a statement of the running plain cell has bound."""
-
-
-def with_experiments(tree: ast.Module, define: Callable[[list[str]], None]) -> ast.Module:
-    """Return a plain cell's code, changed to call ``define`` after each statement that binds."""
-    global on_definition
-    on_definition = define
-    body = []
-    for node in tree.body:
-        body.append(node)
-        if not isinstance(node, Import) and (names := sorted(defined_names(node))):
-            call = call_of(__name__, f"on_definition({names!r})").body[0]
-            body.append(ast.increment_lineno(call, (node.end_lineno or 1) - 1))
-    return ast.Module(body, [])
-
-
 def _is_from_package(name: str, value: object) -> bool:
     """A function under another name is one that the reader has kept, for example to wrap it."""
     is_definition = isinstance(value, FunctionType | type) and value.__name__ == name
     return is_definition and package.has_module(str(value.__module__))
 
 
+def _is_from_library(name: str, value: object) -> bool:
+    """``from subprocess import run`` is not meant to replace the manager's ``run``."""
+    library = str(getattr(value, "__module__", "")).partition(".")[0]
+    is_installed = "-packages" in str(getattr(sys.modules.get(library), "__file__", ""))
+    is_library = is_installed or library in {*sys.stdlib_module_names, "kcm_lite"} - {"__main__"}
+    return is_library and getattr(value, "__name__", "") == name
+
+
 def _is_imported(value: object) -> bool:
     origin = getattr(value, "__module__", package.NAME)
-    return isinstance(value, ModuleType) or not origin.startswith(package.NAME)
+    return isinstance(value, ModuleType) or not origin.startswith((package.NAME, "__main__"))

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from kcm_lite.mini.deployment import template_of
 from kcm_lite.mini.objects import annotation, controller_of
 from kcm_lite.mini.pods import has_finished, is_active
 from kcm_lite.mini.rollout import available, limits, size
@@ -70,12 +71,20 @@ def _conflict(step: Moment) -> str:
 
 
 def _rollout_numbers(rs: Json, basis: View) -> str:
-    """State what a Deployment's sync knew when it scaled one of its ReplicaSets."""
+    """State what a Deployment's sync knew, if it scaled a ReplicaSet for a rolling update."""
     cached = basis.cached or {}
     if not (owner := _owner_of(rs, cached)) or owner["kind"] != "Deployment":
         return ""
     sets = [obj for obj in cached.values() if _owner_of(obj, cached) is owner]
     minimum, maximum = limits(owner)
+    is_rolling = owner["spec"]["strategy"]["type"] == "RollingUpdate"
+    if not is_rolling or owner["spec"].get("paused"):
+        return ""
+    # Without pods of an old template, the sync only follows the replica count.
+    if not any(size(each) and template_of(each) != owner["spec"]["template"] for each in sets):
+        return ""
+    if sum(map(bool, map(size, sets))) == 1 and not minimum <= sum(map(size, sets)) <= maximum:
+        return ""  # the user has changed that count, which comes before the rollout
     return (
         f"The limits are at least {minimum} available and at most {counted(maximum, 'pod')}. "
         f"The ReplicaSets have {counted(sum(map(size, sets)), 'pod')} in total, with "
@@ -101,7 +110,9 @@ def _cause_of_write(step: Moment, basis: View, names: Names) -> Cause:
         if owner and owner["kind"] == "Job":
             job = step.view.stored.get(key_of(owner), owner)
             actual, recorded = _succeeded(step.view.stored, job)
-            if actual > recorded:
+            # A success that is not counted yet does no harm while more of them are needed.
+            is_surplus = actual + _active(basis.stored, job) >= job["spec"].get("completions", 1)
+            if actual > recorded and is_surplus:
                 text = f"The Job's status says that {recorded} succeeded, although {actual} did."
                 return Cause("Work repeated", f"{text} So")
     for key, cached in (basis.cached or {}).items():
@@ -118,6 +129,8 @@ def _cause_of_write(step: Moment, basis: View, names: Names) -> Cause:
     if old and new and obj["kind"] != "Pod" and difference(old, new):
         if old.get("spec") == new.get("spec"):
             return Cause("Status written")
+        if old["spec"].get("replicas") == new["spec"].get("replicas"):
+            return Cause("Spec changed")
         return Cause("Scaled", _rollout_numbers(new, basis) if obj["kind"] == "ReplicaSet" else "")
     return Cause()
 

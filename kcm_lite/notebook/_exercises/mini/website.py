@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from copy import deepcopy
 from itertools import takewhile
 from typing import Any
+from unittest.mock import patch
 
 from kcm_lite.api.validation.content import is_qualified_name
 from kcm_lite.mini.objects import Object, changed, condition
@@ -150,7 +151,9 @@ def check_pod_metadata(pod_metadata: Answer) -> None:
             raise Mistake(f"the API server rejects the annotation {name!r}: {problems[0]}")
     if len(json.dumps(annotations)) > 256 * 1024:
         raise Mistake("annotations can hold only 256 kB, so store a `fingerprint` of the pages.")
-    if "hash" in pod_metadata.__code__.co_names:
+    with patch("builtins.hash", lambda value, real=hash: real((value, "another process"))):
+        after_restart = result()
+    if after_restart != first:
         raise Mistake("`hash` differs in each process, so a restart would replace all pods.")
 
 

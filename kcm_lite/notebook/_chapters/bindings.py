@@ -1,0 +1,212 @@
+"""Make a plain cell's code report each time that it binds one of the package's names.
+
+Python has no hook for an assignment to a global variable, so the cell is rewritten before it runs::
+
+    for BACKOFF_BASE in (1, 10, 30):
+        after_binding(None, ["BACKOFF_BASE"])  # added
+        keep_failing()
+
+Code that reaches the variables as a dictionary, such as ``globals()[name] = 1``, does not spell out
+the name. From the first such cell on, every call and every assignment to an item reports too. That
+costs a few microseconds each, which is why other notebooks do without it.
+
+Some code cannot be rewritten, such as a file under ``%run -i``. A name that has changed without a
+report is therefore an error, at the end of the cell's statement that ran that code.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+from collections.abc import Collection, Iterable
+from typing import Any, Protocol, TypeVar
+
+from kcm_lite.notebook._live.kernel import call_of
+
+DYNAMIC = {
+    *("globals", "locals", "vars", "exec", "eval"),
+    *("__main__", "__globals__", "f_globals", "user_ns", "push"),
+}
+"""The ways to reach a notebook's variables as a dictionary. ``push`` is a method of IPython."""
+MAGICS = ("run_line_magic", "run_cell_magic")
+
+_T = TypeVar("_T")
+
+
+class Listener(Protocol):
+    """The part of `workspace.Workspace` that rewritten code calls."""
+
+    known_names: set[str]
+    is_dynamic: bool
+
+    def apply_changes(self, names: Iterable[str] | None = None) -> None: ...
+    def reject_changes(self) -> None: ...
+    def warn_of_local(self, name: str) -> None: ...
+
+
+listener: Listener | None = None
+"""It is missing in another process to which the reader has sent a function."""
+
+
+def rewritten(tree: ast.Module, workspace: Listener) -> ast.Module:
+    """Return a plain cell's code with the reports. A last expression keeps its value."""
+    global listener
+    listener = workspace
+    workspace.is_dynamic = workspace.is_dynamic or any(map(_is_dynamic, ast.walk(tree)))
+    reporter, body = _Reporter(workspace.known_names, workspace.is_dynamic), []
+    for name in sorted(_local_constants(tree) & workspace.known_names):
+        body.append(_statement(f"warn_of_local({name!r})", tree.body[0]))
+    for node in tree.body:
+        has_call = any(isinstance(part, ast.Call) for part in ast.walk(node))
+        body += reporter.statements([node])
+        if has_call and isinstance(last := body[-1], ast.Expr):
+            last.value = _call("after_statement()", node, last.value)
+        elif has_call:
+            body.append(_statement("after_statement()", node))
+    return ast.Module(body, [])
+
+
+def after_binding(value: _T, names: list[str] | None) -> _T:
+    """Apply some names, or all that have changed, and pass on the value of an expression."""
+    __tracebackhide__ = True
+    if listener:
+        listener.apply_changes(names)
+    return value
+
+
+def after_statement(value: _T) -> _T:
+    """Reject the names that have changed without a report, and pass on a value."""
+    __tracebackhide__ = True
+    if listener:
+        listener.reject_changes()
+    return value
+
+
+def warn_of_local(_value: None, name: str) -> None:
+    """Say that a constant has no effect, because Python does not bind it globally."""
+    if listener:
+        listener.warn_of_local(name)
+
+
+def for_exec(source: Any) -> Any:
+    """Rewrite the text for ``exec``, like a cell."""
+    if not (listener and isinstance(source, str)):
+        return source
+    tree = ast.parse(source, "<string>")
+    tree.body = _Reporter(listener.known_names, is_dynamic=True).statements(tree.body)
+    return compile(tree, "<string>", "exec", dont_inherit=True)
+
+
+class _Reporter(ast.NodeTransformer):
+    """Adds the reports. One for a local variable with a name of the package finds no change."""
+
+    def __init__(self, names: Collection[str], is_dynamic: bool) -> None:
+        self._names, self._is_dynamic = names, is_dynamic
+        self._globals = names
+
+    def statements(self, nodes: list[ast.stmt]) -> list[ast.stmt]:
+        self.generic_visit(module := ast.Module(nodes, []))
+        return module.body
+
+    def visit(self, node: ast.AST) -> Any:
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+            outer, parts = self._globals, ast.walk(node)
+            declared = {n for part in parts if isinstance(part, ast.Global) for n in part.names}
+            self._globals = declared.intersection(self._names)
+            self.generic_visit(node)
+            self._globals = outer
+            return [node, *self._report(node, {node.name})]
+        self.generic_visit(node)
+        match node:
+            case ast.Assign(targets=targets) | ast.Delete(targets=targets):
+                return [node, *self._report_targets(node, targets)]
+            case ast.AugAssign(target=target) | ast.AnnAssign(target=target):
+                return [node, *self._report_targets(node, [target])]
+            case ast.Import(names=aliases) | ast.ImportFrom(names=aliases):
+                return [node, *self._report(node, {a.asname or a.name for a in aliases})]
+            case ast.For(target=target) | ast.AsyncFor(target=target):
+                node.body[:0] = self._report_targets(node, [target])
+            case ast.With(items=items) | ast.AsyncWith(items=items):
+                variables = [item.optional_vars for item in items if item.optional_vars]
+                node.body[:0] = self._report(node, {"*"}) if self._is_dynamic else []
+                node.body[:0] = self._report_targets(node, variables)
+                return [node, *(self._report(node, {"*"}) if self._is_dynamic else [])]
+            case ast.match_case(pattern=pattern, guard=guard):
+                captured = {getattr(part, "name", None) for part in ast.walk(pattern)}
+                if names := [name for name in self._globals if name in captured]:
+                    report = _call(f"after_binding({names!r})", pattern, ast.Constant(True))
+                    both = ast.BoolOp(ast.And(), [report, guard]) if guard else report
+                    node.guard = ast.copy_location(both, report)
+            case ast.NamedExpr(target=target) if target.id in self._globals:
+                return _call(f"after_binding([{target.id!r}])", node, node)
+            case ast.Call() if self._is_dynamic:
+                return _reporting_call(node)
+        return node
+
+    def _report_targets(self, node: ast.stmt, targets: list[ast.expr]) -> list[ast.stmt]:
+        parts = [part for target in targets for part in ast.walk(target)]
+        names = {part.id for part in parts if isinstance(part, ast.Name)}
+        # `variables[name] = 1`, `module.NAME = 1` and `variables |= {...}` can all bind a name.
+        is_indirect = any(isinstance(part, ast.Subscript | ast.Attribute) for part in parts)
+        if self._is_dynamic and (is_indirect or isinstance(node, ast.AugAssign)):
+            names = {"*"}
+        return self._report(node, names)
+
+    def _report(self, node: ast.stmt, names: set[str]) -> list[ast.stmt]:
+        if "*" in names:
+            return [_statement("after_binding(None)", node)]
+        ours = sorted(names.intersection(self._globals))
+        return [_statement(f"after_binding({ours!r})", node)] if ours else []
+
+
+def _reporting_call(node: ast.Call) -> ast.expr:
+    name = getattr(node.func, "id", "") or getattr(node.func, "attr", "")
+    if name in MAGICS:  # it could run the package after a change, which has to be an error
+        return node
+    if name == "exec" and isinstance(node.func, ast.Name) and node.args:
+        node.args[0] = _call("for_exec()", node, node.args[0])
+    return _call("after_binding(None)", node, node)
+
+
+def _local_constants(tree: ast.Module) -> set[str]:
+    """Return the upper-case locals of the functions and comprehensions that may run the package."""
+    found: set[str] = set()
+    for scope in ast.walk(tree):
+        if isinstance(scope, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
+            binding: list[ast.AST] = [scope]
+        elif isinstance(scope, ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp):
+            binding = [generator.target for generator in scope.generators]
+        else:
+            continue
+        calls = (part.func for part in ast.walk(scope) if isinstance(part, ast.Call))
+        if all(hasattr(builtins, getattr(function, "id", "")) for function in calls):
+            continue
+        parts = [part for node in binding for part in ast.walk(node)]
+        names = {p.id for p in parts if isinstance(p, ast.Name) and isinstance(p.ctx, ast.Store)}
+        names |= {part.arg for part in parts if isinstance(part, ast.arg)}
+        found |= names.difference(*(part.names for part in parts if isinstance(part, ast.Global)))
+    return {name for name in found if name.isupper()}
+
+
+def _is_dynamic(node: ast.AST) -> bool:
+    match node:
+        case ast.Name(name) | ast.Attribute(attr=name) | ast.alias(name):
+            return name in DYNAMIC
+        case ast.Constant(str(text)):
+            return text.partition(".")[0] == "__main__"
+        case ast.Subscript(slice=ast.Name("__name__")):  # sys.modules[__name__]
+            return True
+    return False
+
+
+def _call(text: str, place: ast.stmt | ast.expr | ast.pattern, first: ast.expr) -> ast.Call:
+    """Return a call of one of this module's functions, with another argument in front."""
+    call = next(node for node in ast.walk(call_of(__name__, text)) if isinstance(node, ast.Call))
+    ast.increment_lineno(call, place.lineno - 1)
+    call.args.insert(0, first if hasattr(first, "lineno") else ast.copy_location(first, call))
+    return call
+
+
+def _statement(text: str, place: ast.stmt) -> ast.stmt:
+    call = _call(text, place, ast.Constant(None))
+    return ast.copy_location(ast.Expr(call), call)

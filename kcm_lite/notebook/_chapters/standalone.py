@@ -1,0 +1,62 @@
+"""Load the reader's finished package outside the book's chapters."""
+
+from __future__ import annotations
+
+import os
+import sys
+from pathlib import Path
+from types import ModuleType
+
+from kcm_lite._workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS
+from kcm_lite._workbook.modules import answer_in
+from kcm_lite.notebook._chapters import blanks, kernel, package, toolkit
+from kcm_lite.notebook._chapters.folder import Folder
+
+
+def load_package(folder: str | os.PathLike[str] | None = None) -> ModuleType:
+    """Make ``my_manager`` importable in any notebook or script, with the edits that you have saved.
+
+    It has the exported cells of the whole first part. Call it again after you save another edit,
+    and repeat your imports.
+
+    Args:
+        folder: The folder of your notebooks. By default, it is the working directory if that has a
+            chapter, and otherwise the book's own folder.
+
+    Returns:
+        The package. Its modules are attributes, such as ``job``.
+
+    Raises:
+        FileNotFoundError: The given folder has no chapter.
+        RuntimeError: This kernel has opened a chapter, which loads the package by itself.
+        Exception: The package does not load. The error names the cell.
+    """
+    if kernel.opened:
+        raise RuntimeError(
+            "open_chapter has already loaded my_manager in this kernel; remove that call, and "
+            "restart the kernel"
+        )
+    notebooks = Folder(Path(folder or "").expanduser().resolve())
+    if not any(map(notebooks.find, CHAPTERS)):
+        if folder is not None:
+            raise FileNotFoundError(
+                f"folder: {notebooks.path} has no chapter; pass the folder that has your "
+                f"{NOTEBOOKS[0]}.ipynb"
+            )
+        print(f"{notebooks.path} has no chapter, so my_manager comes from {FOLDER}.")
+        notebooks = Folder(FOLDER)
+    if len(sources := notebooks.describe(len(NOTEBOOKS))) > 1:  # a chapter is missing or has a copy
+        print(*sources, sep="\n")
+    blanks.folder = notebooks.path
+    workbook = notebooks.for_download(None, len(NOTEBOOKS))
+    cells, files = workbook.exported(len(workbook.cells) - 1), toolkit.folder_of(workbook.edition)
+    toolkit.check_module_names(cells, files)
+    warnings = list(workbook.warnings)
+    with package.loaded(cells, files):  # a check must leave no trace in the result
+        for blank in cells:
+            if blank.target and answer_in(blank) and not blanks.check_answer(blank).passed:
+                warnings.append(f"your {blank.target} fails the check in {blank.filename}.")
+    for warning in warnings:
+        print(f"Warning: {warning}")
+    package.load(cells, files)
+    return sys.modules[package.NAME]

@@ -1,0 +1,288 @@
+"""The reader's own plain cells behave as in any notebook, in a real kernel."""
+
+import random
+import re
+import subprocess
+import sys
+import textwrap
+
+import pytest
+
+from kcm_lite._workbook.cells import read_cells
+from tests.workbook.front_end import KINDS, Editor, write
+
+pytestmark = pytest.mark.slow
+
+BOOK = read_cells()
+SWEEP = "for base in (1, 10, 30):\n    BACKOFF_BASE = base\n    keep_failing(backoffLimit=20)"
+DELAY = "print('delay', job_backoff(2))"
+
+
+def opened(kernel, folder, chapter, kind="JupyterLab", *cells):
+    editor = Editor(kernel, kind, folder, BOOK, chapter)
+    assert editor.run(editor.cells[0].id) == ""
+    for cell_id in cells:
+        assert "Traceback" not in editor.run(cell_id)
+    return editor
+
+
+@pytest.fixture
+def job(kernel, tmp_path):
+    """Chapter 4 after its last exported cell, with helpers that only define their functions."""
+    editor = opened(kernel, tmp_path, 4)
+    for cell_id, end in ("job-works", "\nsandbox = "), ("job-tight-loop", "\nsandbox = "):
+        editor.run(editor.rewrite(cell_id, editor.source(cell_id).partition(end)[0]))
+    editor.run("job-unsupported")
+    return editor
+
+
+def delays(output):
+    return [float(number) for number in re.findall(r"^delay (\S+)", output, re.MULTILINE)]
+
+
+@pytest.mark.parametrize(
+    "code", [SWEEP, "for BACKOFF_BASE in (1, 10, 30):\n    keep_failing(backoffLimit=20)"]
+)
+def test_a_sweep_gives_the_right_numbers_and_one_notice(job, code):
+    output = job.run(job.rewrite("job-scratch", code))
+    assert re.findall(r"created=(\d+)", output) == ["9", "5", "4"]
+    assert output.count("Experiment") == 1
+
+
+WAYS = [
+    "NAME = VALUE\nUSE",
+    "NAME: object = VALUE\nUSE",
+    "other = NAME = VALUE\nUSE",
+    "other, [NAME, *_] = 0, [VALUE]\nUSE",
+    "for NAME in [VALUE]:\n    USE",
+    "for other, NAME in enumerate([VALUE]):\n    USE",
+    "with nullcontext(VALUE) as NAME:\n    USE",
+    "if (NAME := VALUE) is not None:\n    USE",
+    "_ = [(NAME := each, USE) for each in [VALUE]]",
+    "match VALUE:\n    case NAME if USE: pass",
+    "match [VALUE]:\n    case [NAME]: USE",
+    "def bind(value):\n    global NAME\n    NAME = value\n    USE\nbind(VALUE)",
+    "def bind(value):\n    global NAME\n    NAME = value\nbind(VALUE) or USE",
+    "class Holder:\n    global NAME\n    NAME = VALUE\n    USE",
+    "values.x = VALUE\nfrom values import x as NAME\nUSE",
+    "values.NAME, values.__all__ = VALUE, ['NAME']\nfrom values import *\nUSE",
+    "globals()['NAME'] = VALUE\nUSE",
+    "globals().update(NAME=VALUE) or USE",
+    "variables = globals()\nvariables |= {'NAME': VALUE}\nUSE",
+    "import __main__\n__main__.NAME = VALUE\nUSE",
+    "setattr(sys.modules[__name__], 'NAME', VALUE) or USE",
+    "with patch('__main__.NAME', VALUE):\n    USE",
+    'exec("""NAME = VALUE; USE""")',
+    "get_ipython().push({'NAME': VALUE})\nUSE",
+    "%time NAME = VALUE; USE",
+]
+AROUND = [
+    "{}",
+    "for _ in range(1):\n{}",
+    "try:\n{}\nfinally:\n    pass",
+    "while True:\n{}\n    break",
+]
+MAGICS = ["", "", "%%time\n", "%%capture captured\n"]
+TARGETS = {
+    "BACKOFF_BASE": ("job", [1, 10, 30, 2.5]),
+    "BACKOFF_CAP": ("job", [5, 15, 600]),
+    "job_backoff": ("job", ["(lambda n: 7 * n)", "(lambda n: -n)"]),
+    "RETRY_BASE": ("workqueue", [0.005, 1, 3]),
+}
+USE = "print('delay', my_manager.job.job_backoff(2) + retry_delay(2))"
+PREPARE = """
+import sys, types, my_manager
+from contextlib import nullcontext
+from unittest.mock import patch
+values = sys.modules["values"] = types.ModuleType("values")
+"""
+FORGET = (
+    "from kcm_lite.notebook._chapters import kernel; kernel.opened.workspace.is_dynamic = False"
+)
+
+
+def test_any_way_to_bind_a_name_gives_the_results_of_patch(job):
+    generator = random.Random(0)
+    job.evaluate(PREPARE)
+    for way in WAYS * 3:
+        name = generator.choice(list(TARGETS))
+        module, choices = TARGETS[name]
+        steps, expected = [], []
+        for value in generator.choices(choices, k=3):
+            step = way if len(steps) != 1 else generator.choice(WAYS)
+            step = step.replace("NAME", name).replace("VALUE", str(value)).replace("USE", USE)
+            around = generator.choice(AROUND)
+            steps.append(around.format(textwrap.indent(step, "    ")) if around != "{}" else step)
+            expected.append(f"with patch('my_manager.{module}.{name}', {value}): {USE}")
+        magic = generator.choice(MAGICS)
+        code = magic + "\n".join(steps)
+        job.kernel.quietly(FORGET)  # each way must work without the help of an earlier one
+        output = job.evaluate(code) + (job.evaluate("captured.show()") if "capt" in magic else "")
+        job.evaluate(f"del {name}")
+        patched = job.evaluate("\n".join(expected))
+        assert delays(output) == delays(patched), f"{code}\n{output}\n{patched}"
+        assert len(delays(output)) == 3 and output.count("Experiment") <= 1, (code, output)
+
+
+@pytest.mark.parametrize("magic", ["%%prun -q\n{code}", "%run -i {path}"])
+def test_a_change_that_cannot_be_followed_is_an_error_that_shows_patch(job, tmp_path, magic):
+    (path := tmp_path / "script.py").write_text(code := f"BACKOFF_BASE = 1\n{DELAY}")
+    output = job.evaluate(magic.format(code=code, path=path))
+    assert 'with patch("my_manager.job.BACKOFF_BASE", value)' in output
+    assert job.evaluate(f"print(BACKOFF_BASE)\n{DELAY}") == "10\ndelay 20\n"
+
+
+@pytest.mark.parametrize(
+    ("code", "warns"),
+    [
+        ("_ = [job_backoff(2) for BACKOFF_BASE in (1, 30)]", True),
+        ("def f(base):\n    BACKOFF_BASE = base\n    job_backoff(2)\nf(1)", True),
+        ("def f(BACKOFF_BASE): return max(BACKOFF_BASE, 1)\n_ = f(1)", False),
+        ("def f(size):\n    condition = job_backoff(size)\nf(1)", False),
+    ],
+)
+def test_a_local_variable_changes_nothing(job, code, warns):
+    output = job.evaluate(code)
+    assert "local variable" in output and "patch(" in output if warns else output == ""
+    assert job.evaluate(DELAY) == "delay 20\n"
+
+
+def test_a_change_lasts_whatever_happens_to_its_cell(job):
+    job.run(cell := job.add("BACKOFF_BASE *= 2"))
+    job.save()
+    job.run(cell)
+    job.delete(cell)
+    job.save()
+    job.run("job-works")
+    assert job.evaluate(DELAY) == "delay 80\n"
+    assert "has ended" in job.run("job-backoff-settings")
+    assert job.evaluate(DELAY) == "delay 20\n"
+
+
+def test_a_change_keeps_the_readers_patches_and_running_sandboxes(job):
+    code = """
+from unittest.mock import patch
+sandbox, CONTROLLERS["mine"] = start_job("exit 1", backoffLimit=20), new_job_controller
+with patch("my_manager.job.BACKOFF_CAP", 3):
+    BACKOFF_BASE = 2
+    print('delay', job_backoff(2), CONTROLLERS.pop("mine").__name__)
+    class Client(Client): pass  # the cells have to run again for that
+    print('delay', job_backoff(2))
+sandbox.run_for(60)
+print(sandbox.created("pods"), RateLimitedClient.__base__ is Client)"""
+    output = job.evaluate(code)
+    assert delays(output) == [3, 3] and "new_job_controller" in output and "5 True" in output
+    job.evaluate("import my_manager.job\nmy_manager.job.BACKOFF_CAP = 1")
+    job.run("job-works")
+    assert job.evaluate(DELAY) == "delay 1\n"
+
+
+def test_a_set_that_a_cell_extends_is_taken_as_it_is(job):
+    code = "SUPPORTED = {'a'}\nimport my_manager.job\nprint(SUPPORTED, my_manager.job.SUPPORTED)"
+    assert job.evaluate(code).endswith("{'a'} {'a'}\n")
+
+
+def test_a_name_of_the_toolkit_can_be_changed_too(kernel, tmp_path):
+    page = opened(kernel, tmp_path, 9, "JupyterLab", "pod-fingerprint")
+    use = "print(pod_metadata({'metadata': {'name': 'a'}, 'spec': {'pages': {}}})['annotations'])"
+    output = page.evaluate(f"def fingerprint(value): return 'mine'\n{use}")
+    assert "one in the toolkit" in output and "'mine'}" in output
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_cell_sees_as_far_as_the_chapter_has_run_wherever_it_stands(kernel, tmp_path, kind):
+    page = opened(kernel, tmp_path, 3, kind, "deletion-rank", "your-slow-start", "owner-key")
+    look = "print('is_ready' in dir(), 'claim' in dir())"
+    cells = page.add(f"{look}  # top", below="replicaset-setup"), page.add(f"{look}  # bottom")
+    for _ in range(2):
+        assert [page.run(cell) for cell in cells] == ["True False\n"] * 2
+        page.save()
+    page.run(new := page.add("#| export mini.pods\ndef mine(): return 1", below="deletion-rank"))
+    page.run("deletion-rank")
+    page.run(new)
+    page.save()
+    assert page.evaluate("print(mine())") == "1\n"
+    assert "96 in the first sync" in page.run("replicaset-quota"), "the book's cells stay pinned"
+
+
+def test_a_half_typed_cell_that_autosave_has_caught_does_not_stop_a_cell(job):
+    job.edit("job-backoff", "def job_backoff(", "def job_backoff((")
+    job.save()
+    output = job.evaluate(DELAY)
+    assert "last version" in output and "cell job-backoff>" in output and delays(output) == [20]
+
+
+def test_the_readers_variables_stay_theirs(job):
+    code = "import datetime\nfrom subprocess import run\ncondition, is_active = [True], 0"
+    assert job.evaluate(code) == ""
+    job.run(job.rewrite("job-forever", job.source("job-forever") + "\nprint(condition.__name__)"))
+    assert "created=5" in job.run("job-backs-off")
+    assert job.run("job-forever").endswith("condition\n")
+    assert "Error" not in job.run("job-widget")
+    look = "print(condition, is_active, run.__module__, datetime.date.min)"
+    assert job.run(job.rewrite("job-scratch", look)) == "[True] 0 subprocess 0001-01-01\n"
+    assert job.evaluate("del condition\nprint(condition.__name__)") == "condition\n"
+
+
+def test_a_widget_can_change_a_constant(job, kernel):
+    code = """
+import ipywidgets
+seen = []
+@ipywidgets.interact(base=(0, 9))
+def show(base):
+    global BACKOFF_BASE
+    BACKOFF_BASE = base
+    seen.append(job_backoff(2))"""
+    messages = list(kernel.messages(job.start(job.add(code))))
+    (slider,) = (m for m in messages if "'_model_name': 'IntSliderModel'" in str(m))
+    job.run("job-works")
+    move = {"comm_id": slider["comm_id"], "data": {"method": "update", "state": {"value": 7}}}
+    kernel.output(kernel.send("comm_msg", move))
+    assert job.evaluate("print(seen[0], seen[-1])") == "8 14\n"
+
+
+@pytest.mark.parametrize("name", ["3_replicaset-Copy1.ipynb", "3_replicaset (1).ipynb"])
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_copy_says_which_file_later_chapters_read(kernel, tmp_path, kind, name):
+    page = Editor(kernel, kind, tmp_path, BOOK, 3)
+    original, page.path = page.path, page.path.with_name(name)
+    page.save()
+    page.connect(tmp_path)
+    assert re.search(r"[Ll]ater \w+ read 3_replicaset.ipynb, and not", page.run("replicaset-setup"))
+    original.unlink()
+    assert page.run("replicaset-setup") == ""
+
+
+LOAD = "from kcm_lite.notebook import load_package; my_manager = load_package()"
+
+
+def script(code, folder):
+    command = [sys.executable, "-c", code]
+    result = subprocess.run(command, cwd=folder, capture_output=True, text=True)
+    return result.stdout + result.stderr
+
+
+def test_one_line_loads_the_package_into_any_notebook_or_script(job, kernel, tmp_path):
+    job.edit("job-backoff-settings", "BACKOFF_BASE = 10", "BACKOFF_BASE = 4")
+    job.save()
+    use = (
+        "from my_manager.job import job_backoff\nprint(job_backoff(2), my_manager.job.BACKOFF_BASE)"
+    )
+    assert script(f"{LOAD}\n{use}", tmp_path) == "8 4\n"
+    assert "open_chapter has already loaded" in job.evaluate(LOAD)
+    kernel.restart()
+    job.path = tmp_path / "mine.ipynb"
+    write(job.path, [])
+    job.connect(tmp_path)
+    assert (job.evaluate(LOAD), job.evaluate(use)) == ("", "8 4\n")
+
+
+def test_loading_says_what_it_does_not_find(job, tmp_path):
+    (tmp_path / "empty").mkdir()
+    assert "has no chapter, so my_manager comes from" in script(LOAD, tmp_path / "empty")
+    assert "has no chapter; pass the folder" in script(LOAD.replace("()", "('empty')"), tmp_path)
+    (tmp_path / "5_deployment.ipynb").unlink()
+    job.edit("your-three-writes", "raise NotImplementedError", "return job")
+    job.save()
+    output = script(LOAD, tmp_path)
+    assert "are the book's" in output and "5_deployment" in output and "fails the check" in output
