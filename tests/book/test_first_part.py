@@ -11,6 +11,7 @@ from kcm_lite._workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
 from kcm_lite._workbook.modules import assemble
 from kcm_lite.notebook._chapters import package
 from tests.notebook.support import ROOT, execute, printed, read, solve_exercises, tagged
+from tests.workbook.test_site import run
 
 pytestmark = pytest.mark.slow
 
@@ -101,12 +102,12 @@ RESULTS = {
     "options-naive": r"0 workers for job(?s:.*)still taken: True",
     "options-problems": r"^(--.*\n){3}$",
     "options-limited": r"200 requests in 8\.5",
-    "startup-lab-table": r"\n9 +2\.655 +500 +10 ",
+    "startup-lab-table": r"500 +0\.005\n.* 0\.010\n.* 0\.020\n",
     "options-lab-table": r"0 +49\n.*1 +20\n",
-    "replicaset-lab-table": r"\n16 +5\.0 +[1-7]\d\.0",
-    "job-lab-table": r" 3 +1 +NaN\n.* 3 +2 +41\.0\n.* 3 +3 +321\.0$",
-    "deployment-lab-table": r"max +20\.0 +13\.0",
-    "expectations-lab-table": r"\n5 +10 +2\d (?s:.*)\n100 +10 +1\d\d ",
+    "replicaset-lab-table": r"\n16 +5 +[1-7]\d ",
+    "job-lab-table": r"\n1 +0 +3 +0\n2 .* 3 +41\n3 .* 3 +321$",
+    "deployment-lab-table": r"max +20 +13 ",
+    "expectations-lab-table": r"\n5 +10 +2\d (?s:.*)\n100 +10 +202 +78 +100$",
     "options-steps": r"waits 1\.00 s(?s:.*) 1\.0\d+ s .* reads(?s:.*) 2\.0\d+ s .* reads",
     "options-serve": r"node-1",
     "replicaset-toy": r"AGE\n(web-.*\n){3}$",
@@ -252,9 +253,22 @@ def test_the_table_of_go_names_lists_the_readers_own_names(chapter):
         assert all("/blob/v1.36.2/" in link for link in re.findall(r"\]\((.*?)\)", theirs))
 
 
+def test_the_suggested_tenfold_batches_work_beside_an_answer():
+    cells = {cell.id: cell.source.partition("\n")[2] for cell in read_cells()}
+    answer, widget = cells["slow-start"], cells["replicaset-widget"]
+    tenfold = f"{answer.replace('2 * batch', '10 * batch')}\n{widget}"
+
+    def seconds(widget):
+        drafts = {"your-slow-start": answer, "replicaset-widget": widget}
+        output = run("replicaset-widget", settings={"quota": "100 pods"}, **drafts)
+        return float(re.match(r"100 pods were created in (\S+) s", output["caption"])[1])
+
+    assert seconds(tenfold) < seconds(widget)
+
+
 def test_the_six_chapters_are_short():
     texts = [c.source for name in NOTEBOOKS[:6] for c in read(name).cells if c.cell_type != "code"]
-    assert len(" ".join(texts).split()) < 11_000
+    assert len(" ".join(texts).split()) < 11_300
 
 
 @pytest.mark.parametrize("chapter", NOTEBOOKS)

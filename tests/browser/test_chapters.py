@@ -1,6 +1,7 @@
 """The first part on the static site: edits carry over, reach the download, and can be reset."""
 
 import json
+import re
 import subprocess
 import sys
 import zipfile
@@ -15,6 +16,7 @@ from kcm_lite._workbook.edits import replacements
 from kcm_lite.notebook import workload
 from kcm_lite.notebook._chapters import library, toolkit
 from tests.support.livecell import Reader
+from tests.support.plots import TRACES, wait_until
 from tests.support.programs import require, unavailable
 from tests.support.serveprocess import serve
 from tests.workbook.support import released_source
@@ -274,3 +276,38 @@ def test_the_appendix_is_folded_until_a_link_leads_into_it(reader):
     expect(reader.cell("connect").root).to_be_hidden()
     reader.page.goto(f"{reader.page.url}#cell-connect")
     expect(reader.cell("connect").root).to_be_in_viewport()
+
+
+def test_a_sweep_in_the_readers_own_cell(reader):
+    reader.open(4)
+    code = "for base in (1, 10, 30):\n    BACKOFF_BASE = base\n    keep_failing(backoffLimit=20)"
+    output = reader.cell("job-scratch").run(code)
+    assert re.findall(r"created=(\d+)", output) == ["9", "5", "4"]
+    assert output.count("Experiment") == 1
+
+
+ANSWERS = {
+    1: ({"keys": "20", "cap": "60"}, "y[0][9] === 20"),
+    2: ({"qps": "50", "burst": "10"}, "y[0].length === 4 && Math.max(...y[0]) <= 60"),
+    3: ({"peak": "90"}, "Math.abs(x[2][y[2].indexOf(90)] - 9.75) < 0.25"),
+    4: ({"limit": "9", "parallelism": "3"}, "x[1].length === 4 && x[1][2] < 600 && x[1][3] > 600"),
+    5: ({"surge": "0", "shutdown": "10"}, "Math.max(...y[0]) > 10 && Math.max(...y[1]) === 10"),
+    6: ({"replicas": "1"}, "z[0][0] === 1 && z[0].filter((pods) => pods > 1).length === 9"),
+}
+"""The settings that answer each lab's question, and what the figure then shows."""
+
+
+@pytest.mark.parametrize("chapter", ANSWERS)
+def test_a_chapter_opens_with_its_widget_and_its_lab_answers_its_question(reader, chapter):
+    reader.open(chapter)
+    expect(reader.page.locator("#kcm-opening .kcm-controls")).to_be_in_viewport()
+    lab = reader.page.locator(".tag_interact .kcm-explorer")
+    lab.scroll_into_view_if_needed()
+    controls = json.loads(lab.locator("script").text_content())["controls"]
+    settings, condition = ANSWERS[chapter]
+    for control, field in zip(controls, lab.locator("input, select").all(), strict=True):
+        if control["label"] in settings:
+            field.fill(str(control["options"].index(settings[control["label"]])))
+    wait_until(lab, TRACES.replace("CONDITION", condition))
+    answer = reader.page.locator("#ask-your-own-question details", has_text="Answer")
+    assert answer.get_attribute("open") is None

@@ -15,8 +15,10 @@ from jupyter_cache import get_cache
 from playwright.sync_api import Browser, Locator, Page, expect
 
 from kcm_lite.viz._plotting.jupyter import HEIGHT
+from kcm_lite.viz.explorer import MIME
 from tests.notebook import support
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
+from tests.support.plots import TRACES, wait_until
 from tests.support.tools import ROOT, code, text, write_notebook
 
 pytestmark = pytest.mark.book
@@ -127,14 +129,6 @@ async () => {
   });
 }
 """
-
-
-def wait_until(element: Locator, predicate: str, argument: Any = None) -> None:
-    """Wait until a JavaScript function of the element and the argument returns true."""
-    element.page.wait_for_function(
-        f"(args) => ({predicate})(...args)",
-        arg=[element.element_handle(), argument],
-    )
 
 
 def wait_for_plot(explorer: Locator, values: list[int]) -> None:
@@ -292,8 +286,8 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
             assert re.fullmatch(r"((Replaced .*:|[+-] .*)\n?)+", second[0]["stdout"]), cell.id
         elif cell.source.startswith("#| answer"):  # the site has its own buttons
             assert "your package has the book's version" in second[0]["stdout"]
-        elif "interact" in cell.metadata.get("tags", ()):  # the site shows the widget's first plot
-            assert PLOT in cell.outputs[0].data
+        elif "interact" in cell.metadata.get("tags", ()):  # the site has its own controls
+            assert [MIME in output.data for output in cell.outputs] == [True]
         elif "download" in cell.metadata.get("tags", ()):  # the book's build skips this cell
             name = "my-operator.zip" if "download_project" in cell.source else "my_manager-"
             with page.expect_download() as download:
@@ -358,8 +352,8 @@ INTERACT, EXPLORER = ".widget-interact", ".widget-vbox:not(.widget-interact)"
 # A control, the key to press on it, and a test of the figure's traces. Each move stays in effect.
 CONTROLS = {
     "1_startup.ipynb": [
-        (INTERACT, "base", "End", "Math.round(y[0][1]) === 5"),
-        (INTERACT, "cap", "Home", "Math.round(Math.max(...y[0].slice(1))) === 10"),
+        (INTERACT, "keys", "Home", "y[0][0] === 14"),
+        (INTERACT, "cap", "Home", "y[0].at(-1) === 6"),
         (EXPLORER, "base", "End", "y[0].at(-1) === 4"),
         (EXPLORER, "cap", "Home", "y[0].at(-1) === 15"),
     ],
@@ -368,12 +362,10 @@ CONTROLS = {
         (INTERACT, "burst", "End", "String(y[0]) === '200'"),
     ],
     "3_replicaset.ipynb": [
-        (INTERACT, "peak", "Home", "Math.max(...y[1]) === 5"),
+        (INTERACT, "peak", "Home", "Math.max(...y[1]) === 10"),
         (EXPLORER, "replicas", "Home", "y[0].at(-1) === 3"),
     ],
     "4_job.ipynb": [
-        (INTERACT, "base", "End", "y[0][1] === 31"),
-        (INTERACT, "cap", "Home", "y[0].at(-1) === 61"),
         (INTERACT, "limit", "End", "y[0].length === 11"),
         (INTERACT, "parallelism", "End", "y[1].length === 3"),
         (EXPLORER, "base", "End", "x[0][1] === 30"),
@@ -388,16 +380,6 @@ CONTROLS = {
         (INTERACT, "expectations", "Space", "Math.max(...z[0]) === 1"),
     ],
 }
-TRACES = """
-(box) => {
-  const traces = box.querySelector(".js-plotly-plot:has(.main-svg)")?._fullData;
-  if (!traces) return false;
-  const flat = (value) => (typeof value === "object" ? [...value] : value);
-  const values = (trace, name) => [...trace[name] ?? []].flatMap(flat);
-  const [x, y, z] = ["x", "y", "z"].map((name) => traces.map((trace) => values(trace, name)));
-  return CONDITION;
-}
-"""
 
 
 def check_controls(page: Page, name: str) -> None:

@@ -74,7 +74,7 @@ def notebook(page, home, request):
     page.evaluate(OPEN, name)
     page.wait_for_function(READY, arg=name)
     notebook = Notebook(page)
-    assert name not in notebook.run("replicaset-setup")
+    assert "Later chapters read 3_replicaset.ipynb" in notebook.run("replicaset-setup")
     (helper,) = (i for i, source in notebook.sources.items() if "def exceed_quota" in source)
     notebook.run(helper)
     notebook.before = notebook.run(notebook.example)

@@ -43,3 +43,9 @@ def test_bars_are_stacked_and_show_their_values():
     plot = Plot.bars(series, "", labels=["1", "2"], colors=["blue", "red"], x="x", y="y")
     assert [trace["text"] for trace in plot.figure["data"]] == [["1", "2"], ["", "3"]]
     assert plot.figure["layout"]["barmode"] == "stack"
+
+
+def test_small_counts_have_a_label_each_unless_a_limit_extends_the_axis():
+    for limit, step in (5, 1), (50, None):
+        plot = Plot.lines({"a": [(0, 0), (9, 3)]}, "", limits={"quota": limit})
+        assert plot.figure["layout"]["yaxis"].get("dtick") == step

@@ -292,3 +292,23 @@ def test_a_conflict_names_who_wrote_that_object_and_not_its_namesake(steps):
             sandbox.run_for(5)
     (conflict,) = [sentence for sentence in steps.sentences if "(Conflict)" in sentence]
     assert "You had changed it" in conflict
+
+
+@pytest.mark.parametrize(
+    ("strategy", "change", "has_limits"),
+    [("RollingUpdate", "image", True), ("Recreate", "image", False), ("RollingUpdate", "", False)],
+)
+def test_the_limits_explain_only_a_rolling_update(steps, edited, strategy, change, has_limits):
+    names = edited(5)
+    with closing(Sandbox(controllers=["replicaset"])) as sandbox:
+        sandbox.start(names["run"], names["new_config"]("--controllers=deployment"))
+        with step_through(sandbox, start=10, only_writes=True):
+            sandbox.apply(workload("Deployment", "web", replicas=1, strategy={"type": strategy}))
+            sandbox.run_until(10)
+            if change:
+                sandbox.set_image("deployment/web", {"app": "app:2"})
+            else:
+                sandbox.scale("deployment/web", 2)
+            sandbox.run_for(6)
+    assert "Scaled" in {beat.label for beat in steps.run.beats}
+    assert any("The limits are" in sentence for sentence in steps.sentences) == has_limits

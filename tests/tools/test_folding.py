@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from pathlib import Path
 
@@ -19,7 +20,7 @@ def test_a_chapter_opens_with_one_picture_at_most(name: str) -> None:
     tagged = [c for c in cells if "opening" in c["metadata"].get("tags", [])]
     assert len(tagged) <= 1
     for cell in tagged:
-        assert "question=" in "".join(cell["source"])
+        assert re.search(r"question=|^explore\(", "".join(cell["source"]), re.MULTILINE)
 
 
 @pytest.mark.parametrize(

@@ -123,6 +123,7 @@ WRONG = [
     ("pod_metadata", PAGES, 'website["spec"]["pages"]', "values are strings"),
     ("pod_metadata", PAGES, 'str(sorted(website["spec"]["pages"].items()))', "256 kB"),
     ("pod_metadata", PAGES, f"str(hash({PAGES}))", "differs in each process"),
+    ("pod_metadata", PAGES, f"(lambda text: str(hash(text)))({PAGES})", "differs in each process"),
     ("pod_metadata", '},\n        "annotations": {', ", ", "selector is immutable"),
     ("pod_metadata", "/pages", "/pages hash", "rejects the annotation 'example.com/pages hash'"),
     ("pod_metadata", f'{{f"{{GROUP}}/pages": {PAGES}}}', PAGES, "two dictionaries"),

@@ -3,6 +3,7 @@
 import base64
 import csv
 import hashlib
+import random
 import sys
 import zipfile
 from importlib.metadata import PathDistribution
@@ -11,6 +12,7 @@ import pytest
 
 from kcm_lite._workbook.cells import CellError, read_cells
 from kcm_lite._workbook.edits import with_drafts
+from kcm_lite._workbook.modules import assemble, names_in, needed_at_load
 from kcm_lite.notebook._chapters import package, wheel
 from tests.support.tools import ROOT
 from tests.workbook.support import BOOK, exported
@@ -93,3 +95,25 @@ def test_a_package_that_does_not_load_gives_no_wheel(tmp_path):
     with pytest.raises(ZeroDivisionError):
         wheel.build(with_drafts(BOOK, {"total": "A = 1 / 0"}), tmp_path)
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.slow
+def test_assigning_a_name_gives_the_modules_that_running_the_cells_again_would():
+    cells = tuple(cell for cell in read_cells() if cell.module and cell.chapter <= 6)
+    origins = {name: cell for cell in cells if not cell.target for name in names_in(cell)}
+    assigned = origins.keys() - needed_at_load(assemble(cells))
+    assert {"BACKOFF_BASE", "create_pods"} <= assigned
+    assert assigned.isdisjoint({"Client", "new_job_controller", "SUPPORTED"})
+
+    def places(value):
+        modules = (each for name, each in sys.modules.items() if package.has_module(name))
+        return {(m.__name__, name) for m in modules for name, v in vars(m).items() if v is value}
+
+    with package.loaded(()):
+        for name in random.Random(0).sample(sorted(assigned), 40):
+            experiments = (package.Experiment(name, value := object(), 0, origins[name], cells[0]),)
+            (changed := package.Package(cells)).activate()
+            changed.change(name, value, experiments)
+            found = places(value)
+            package.Package(cells, experiments).activate()
+            assert found == places(value) != set()

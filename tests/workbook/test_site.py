@@ -110,6 +110,27 @@ class TestDrafts:
         assert "Reload the page" in run("removed")["traceback"]
 
 
+@pytest.mark.parametrize(
+    "code",
+    [
+        "for BACKOFF_BASE in (1, 10, 30): USE",
+        "def bind(n):\n global BACKOFF_BASE\n BACKOFF_BASE = n\nfor n in (1, 10, 30): bind(n); USE",
+        "_ = [globals().update(BACKOFF_BASE=n) or USE for n in (1, 10, 30)]",
+    ],
+)
+def test_a_change_to_a_constant_takes_effect_at_once(code):
+    text = run("job-scratch", **{"job-scratch": code.replace("USE", "print(job_backoff(2))")})[
+        "text"
+    ]
+    assert text.endswith("\n2\n20\n60\n") and text.count("Experiment") == 1
+
+
+def test_a_function_of_an_earlier_cell_can_change_a_constant():
+    drafts = {"job-limit": "def bind(n):\n global BACKOFF_BASE\n BACKOFF_BASE = n"}
+    drafts["job-scratch"] = "bind(4)\nprint(job_backoff(2))"
+    assert run("job-scratch", **drafts)["text"].endswith("\n8\n")
+
+
 def test_a_blank_can_call_its_function():
     code = "def rolling_update(deployment, old, new): return [7]\n"
     code += "print(rolling_update(workload('Deployment', 'web'), [], {}))"
