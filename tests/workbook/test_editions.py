@@ -148,9 +148,9 @@ def test_only_exported_cells_decide_the_stamp(tmp_path):
     for name in NOTEBOOKS:
         shutil.copy(FOLDER / f"{name}.ipynb", tmp_path)
     add_cell(tmp_path / "4_job.ipynb", "print(1)")
-    assert stamp.outdated_files(tmp_path, editions.CURRENT) == {}
+    assert set(stamp.outdated_files(tmp_path, editions.CURRENT)) == {editions.EXAMPLES}
     change(tmp_path, SIGNATURE, f"# Mine\n{SIGNATURE}")
-    assert len(stamp.outdated_files(tmp_path, editions.CURRENT)) == len(NOTEBOOKS) + 1
+    assert len(stamp.outdated_files(tmp_path, editions.CURRENT)) == len(NOTEBOOKS) + 2
     released_notebooks(tmp_path, "4_job.ipynb")
     with pytest.raises(CellError, match=r"4_job\.ipynb has the edition '1'"):
         stamp.outdated_files(tmp_path, editions.CURRENT)

@@ -81,6 +81,7 @@ def test_the_lower_half_of_a_split_cell_is_an_experiment(page):
     page.save()
     page.run("pod-requests")
     assert "Experiment: this delete_pod" in page.run(half)
+    assert "create_pods has ended" in page.run("slow-start")
     assert page.run(page.example) == DOUBLED
 
 

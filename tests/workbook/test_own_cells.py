@@ -137,13 +137,16 @@ def test_a_change_that_cannot_be_followed_is_an_error_that_shows_patch(job, tmp_
     [
         ("_ = [job_backoff(2) for BACKOFF_BASE in (1, 30)]", True),
         ("def f(base):\n    BACKOFF_BASE = base\n    job_backoff(2)\nf(1)", True),
-        ("def f(BACKOFF_BASE): return max(BACKOFF_BASE, 1)\n_ = f(1)", False),
+        ("%%timeit -q -n1 -r1\nfor BACKOFF_BASE in (1, 30): job_backoff(2)", True),
+        ("def f(BACKOFF_BASE): return job_backoff(BACKOFF_BASE)\n_ = f(1)", False),
+        ("def f(text):\n    FINAL = text.strip()\n    return len(FINAL)\n_ = f('')", False),
         ("def f(size):\n    condition = job_backoff(size)\nf(1)", False),
     ],
 )
 def test_a_local_variable_changes_nothing(job, code, warns):
     output = job.evaluate(code)
-    assert "local variable" in output and "patch(" in output if warns else output == ""
+    assert output.count("local variable") == output.count("patch(") == warns
+    assert warns or output == ""
     assert job.evaluate(DELAY) == "delay 20\n"
 
 
@@ -175,6 +178,24 @@ print(sandbox.created("pods"), RateLimitedClient.__base__ is Client)"""
     job.evaluate("import my_manager.job\nmy_manager.job.BACKOFF_CAP = 1")
     job.run("job-works")
     assert job.evaluate(DELAY) == "delay 1\n"
+
+
+def test_a_patch_reaches_the_readers_version_of_a_function(job):
+    code = f"""
+import my_manager, unittest.mock
+def job_backoff(failures): return failures * BACKOFF_BASE
+with unittest.mock.patch("my_manager.job.BACKOFF_BASE", 3): {DELAY}
+{DELAY}
+my_manager.job.BACKOFF_BASE = 1
+{DELAY}
+BACKOFF_BASE = 10
+print("delay", my_manager.job.BACKOFF_BASE)
+my_manager.job.BACKOFF_CAP = 7"""
+    assert delays(job.evaluate(code)) == [6, 20, 2, 10]
+    job.edit("job-backoff", "def job_backoff(", "# Mine\ndef job_backoff(")
+    job.save()
+    output = job.evaluate("print(BACKOFF_CAP)")
+    assert "change to my_manager.job.BACKOFF_CAP has ended" in output and "\n600" in output
 
 
 def test_a_set_that_a_cell_extends_is_taken_as_it_is(job):

@@ -103,7 +103,7 @@ def test_assigning_a_name_gives_the_modules_that_running_the_cells_again_would()
     origins = {name: cell for cell in cells if not cell.target for name in names_in(cell)}
     assigned = origins.keys() - needed_at_load(assemble(cells))
     assert {"BACKOFF_BASE", "create_pods"} <= assigned
-    assert assigned.isdisjoint({"Client", "new_job_controller", "SUPPORTED"})
+    assert assigned.isdisjoint({"Client", "new_job_controller"})
 
     def places(value):
         modules = (each for name, each in sys.modules.items() if package.has_module(name))

@@ -18,7 +18,8 @@ from __future__ import annotations
 
 import ast
 import builtins
-from collections.abc import Collection, Iterable
+import sys
+from collections.abc import Collection, Iterable, Sequence
 from typing import Any, Protocol, TypeVar
 
 from kcm_lite.notebook._live.kernel import call_of
@@ -54,8 +55,6 @@ def rewritten(tree: ast.Module, workspace: Listener) -> ast.Module:
     listener = workspace
     workspace.is_dynamic = workspace.is_dynamic or any(map(_is_dynamic, ast.walk(tree)))
     reporter, body = _Reporter(workspace.known_names, workspace.is_dynamic), []
-    for name in sorted(_local_constants(tree) & workspace.known_names):
-        body.append(_statement(f"warn_of_local({name!r})", tree.body[0]))
     for node in tree.body:
         has_call = any(isinstance(part, ast.Call) for part in ast.walk(node))
         body += reporter.statements([node])
@@ -71,6 +70,9 @@ def after_binding(value: _T, names: list[str] | None) -> _T:
     __tracebackhide__ = True
     if listener:
         listener.apply_changes(names)
+        for name in names or ():  # %%timeit turns its cell into a function
+            if name.isupper() and name in sys._getframe(1).f_code.co_varnames:
+                listener.warn_of_local(name)
     return value
 
 
@@ -82,10 +84,12 @@ def after_statement(value: _T) -> _T:
     return value
 
 
-def warn_of_local(_value: None, name: str) -> None:
-    """Say that a constant has no effect, because Python does not bind it globally."""
-    if listener:
-        listener.warn_of_local(name)
+def warn_of_locals(value: _T, names: list[str]) -> _T:
+    """Say that some constants have no effect, because they are not global, and pass on a value."""
+    for name in names:
+        if listener:
+            listener.warn_of_local(name)
+    return value
 
 
 def for_exec(source: Any) -> Any:
@@ -98,7 +102,7 @@ def for_exec(source: Any) -> Any:
 
 
 class _Reporter(ast.NodeTransformer):
-    """Adds the reports. One for a local variable with a name of the package finds no change."""
+    """Adds the reports. In a function, only the names that are declared global need one."""
 
     def __init__(self, names: Collection[str], is_dynamic: bool) -> None:
         self._names, self._is_dynamic = names, is_dynamic
@@ -113,9 +117,17 @@ class _Reporter(ast.NodeTransformer):
             outer, parts = self._globals, ast.walk(node)
             declared = {n for part in parts if isinstance(part, ast.Global) for n in part.names}
             self._globals = declared.intersection(self._names)
+            constants = [name for name in self._constants(node, node.body) if name not in declared]
             self.generic_visit(node)
+            if constants and not isinstance(node, ast.ClassDef):
+                warning = _statement(f"warn_of_locals({constants!r})", node)
+                node.body.insert(int(ast.get_docstring(node) is not None), warning)
             self._globals = outer
             return [node, *self._report(node, {node.name})]
+        if isinstance(node, ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp):
+            constants = self._constants(node, [each.target for each in node.generators])
+            self.generic_visit(node)
+            return _call(f"warn_of_locals({constants!r})", node, node) if constants else node
         self.generic_visit(node)
         match node:
             case ast.Assign(targets=targets) | ast.Delete(targets=targets):
@@ -143,6 +155,16 @@ class _Reporter(ast.NodeTransformer):
                 return _reporting_call(node)
         return node
 
+    def _constants(self, scope: ast.AST, binding: Sequence[ast.AST]) -> list[str]:
+        """Return the package's constants that some nodes bind, if a scope may expect an effect."""
+        functions = (part.func for part in ast.walk(scope) if isinstance(part, ast.Call))
+        called = {function.id for function in functions if isinstance(function, ast.Name)}
+        if "patch" in ast.unparse(scope) or called <= set(dir(builtins)):
+            return []
+        parts = (part for node in binding for part in ast.walk(node) if isinstance(part, ast.Name))
+        names = {part.id for part in parts if isinstance(part.ctx, ast.Store)}
+        return sorted(name for name in names.intersection(self._names) if name.isupper())
+
     def _report_targets(self, node: ast.stmt, targets: list[ast.expr]) -> list[ast.stmt]:
         parts = [part for target in targets for part in ast.walk(target)]
         names = {part.id for part in parts if isinstance(part, ast.Name)}
@@ -166,26 +188,6 @@ def _reporting_call(node: ast.Call) -> ast.expr:
     if name == "exec" and isinstance(node.func, ast.Name) and node.args:
         node.args[0] = _call("for_exec()", node, node.args[0])
     return _call("after_binding(None)", node, node)
-
-
-def _local_constants(tree: ast.Module) -> set[str]:
-    """Return the upper-case locals of the functions and comprehensions that may run the package."""
-    found: set[str] = set()
-    for scope in ast.walk(tree):
-        if isinstance(scope, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
-            binding: list[ast.AST] = [scope]
-        elif isinstance(scope, ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp):
-            binding = [generator.target for generator in scope.generators]
-        else:
-            continue
-        calls = (part.func for part in ast.walk(scope) if isinstance(part, ast.Call))
-        if all(hasattr(builtins, getattr(function, "id", "")) for function in calls):
-            continue
-        parts = [part for node in binding for part in ast.walk(node)]
-        names = {p.id for p in parts if isinstance(p, ast.Name) and isinstance(p.ctx, ast.Store)}
-        names |= {part.arg for part in parts if isinstance(part, ast.arg)}
-        found |= names.difference(*(part.names for part in parts if isinstance(part, ast.Global)))
-    return {name for name in found if name.isupper()}
 
 
 def _is_dynamic(node: ast.AST) -> bool:

@@ -8,7 +8,7 @@ import importlib.abc
 import linecache
 import sys
 import traceback
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
@@ -70,12 +70,14 @@ class Package:
         experiments: The values that replace some of their definitions.
         files: The folder with the modules that no cell defines.
         names: The names in all of its modules, once it has been activated.
+        on_patch: Receives the name of a definition that the reader has replaced in its module.
     """
 
     cells: tuple[Cell, ...]
     experiments: tuple[Experiment, ...] = ()
     files: Path | None = toolkit.FOLDER
     names: dict[str, Any] = field(default_factory=dict, compare=False)
+    on_patch: Callable[[str], None] | None = field(default=None, compare=False)
     _loader: _Loader | None = field(default=None, compare=False)
 
     def activate(self) -> None:
@@ -123,8 +125,20 @@ class Package:
                 return f"{NAME}.{short_name}".removesuffix(".__init__")
         return f"{NAME}.{toolkit.module_of(name)}"
 
+    def patched_names(self) -> list[str]:
+        """Return the full names of the variables that the reader has set in the modules."""
+        patches = self._loader.patches() if self._loader else []
+        return [f"{module.__name__}.{name}" for module, name, _ in patches]
+
+    def _follow_patch(self, module: str, name: str, value: object) -> None:
+        if name in self.names and module == self.module_of(name):
+            self.names[name] = value
+            if self.on_patch:
+                self.on_patch(name)
+
     def _run_cells(self, loader: _Loader) -> None:
         self.names, self._loader = _import_all(loader), loader
+        loader.on_assignment = self._follow_patch
         for each in self.experiments:
             if not each.origin and each.name in self.names:
                 self._assign(each.name, each.value)
@@ -132,7 +146,7 @@ class Package:
     def _run_cells_again(self, changed: str) -> None:
         """Run the cells in the same modules, so that old functions see the new definitions."""
         assert self._loader
-        patches = self._loader.patches(changed)
+        patches = [patch for patch in self._loader.patches() if patch[1] != changed]
         loader = _Loader(self.cells, self.experiments, self.files)
         _unload()
         loader.reused = self._loader.imported
@@ -149,14 +163,15 @@ class Package:
 
     def _assign(self, name: str, value: object) -> None:
         assert self._loader
-        home, old = self.module_of(name), self.names.get(name)
+        home, variables = self.module_of(name), self._loader.variables
+        unpatched = variables.get(sys.modules[home], self.names)[name]
         for full_name, module in list(sys.modules.items()):
-            if has_module(full_name) and (
-                full_name == home or vars(module).get(name, MISSING) is old
-            ):
-                setattr(module, name, value)
-                if module in self._loader.variables:
-                    self._loader.variables[module][name] = value
+            if not has_module(full_name):
+                continue
+            if full_name == home or vars(module).get(name, MISSING) is unpatched:
+                vars(module)[name] = value
+                if module in variables:
+                    variables[module][name] = value
         self.names[name] = value
 
     def _publish(self) -> None:
@@ -203,6 +218,15 @@ def describe(error: BaseException) -> str:
     return "".join(report.format(chain=False))
 
 
+class _Module(ModuleType):
+    """Reports a patch, because a function in the notebook reads the notebook's copy of the name."""
+
+    def __setattr__(self, name: str, value: object) -> None:
+        super().__setattr__(name, value)
+        if (loader := _loader_of(self)) and loader.on_assignment:
+            loader.on_assignment(self.__name__, name, value)
+
+
 class _Loader(importlib.abc.Loader):
     """Runs the modules of one package, when Python's import system asks for them."""
 
@@ -211,6 +235,7 @@ class _Loader(importlib.abc.Loader):
     ) -> None:
         self.cells, self.experiments, self.files = cells, experiments, files
         self.modules = {"__init__": Module()} | assemble(cells)
+        self.on_assignment: Callable[[str, str, object], None] | None = None
         self.reused: dict[str, ModuleType] = {}
         self.imported: dict[str, ModuleType] = {}  # with the toolkit's, as of the last `_unload`
         self.variables: dict[ModuleType, dict[str, Any]] = {}  # as the cells left them
@@ -219,13 +244,13 @@ class _Loader(importlib.abc.Loader):
     def needed_at_load(self) -> set[str]:
         return needed_at_load(self.modules)
 
-    def patches(self, excluded: str) -> list[tuple[ModuleType, str, object]]:
+    def patches(self) -> list[tuple[ModuleType, str, object]]:
         """Return the variables that the reader has set in the modules, as ``patch`` does."""
         return [
             (module, name, value)
             for module, variables in self.variables.items()
             for name, value in vars(module).items()
-            if name != excluded and value is not variables.get(name, value)
+            if value is not variables.get(name, value)
         ]
 
     def spec_of(self, full_name: str) -> ModuleSpec:
@@ -234,10 +259,10 @@ class _Loader(importlib.abc.Loader):
             spec.submodule_search_locations = [str(self.files)] if self.files else []
         return spec
 
-    def create_module(self, spec: ModuleSpec) -> ModuleType | None:
+    def create_module(self, spec: ModuleSpec) -> ModuleType:
         if module := self.reused.get(spec.name):
             vars(module).clear()
-        return module
+        return module or _Module(spec.name)
 
     def exec_module(self, module: ModuleType) -> None:
         name, namespace = _short_name(module.__name__), vars(module)

@@ -55,6 +55,7 @@ class Workspace:
         self._imported: set[str] = set()
         self._running = Cell(0, "", "")
         self._announced: set[str] = set()
+        self._warned: set[str] = set()
 
     def load(self, workbook: Workbook, cells: tuple[Cell, ...], is_kept: bool = False) -> None:
         """Load some of a workbook's exported cells, and bind their names.
@@ -65,13 +66,15 @@ class Workspace:
         files = toolkit.folder_of(workbook.edition)
         toolkit.check_module_names(cells, files)
         self._book = {cell.id: cell for cell in workbook.book if cell.module}
-        wanted = Package(cells, self._in_effect(cells), files)
+        wanted = Package(cells, self._in_effect(cells), files, on_patch=self._follow_patch)
         self._imported |= {name for name in list(sys.modules) if package.has_module(name)}
         kept = (each for each in (self._package, self._kept) if each == wanted)
         wanted = next(kept, wanted)
         wanted.activate()
         self._package = wanted
-        if is_kept:
+        if is_kept and wanted is not self._kept:
+            for name in self._kept.patched_names():
+                print(f"Your change to {name} has ended, because the package has loaded again.")
             self._kept = wanted
         self._bind()
         self.known_names.update(self._bound, *map(names_in, self._book.values()))
@@ -83,7 +86,7 @@ class Workspace:
 
     def start_cell(self, cell: Cell) -> None:
         """Attribute the changes from now on to a cell."""
-        self._running, self._announced = cell, set()
+        self._running, self._announced, self._warned = cell, set(), set()
 
     def rebind(self, names: Iterable[str] | None = None) -> None:
         """Bind some or all of the package's names again, even if the reader has used them."""
@@ -154,7 +157,8 @@ class Workspace:
 
     def warn_of_local(self, name: str) -> None:
         """Say that a local variable does not change the package's constant of that name."""
-        if self._origin(name, self._package.cells):
+        if name not in self._warned and self._origin(name, self._package.cells):
+            self._warned.add(name)
             print(
                 f"Warning: {name} is a local variable here, so your package does not see it.",
                 f"Declare it `global` in a function, or use patch:\n{self._patch_example(name)}",
@@ -167,6 +171,13 @@ class Workspace:
             f'    with patch("{self._package.module_of(name)}.{name}", value):\n'
             "        ..."
         )
+
+    def _follow_patch(self, name: str) -> None:
+        if name in self._bound and name in self._package.names:
+            is_variable = self._namespace.get(name) is not self._bound[name]
+            self._bound[name] = self._package.names[name]
+            if not is_variable:
+                self.rebind([name])
 
     def _changed(self, names: Iterable[str]) -> list[str]:
         """Return the names whose new value is meant for the package."""
@@ -220,7 +231,7 @@ class Workspace:
             print(
                 f"Experiment: this {name} replaces the one in {experiment.place}",
                 textwrap.fill(self._duration.format(name=name), WIDTH),
-                "It is not in later chapters or downloads. To keep it, put it there.",
+                "Later chapters and downloads do not have it. To keep it, edit the original.",
                 sep="\n",
             )
 
