@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from kcm_lite.sim.scenario.run import run_scenario
     from kcm_lite.trace import Trace
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 
 _HOMES = {
     "api.meta": "replace",

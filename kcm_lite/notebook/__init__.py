@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from kcm_lite import _edits
-from kcm_lite.notebook import _exercises, _export, _live
+from kcm_lite.notebook import _exercises, _export, _live, _plots
 from kcm_lite.notebook._calls.show import follow_calls
 from kcm_lite.notebook._chapters import blanks as _blanks
 from kcm_lite.notebook._chapters import download as _download
@@ -25,7 +25,7 @@ from kcm_lite.notebook._chapters.stories import both_managers, compare_stories
 from kcm_lite.notebook._chapters.workloads import workload
 from kcm_lite.notebook._live import modules as _modules
 from kcm_lite.notebook._live.kernel import enable_live_cells
-from kcm_lite.notebook._plots import PALETTE, Plot, plot_steps
+from kcm_lite.notebook._plots import Plot, plot_steps
 from kcm_lite.notebook._steps.show import step_through
 from kcm_lite.viz.explorer import Control  # noqa: F401 (the chapters import it from here)
 
@@ -49,6 +49,9 @@ __all__ = [
     "step_through",
     "workload",
 ]
+
+PALETTE = _plots.PALETTE
+"""The colors of the book's plots, by name. They suit both a light and a dark page."""
 
 _T = TypeVar("_T")
 _blanks.evaluate = _exercises.evaluate

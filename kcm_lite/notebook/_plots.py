@@ -23,7 +23,6 @@ PALETTE = {
     "violet": COLOURS["terminating"],
     "red": COLOURS["failed"],
 }
-"""The colors of the book's plots, by name. They suit both a light and a dark page."""
 
 
 @dataclass(frozen=True)
