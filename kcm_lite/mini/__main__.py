@@ -6,12 +6,13 @@ import logging
 import signal
 import sys
 from collections.abc import Awaitable, Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 
 from . import log
 from .client import APIError, Client, Connection, UnknownKindError
-from .leaderelection import LEASE, Elector, release_lease
+from .leaderelection import LEASE, Elector, step_down
 from .manager import run
 from .options import Config, ConfigError, new_config
 
@@ -45,7 +46,9 @@ async def connect_and_run(config: Config, run: Run = run) -> None:
             log.info("Note that this manager has no garbage collector")
         if config.leader_elect:
             elector = Elector(Client(connection), config.lease)
-            cleanup.push_async_callback(release_lease, elector)
+            threads = ThreadPoolExecutor()  # `asyncio.to_thread` runs its calls here
+            asyncio.get_running_loop().set_default_executor(threads)
+            cleanup.push_async_callback(step_down, elector, threads)
         await run(connection, config)
 
 

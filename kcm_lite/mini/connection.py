@@ -66,6 +66,11 @@ def with_shared_parts(obj: Object) -> Object:
     return result
 
 
+def describe_failure(error: Exception) -> str:
+    """Return the text of a network error, without the password in a proxy's URL."""
+    return re.sub(r"//\S*@", "//", str(error)) or "it timed out"
+
+
 class HTTPConnection:
     """A `Connection` that sends its requests through an aiohttp session."""
 
@@ -91,7 +96,7 @@ class HTTPConnection:
                 return await failure_in(response)
             return dict(await response.json(loads=loads))
         except (aiohttp.ClientError, TimeoutError, json.JSONDecodeError) as error:
-            reason = str(error) or "it timed out"
+            reason = describe_failure(error)
             raise ConnectionError(f"no valid response for {path}: {reason}") from error
 
     async def stream(self, path: str) -> AsyncIterator[Object]:
@@ -104,7 +109,7 @@ class HTTPConnection:
                 async for line in response.content:
                     yield json.loads(line, object_hook=with_shared_parts)
         except (aiohttp.ClientError, TimeoutError, json.JSONDecodeError) as error:
-            reason = str(error) or "it timed out"
+            reason = describe_failure(error)
             raise ConnectionError(f"the watch broke: {reason}") from error
 
 
@@ -122,7 +127,7 @@ def read_context(path: Path) -> Object:
         raise ValueError(f"{error} is missing; check the current context") from None
     except (yaml.YAMLError, TypeError, ValueError):  # the message could quote a token
         raise ValueError("it is invalid YAML or has the wrong structure") from None
-    for name in ("auth-provider", "username", "as", "proxy-url"):
+    for name in ("auth-provider", "username", "as"):
         if settings.get(name):
             raise ValueError(f"{name} is not supported; use a token or a certificate")
     return {name: value for name, value in settings.items() if value is not None}
@@ -186,6 +191,7 @@ def new_tls_context(settings: Object, folder: Path) -> ssl.SSLContext:
     authority = read("certificate-authority").decode()
     tls = ssl.create_default_context(cadata=authority or None)
     tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Go accepts what Python 3.13 rejects
+    tls.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # it need not be a root authority
     if settings.get("insecure-skip-tls-verify") is True:
         tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
     if certificate := read("client-certificate"):
@@ -203,16 +209,19 @@ def connect(path: Path | None) -> HTTPConnection:
     if not server.startswith(("https://", "http://")):
         raise ValueError(f"server is {server}; use a URL such as https://host:6443")
     read_token(settings, folder)  # to report a missing file now
-    url = urllib.parse.urlsplit(server)
-    has_proxy = url.scheme in urllib.request.getproxies()
-    if has_proxy and not urllib.request.proxy_bypass(url.netloc):
-        log.warning("Ignoring %s_PROXY and connecting directly", url.scheme.upper())
+    url, proxy = urllib.parse.urlsplit(server), str(settings.get("proxy-url", ""))
+    if proxy and not proxy.startswith(("https://", "http://")):  # it can have a password
+        raise ValueError("proxy-url must be an http:// or https:// URL, and not SOCKS")
+    has_variable = url.scheme in urllib.request.getproxies()
+    if has_variable and not proxy and not urllib.request.proxy_bypass(url.netloc):
+        log.warning("Ignoring %s_PROXY; set proxy-url instead", url.scheme.upper())
     try:
         tls = new_tls_context(settings, folder)
     except (ssl.SSLError, ValueError, TypeError) as error:
         raise ValueError(f"invalid or encrypted certificate or key: {error}") from None
     session = aiohttp.ClientSession(
         connector=aiohttp.TCPConnector(ssl=tls),
+        proxy=proxy or None,
         headers={"User-Agent": "my-manager"},  # managedFields records this name
         middlewares=[authenticator(settings, folder)],
         read_bufsize=4 * 2**20,  # a watch event is one line, and objects can be large

@@ -3,7 +3,7 @@
 
 import asyncio
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import AsyncIterator, Callable
 from urllib.parse import urlencode
 
@@ -74,18 +74,28 @@ async def run_informer(client: Client, kind: str, informer: Informer) -> None:
 
 Informers = defaultdict[str, Informer]  # by kind
 
+WATCH_FAILURES: Counter[str] = Counter()  # failed lists and watches, by the list's path
+
 
 class InformerConnection:
-    """Adds a label selector and bookmarks to the requests of one informer."""
+    """Adds a label selector, bookmarks and backoff to the requests of one informer."""
 
     def __init__(self, inner: Connection, labels: dict[str, str]) -> None:
         self.inner, self.identity, self.now = inner, inner.identity, inner.now
         selector = ",".join(f"{name}={value}" for name, value in labels.items())
         self.query = {"labelSelector": selector} if labels else {}
         self.bookmark = ""  # its resourceVersion, if it was the last event
+        self.delay, self.listed_at = 0, 0.0
 
     async def request(self, method: str, path: str, body: Object | None) -> Object:
-        """Send a list request."""
+        """Send a list request. Each one but the first follows a failure."""
+        if self.delay:
+            WATCH_FAILURES[path] += 1
+            if asyncio.get_running_loop().time() > self.listed_at + 120:
+                self.delay = 1  # it had recovered
+            await asyncio.sleep(self.delay - 1)  # `run_informer` has waited a second
+        self.delay = min(2 * self.delay, 30) or 1
+        self.listed_at = asyncio.get_running_loop().time()
         self.bookmark = ""
         path += ("&" if "?" in path else "?") + urlencode(self.query)
         return await self.inner.request(method, path.rstrip("?&"), body)

@@ -2,6 +2,7 @@
 """Only the manager that holds a Lease runs controllers."""
 
 import asyncio
+from concurrent.futures import ThreadPoolExecutor
 
 from . import log
 from .client import Client, ignoring, log_failure
@@ -92,3 +93,20 @@ async def release_lease(elector: Elector, may_retry: bool = True) -> None:
         if may_retry and getattr(error, "reason", "") == "Conflict":
             return await release_lease(elector, may_retry=False)
         log_failure("Releasing the Lease", error)  # it will expire instead
+
+
+async def step_down(elector: Elector, threads: ThreadPoolExecutor) -> None:
+    """Hold the Lease until the controllers' threads have finished, and then free it."""
+    loop = asyncio.get_running_loop()
+    loop.set_default_executor(ThreadPoolExecutor())  # our requests need one for DNS
+    finished, deadline = loop.run_in_executor(None, threads.shutdown), loop.time() + 60
+    while loop.time() < deadline:
+        await asyncio.wait([finished], timeout=RETRY_PERIOD)
+        if finished.done():
+            return await release_lease(elector)
+        log.info("Waiting for a call in a thread to finish")
+        try:
+            await elector.try_acquire()
+        except Exception as error:
+            log_failure("Renewing the Lease", error)
+    log.warning("A thread is still running, so the Lease is left to expire")

@@ -10,6 +10,8 @@ import time
 from pathlib import Path
 from subprocess import DEVNULL, PIPE
 
+import yaml
+
 from .objects import Object, parse_time
 
 
@@ -18,7 +20,7 @@ def login_environment(settings: Object) -> dict[str, str]:
     program = settings["exec"]
     spec: Object = {"interactive": False}
     if program.get("provideClusterInfo"):
-        names = "server", "tls-server-name", "certificate-authority-data"
+        names = "server", "tls-server-name", "certificate-authority-data", "proxy-url"
         extensions = {e["name"]: e["extension"] for e in settings.get("extensions", [])}
         cluster = {"config": extensions.get("client.authentication.k8s.io/exec")}
         spec["cluster"] = cluster | {n: settings[n] for n in names if n in settings}
@@ -43,11 +45,15 @@ class Login:
         """Return a token. Log in again if ours has expired or was rejected."""
         async with self.lock:  # concurrent requests share one login
             if self.token == rejected or time.time() >= self.expiry:
-                try:
-                    status = json.loads(await self.run_program())["status"]
+                try:  # JSON is YAML too, unless it is indented with tabs
+                    output = (await self.run_program()).expandtabs()
+                    status = yaml.safe_load(output)["status"]
+                    if "clientCertificateData" in status and not status.get("token"):
+                        problem = "printed a certificate, which is not supported"
+                        raise OSError(f"{self.command} {problem}; use a token")
                     self.token, end = status["token"], status.get("expirationTimestamp")
-                    self.expiry = parse_time(end) if end else math.inf
-                except (ValueError, KeyError, TypeError):
+                    self.expiry = parse_time(str(end)) if end else math.inf
+                except (yaml.YAMLError, ValueError, KeyError, TypeError):
                     raise OSError(f"{self.command} printed no valid token") from None
             return self.token
 

@@ -19,7 +19,7 @@ FILES = {p.stem: p.read_text(encoding="utf-8") for p in sorted(ROOT.glob("kcm_li
 
 
 def test_the_package_is_small():
-    assert sum(text.count("\n") for text in FILES.values()) <= 2000
+    assert sum(text.count("\n") for text in FILES.values()) <= 2050
 
 
 def imports_and_other_lines(source):

@@ -7,14 +7,17 @@ import socket
 import ssl
 import sys
 from base64 import b64encode
-from contextlib import asynccontextmanager
-from datetime import UTC, datetime
+from contextlib import asynccontextmanager, closing
+from datetime import UTC, datetime, timedelta
 
 import aiohttp
 import pytest
 import yaml
 from aiohttp import web
 from aiohttp.test_utils import TestServer
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.serialization import NoEncryption, PrivateFormat
 
 from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.mini import client as client_module
@@ -33,6 +36,7 @@ from kcm_lite.mini.login import login_environment
 from kcm_lite.mini.objects import changed
 from kcm_lite.notebook import workload
 from tests.mini.workloads import crd
+from tests.support.certificates import KEYS, PEM
 
 # A test's loop closes without waiting for its TLS connections to shut down.
 pytestmark = pytest.mark.filterwarnings("ignore::ResourceWarning")
@@ -356,6 +360,108 @@ def test_a_proxy_is_not_ignored_silently(against, monkeypatch, caplog, no_proxy,
         monkeypatch.setenv(name.upper(), value)
     against(echo, get)
     assert ("Ignoring HTTPS_PROXY" in caplog.text) == warns and "secret" not in caplog.text
+
+
+def test_proxy_url_tunnels_requests_and_watches(against, caplog, monkeypatch):
+    async def copy(reader, writer):
+        with closing(writer):
+            while data := await reader.read(2**16):
+                writer.write(data)
+
+    async def tunnel(reader, writer):
+        heads.append(head := (await reader.readuntil(b"\r\n\r\n")).decode())
+        if len(heads) > 2:
+            writer.write(b"HTTP/1.1 407 Proxy Authentication Required\r\n\r\n")
+            return writer.close()
+        port = int(head.split()[1].rpartition(":")[2])
+        from_server, to_server = await asyncio.open_connection("127.0.0.1", port)
+        writer.write(b"HTTP/1.1 200 OK\r\n\r\n")
+        await asyncio.gather(copy(reader, to_server), copy(from_server, writer))
+
+    async def handler(request):
+        response = await echo(request)
+        response.force_close()  # so that each request needs a tunnel
+        return response
+
+    async def test(client):
+        async with await asyncio.start_server(tunnel, sock=listener):
+            assert (await get(client))["user"] == "Bearer mine"
+            assert (await anext(client.connection.stream("/")))["user"] == "Bearer mine"
+            with pytest.raises(ConnectionError, match="407") as error:
+                await get(client)
+            assert "do-not-print" not in str(error.value)
+
+    heads, listener = [], socket.create_server(("127.0.0.1", 0))
+    url = f"http://me:do-not-print@127.0.0.1:{listener.getsockname()[1]}"
+    monkeypatch.setenv("https_proxy", url)
+    monkeypatch.setenv("no_proxy", "")
+    cluster = {"proxy-url": url, "tls-server-name": "api.example.test"}
+    against(handler, test, {"token": "mine"}, "192.0.2.1", cluster)
+    assert "Proxy-Authorization: Basic" in heads[0] and "Bearer" not in "".join(heads)
+    assert "Ignoring" not in caplog.text
+
+
+def test_a_socks_proxy_is_a_named_limit(against):
+    with pytest.raises(ValueError, match=r"^proxy-url must be an http.* and not SOCKS$"):
+        against(echo, get, cluster={"proxy-url": "socks5://me:secret@proxy.test"})
+
+
+def test_the_certificate_authority_can_be_an_intermediate_one(tmp_path):
+    def issue(name, issuer, extension):
+        keys[name], now = KEYS["p256"](), datetime.now(UTC)
+        names = (x509.Name.from_rfc4514_string(f"CN={each}") for each in (issuer, name))
+        validity = now - timedelta(days=1), now + timedelta(days=1)
+        builder = x509.CertificateBuilder(*names, keys[name].public_key(), 1, *validity)
+        certificate = builder.add_extension(extension, True).sign(keys[issuer], hashes.SHA256())
+        (tmp_path / name).write_bytes(certificate.public_bytes(PEM))
+
+    async def handshake(authority):
+        tls = new_tls_context({"certificate-authority": authority}, tmp_path)
+        async with await asyncio.start_server(lambda _, w: w.close(), "127.0.0.1", ssl=own) as s:
+            address = s.sockets[0].getsockname()
+            _, writer = await asyncio.open_connection(*address, ssl=tls, server_hostname="a.test")
+            writer.close()
+
+    keys = {}
+    for name in "root", "middle", "sibling":
+        issue(name, "root", x509.BasicConstraints(ca=True, path_length=None))
+    issue("server", "middle", x509.SubjectAlternativeName([x509.DNSName("a.test")]))
+    key = keys["server"].private_bytes(PEM, PrivateFormat.PKCS8, NoEncryption())
+    (tmp_path / "key").write_bytes(key)
+    own = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    own.load_cert_chain(tmp_path / "server", tmp_path / "key")
+    asyncio.run(handshake("middle"))
+    with pytest.raises(ssl.SSLCertVerificationError):
+        asyncio.run(handshake("sibling"))
+
+
+def printing(text):
+    code = f"print({text!r})"
+    return {"exec": {"apiVersion": "v1", "command": sys.executable, "args": ["-Sc", code]}}
+
+
+@pytest.mark.parametrize(
+    "output",
+    [
+        "status:\n  token: abc\n  expirationTimestamp: 2999-01-01T00:00:00Z",
+        json.dumps({"status": {"token": "abc", "expirationTimestamp": None}}, indent="\t"),
+    ],
+)
+def test_a_login_program_can_print_yaml_or_any_json(against, output):
+    assert against(echo, get, printing(output))["user"] == "Bearer abc"
+
+
+@pytest.mark.parametrize(
+    ("output", "message"),
+    [
+        ("status: {clientCertificateData: do-not-print}", "a certificate, which is not supported"),
+        ("status: {token: [do-not-print", "no valid token"),
+    ],
+)
+def test_a_login_that_prints_no_token_is_explained_without_its_output(against, output, message):
+    with pytest.raises(OSError, match=f"printed {message}") as error:
+        against(echo, get, printing(output))
+    assert "do-not-print" not in str(error.value)
 
 
 def test_a_real_api_server_accepts_large_text_and_cluster_scoped_kinds(control_plane, monkeypatch):

@@ -1,6 +1,7 @@
 """The rules of chapter 1: an informer lists and watches, and calls handlers from its cache."""
 
 import asyncio
+from itertools import pairwise
 from types import SimpleNamespace
 
 import pytest
@@ -137,3 +138,30 @@ def test_a_stalled_watch_is_given_up_after_150_seconds_and_listed_again(sandbox)
     sandbox.run_for(200)
     assert [round(request.time) for request in sandbox.requests] == [0, 151]
     assert sandbox.log[0][2] == "Watching ConfigMaps failed: the watch timed out after 150 s"
+
+
+@pytest.mark.parametrize("verb", ["list", "watch"])
+def test_failures_back_off_up_to_30_seconds_until_it_has_recovered(sandbox, verb):
+    def is_failing():
+        return sandbox.now < 100 or 500 < sandbox.now < 700
+
+    async def run(connection):
+        async def request(*parts):
+            times.append(sandbox.now)
+            return failure if verb == "list" and is_failing() else await connection.request(*parts)
+
+        async def stream(path):
+            if is_failing():
+                yield failure
+            async for event in connection.stream(path):
+                yield event
+
+        inner = SimpleNamespace(identity="me", now=None, request=request, stream=stream)
+        await run_informer(Client(InformerConnection(inner, {})), "Secret", Informer())
+
+    times, failure = [], {"status": "Failure", "reason": "TooManyRequests"}
+    sandbox.start(run)
+    sandbox.run_for(700)
+    delays = [round(later - earlier) for earlier, later in pairwise(times)]
+    assert delays[:8] == [1, 2, 4, 8, 16, 30, 30, 30]
+    assert delays[8] > 120 and delays[9:12] == [2, 4, 8]

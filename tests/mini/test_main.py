@@ -5,13 +5,14 @@ import json
 import logging
 import signal
 import sys
+import threading
 from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import pytest
 
 from kcm_lite.mini import connection as connection_module
-from kcm_lite.mini import log
+from kcm_lite.mini import leaderelection, log
 from kcm_lite.mini.__main__ import main
 from kcm_lite.mini.client import UnknownKindError
 
@@ -60,6 +61,34 @@ def test_sigterm_looks_for_its_own_lease_to_release_and_exits_with_status_0(conn
     assert caplog.messages == ["Connected to https://api.test"]
 
 
+@pytest.mark.parametrize("signals", [1, 2])
+def test_the_lease_is_renewed_and_not_released_while_a_thread_runs(
+    connection, monkeypatch, signals
+):
+    async def renew(elector):
+        events.append("renewed")
+        if signals == 2:
+            signal.raise_signal(signal.SIGTERM)
+        try:
+            await asyncio.sleep(60 if signals == 2 else 0)
+        finally:
+            may_finish.set()
+
+    def call_sdk():
+        signal.raise_signal(signal.SIGTERM)
+        may_finish.wait(60)
+        events.append("finished")
+
+    events, may_finish = [], threading.Event()
+    release = AsyncMock(side_effect=lambda _: events.append("released"))
+    monkeypatch.setattr(leaderelection, "RETRY_PERIOD", 0.01)
+    monkeypatch.setattr(leaderelection.Elector, "try_acquire", renew)
+    monkeypatch.setattr(leaderelection, "release_lease", release)
+    assert main(run=lambda *_: asyncio.to_thread(call_sdk)) == 0
+    expected = ["renewed", "finished", "released"]
+    assert list(dict.fromkeys(events)) == (expected if signals == 1 else expected[:2])
+
+
 def test_ctrl_c_exits_with_status_130(connection):
     def configure():
         raise KeyboardInterrupt
@@ -93,7 +122,7 @@ def test_a_missing_library_is_named_with_the_remedy(connection, monkeypatch, cap
     assert "aiohttp is not installed" in output and "pip install aiohttp PyYAML" in output
 
 
-@pytest.mark.parametrize("setting", ["auth-provider", "username", "as", "proxy-url"])
+@pytest.mark.parametrize("setting", ["auth-provider", "username", "as"])
 def test_an_unsupported_setting_is_not_ignored(monkeypatch, tmp_path, capsys, caplog, setting):
     config = {
         "current-context": "a",
