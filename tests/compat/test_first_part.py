@@ -46,8 +46,8 @@ def recorded(edition):
 def test_a_stored_notebook_prints_what_it_printed(tmp_path, edition, name):
     expected = recorded(edition)[name]
     actual = results(released_notebooks(tmp_path, name, release=edition.release) / name)
-    if edition.warning and name.startswith("8"):
-        expected["operator-setup"] = f"Warning: {edition.warning}\n"
+    if edition.warning and (setup := {"8": "operator-setup", "9": "reliable-setup"}.get(name[0])):
+        expected[setup] = f"Warning: {edition.warning}\n"
     for (release, cell_id), text in CHANGED.items():
         if release == edition.release and expected.pop(cell_id, None):
             assert text in " ".join(actual.pop(cell_id).split())

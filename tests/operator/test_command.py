@@ -2,7 +2,8 @@
 
 import json
 import re
-from contextlib import closing
+import shutil
+from contextlib import ExitStack, closing
 from http.client import HTTPConnection
 
 import pytest
@@ -89,7 +90,7 @@ def test_the_metrics_count_syncs_and_errors(api, folder, kubeconfig):
 
     with operator(folder, kubeconfig, *LISTENERS, "--leader-elect=false"):
         create_website(api, "valid")
-        found = eventually(lambda: ("reconcile_total", "success") in (s := samples()) and s)
+        found = eventually(lambda: (s := samples())["reconcile_total", "success"] and s)
         assert found["reconcile_errors_total", None] == 0 and ("workqueue_depth", None) in found
         create_website(api, "invalid", "a/slash")
         found = eventually(lambda: (s := samples())["reconcile_errors_total", None] and s)
@@ -131,3 +132,52 @@ def test_a_login_program_replaces_a_token_that_the_server_rejects(api, folder, k
         create_website(api, "logged-in")
     log = (folder / "operator.log").read_text()
     assert not re.search(f"Serving|do-not-print|{token}", log)
+
+
+SLOW_CALL = """
+import asyncio, pathlib, time
+
+def publish():
+    record = pathlib.Path("../records")
+    if not record.exists():
+        print("The call has started", flush=True)
+        while not pathlib.Path("../may-finish").exists():
+            time.sleep(0.05)
+        with record.open("a") as file:
+            file.write("record;")
+
+async def sync_website(controller, key):
+    await asyncio.to_thread(publish)
+    print("Published", flush=True)
+"""
+
+
+def test_a_standby_waits_for_a_call_that_the_stopped_leader_has_started(api, folder, kubeconfig):
+    def lease():
+        path = "/apis/coordination.k8s.io/v1/namespaces/my-operator/leases/threads"
+        return api.request("GET", path).json()["spec"]
+
+    with (folder / "my_manager/website.py").open("a") as file:
+        file.write(SLOW_CALL)
+    second = shutil.copytree(folder, folder.with_name("second"))
+    website = {"apiVersion": "example.com/v1", "kind": "Website", "metadata": {"name": "slow"}}
+    api.request("POST", WEBSITES, website | {"spec": {"pages": {"index.html": "1"}}})
+    flags = "--leader-elect-resource-name=threads", "--concurrent-website-syncs=1"
+    with operator(folder, kubeconfig, *flags) as leader, ExitStack() as later:
+        logged(folder, "The call has started")
+        later.enter_context(operator(second, kubeconfig, *flags))
+        logged(second, "Standing by")
+        holder = lease()["holderIdentity"]
+        leader.terminate()
+        logged(folder, "Waiting for a call in a thread|Released the Lease")
+        before = lease()["renewTime"]
+        assert (
+            eventually(lambda: (s := lease())["renewTime"] != before and s)["holderIdentity"]
+            == holder
+        )
+        (folder.parent / "may-finish").touch()
+        assert leader.wait(120) == 0
+        logged(folder, "Released the Lease")
+        logged(second, "Published")
+    assert (folder.parent / "records").read_text() == "record;"
+    api.request("DELETE", f"{WEBSITES}/slow")

@@ -134,14 +134,6 @@ async def test_a_cleanup_succeeds_if_its_objects_are_already_gone(rig):
 
 @in_sandbox
 @with_rig
-async def test_delete_if_ours_deletes_our_object(rig):
-    await rig.sync(desired := rig.child("ConfigMap"))
-    await rig.reader.delete_if_ours(rig.other, desired)
-    assert await rig.read("ConfigMap") is None
-
-
-@in_sandbox
-@with_rig
 async def test_a_rejected_finalizer_is_an_event_but_a_stale_cache_is_not(rig):
     key = rig.reader.key_of(rig.owner)
     with pytest.raises(rig.reader.APIError, match="Invalid value"):
@@ -151,16 +143,6 @@ async def test_a_rejected_finalizer_is_an_event_but_a_stale_cache_is_not(rig):
         await rig.reader.with_finalizer(rig.controller, key, "a.b/ours", None)
     (message,) = await event_messages(rig)
     assert message.startswith("finalizer not a name: ") and "Invalid value" in message
-
-
-def test_only_a_cluster_scoped_owner_can_have_a_child_in_another_namespace(reader):
-    owner = {"apiVersion": "a.b/v1", "kind": "Shop", "metadata": {"name": "web", "uid": "1"}}
-    assert reader.child_metadata(owner, namespace="other")["namespace"] == "other"
-    owner["metadata"]["namespace"] = "shop"
-    assert reader.child_metadata(owner, namespace="shop") == reader.child_metadata(owner)
-    for namespace in "other", None:
-        with pytest.raises(ValueError, match="shop/web cannot own an object outside its namespace"):
-            reader.child_metadata(owner, namespace=namespace)
 
 
 def test_owns_caches_only_the_objects_with_our_label(reader):

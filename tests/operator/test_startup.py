@@ -5,13 +5,15 @@ import importlib
 import re
 import sys
 from collections import defaultdict
-from contextlib import suppress
+from contextlib import closing, suppress
 from types import SimpleNamespace
 from unittest.mock import Mock
 
 import aiohttp
 import pytest
 from prometheus_client import REGISTRY
+
+from kcm_lite.sim import Sandbox
 
 ANY_PORT = "127.0.0.1:0"
 
@@ -20,7 +22,7 @@ ANY_PORT = "127.0.0.1:0"
 def monitoring(reader):
     module = importlib.import_module("my_manager.monitoring")
     yield module
-    for metric in module.SYNCS, module.ERRORS, module.TIME, module.DEPTH:
+    for metric in module.SYNCS, module.ERRORS, module.TIME, module.DEPTH, module.WATCH_ERRORS:
         REGISTRY.unregister(metric)
 
 
@@ -121,6 +123,30 @@ def test_either_address_turns_monitoring_on(check, addresses):
     assert check({"items": []}, *addresses).runs == [addresses]
 
 
+def test_each_series_is_zero_before_the_operator_leads(check):
+    check({"items": []}, metrics=":2")
+    for result in "success", "error", "requeue":
+        labels = {"controller": "website", "result": result}
+        assert REGISTRY.get_sample_value("controller_runtime_reconcile_total", labels) == 0
+    assert REGISTRY.get_sample_value("informer_watch_errors_total", {"kind": "Deployment"}) == 0
+
+
+def test_a_failing_list_is_counted(reader, monitoring):
+    def failures():
+        return REGISTRY.get_sample_value("informer_watch_errors_total", {"kind": "Secret"})
+
+    def build(client, informers):
+        return monitoring.build_measured(
+            lambda *parts: reader.Controller(*parts, "Secret", None), client, informers
+        )
+
+    fault = {"fault": "callError", "error": "internal", "verb": "list", "for": 10}
+    with closing(Sandbox(controllers=[], nodes=0, faults=[fault])) as sandbox:
+        sandbox.start(reader.run, reader.new_config("--leader-elect=false", known={"a": build}))
+        sandbox.run_for(600)
+        assert failures() == sum(request.code == 500 for request in sandbox.requests) == 4
+
+
 def test_it_does_not_start_if_it_cannot_list_a_kind(reader, check):
     with pytest.raises(reader.ConfigError, match="cannot list the kind Website: denied\nApply the"):
         check({"status": "Failure", "message": "denied"})
@@ -177,7 +203,10 @@ def test_a_bad_address_is_explained(reader, monitored, address):
         monitored(None, "0", address)
 
 
-def test_the_metrics_have_the_names_and_labels_of_controller_runtime(reader, monitored):
+def test_the_metrics_have_the_names_and_labels_of_controller_runtime(
+    reader, monitored, monkeypatch
+):
+    monkeypatch.setitem(reader.API_VERSIONS, "Gizmo", "example.com/v1")
     outcomes = {
         "good": None,
         "stale": reader.APIError({"reason": "Conflict"}),

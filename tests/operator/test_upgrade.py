@@ -4,7 +4,7 @@ import pytest
 import yaml
 
 from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import library, project, wheel
+from kcm_lite.notebook._chapters import library, project, toolkit, wheel
 from tests.book import guides
 from tests.support.controlplane import control_plane
 from tests.support.operator import install, running
@@ -20,13 +20,15 @@ RECORD = "/api/v1/namespaces/my-operator/configmaps/default.blog"
 MERGE = {"Content-Type": "application/merge-patch+json"}
 
 
-@pytest.mark.parametrize("release", ["937e4b2", "ad94f52"])
+@pytest.mark.parametrize("release", ["937e4b2", "ad94f52", "762398e2"])
 def test_no_pod_restarts_and_every_object_is_ours(release, tmp_path, monkeypatch):
     monkeypatch.setattr(library, "build", bytes)
     new, old = unpack(project.build(read_cells(), tmp_path), tmp_path), tmp_path / "old"
     (old / "my_manager").mkdir(parents=True)
     for name, content in wheel.package_files(edition(release).cells).items():
         (old / name).write_bytes(content)
+    for module, text in toolkit.sources(toolkit.folder_of(edition(release))).items():
+        (old / f"my_manager/{module}.py").write_text(text, encoding="utf-8")
     with control_plane(tmp_path) as api:
         kubeconfig = install(api, new)
         command = "my_manager.operator", "--kubeconfig", kubeconfig, "--leader-elect=false"
@@ -44,6 +46,7 @@ def test_no_pod_restarts_and_every_object_is_ours(release, tmp_path, monkeypatch
         api.request("PATCH", f"{WEBSITE}/status", {"status": {"conditions": None}}, MERGE)
         with running(new, kubeconfig, *command):
             api.wait_for(WEBSITE, lambda response: "RollingOut" in response.text)
+            api.wait_for(RECORD, lambda response: "Website default/blog" in response.text)
             assert api.request("GET", DEPLOYMENT).json()["spec"] == before
             api.request("PATCH", WEBSITE, {"spec": {"pages": {"about.html": None}}}, MERGE)
             api.wait_for(PAGES, lambda response: "about" not in response.text)

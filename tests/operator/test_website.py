@@ -339,7 +339,7 @@ def test_the_lease_and_the_records_follow_the_pods_namespace(sandbox, monkeypatc
     assert sandbox.read("configmap/default.blog", namespace="moved")
 
 
-@pytest.mark.parametrize("release", ["937e4b2", "ad94f52"])
+@pytest.mark.parametrize("release", ["937e4b2", "ad94f52", "762398e2"])
 def test_a_released_controller_works_on_the_toolkit(sandbox, release):
     """The upgrade guide tells readers to copy theirs. The first one calls `is_up_to_date`."""
     cells = [cell for cell in read_cells() if cell.module != "website"]

@@ -8,9 +8,11 @@ write names the version that it expects, so a stale cache leads to a conflict an
 from base64 import b64encode
 from typing import Any
 
+from .belonging import CHILD, annotated_owner, check_group
+from .belonging import is_ours as is_ours
 from .client import API_VERSIONS, CLUSTER_SCOPED, APIError, Client, ignoring
 from .controller import Controller
-from .fields import apply_to, our_tree, owned_fields
+from .fields import apply_to, owned_fields
 from .fields import fingerprint as fingerprint
 from .filtering import required_labels
 from .history import HISTORIES, History, history_of
@@ -23,15 +25,9 @@ KEEP: Any = object()  # in place of a value: our last one, until someone else se
 SHARED = ("apiVersion", "metadata", "status")  # even `exact` lets others write to these
 
 
-def is_ours(obj: Object, desired: Object) -> bool:
-    """Return whether we control an object, or it has no controller but our label or fields."""
-    if reference := controller_of(obj):
-        return bool(reference["uid"] == controller_of(desired).get("uid"))
-    return MANAGED_BY.items() <= obj["metadata"].get("labels", {}).items() or bool(our_tree(obj))
-
-
 def find_actual(controller: Controller, desired: Object) -> Object | None:
     """Return the cached object that has the same key, if it is ours."""
+    check_group(desired)
     if desired["kind"] not in controller.informers:
         raise LookupError(f"{desired['kind']} has no informer; pass it to `owns` in the builder")
     actual = controller.informers[desired["kind"]].cache.get(key_of(desired))
@@ -85,6 +81,9 @@ def new_manifest(informer: Informer | None, desired: Object, ours: Object) -> Ob
     manifest: Object = resolved({"apiVersion": version} | desired, ours)
     labels = manifest["metadata"].get("labels", {})
     manifest["metadata"]["labels"] = MANAGED_BY | labels | required_labels(informer)
+    if annotated_owner(manifest):
+        manifest["metadata"]["annotations"][CHILD] = key_of(manifest)
+        manifest["metadata"]["labels"] |= MANAGED_BY  # a cleanup lists by this label
     if manifest["kind"] == "Secret":
         texts = manifest.pop("stringData", {})  # it is never stored, so nobody can own it
         for name, value in (manifest.get("data", {}) | texts).items():
@@ -168,6 +167,8 @@ async def check_absent(controller: Controller, manifest: Object, history: Histor
             problem = f"{kind} {key} already exists, and is not ours"
             if other := controller_of(live):
                 problem += f", because another {other['kind']} named {other['name']} controls it"
+            elif owner := annotated_owner(live):
+                problem += f", because it belongs to {owner}"
             raise APIError({"reason": "AlreadyExists", "message": problem})
         # Restore only the labels. The sync has not seen the object, so it may have generated a
         # value, such as a password, that must not replace the stored one.

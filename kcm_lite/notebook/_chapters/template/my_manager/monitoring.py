@@ -1,17 +1,20 @@
 """Health probes, and metrics under the names that controller-runtime uses."""
 
+from collections.abc import Iterator
 from contextlib import AsyncExitStack
 from dataclasses import replace
 from functools import partial
 
 from aiohttp import web
-from prometheus_client import Counter, Gauge, Histogram
+from prometheus_client import REGISTRY, Counter, Gauge, Histogram
 from prometheus_client.aiohttp import make_aiohttp_handler
+from prometheus_client.core import CounterMetricFamily
+from prometheus_client.registry import Collector
 
 from . import log
-from .client import APIError, Client, Connection
+from .client import APIError, Client, Connection, path_of
 from .controller import Builder, Controller
-from .informer import Informers
+from .informer import WATCH_FAILURES, Informers
 from .manager import run
 from .options import Config, ConfigError
 
@@ -21,9 +24,40 @@ TIME = Histogram("controller_runtime_reconcile_time_seconds", "Sync duration", [
 DEPTH = Gauge("workqueue_depth", "Keys that are waiting for a worker", ["controller", "name"])
 
 
+class WatchErrors(Collector):
+    """Publishes the failures that the informers have counted."""
+
+    def __init__(self) -> None:
+        self.paths: dict[str, str] = {}  # by kind
+
+    def collect(self) -> Iterator[CounterMetricFamily]:
+        """Answer a scrape."""
+        name, meaning = "informer_watch_errors_total", "Failed lists and watches"
+        family = CounterMetricFamily(name, meaning, labels=["kind"])
+        for kind, path in list(self.paths.items()):
+            family.add_metric([kind], WATCH_FAILURES[path])
+        yield family
+
+
+WATCH_ERRORS = WatchErrors()
+REGISTRY.register(WATCH_ERRORS)
+
+
+def start_at_zero(controller: Controller) -> None:
+    """Create a controller's series. Prometheus sees no increase in the first value of a series."""
+    name = controller.kind.lower()
+    for result in "success", "error", "requeue":
+        SYNCS.labels(name, result)
+    ERRORS.labels(name)
+    TIME.labels(name)
+    DEPTH.labels(name, name)
+    WATCH_ERRORS.paths |= {kind: path_of(kind) for kind in controller.informers}
+
+
 def build_measured(build: Builder, client: Client, informers: Informers) -> Controller:
     """Build a controller that updates the metrics."""
     controller = build(client, informers)
+    start_at_zero(controller)
     name, sync = controller.kind.lower(), controller.sync
     errors, duration = ERRORS.labels(name), TIME.labels(name)
     DEPTH.labels(name, name).set_function(controller.queue.ready.qsize)

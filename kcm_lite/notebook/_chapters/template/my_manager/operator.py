@@ -33,8 +33,7 @@ async def check_and_run(health: str, metrics: str, connection: Any, config: Conf
     connection.session.headers["User-Agent"] = OPERATOR
     client = Client(connection)
     informers: Informers = defaultdict(Informer)
-    for build, _ in config.controllers:
-        build(client, informers)
+    controllers = [build(client, informers) for build, _ in config.controllers]
     try:
         for kind in informers:
             problem = f"cannot list the kind {kind}"
@@ -47,8 +46,10 @@ async def check_and_run(health: str, metrics: str, connection: Any, config: Conf
         raise ConfigError(f"{problem}: {error}\nApply the CRD and the RBAC rules first.") from None
     if health == metrics == "0":
         return await run(connection, config)
-    from .monitoring import run_monitored  # its libraries take 6 MB
+    from .monitoring import run_monitored, start_at_zero  # its libraries take 6 MB
 
+    for controller in controllers:  # a standby has the series too
+        start_at_zero(controller)
     await run_monitored(connection, config, health, metrics)
 
 
