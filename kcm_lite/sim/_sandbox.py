@@ -11,8 +11,6 @@ from contextvars import ContextVar
 from typing import Any, NamedTuple, Self, cast
 from urllib.parse import parse_qsl
 
-import msgspec
-
 from kcm_lite._offline import go_offline
 from kcm_lite.api._codec.serial import convert, decode, encode
 from kcm_lite.api._codec.wire import read_object
@@ -28,6 +26,7 @@ from kcm_lite.apiserver.store import new_bookmark
 from kcm_lite.apiserver.transport import Latency, send
 from kcm_lite.sim._fieldowners import FIELD_OWNERS
 from kcm_lite.sim._manifests.kinds import resource_named
+from kcm_lite.sim._requestbody import as_received
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._runtime.plans import Plan
 from kcm_lite.sim.faults.process import ManagerProcess, Process
@@ -251,6 +250,7 @@ class Connection:
     def _parse(self, method: str, path: str, body: Json | None) -> Request:
         path, _, query = path.partition("?")
         parameters = dict(parse_qsl(query))
+        sent = as_received(f"{method} {path}", body, is_yaml="force" in parameters)
         unsupported = [name for name in parameters if name not in _PARAMETERS.get(method, ())]
         if unsupported or method not in VERBS:
             subject = f"the parameter {unsupported[0]}" if unsupported else "this method"
@@ -275,7 +275,6 @@ class Connection:
                 "are cluster-scoped; remove the namespace"
             )
         verb, details = VERBS[method], dict[str, Any]()
-        sent = msgspec.to_builtins(body, str_keys=True)  # in JSON, a key such as 80 is a string
         body = to_storage_version(resource, version, sent)
         if verb in ("create", "update"):
             details["body"] = decode(body, resource.type)
