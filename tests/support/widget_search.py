@@ -37,7 +37,7 @@ async def create(controller, kind, name, **content):
         return await controller.client.create(kind, {"metadata": metadata, **content})
 
 
-def search(sync, workload=(CREATE,), *, leader_elect=False, setup=(), **options):
+def search(sync, workload=(CREATE,), **options):
     """Search a controller that calls ``sync(controller, widget)``, and return the summary."""
 
     async def sync_key(controller, key):
@@ -47,6 +47,10 @@ def search(sync, workload=(CREATE,), *, leader_elect=False, setup=(), **options)
     def build(client, informers):
         return Controller(client, informers, "Widget", sync_key)
 
+    return search_controller(build, workload, **options)
+
+
+def search_controller(build, workload, *, leader_elect=False, setup=(), **options):
     config = new_config(f"--leader-elect={str(leader_elect).lower()}", known={"widget": build})
     with patch.dict(API_VERSIONS, VERSIONS):
         return assert_fault_tolerant(

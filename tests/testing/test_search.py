@@ -93,15 +93,17 @@ async def marks_last(loop, service):
 def test_a_missing_object():
     text = report(marks_first)
     assert text == (
-        "1 of 12 faults changed the outcome.\n"
+        "2 of 14 faults changed the outcome.\n"
         "Each run below differs from the run without faults. Either one can be wrong.\n\n"
         "With a crash after write 1 (update Service/db), after step 1:\n"
         "  ConfigMap/settings is missing\n"
+        "The same result: error:2\n"
         'To run only this fault, add replay="crash:1"'
     )
-    assert report(marks_first, replay="crash:1") == text.replace("1 of 12", "1 of 1")
+    assert report(marks_first, replay="crash:1,error:2") == text.replace("2 of 14", "2 of 2")
     assert search(marks_last) == (
         "No fault changed the outcome (crashes: 2, outages: 1, watch faults: 9).\n"
+        "Failed writes to the API server: 2\n"
         "Watch faults: 2 dropped, 2 expired, 2 lagging, 3 stale\n"
         "Never compared: Events, Leases, times, condition messages, pod placement,\n"
         "  node ports, pod status other than phase and readiness, bookkeeping metadata,\n"
@@ -172,7 +174,7 @@ def test_a_missed_deletion():
     assert "With a dropped watch of services, after step 2:\n  ConfigMap/db is extra" in text
     buggy = False  # only a finalizer would also cover a deletion during an outage
     text = report(sync, [SERVICE, delete], prepare=prepare)
-    assert text.startswith("1 of 17 faults") and text.endswith('replay="down:2"')
+    assert text.startswith("1 of 19 faults") and text.endswith('replay="down:2"')
 
 
 @pytest.mark.slow
@@ -337,7 +339,7 @@ def test_an_operator_that_is_slower_than_the_quiet_period(monkeypatch):
 
     text = report(skips_a_step)
     assert text.endswith(
-        'ConfigMap/settings is missing\nTo run only this fault, add replay="crash:1"'
+        'settings is missing\nThe same result: error:2\nTo run only this fault, add replay="crash:1"'
     )
     assert "late" not in text
     # The timers of a command are not visible.
@@ -365,7 +367,7 @@ def test_a_fault_that_never_fires():
 
     runs = []
     text = report(sync, setup=runs.append)
-    assert "The search is incomplete: crash:2, crash:3 never fired" in text
+    assert "The search is incomplete: crash:2, crash:3, error:2, error:3 never fired" in text
 
 
 def test_progress_and_the_budget(monkeypatch, capsys):
@@ -373,17 +375,17 @@ def test_progress_and_the_budget(monkeypatch, capsys):
     for clock in ("time.monotonic", "time.process_time"):
         monkeypatch.setattr(clock, lambda: 40.0 * len(runs))
     text = report(marks_first, setup=runs.append, budget=420)
-    assert 'replay="crash:1"' in text and "budget of 420 s ran out after 6 of 12 faults" in text
+    assert 'replay="crash:1"' in text and "budget of 420 s ran out after 6 of 14 faults" in text
     progress = capsys.readouterr().err
-    assert "kcm-lite: fault 2 of 12 (drop:configmaps), 1 failed so far\n" in progress
+    assert "kcm-lite: fault 2 of 14 (drop:configmaps), 1 failed so far\n" in progress
     kinds = re.findall(r"\((\w+):", progress)
-    assert kinds[:6] == ["crash", "drop", "lag", "down", "expire", "stale"]
+    assert kinds == ["crash", "drop", "lag", "down", "expire", "stale", "error"]
     remaining = re.search(r'remaining faults, add replay="(.*)"', text)[1]
     monkeypatch.setattr(command.sys.stderr, "isatty", lambda: True)
     with pytest.warns(UserWarning, match="only crash:2, drop:services, .* were tested"):
-        summary = search(marks_first, replay=remaining)
+        summary = search(marks_last, replay=remaining)
     assert "(crashes: 1, outages: 0, watch faults: 5)" in summary
-    assert "\rkcm-lite: fault 6 of 6 (" in capsys.readouterr().err
+    assert "\rkcm-lite: fault 8 of 8 (" in capsys.readouterr().err
 
 
 def test_a_failure_that_the_budget_leaves_unrepeated(monkeypatch):

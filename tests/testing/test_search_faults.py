@@ -5,11 +5,12 @@ import json
 import re
 import secrets
 from base64 import b64decode
+from contextlib import suppress
 
 import pytest
 
 from kcm_lite.api.core import Node
-from kcm_lite.mini.client import API_VERSIONS, list_all
+from kcm_lite.mini.client import API_VERSIONS, APIError, list_all
 from kcm_lite.testing import assert_fault_tolerant
 from tests.support import planted_operators as planted
 from tests.support.manifests import crd, widget
@@ -272,6 +273,20 @@ def test_a_run_continues_after_a_failed_check():
 def test_a_heartbeat_adds_no_crash_point():
     summary = search(planted.HasAHeartbeat, [CREATE])
     assert "crashes: 3," in summary and "not used as crash points: patch ConfigMap/probe" in summary
+
+
+def test_a_heartbeat_does_not_take_the_error_of_the_next_write():
+    class IgnoresErrors(planted.Operator):
+        async def sync(self, widget, name):
+            await self.create("ConfigMap", name, data={"at": "2030-01-01T00:00:00Z"})
+            with suppress(APIError):
+                await self.patch("ConfigMap", name, data={"at": "2031-01-01T00:00:00Z"})
+            await self.create("ConfigMap", name)  # changes nothing
+            with suppress(APIError):
+                await self.patch("ConfigMap", name, data={"port": "1"})
+
+    text = report(IgnoresErrors, [CREATE], replay="error:2")
+    assert "(patch ConfigMap/a), after step 1:\n  ConfigMap/a: without data.port=1" in text
 
 
 def test_a_watch_with_only_ignored_events_can_still_lag():

@@ -15,7 +15,7 @@ from kcm_lite.testing._search.differences import Difference
 from kcm_lite.testing._search.faults import Fault
 from kcm_lite.testing._search.generated import step_name
 from kcm_lite.testing._search.states import Snapshots
-from kcm_lite.testing._search.workload import NeedsWebhook, Player, RunFailed, Step
+from kcm_lite.testing._search.workload import NeedsWebhook, Player, RunFailed, Step, left_out
 
 Compare = Callable[[Player, Snapshots], list[Difference]]
 
@@ -92,6 +92,8 @@ class Attempt:
                 start = player.now
                 self._inject(number)
                 self._begin(step)
+                if step is left_out:
+                    continue
                 if number in self._fault.outage[:1]:
                     player.wait_until_stopped()
                     if not player.is_stopped:
@@ -122,7 +124,10 @@ class Attempt:
         trigger = wire.crashed_at or wire.failed_call
         fired = trigger or wire.has_held or self._fault.kind == "down"
         if fired or any(active.fired for active in player.run.cluster.faults.added):
-            return Result(self._fault.describe(trigger), self._findings, output_of(player))
+            description = self._fault.describe(trigger, self._affected)
+            if omitted := [str(n) for n, step in enumerate(steps, 1) if step is left_out]:
+                description += f" (without step{'s' if omitted[1:] else ''} {', '.join(omitted)})"
+            return Result(description, self._findings, output_of(player))
         return Result("", self._findings, output_of(player))
 
     def _inject(self, step: int) -> None:
@@ -134,6 +139,8 @@ class Attempt:
                 wire.crash_point, wire.crash_before = position, kind == "crash-before"
             case "late-restart" if step == outage[0]:
                 wire.crash_point, wire.crash = len(wire.written) + position, player.stop_operator
+            case "error" if step == 0:
+                wire.error_point = position
             case "fail" if step == 0:
                 wire.failure_point = number or 0
             case "lag" if step == 0:
@@ -148,7 +155,8 @@ class Attempt:
                 wire.hold_after_write = resource
 
     def _begin(self, step: Step | None) -> None:
-        player = self._player
+        player, wire = self._player, self._player.run.wire
+        is_error_pending = self._fault.kind == "error" and not wire.failed_call
         try:
             player.begin(step)
         except (RunFailed, NeedsWebhook):
@@ -160,7 +168,8 @@ class Attempt:
             if is_check and player.is_stopped and player.step in self._affected[:-1]:
                 return  # the outage is meant to reach the steps after this check
             finding = finding_of(error, player)
-            if player.step in self._affected:
+            # A step that checks its own result may not wait for the retry of a write.
+            if player.step in self._affected or (is_error_pending and wire.failed_call):
                 reason = f"fails until the operator has caught up ({finding.difference})"
                 raise NeedsOperator(player.step, reason) from None
             if not isinstance(error, AssertionError):

@@ -47,12 +47,13 @@ def assert_fault_tolerant(
     parallel: int = 1,
     outside: Mapping[str, object] | None = None,
 ) -> str:
-    """Search for a crash or a watch fault that changes the outcome of an operator's work.
+    """Search for a crash, a failed write or a watch fault that changes an operator's outcome.
 
     The workload runs twice without faults, and then once for each fault: a crash after each of the
-    operator's writes, an outage during each step, and each of its watches dropped, expired, lagging
-    or stale. Each crash is also tried with later steps before the restart. Every run has a new
-    cluster, and must reach the same state after each step.
+    operator's writes, status 500 for each of them, an outage during each step, and each of its
+    watches dropped, expired, lagging or stale. Each crash and each stale cache is also combined
+    with each later step. Every run has a new cluster, and must reach the same state after each
+    step.
 
     Args:
         operator: A command as a list, which runs in real time with ``KUBECONFIG`` set. Or, in

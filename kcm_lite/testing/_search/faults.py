@@ -15,7 +15,7 @@ class Fault(NamedTuple):
 
     Attributes:
         kind: One of the keys of `_DESCRIPTIONS`.
-        number: The write of a crash, the call that fails, or else the step. A drop or a lag
+        number: The write of a crash or an error, the call that fails, or else the step. A drop or a lag
             affects every step.
         position: How many writes the operator has made at that write. For a late restart, only
             those in the step count.
@@ -45,10 +45,18 @@ class Fault(NamedTuple):
             return range(self.number, self.number + 1)
         return self.outage
 
-    def describe(self, write: str) -> str:
-        """Describe the fault. ``write`` is the last write before a crash, or the failed call."""
-        step = step_name(max(self.steps, default=0))
-        return _DESCRIPTIONS[self.kind].format(**self._asdict(), step=step, write=write)
+    def describe(self, write: str, steps: range) -> str:
+        """Describe the fault as it was injected.
+
+        Args:
+            write: The last write before a crash, or the write or call that failed.
+            steps: The steps in which the operator was down or missed events.
+        """
+        first, last = (step_name(end(steps, default=0)) for end in (min, max))
+        during = f"during {last}" if first == last else f"from {first} to {last}"
+        return _DESCRIPTIONS[self.kind].format(
+            **self._asdict(), step=last, during=during, write=write
+        )
 
 
 _DESCRIPTIONS = {
@@ -58,9 +66,10 @@ _DESCRIPTIONS = {
     "lag": "a lagging watch of {resource}",
     "down": "the operator down during {step}",
     "expire": "a watch of {resource} that misses {step}, ends normally and then gets 410 Gone",
-    "stale": "a cache of {resource} that is stale from {step}",
-    "stale-writes": "a cache of {resource} that misses the operator's own writes from {step}",
+    "stale": "a cache of {resource} that is stale {during}",
+    "stale-writes": "a cache of {resource} that misses the operator's own writes {during}",
     "late-restart": "a crash after write {number} ({write}) and no restart until the end of {step}",
+    "error": "status 500 for write {number} ({write})",
     "fail": "a ConnectionError from call {number} ({write})",
 }
 
@@ -93,21 +102,21 @@ def find_faults(first: Player, second: Player, positions: Iterable[int]) -> list
             if hides_input and resource in activity.own & second.activity[step].own:
                 faults.append(Fault("stale-writes", resource, step))
     faults += _late_restarts(first, second, writes)
+    faults += [Fault("error", "", n, p) for n, p in writes if p in ours.requests]
     faults += [Fault("fail", number=n) for n in sorted(ours.failure_points) if n <= theirs.calls]
     return sorted(faults, key=lambda fault: list(_DESCRIPTIONS).index(fault.kind))
 
 
 def _late_restarts(first: Player, second: Player, writes: list[tuple[int, int]]) -> Iterator[Fault]:
-    """After each write, keep the operator down for the next change, and for all deletions."""
+    """After each write, keep the operator down until the end of each later change."""
     numbers = {position: n for n, position in writes}
     for step, activity in first.activity.items():
-        changes = [s for s, each in first.activity.items() if s > step and not each.is_check]
-        last_steps = [s for s in changes if first.activity[s].has_deletions][-1:]
-        if not first.windows:  # with a schedule, only leaks are reported
-            last_steps += changes[:1]
+        last_steps = [s for s, each in first.activity.items() if s > step and not each.is_check]
+        if first.windows:  # with a schedule, only leaks are reported
+            last_steps = [s for s in last_steps if first.activity[s].has_deletions]
         for count, position in enumerate(activity.writes[: len(second.activity[step].writes)], 1):
             if position in numbers:
-                for last in sorted(set(last_steps)):
+                for last in last_steps:
                     yield Fault("late-restart", "", numbers[position], count, range(step, last + 1))
 
 

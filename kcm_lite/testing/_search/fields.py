@@ -15,7 +15,6 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED, REVISION_HISTORY
 from kcm_lite.reconcile.servicepods import TRIGGER_TIME
-from kcm_lite.trace import ApiWrite
 
 ROUTINE = ("Event", "Lease")
 """The kinds that operators write without making progress. The search ignores them."""
@@ -107,10 +106,9 @@ class Change(NamedTuple):
     timestamps: list[str]
 
 
-def classify(write: ApiWrite, ignored: Ignored, now: float) -> Change:
+def classify(old: Object | None, new: Object | None, ignored: Ignored, now: float) -> Change:
     """Find out what a write changed. ``now`` is the cluster's Unix time."""
-    old, new, change = write.old, write.new, Change([], [])
-    obj = new or old
+    obj, change = new or old, Change([], [])
     if obj is None or old is new or object_name(obj) in ignored:
         return change
     if old is None or new is None:

@@ -91,6 +91,8 @@ def summary(search: Search, outcomes: Outcomes) -> str:
     lines = [f"No fault changed the outcome ({counts})."]
     if tried["late"]:
         lines.append(f"Crashes with a restart after a later step: {tried['late']}")
+    if tried["error"]:
+        lines.append(f"Failed writes to the API server: {tried['error']}")
     if tried["fail"]:
         lines.append(f"Failed calls to outside services: {tried['fail']}")
     lines += [f"{title}: {', '.join(items)}" for title, items in lists.items() if items]

@@ -108,11 +108,10 @@ class VirtualRun(Run):
             cluster.manager.wire = self.wire
             self._start = partial(cluster.start, operator)
         self.fakes = attach(outside, self.wire, restore)
-        if outside:
-            self._survive_failed_calls(restore)
+        self._survive_failed_calls(restore)
 
     def _survive_failed_calls(self, cleanup: ExitStack) -> None:
-        """After a failed call, let the operator log errors or exit once, without ending the run."""
+        """After a failed write or call, let the operator log errors, or exit once."""
 
         def task_ended(task: Task[Any]) -> None:
             is_excused = self.wire.failed_call and PROCESS.get() == 1

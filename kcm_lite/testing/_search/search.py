@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
+from copy import copy
 from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import partial
@@ -28,13 +29,23 @@ from kcm_lite.testing._search.runs import Run
 from kcm_lite.testing._search.schedule import Timetable
 from kcm_lite.testing._search.states import SETUP, Baseline, Snapshots
 from kcm_lite.testing._search.timers import LATENESS
-from kcm_lite.testing._search.workload import Limits, Player, RunFailed, Step, longest_fault
+from kcm_lite.testing._search.workload import (
+    Limits,
+    Player,
+    RunFailed,
+    Step,
+    left_out,
+    longest_fault,
+)
 
 Map = Callable[[Callable[[int], Any], Iterable[int]], Iterable[Any]]
 """`map`, or an equivalent that makes the calls concurrently."""
 
 _ATTEMPTS = 3
 """The runs in which a fault can fire, and a failure can recur. In real time, runs vary."""
+
+_RETRY_DELAY = 60.0
+"""The extra seconds in which an operator can retry a failed write. kopf waits this long."""
 
 _SHIFT = timedelta(days=1, seconds=3661)
 """How much later the second run starts, so that each part of a timestamp differs."""
@@ -96,10 +107,17 @@ class Search:
         self.ignored = ignored
         self.varying: set[tuple[str, str]] = set()
         self.failed_once: list[Result] = []
+        self._failed_step = SETUP
         self.timetable, self._shift, self._has_timers = Timetable(), _SHIFT, False
+        self._shorter: dict[tuple[frozenset[int], int], Search | None] = {}
+        self._shortening = Lock()
+        self._record(self._first_run(), run_all)
+
+    def _record(self, first: Player, run_all: Map) -> None:
+        """Play a second run without faults, and derive the expected states and the faults."""
+        steps, ignored = self._steps, self.ignored
         # These runs follow each other, so that they differ in every value that depends on the time.
         # A second copy shows whether concurrent runs would disturb each other.
-        first = self._first_run()
         for shift in _SCHEDULE_SHIFTS if self.timetable.windows else [_SHIFT]:
             self._shift = shift
             second = self._without_faults(1, copies=1 if run_all is map else 2, run_all=run_all)
@@ -116,6 +134,8 @@ class Search:
         self.fakes = [name for fake in first.run.fakes for name in fake.compared]
         self._staged_steps = {step for step, each in first.activity.items() if each.has_stages}
         self._checks = {step for step, each in first.activity.items() if each.is_check}
+        self._changes = [step for step, each in first.activity.items() if not each.is_idle]
+        self._deletions = {step for step, each in first.activity.items() if each.has_deletions}
         self._writes = _crash_points(first)
         self.faults = find_faults(first, second, self._writes)
         self.idle_watches = sorted(
@@ -125,6 +145,7 @@ class Search:
         self.heartbeats = sorted(first.run.wire.heartbeats)
         self._confirmed_steps: set[int] = set()
         self._skipping: dict[range, set[Difference] | None] = {}
+        self._failing_steps: dict[range, set[int]] = {}
         self._locks = [Lock() for _ in range(len(steps) + 1)]
 
     @contextmanager
@@ -185,6 +206,7 @@ class Search:
                 try:
                     self._play(player, last_step)
                 except Exception as error:
+                    self._failed_step = player.step
                     failure = Result("", [finding_of(error, player)], output_of(player))
                     return _explained(error, player, copies), failure
                 return player
@@ -203,7 +225,8 @@ class Search:
         player.set_up(self._setup)
         for step in [None, *self._steps[:last_step]]:
             player.begin(step)
-            player.settle(lambda _: player.step != last_step or bool(player.windows))
+            if step is not left_out:
+                player.settle(lambda _: player.step != last_step or bool(player.windows))
         if last_step is None and not (player.run.wire.written or player.run.wire.heartbeats):
             hint = "check that the workload creates objects that it reconciles"
             if player.had_timers:
@@ -244,10 +267,7 @@ class Search:
         """
         results: list[Result] = []
         try:
-            for step in fault.steps:
-                if step in self._staged_steps:
-                    # A correct operator may behave differently if it misses the first change.
-                    raise NeedsOperator(step, "changes an object several times; split that step")
+            self._require_single_changes(fault.steps[:1])
             for _ in range(_ATTEMPTS):
                 results.append(self._until_fired(fault))
                 outcome.has_fired |= bool(results[-1].fault)
@@ -258,39 +278,128 @@ class Search:
             outcome.skipped = str(error)
         outcome.is_complete = True
 
+    def _require_single_changes(self, steps: range) -> None:
+        for step in steps:
+            if step in self._staged_steps:
+                # A correct operator may behave differently if it misses the first change.
+                raise NeedsOperator(step, "changes an object several times; split that step")
+
     def _until_fired(self, fault: Fault) -> Result:
         for _ in range(_ATTEMPTS):
             if fault.family == "stale":
-                result = self._with_stale_cache(fault)
+                result = self._until_each_later_step(fault)
             elif fault.outage:
-                result = self._with_late_restart(fault)
+                result = self._until_the_restart(fault)
             else:
                 result = self._run(fault)
             if result.fault or result.findings:
                 break
         return result
 
-    def _with_stale_cache(self, fault: Fault) -> Result:
-        """Keep the cache stale during the next step too, if that step allows it."""
-        step = fault.number or 0
-        if step == len(self._steps) or self.timetable.windows:
-            return self._run(fault)
-        both_steps = range(step, step + 2)
+    # ---- faults that last for several steps
+    #
+    # Such a fault joins two steps. The steps between them are left out, so that the run is the same
+    # however many checks or unrelated steps the workload has there.
+
+    def _until_each_later_step(self, fault: Fault) -> Result:
+        """Keep the cache stale during its own step, and then until the end of each later one."""
+        first, result = fault.steps[0], self._run(fault)
+        if result.findings or self.timetable.windows:
+            return result
+        for last in (step for step in self._changes if step > first):
+            with suppress(NeedsOperator):
+                longer = self._across(fault, range(first, last + 1), {*range(first + 1, last)})
+                if longer and longer.findings:
+                    return longer
+        return result
+
+    def _until_the_restart(self, fault: Fault) -> Result:
+        """Try the outage without the steps in between, and with them if that can show more."""
+        steps, between = fault.outage, {*fault.outage[1:-1]}
         try:
-            result = self._run(fault, both_steps)
-        except NeedsOperator as error:
-            if error.step == step:
+            result = self._across(fault, steps, between)
+        except NeedsOperator:
+            if not between:
                 raise
-            return self._run(fault)
+            result = None
+        if result and (result.findings or between <= self._checks):
+            return result
+        if result and steps[-1] not in self._deletions:
+            return result
+        try:  # a leak can need a change and a deletion that the operator has both missed
+            whole = self._across(fault, steps, set())
+        except NeedsOperator:
+            if result is None:
+                raise
+            return result
+        assert whole is not None
+        return whole
+
+    def _across(self, fault: Fault, steps: range, omitted: set[int]) -> Result | None:
+        """Inject a fault for ``steps``, and leave out ``omitted`` and any step that is in the way.
+
+        The result is None if the workload does not work without ``omitted``.
+        """
+        if (search := self._without(omitted, steps[-1])) is None:
+            return None
+        try:
+            if fault.outage:
+                result = search._with_late_restart(fault)
+            else:
+                result = search._with_stale_cache(fault, steps)
+        except NeedsOperator as error:
+            can_omit = error.step in steps[1:-1]
+            if can_omit and (shorter := self._across(fault, steps, omitted | {error.step})):
+                return shorter
+            raise
+        except Inconclusive:
+            if search is self:
+                raise
+            return None
+        # A later check that fails whenever the operator skips steps makes the comparison coarser.
+        failing = {n for s in (steps, steps[1:]) for n in search._failing_steps.get(s, ())}
+        if not result.findings and (later := {n for n in failing if n > steps[-1]} - omitted):
+            with suppress(NeedsOperator):
+                return self._across(fault, steps, omitted | later) or result
+        return result
+
+    def _without(self, omitted: set[int], last: int) -> Search | None:
+        """Return the search of a shorter workload, or None if it fails in a step up to ``last``."""
+        if not omitted:
+            return self
+        if self.timetable.windows:  # the timetable is valid only for the whole workload
+            return None
+        key = frozenset(omitted), last
+        with self._shortening:
+            if key not in self._shorter:
+                self._shorter[key] = self._record_without(omitted, last)
+        return self._shorter[key]
+
+    def _record_without(self, omitted: set[int], last: int) -> Search | None:
+        search = copy(self)
+        search._steps = [left_out if n in omitted else s for n, s in enumerate(self._steps, 1)]
+        search._failed_step, search.failed_once = SETUP, []
+        try:
+            search._record(search._without_faults(0), map)
+        except Exception:  # a step can raise anything if it depends on one that is left out
+            failed = search._failed_step
+            if failed > last and failed not in omitted:
+                return self._record_without(omitted | {failed}, last)
+            return None
+        return search
+
+    def _with_stale_cache(self, fault: Fault, both_steps: range) -> Result:
+        """Report what does not also happen if the operator is down during both steps."""
+        result = self._run(fault, both_steps)
         if not result.findings:
             return result
         if (harmless := self._differences_from_skipping(both_steps)) is not None:
             return result._replace(findings=[f for f in result.findings if f[1] not in harmless])
-        certain = [f for f in result.findings if f.difference.is_duplicate]
-        return result._replace(findings=certain) if certain else self._run(fault)
+        return result._replace(findings=[f for f in result.findings if f.difference.is_duplicate])
 
     def _with_late_restart(self, fault: Fault) -> Result:
         """Report what does not also happen if the operator does none, or all, of a step's work."""
+        self._require_single_changes(fault.outage)
         skips = [self._differences_from_skipping(s) for s in (fault.outage, fault.outage[1:])]
         harmless = {each for differences in skips for each in differences or ()}
         # How much scheduled work is missed depends on the moment of the crash.
@@ -314,7 +423,7 @@ class Search:
         if steps not in self._skipping:
             try:
                 findings = self._run(Fault("down", number=steps[0]), steps).findings
-                errors = [each for _, each in findings if not each.label]
+                errors = self._failing_steps[steps] = {n for n, each in findings if not each.label}
                 self._skipping[steps] = None if errors else {each for _, each in findings}
             except NeedsOperator:
                 self._skipping[steps] = None
@@ -326,6 +435,8 @@ class Search:
         if fault.kind in ("drop", "lag"):  # each write may have to wait for a delayed event
             timeout = limits.timeout + lag * len(self._writes)
             limits = limits._replace(quiet=limits.quiet + lag, timeout=timeout)
+        if fault.kind == "error":
+            limits = limits._replace(timeout=limits.timeout + _RETRY_DELAY)
         with self._player(0, limits, restarts=True) as player:
             attempt = Attempt(
                 player, compare or self._compare, fault, steps or fault.steps, self._checks, lag

@@ -8,9 +8,10 @@ from functools import partial
 from typing import Any
 
 from kcm_lite.api.errors import InternalError
-from kcm_lite.api.meta import Object
+from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request, WatchClosed, WatchEvent
 from kcm_lite.api.scheme import resource_of
+from kcm_lite.apiserver.registry import key_of
 from kcm_lite.apiserver.transport import Latency, Watch, end, hand_over
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.wire import Answer, FaultyWire
@@ -22,6 +23,10 @@ SAME_SYNC = 1.0
 
 _REPEATED_CALLS = 3
 """How many calls of a method between two writes can fail. A polling operator makes thousands."""
+
+
+class _AboutToChange(Exception):
+    """Interrupts a request before it changes the store."""
 
 
 class OperatorWire(FaultyWire):
@@ -42,10 +47,12 @@ class OperatorWire(FaultyWire):
         crash_point: The number of the write at which `crash` is called.
         crash_before: Whether the crash follows the heartbeat before that write instead.
         crashed_at: The description of the last write before the crash, once that has happened.
+        requests: The numbers of the writes that went to the API server, and not to a fake.
+        error_point: The number of the write that gets status 500.
         calls: How many calls the operator has made to the fakes.
         failure_points: The numbers of the calls that are worth a failure.
         failure_point: The number of the call that fails.
-        failed_call: The name of its method, once it has failed.
+        failed_call: The description of that write, or that call's method, once it has failed.
         hold_after_write: The resource whose events are held back once the operator writes to it.
         has_held: Whether any event has been held back.
         before_request: Called before the server handles a request. They can crash the operator.
@@ -65,6 +72,8 @@ class OperatorWire(FaultyWire):
         self.observed: set[str] = set()
         self.process: int | None = None
         self.crash_point, self.crash_before, self.crashed_at = 0, False, ""
+        self.requests: set[int] = set()
+        self.error_point = 0
         self.calls, self.failure_point, self.failed_call = 0, 0, ""
         self.failure_points: set[int] = set()
         self.hold_after_write, self.has_held = "", False
@@ -94,17 +103,47 @@ class OperatorWire(FaultyWire):
         if sender is None or sender != self.process:
             raise InternalError("the request was lost, because the operator has crashed")
         revision, position = self.server.store.revision, len(self._records)
-        response = answer(request)
+        is_due = len(self.written) + 1 >= self.error_point > 0 and not self.failed_call
+        if is_due and request.type.KIND not in ROUTINE:
+            response = self._fail_if_it_makes_progress(answer, request)
+        else:
+            response = answer(request)
         if self.server.store.revision == revision or request.type.KIND in ROUTINE:
             return response
         self.kinds.add(request.type.KIND)
         resource = resource_of(request.type).name
         if not (is_heartbeat := self._is_heartbeat(resource, position)):
             self.own_writes.add(resource)
+            self.requests.add(len(self.written) + 1)
             if resource == self.hold_after_write:
                 self.hold_events(resource)
         self.record(request.type.KIND, _describe(request), is_heartbeat=is_heartbeat)
         return response
+
+    def _fail_if_it_makes_progress(self, answer: Answer, request: Request) -> Any:
+        """Fail as the storage would, so that a request that changes nothing is still answered."""
+
+        def interrupt() -> None:
+            raise _AboutToChange
+
+        store = self.server.store
+        revision, on_change, store.on_change = store.revision, store.on_change, interrupt
+        try:
+            return answer(request)
+        except _AboutToChange:
+            store.revision = revision
+        finally:
+            store.on_change = on_change
+        if request.verb in ("update", "patch") and self._would_be_a_heartbeat(answer, request):
+            return answer(request)
+        self.failed_call = _describe(request)
+        raise InternalError("the search made this write fail")
+
+    def _would_be_a_heartbeat(self, answer: Answer, request: Request) -> bool:
+        table = self.server.store.tables[request.type]
+        old = table.objects.get(key_of(request.namespace, request.name))
+        new = answer(replace(request, dry_run=True))
+        return not classify(old, new, self.ignored, self.clock.now().timestamp()).progress
 
     def record(self, kind: str, description: str, *, is_heartbeat: bool) -> None:
         """Count a write to the cluster or to a fake, and crash the operator if that is due."""
@@ -123,7 +162,8 @@ class OperatorWire(FaultyWire):
     def _is_heartbeat(self, resource: str, position: int) -> bool:
         records, now = self._records[position:], self.clock.now().timestamp()
         writes = [w for w in records if isinstance(w, ApiWrite) and w.resource == resource]
-        return bool(writes) and not any(classify(w, self.ignored, now).progress for w in writes)
+        changes = (classify(write.old, write.new, self.ignored, now) for write in writes)
+        return bool(writes) and not any(change.progress for change in changes)
 
     def _record_progress(self, description: str) -> None:
         self.written.append(description)

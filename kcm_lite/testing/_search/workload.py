@@ -36,6 +36,10 @@ _HOT_LOOP_WRITES, _HOT_LOOP_SECONDS = 20, 1.9
 """Timestamps that change more than ten times per second are a hot loop, and not a heartbeat."""
 
 
+def left_out(cluster: Cluster) -> None:
+    """Take the place of a step that a run omits, so that the others keep their numbers."""
+
+
 class RunFailed(Exception):
     """The operator did not start, kept exiting or never settled."""
 
@@ -89,6 +93,7 @@ class Activity(NamedTuple):
         has_stages: Whether the step let time pass between two changes to one object.
         has_deletions: Whether the step deleted an object.
         is_check: Whether the step itself changed neither an object nor a fake.
+        is_idle: Whether nothing else changed either, and the step let no time pass.
         writes: The positions of the operator's writes, among those of the whole run.
     """
 
@@ -99,6 +104,7 @@ class Activity(NamedTuple):
     has_stages: bool
     has_deletions: bool
     is_check: bool
+    is_idle: bool
     writes: range
 
 
@@ -131,6 +137,7 @@ class Player:
         self._progressed: set[str] = set()
         self._submitted: list[ApiWrite] = []
         self._has_changed_a_fake, self._earlier_writes = False, 0
+        self._has_taken_time = False
         self._created: dict[str, int] = {}
         self._deleted: dict[str, int] = {}
         self._recent: deque[str] = deque(maxlen=5)
@@ -161,10 +168,12 @@ class Player:
         self._progressed, self._submitted = set(), []
         self._has_changed_a_fake, self._earlier_writes = False, len(self.run.wire.written)
         self.run.wire.begin_step()
+        began = self.now
         if step is not None:
             self._perform(step)
         elif not self.is_stopped:
             self._start()
+        self._has_taken_time = self.now > began
 
     def _perform(self, step: Step) -> None:
         with self.run.calling_webhooks(self._wait_for_webhook):
@@ -291,6 +300,8 @@ class Player:
         self.snapshots[self.step] = self._snapshot()
         changed = frozenset(run.wire.observed & self._progressed)
         edits = {(w.resource, w.namespace, w.name, w.t) for w in self._submitted}
+        is_check = not (self._submitted or self._has_changed_a_fake)
+        writes = range(self._earlier_writes + 1, len(run.wire.written) + 1)
         self.activity[self.step] = Activity(
             frozenset(run.wire.observed),
             changed,
@@ -298,8 +309,9 @@ class Player:
             submitted=changed & {write.resource for write in self._submitted},
             has_stages=len({edit[:3] for edit in edits}) < len(edits),
             has_deletions=any(write.verb == "delete" for write in self._submitted),
-            is_check=not (self._submitted or self._has_changed_a_fake),
-            writes=range(self._earlier_writes + 1, len(run.wire.written) + 1),
+            is_check=is_check,
+            is_idle=is_check and not (self._progressed or writes or self._has_taken_time),
+            writes=writes,
         )
         return agrees
 
@@ -389,7 +401,7 @@ class Player:
         if obj.KIND == "Node" and obj.KIND not in self.kinds:  # kubelets report periodically
             return
         name, now = object_name(obj), self.run.cluster.clock.now().timestamp()
-        change = classify(write, self.run.wire.ignored, now)
+        change = classify(write.old, write.new, self.run.wire.ignored, now)
         # A heartbeat in a workload's annotation makes its controller observe a new generation.
         if paths := [path for path in change.progress if not path.endswith(".observedGeneration")]:
             self.changes.append(write.t)
