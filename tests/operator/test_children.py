@@ -130,7 +130,9 @@ async def test_a_cleanup_finds_children_that_the_cache_lacks(rig):
     subscribe(rig)
     first, second = await new_owner(rig, "a"), await new_owner(rig, "b")
     labels = {"app.kubernetes.io/managed-by": "Helm"}  # as if they were copied from a source
-    await rig.reader.ensure(rig.controller, child_of(rig, first, "a", labels=labels))
+    desired = rig.reader.changed(child_of(rig, first, "a"), "metadata", labels=labels)
+    await rig.reader.ensure(rig.controller, desired)
+    await rig.other.create("ConfigMap", child_of(rig, first, "without-ensure"))
     await rig.reader.ensure(rig.controller, child_of(rig, second, "b"))
     await rig.reader.ensure(rig.controller, child_of(rig, rig.owner, "near"))
     for owner in first, rig.owner:
@@ -143,7 +145,7 @@ async def test_a_child_that_was_just_given_away_is_not_pruned(rig):
     subscribe(rig)
     await rig.reader.ensure(rig.controller, child_of(rig, owner := await new_owner(rig, "a")))
     await catch_up(rig)
-    gift = {"annotations": {rig.reader.OWNER: None}, "labels": None, "managedFields": [{}]}
+    gift = {"labels": None, "managedFields": [{}]}
     await rig.edit("ConfigMap", {"metadata": gift})
     with pytest.raises(rig.reader.APIError) as error:
         await prune(rig, owner)
@@ -202,6 +204,7 @@ def test_a_child_has_an_annotation_wherever_it_can_have_no_owner_reference(reade
             "namespace": namespace,
             "name": "web",
             "annotations": {"a": "b", "my-operator/owner": "Shop shop/web"},
+            "labels": reader.MANAGED_BY,
         }
 
 

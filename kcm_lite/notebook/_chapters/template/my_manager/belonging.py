@@ -28,8 +28,11 @@ def annotated_owner(obj: Object) -> str:
     annotations = obj["metadata"].get("annotations") or {}
     if OWNER not in annotations or controller_of(obj):
         return ""
-    is_copy = is_stored(obj) and annotations.get(CHILD) not in (None, key_of(obj))
-    return "" if is_copy else str(annotations[OWNER])
+    if is_stored(obj):
+        is_copy = annotations.get(CHILD) not in (None, key_of(obj))
+        if is_copy or not is_managed(obj):  # other programs copy annotations
+            return ""
+    return str(annotations[OWNER])
 
 
 def owner_of(obj: Object) -> str:

@@ -38,7 +38,9 @@ def child_metadata(owner: Object, **fields: Any) -> Object:
     names = {f: owner["metadata"][f] for f in ("namespace", "name") if f in owner["metadata"]}
     if "namespace" in names and (names | fields)["namespace"] != names["namespace"]:
         annotation = owner_annotation(owner["kind"], key_of(owner))
-        return names | fields | {"annotations": (fields.get("annotations") or {}) | annotation}
+        fields["annotations"] = (fields.get("annotations") or {}) | annotation
+        fields["labels"] = (fields.get("labels") or {}) | MANAGED_BY
+        return names | fields
     return names | {"ownerReferences": [owner_reference(owner)]} | fields
 
 
