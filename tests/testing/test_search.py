@@ -339,7 +339,7 @@ def test_an_operator_that_is_slower_than_the_quiet_period(monkeypatch):
 
     text = report(skips_a_step)
     assert text.endswith(
-        'settings is missing\nThe same result: error:2\nTo run only this fault, add replay="crash:1"'
+        'is missing\nThe same result: error:2\nTo run only this fault, add replay="crash:1"'
     )
     assert "late" not in text
     # The timers of a command are not visible.

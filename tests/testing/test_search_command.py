@@ -50,7 +50,7 @@ def kopf_searches():
     searches = {
         "not-idempotent": ([CREATE], "crash:2"),
         "no-finalizer": ([CREATE, delete], "drop:widgets"),
-        "none": ([CREATE, delete], "crash:2,drop:widgets"),
+        "none": ([CREATE, delete], "crash:2,drop:widgets,error:1"),
     }
     with ProcessPoolExecutor(3, get_context("spawn")) as pool:
         yield {bug: pool.submit(search_kopf, bug, *rest) for bug, rest in searches.items()}
@@ -71,6 +71,7 @@ def test_a_kopf_operator_without_a_finalizer(kopf_searches):
 def test_a_correct_kopf_operator(kopf_searches):
     passed, text = kopf_searches["none"].result()
     assert passed and text.endswith("faults:\n  Secret/a data.password"), text
+    assert "Failed writes to the API server: 1\n" in text
 
 
 # ---- faults over HTTP

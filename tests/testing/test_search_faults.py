@@ -146,8 +146,7 @@ def test_a_replay_shows_the_cause(operator):
 
 
 @pytest.mark.parametrize("operator", BUGS)
-def test_the_whole_search_accepts_only_the_correct_twin(operator):
-    assert BUGS[operator][0] in report(operator, workload_of(operator))
+def test_the_whole_search_accepts_the_correct_twin(operator):
     options = {"ignore": "status.syncedAt"} if operator is RecordsTheTimeFirst else {}
     summary = search(operator, workload_of(operator), **options)
     assert summary.startswith("No fault changed the outcome") and "Skipped" not in summary

@@ -140,7 +140,7 @@ class Attempt:
             case "late-restart" if step == outage[0]:
                 wire.crash_point, wire.crash = len(wire.written) + position, player.stop_operator
             case "error" if step == 0:
-                wire.error_point = position
+                wire.fail_write(position)
             case "fail" if step == 0:
                 wire.failure_point = number or 0
             case "lag" if step == 0:

@@ -15,8 +15,8 @@ class Fault(NamedTuple):
 
     Attributes:
         kind: One of the keys of `_DESCRIPTIONS`.
-        number: The write of a crash or an error, the call that fails, or else the step. A drop or a lag
-            affects every step.
+        number: The write of a crash or an error, the call that fails, or else the step. A drop
+            or a lag affects every step.
         position: How many writes the operator has made at that write. For a late restart, only
             those in the step count.
         outage: For a late restart, the steps from the crash to the restart.

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
 from typing import Any
 
 from kcm_lite.api.errors import InternalError
-from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request, WatchClosed, WatchEvent
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver.registry import key_of
+from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.transport import Latency, Watch, end, hand_over
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.wire import Answer, FaultyWire
@@ -23,10 +24,6 @@ SAME_SYNC = 1.0
 
 _REPEATED_CALLS = 3
 """How many calls of a method between two writes can fail. A polling operator makes thousands."""
-
-
-class _AboutToChange(Exception):
-    """Interrupts a request before it changes the store."""
 
 
 class OperatorWire(FaultyWire):
@@ -48,7 +45,6 @@ class OperatorWire(FaultyWire):
         crash_before: Whether the crash follows the heartbeat before that write instead.
         crashed_at: The description of the last write before the crash, once that has happened.
         requests: The numbers of the writes that went to the API server, and not to a fake.
-        error_point: The number of the write that gets status 500.
         calls: How many calls the operator has made to the fakes.
         failure_points: The numbers of the calls that are worth a failure.
         failure_point: The number of the call that fails.
@@ -73,7 +69,6 @@ class OperatorWire(FaultyWire):
         self.process: int | None = None
         self.crash_point, self.crash_before, self.crashed_at = 0, False, ""
         self.requests: set[int] = set()
-        self.error_point = 0
         self.calls, self.failure_point, self.failed_call = 0, 0, ""
         self.failure_points: set[int] = set()
         self.hold_after_write, self.has_held = "", False
@@ -81,6 +76,8 @@ class OperatorWire(FaultyWire):
         self.crash, self._records = crash, cluster.trace.records
         self._calls_since_write = Counter[str]()
         self._last_heartbeat: float | None = None
+        self._error_point = math.inf
+        self._update: tuple[Object | None, Object] | None = None
         self._holding = ""
         self._backlog: list[tuple[Watch, list[WatchEvent]]] = []
 
@@ -103,7 +100,7 @@ class OperatorWire(FaultyWire):
         if sender is None or sender != self.process:
             raise InternalError("the request was lost, because the operator has crashed")
         revision, position = self.server.store.revision, len(self._records)
-        is_due = len(self.written) + 1 >= self.error_point > 0 and not self.failed_call
+        is_due = len(self.written) + 1 >= self._error_point and not self.failed_call
         if is_due and request.type.KIND not in ROUTINE:
             response = self._fail_if_it_makes_progress(answer, request)
         else:
@@ -120,30 +117,35 @@ class OperatorWire(FaultyWire):
         self.record(request.type.KIND, _describe(request), is_heartbeat=is_heartbeat)
         return response
 
+    def fail_write(self, number: int) -> None:
+        """Answer this write with status 500."""
+
+        def remember(registry: Registry, request: Request, new: Object, old: Object | None) -> None:
+            self._update = old, new
+
+        self._error_point, registry = number, self.server.registry
+        verbs, subresources = frozenset({"update"}), frozenset({"", "status"})
+        registry.plugins += (Plugin("Search", verbs, subresources=subresources, check=remember),)
+        registry.chains.clear()
+
     def _fail_if_it_makes_progress(self, answer: Answer, request: Request) -> Any:
-        """Fail as the storage would, so that a request that changes nothing is still answered."""
+        """Fail as etcd would. Only then is it known whether a request is a counted write."""
+        store, now = self.server.store, self.clock.now().timestamp()
+        revision, on_change = store.revision, store.on_change
 
-        def interrupt() -> None:
-            raise _AboutToChange
+        def before_commit() -> None:
+            if not self._update or classify(*self._update, self.ignored, now).progress:
+                store.revision, self.failed_call = revision, _describe(request)
+                raise InternalError("the search made this write fail")
+            if on_change:
+                on_change()
 
-        store = self.server.store
-        revision, on_change, store.on_change = store.revision, store.on_change, interrupt
+        store.on_change, self._update = before_commit, None
         try:
             return answer(request)
-        except _AboutToChange:
-            store.revision = revision
         finally:
-            store.on_change = on_change
-        if request.verb in ("update", "patch") and self._would_be_a_heartbeat(answer, request):
-            return answer(request)
-        self.failed_call = _describe(request)
-        raise InternalError("the search made this write fail")
-
-    def _would_be_a_heartbeat(self, answer: Answer, request: Request) -> bool:
-        table = self.server.store.tables[request.type]
-        old = table.objects.get(key_of(request.namespace, request.name))
-        new = answer(replace(request, dry_run=True))
-        return not classify(old, new, self.ignored, self.clock.now().timestamp()).progress
+            if store.revision == revision:
+                store.on_change = on_change
 
     def record(self, kind: str, description: str, *, is_heartbeat: bool) -> None:
         """Count a write to the cluster or to a fake, and crash the operator if that is due."""
