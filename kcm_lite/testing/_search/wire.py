@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
@@ -11,6 +12,7 @@ from kcm_lite.api.errors import InternalError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request, WatchClosed, WatchEvent
 from kcm_lite.api.scheme import resource_of
+from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.transport import Latency, Watch, end, hand_over
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.wire import Answer, FaultyWire
@@ -42,10 +44,11 @@ class OperatorWire(FaultyWire):
         crash_point: The number of the write at which `crash` is called.
         crash_before: Whether the crash follows the heartbeat before that write instead.
         crashed_at: The description of the last write before the crash, once that has happened.
+        requests: The numbers of the writes that went to the API server, and not to a fake.
         calls: How many calls the operator has made to the fakes.
         failure_points: The numbers of the calls that are worth a failure.
         failure_point: The number of the call that fails.
-        failed_call: The name of its method, once it has failed.
+        failed_call: The description of that write, or that call's method, once it has failed.
         hold_after_write: The resource whose events are held back once the operator writes to it.
         has_held: Whether any event has been held back.
         before_request: Called before the server handles a request. They can crash the operator.
@@ -65,6 +68,7 @@ class OperatorWire(FaultyWire):
         self.observed: set[str] = set()
         self.process: int | None = None
         self.crash_point, self.crash_before, self.crashed_at = 0, False, ""
+        self.requests: set[int] = set()
         self.calls, self.failure_point, self.failed_call = 0, 0, ""
         self.failure_points: set[int] = set()
         self.hold_after_write, self.has_held = "", False
@@ -72,6 +76,8 @@ class OperatorWire(FaultyWire):
         self.crash, self._records = crash, cluster.trace.records
         self._calls_since_write = Counter[str]()
         self._last_heartbeat: float | None = None
+        self._error_point = math.inf
+        self._update: tuple[Object | None, Object] | None = None
         self._holding = ""
         self._backlog: list[tuple[Watch, list[WatchEvent]]] = []
 
@@ -94,17 +100,52 @@ class OperatorWire(FaultyWire):
         if sender is None or sender != self.process:
             raise InternalError("the request was lost, because the operator has crashed")
         revision, position = self.server.store.revision, len(self._records)
-        response = answer(request)
+        is_due = len(self.written) + 1 >= self._error_point and not self.failed_call
+        if is_due and request.type.KIND not in ROUTINE:
+            response = self._fail_if_it_makes_progress(answer, request)
+        else:
+            response = answer(request)
         if self.server.store.revision == revision or request.type.KIND in ROUTINE:
             return response
         self.kinds.add(request.type.KIND)
         resource = resource_of(request.type).name
         if not (is_heartbeat := self._is_heartbeat(resource, position)):
             self.own_writes.add(resource)
+            self.requests.add(len(self.written) + 1)
             if resource == self.hold_after_write:
                 self.hold_events(resource)
         self.record(request.type.KIND, _describe(request), is_heartbeat=is_heartbeat)
         return response
+
+    def fail_write(self, number: int) -> None:
+        """Answer this write with status 500."""
+
+        def remember(registry: Registry, request: Request, new: Object, old: Object | None) -> None:
+            self._update = old, new
+
+        self._error_point, registry = number, self.server.registry
+        verbs, subresources = frozenset({"update"}), frozenset({"", "status"})
+        registry.plugins += (Plugin("Search", verbs, subresources=subresources, check=remember),)
+        registry.chains.clear()
+
+    def _fail_if_it_makes_progress(self, answer: Answer, request: Request) -> Any:
+        """Fail as etcd would. Only then is it known whether a request is a counted write."""
+        store, now = self.server.store, self.clock.now().timestamp()
+        revision, on_change = store.revision, store.on_change
+
+        def before_commit() -> None:
+            if not self._update or classify(*self._update, self.ignored, now).progress:
+                store.revision, self.failed_call = revision, _describe(request)
+                raise InternalError("the search made this write fail")
+            if on_change:
+                on_change()
+
+        store.on_change, self._update = before_commit, None
+        try:
+            return answer(request)
+        finally:
+            if store.revision == revision:
+                store.on_change = on_change
 
     def record(self, kind: str, description: str, *, is_heartbeat: bool) -> None:
         """Count a write to the cluster or to a fake, and crash the operator if that is due."""
@@ -123,7 +164,8 @@ class OperatorWire(FaultyWire):
     def _is_heartbeat(self, resource: str, position: int) -> bool:
         records, now = self._records[position:], self.clock.now().timestamp()
         writes = [w for w in records if isinstance(w, ApiWrite) and w.resource == resource]
-        return bool(writes) and not any(classify(w, self.ignored, now).progress for w in writes)
+        changes = (classify(write.old, write.new, self.ignored, now) for write in writes)
+        return bool(writes) and not any(change.progress for change in changes)
 
     def _record_progress(self, description: str) -> None:
         self.written.append(description)
