@@ -13,6 +13,7 @@ from itertools import pairwise
 from typing import Any
 from unittest.mock import patch
 
+from kcm_lite.viz._plotting.jupyter import HEIGHT
 from kcm_lite.viz.explorer import Control, Explorer
 
 MAX_FIGURES = 24
@@ -38,7 +39,9 @@ def precomputed(function: Any, required: Mapping[str, Sequence[Any]]) -> Explore
             function(**settings)
         if show.call_count != 1:
             raise ValueError(f"{function.__name__} must show one figure, with {settings}")
-        return show.call_args.args[0].update_layout(height=380)
+        figure = show.call_args.args[0]
+        figure.layout.margin = None  # the page chooses margins that suit its width
+        return figure.update_layout(height=HEIGHT)
 
     caption = "These figures were computed with the book's code."
     if chosen != steps:

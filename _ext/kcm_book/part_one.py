@@ -167,12 +167,20 @@ def _facts(cell: Cell, replaced: Replacements) -> Iterator[str]:
         elif old.cell == cell:
             later.setdefault(new.cell, []).append(name)
     for other, names in earlier.items():
-        where = "above" if other.chapter == cell.chapter else f"chapter {other.chapter}"
+        where = "above" if other.chapter == cell.chapter else _page_name(other.chapter)
         yield f'replaces {", ".join(names)} from <a href="{escape(address(other))}">{where}</a>'
     for other, names in later.items():
-        where = "below" if other.chapter == cell.chapter else f"in chapter {other.chapter}"
+        where = "below" if other.chapter == cell.chapter else f"in {_page_name(other.chapter)}"
         verb = "is" if len(names) == 1 else "are"
         yield f'{", ".join(names)} {verb} replaced <a href="{escape(address(other))}">{where}</a>'
+
+
+def _page_name(chapter: int) -> str:
+    """Name a page as the sidebar does, which numbers only the first six."""
+    if chapter <= 6:
+        return f"chapter {chapter}"
+    title = NOTEBOOKS[chapter - 1].partition("_")[2].replace("_", " ").capitalize()
+    return f"<em>{title}</em>"
 
 
 def _badge(html: str) -> nodes.raw:

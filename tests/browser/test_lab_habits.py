@@ -4,6 +4,7 @@ import shutil
 import zipfile
 
 import pytest
+from playwright.sync_api import expect
 
 from tests.notebook.support import copy_repository
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
@@ -31,6 +32,11 @@ async ([id, command]) => {
 CELLS = """
 [...jupyterapp.shell.currentWidget.content.model.cells]
   .filter((cell) => cell.type === "code").map(({ id, sharedModel }) => [id, sharedModel.source])
+"""
+TRUST = """
+() => {
+  for (const cell of jupyterapp.shell.currentWidget.content.model.cells) cell.trusted = true;
+}
 """
 REPLACE = """
 ([id, old, replacement]) => {
@@ -111,3 +117,17 @@ def test_a_saved_edit_is_downloaded_after_a_change_of_directory(notebook):
     with notebook.tab.expect_download() as download:
         notebook.tab.get_by_role("link", name="Download my_manager-").click()
     assert EDIT[1] in zipfile.Path(download.value.path(), "my_manager/pods.py").read_text()
+
+
+def test_a_saved_blank_asks_to_be_run_again_instead_of_showing_an_error(notebook):
+    notebook.run("your-slow-start")
+    notebook.tab.evaluate(TRUST)  # as Run All would
+    notebook.save()
+    name = notebook.tab.evaluate("jupyterapp.shell.currentWidget.context.path")
+    notebook.tab.evaluate(CLOSE)
+    notebook.tab.evaluate(OPEN, name)
+    notebook.tab.wait_for_function(READY, arg=name)
+    notebook.tab.evaluate(COMMAND, ["your-slow-start", "notebook:enter-command-mode"])
+    error = notebook.tab.get_by_text("Error displaying widget")
+    expect(error).to_have_css("font-size", "0px")
+    assert "run the cell again" in error.evaluate("(e) => getComputedStyle(e, '::after').content")

@@ -112,7 +112,7 @@
       let hint;
       const started = () => {
         clearTimeout(hint);
-        hint = setTimeout(() => { status.textContent = "Still running. If it is an endless loop, press Stop. Your edits are kept."; }, 5000);
+        hint = setTimeout(() => { status.textContent = "Still running. A long simulation can take a minute. If you press Stop, your edits are kept."; }, 5000);
         firstStatus = undefined;
         begun = performance.now();
         status.textContent = "Running …";

@@ -20,11 +20,12 @@ folder = Path()
 """The folder of the notebooks, which has `SET_ASIDE`. Opening a chapter sets it."""
 evaluate: Callable[[str, Any], Any] | None = None
 """Returns a checker's feedback. `kcm_lite.notebook` sets it, as the checkers import this folder."""
-WITHOUT_KERNEL = """<style>
-.jp-OutputArea-output.jupyter-widgets:not(:has(*)) { font-size: 0 }
-.jp-OutputArea-output.jupyter-widgets:not(:has(*))::after {
-  content: "To see these controls, run the cell again."; font-size: var(--jp-ui-font-size1)
-}
+RUN_AGAIN = "To see the controls, run the cell again."
+WITHOUT_KERNEL = f"""<style>
+.jp-OutputArea-output.jupyter-widgets:not(:has(*)) {{ font-size: 0 }}
+.jp-OutputArea-output.jupyter-widgets:not(:has(*))::after {{
+  content: "{RUN_AGAIN}"; font-size: var(--jp-ui-font-size1)
+}}
 </style>"""
 """In a saved notebook, JupyterLab shows an error for each widget of an earlier kernel."""
 _verdicts: dict[str, bool] = {}
@@ -93,7 +94,9 @@ def show_in_jupyter(blank: Cell, book_version: Cell) -> None:
         report(blank)
     show(_is_set_aside(blank))
     button.on_click(switch)
-    display(ipywidgets.Box([button, text], layout={"flex_flow": "column"}))
+    box = ipywidgets.Box([button, text], layout={"flex_flow": "column"})
+    # A saved notebook that Jupyter does not trust shows the plain text.
+    display(box._repr_mimebundle_() | {"text/plain": RUN_AGAIN}, raw=True)
     display(HTML(WITHOUT_KERNEL))
 
 
