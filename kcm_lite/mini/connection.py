@@ -210,7 +210,8 @@ def connect(path: Path | None) -> HTTPConnection:
         raise ValueError(f"server is {server}; use a URL such as https://host:6443")
     read_token(settings, folder)  # to report a missing file now
     url, proxy = urllib.parse.urlsplit(server), str(settings.get("proxy-url", ""))
-    if proxy and not proxy.startswith(("https://", "http://")):  # it can have a password
+    if proxy and not proxy.startswith(("https://", "http://")):
+        # The message omits the URL, because it can have a password.
         raise ValueError("proxy-url must be an http:// or https:// URL, and not SOCKS")
     has_variable = url.scheme in urllib.request.getproxies()
     if has_variable and not proxy and not urllib.request.proxy_bypass(url.netloc):

@@ -11,7 +11,6 @@ from kcm_lite._workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
 from kcm_lite._workbook.modules import assemble
 from kcm_lite.notebook._chapters import package
 from tests.notebook.support import ROOT, execute, printed, read, solve_exercises, tagged
-from tests.workbook.test_site import run
 
 pytestmark = pytest.mark.slow
 
@@ -251,19 +250,6 @@ def test_the_table_of_go_names_lists_the_readers_own_names(chapter):
         for name in re.findall(r"`(?:\w+\.)?(\w+)`", ours):
             assert re.search(rf"(def|class) {name}\b|^{name}\b", source, re.MULTILINE), name
         assert all("/blob/v1.36.2/" in link for link in re.findall(r"\]\((.*?)\)", theirs))
-
-
-def test_the_suggested_tenfold_batches_work_beside_an_answer():
-    cells = {cell.id: cell.source.partition("\n")[2] for cell in read_cells()}
-    answer, widget = cells["slow-start"], cells["replicaset-widget"]
-    tenfold = f"{answer.replace('2 * batch', '10 * batch')}\n{widget}"
-
-    def seconds(widget):
-        drafts = {"your-slow-start": answer, "replicaset-widget": widget}
-        output = run("replicaset-widget", settings={"quota": "100 pods"}, **drafts)
-        return float(re.match(r"100 pods were created in (\S+) s", output["caption"])[1])
-
-    assert seconds(tenfold) < seconds(widget)
 
 
 def test_the_six_chapters_are_short():

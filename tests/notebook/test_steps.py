@@ -294,6 +294,7 @@ def test_a_conflict_names_who_wrote_that_object_and_not_its_namesake(steps):
     assert "You had changed it" in conflict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("strategy", "change", "has_limits"),
     [("RollingUpdate", "image", True), ("Recreate", "image", False), ("RollingUpdate", "", False)],

@@ -131,6 +131,20 @@ def test_a_function_of_an_earlier_cell_can_change_a_constant():
     assert run("job-scratch", **drafts)["text"].endswith("\n8\n")
 
 
+@pytest.mark.slow
+def test_the_suggested_tenfold_batches_work_beside_an_answer():
+    cells = {cell.id: cell.source.partition("\n")[2] for cell in read_cells()}
+    answer, widget = cells["slow-start"], cells["replicaset-widget"]
+    tenfold = f"{answer.replace('2 * batch', '10 * batch')}\n{widget}"
+
+    def seconds(widget):
+        drafts = {"your-slow-start": answer, "replicaset-widget": widget}
+        output = run("replicaset-widget", settings={"quota": "100 pods"}, **drafts)
+        return float(re.match(r"100 pods were created in (\S+) s", output["caption"])[1])
+
+    assert seconds(tenfold) < seconds(widget)
+
+
 def test_a_blank_can_call_its_function():
     code = "def rolling_update(deployment, old, new): return [7]\n"
     code += "print(rolling_update(workload('Deployment', 'web'), [], {}))"
