@@ -60,7 +60,8 @@ def test_the_site_shows_the_table_and_the_figure_of_a_cell_that_needs_a_kernel(r
     reader.open(chapter)
     table, figure = reader.page.locator("#ask-your-own-question .cell").all()
     expect(table.locator("table.dataframe")).to_be_visible()
-    expect(figure.get_by_text("runs on Binder or with make lab")).to_be_visible()
+    expect(table.get_by_text("runs on Binder or with make lab")).to_be_visible()
+    expect(figure.get_by_text("its controls work here")).to_be_visible()
     figure.locator(".kcm-plot").scroll_into_view_if_needed()
     expect(figure.locator(".kcm-plot[data-drawn] :is(.trace, .hm)").first).to_be_attached()
 
