@@ -112,7 +112,7 @@ def test_binder_installs_what_the_notebooks_need_with_the_same_pins_as_the_book(
         *("ipykernel", "nbformat"),  # plotly shows no figure without nbformat
         *("ruff", "setuptools"),  # for the export
     ]
-    needed = {"anywidget"}  # the book does not use it
+    needed = set()
     while pending:
         requirement = Requirement(pending.pop())
         name = canonicalize_name(requirement.name)
@@ -123,7 +123,7 @@ def test_binder_installs_what_the_notebooks_need_with_the_same_pins_as_the_book(
     book, binder = pins("requirements.txt"), pins("binder/requirements.txt")
     assert binder.items() <= book.items()
     if (sys.platform, sys.version_info[:2]) == ("linux", (3, 11)):  # as on Binder
-        assert binder.keys() == needed - {"anywidget"}
+        assert binder.keys() == needed
 
 
 @pytest.mark.parametrize("minor", range(9, 17))
