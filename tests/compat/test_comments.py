@@ -101,12 +101,7 @@ def check_manager(cluster, wheel):
             manager.kill()
 
 
-EDITIONS = tried_editions()
-# Usually, try only the editions that differ most and least from the current one.
-TRIED = EDITIONS if trials(False, full=True) else [EDITIONS[0], EDITIONS[-1]]
-
-
-@pytest.mark.parametrize("edition", TRIED, ids=lambda edition: edition.release)
+@pytest.mark.parametrize("edition", tried_editions(), ids=lambda edition: edition.release)
 def test_a_comment_reaches_a_download_that_works(
     edition, known, cluster, tmp_path, monkeypatch, capsys
 ):

@@ -25,10 +25,10 @@ CHANGED = {
     ("3c9ad5c", "closing-stories"): "12 of 12 stories have the same outcome",
     ("3c9ad5c", "operator-survives"): "No fault changed the outcome",
     ("3c9ad5c", "operator-cleans-up"): "No fault changed the outcome",
-    ("3c9ad5c", "operator-search"): "With a crash after write",
-    ("937e4b2", "operator-search"): "With a crash after write",
-    ("ad94f52", "operator-search"): "With a crash after write",
-    ("762398e2", "reliable-search"): "With a crash after write",
+    ("3c9ad5c", "operator-search"): "AssertionError: 2 of",
+    ("937e4b2", "operator-search"): "AssertionError: 2 of",
+    ("ad94f52", "operator-search"): "AssertionError: 2 of",
+    ("762398e2", "reliable-search"): "AssertionError: 2 of",
 }
 
 

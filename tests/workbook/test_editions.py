@@ -38,9 +38,9 @@ def change(folder, old, new):
     assert count
 
 
-def add_cell(path, source):
+def add_cell(path, source, cell_id="mine"):
     notebook = json.loads(path.read_bytes())
-    notebook["cells"].append({"cell_type": "code", "id": "mine", "source": source, "metadata": {}})
+    notebook["cells"].append({"cell_type": "code", "id": cell_id, "source": source, "metadata": {}})
     path.write_text(json.dumps(notebook))
 
 
@@ -147,10 +147,13 @@ def test_the_last_release_has_its_edition():
 def test_only_exported_cells_decide_the_stamp(tmp_path):
     for name in NOTEBOOKS:
         shutil.copy(FOLDER / f"{name}.ipynb", tmp_path)
-    add_cell(tmp_path / "4_job.ipynb", "print(1)")
-    assert set(stamp.outdated_files(tmp_path, editions.CURRENT)) == {editions.EXAMPLES}
+    add_cell(tmp_path / "4_job.ipynb", "print(1)", "3f9c01ab")  # as an editor names a new cell
+    assert stamp.outdated_files(tmp_path, editions.CURRENT) == {}
     change(tmp_path, SIGNATURE, f"# Mine\n{SIGNATURE}")
-    assert len(stamp.outdated_files(tmp_path, editions.CURRENT)) == len(NOTEBOOKS) + 2
+    assert len(stamp.outdated_files(tmp_path, editions.CURRENT)) == len(NOTEBOOKS) + 1
+    add_cell(tmp_path / "4_job.ipynb", "print(2)", "job-new-example")
+    listed = json.loads(stamp.outdated_files(tmp_path, editions.CURRENT)[editions.EXAMPLES])
+    assert set(listed) - editions.example_ids() == {"job-new-example"}
     released_notebooks(tmp_path, "4_job.ipynb")
     with pytest.raises(CellError, match=r"4_job\.ipynb has the edition '1'"):
         stamp.outdated_files(tmp_path, editions.CURRENT)

@@ -245,6 +245,17 @@ def test_the_readers_variables_stay_theirs(job):
     assert job.evaluate("del condition\nprint(condition.__name__)") == "condition\n"
 
 
+def test_the_readers_variables_return_after_one_of_the_books_widgets_has_moved(job, kernel):
+    code = "import ipywidgets\nseen = []\n"
+    code += "_ = ipywidgets.interact(lambda n: seen.append(callable(condition)), n=(0, 9))"
+    messages = list(kernel.messages(job.start(job.rewrite("job-limit", code))))
+    (slider,) = (m for m in messages if "'_model_name': 'IntSliderModel'" in str(m))
+    job.evaluate("condition, seen = 0, []")
+    move = {"comm_id": slider["comm_id"], "data": {"method": "update", "state": {"value": 7}}}
+    kernel.output(kernel.send("comm_msg", move))
+    assert job.evaluate("print(seen, condition)") == "[True] 0\n"
+
+
 def test_a_widget_can_change_a_constant(job, kernel):
     code = """
 import ipywidgets

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import reduce
 from html import escape
@@ -60,6 +60,16 @@ def failed_answers(cells: Sequence[Cell]) -> list[str]:
         for cell in cells
         if _verdicts.get(cell.source.strip()) is False
     ]
+
+
+def check_answers(cells: Sequence[Cell], files: Path) -> Iterator[str]:
+    """Check each answer in a new copy of the finished package, and yield a warning if it fails."""
+    for blank in cells:
+        if blank.target and answer_in(blank):
+            with package.loaded(cells, files):
+                passed = check_answer(blank).passed
+            if not passed:
+                yield f"your {blank.target} fails the check in {blank.filename}."
 
 
 def without_unused_answers(cells: Sequence[Cell]) -> list[Cell]:

@@ -140,10 +140,8 @@ def _print_edits(workbook: Workbook) -> None:
         )
     for warning in reverted_definitions(book, cells):
         _warn(warning)
-    for blank in answers:
-        with package.loaded(cells, toolkit.folder_of(workbook.edition)):
-            if not blanks.check_answer(blank).passed:
-                _warn(f"your {blank.target} fails the check in {blank.filename}.")
+    for warning in blanks.check_answers(cells, toolkit.folder_of(workbook.edition)):
+        _warn(warning)
     for library, cell in _extra_libraries(cells).items():
         _warn(f"{cell.filename} imports {library}. Add its package to your project's dependencies.")
 

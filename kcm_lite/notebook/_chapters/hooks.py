@@ -56,7 +56,7 @@ class Hooks(ast.NodeTransformer):
         self._shell = shell
         self._message: object = None
         self._inner_cells = 0
-        self._is_pending = self._is_running = self._is_in_callback = False
+        self._is_pending = self._is_running = False
         self._widgets: dict[str, Place] = {}
 
     @classmethod
@@ -132,15 +132,13 @@ class Hooks(ast.NodeTransformer):
         # Front ends also send updates by themselves, such as the text of an output area.
         is_input = data.get("method") == "custom" or {"value", "index"} & set(data.get("state", ()))
         if self.chapter and place and is_input and not self._is_running:
-            self._is_in_callback = True
             with suppress(Exception):  # a widget has no place for the error; the next cell shows it
                 self.chapter.go_to(place)
                 if not place.is_own:
                     self.chapter.workspace.put_variables_aside()
 
     def _after_callback(self) -> None:
-        if self.chapter and self._is_in_callback:
-            self._is_in_callback = False
+        if self.chapter and not self._is_running:
             self.chapter.workspace.restore_variables()
 
 

@@ -8,7 +8,6 @@ from pathlib import Path
 from types import ModuleType
 
 from kcm_lite._workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS
-from kcm_lite._workbook.modules import answer_in
 from kcm_lite.notebook._chapters import blanks, kernel, package, toolkit
 from kcm_lite.notebook._chapters.folder import Folder
 
@@ -51,12 +50,7 @@ def load_package(folder: str | os.PathLike[str] | None = None) -> ModuleType:
     workbook = notebooks.for_download(None, len(NOTEBOOKS))
     cells, files = workbook.exported(len(workbook.cells) - 1), toolkit.folder_of(workbook.edition)
     toolkit.check_module_names(cells, files)
-    warnings = list(workbook.warnings)
-    with package.loaded(cells, files):  # a check must leave no trace in the result
-        for blank in cells:
-            if blank.target and answer_in(blank) and not blanks.check_answer(blank).passed:
-                warnings.append(f"your {blank.target} fails the check in {blank.filename}.")
-    for warning in warnings:
+    for warning in [*workbook.warnings, *blanks.check_answers(cells, files)]:
         print(f"Warning: {warning}")
     package.load(cells, files)
     return sys.modules[package.NAME]

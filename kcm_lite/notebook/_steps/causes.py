@@ -129,7 +129,7 @@ def _cause_of_write(step: Moment, basis: View, names: Names) -> Cause:
     if old and new and obj["kind"] != "Pod" and difference(old, new):
         if old.get("spec") == new.get("spec"):
             return Cause("Status written")
-        if old["spec"].get("replicas") == new["spec"].get("replicas"):
+        if old.get("spec", {}).get("replicas") == new.get("spec", {}).get("replicas"):
             return Cause("Spec changed")
         return Cause("Scaled", _rollout_numbers(new, basis) if obj["kind"] == "ReplicaSet" else "")
     return Cause()
