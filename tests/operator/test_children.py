@@ -126,6 +126,39 @@ async def test_prune_deletes_only_the_owners_undesired_children(rig):
 
 
 @with_rig
+async def test_another_programs_children_of_the_same_owner_are_not_deleted(rig):
+    subscribe(rig)
+    labels = {"app.kubernetes.io/managed-by": "other"}
+    await rig.other.create("ConfigMap", child_of(rig, rig.owner, "theirs", labels=labels))
+    await rig.other.create("ConfigMap", child_of(rig, rig.owner, "unlabeled"))
+    await rig.reader.ensure(rig.controller, child_of(rig, rig.owner, "ours", labels=labels))
+    await catch_up(rig)
+    await prune(rig, rig.owner)
+    await prune(rig, terminating(rig, rig.owner))
+    await rig.reader.delete_if_ours(rig.other, child_of(rig, rig.owner, "theirs"))
+    assert (await stored(rig)).keys() == {"theirs", "unlabeled"}
+
+
+@with_rig
+async def test_prune_rejects_an_iterator_that_may_have_lost_desired_children(rig):
+    def desired(names):
+        return (child_of(rig, rig.owner, name) for name in names)
+
+    subscribe(rig)
+    for child in (used := desired("abc")):
+        await rig.reader.ensure(rig.controller, child)
+    await catch_up(rig)
+    next(partly_used := desired("abc"))
+    for keep in used, partly_used, map(dict, used), (child for child in used):
+        with pytest.raises(TypeError, match="in a list"):
+            await rig.reader.prune(rig.controller, rig.owner, "ConfigMap", keep)
+    assert len(await stored(rig)) == 3
+    for keep, left in (desired("ab"), "ab"), (map(dict, desired("a")), "a"), ({}.values(), ""):
+        await rig.reader.prune(rig.controller, rig.owner, "ConfigMap", keep)
+        assert (await stored(rig)).keys() == set(left)
+
+
+@with_rig
 async def test_a_cleanup_finds_children_that_the_cache_lacks(rig):
     subscribe(rig)
     first, second = await new_owner(rig, "a"), await new_owner(rig, "b")

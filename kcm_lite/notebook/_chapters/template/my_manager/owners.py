@@ -1,6 +1,7 @@
 """The steps that every operator repeats for an object and its children."""
 
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Collection, Iterable
+from inspect import GEN_CREATED, getgeneratorstate, isgenerator
 from typing import Any
 from urllib.parse import urlencode
 from weakref import WeakKeyDictionary
@@ -100,7 +101,7 @@ async def with_finalizer(
 
 
 async def prune(controller: Controller, owner: Object, kind: str, keep: Iterable[Object]) -> None:
-    """Delete all of an owner's children of one kind, except for the desired ones in `keep`."""
+    """Delete an owner's children of one kind that we manage, except those in the list `keep`."""
     if kind not in INDEXES.get(controller, {}):
         raise LookupError(f"cannot prune the kind {kind}; pass it to `owns` in the builder")
     if not isinstance(owner, dict) or owner.get("kind") != controller.kind:
@@ -112,12 +113,20 @@ async def prune(controller: Controller, owner: Object, kind: str, keep: Iterable
     if is_terminating(owner) or key not in controller.cache:  # that sync would come too late
         found |= await list_managed(controller.client, kind)
     for child_key, child in found.items():
-        if child_key not in kept and belongs_to(child, owner) and not is_terminating(child):
+        if child_key in kept or is_terminating(child):
+            continue
+        if belongs_to(child, owner) and is_managed(child):  # other programs can name this owner too
             await delete_unchanged(controller.client, child)
 
 
 def kept_keys(owner: Object, kind: str, keep: Iterable[Object]) -> set[str]:
     """Return the keys of the desired children of one kind, which must all name their owner."""
+    if not isinstance(keep, Collection):  # an earlier loop may have taken the desired children
+        has_started = isgenerator(keep) and getgeneratorstate(keep) != GEN_CREATED
+        keep = list(keep)
+        if has_started or not keep:
+            problem = "keep is an iterator that is empty or has been used, so nothing was deleted"
+            raise TypeError(f"{problem}; put the desired children in a list before you use them")
     keys = set()
     for child in keep:
         if not isinstance(child, dict):
@@ -146,6 +155,9 @@ async def delete_if_ours(client: Client, desired: Object) -> None:
         desired = {"kind": desired["kind"], "metadata": names}
     with ignoring("NotFound"):
         live = await client.get(desired["kind"], key_of(desired))
+        has_manager = MANAGED_BY.keys() <= live["metadata"].get("labels", {}).keys()
+        if has_manager and not is_managed(live):  # other programs can name this owner too
+            return
         if is_ours(live, desired):
             await delete_unchanged(client, live)
         elif not owner_of(desired) and could_be_ours(live):
