@@ -88,7 +88,11 @@ class Sandbox(Cluster):
         """Start ``main(connection, *args)`` as a new process, which also runs after a crash.
 
         An error that is not caused by the cluster is raised from the method that advances time.
+
+        Raises:
+            TypeError: ``main`` is not a function.
         """
+        _require_function("start", main)
         self._main = lambda connection: main(connection, *args)
         _open[self] = None
         self.manager.start()
@@ -102,6 +106,7 @@ class Sandbox(Cluster):
 
     def call(self, function: Callable[..., Awaitable[Any]], *args: Any) -> Any:
         """Advance time until ``function(connection, *args)`` returns, and return its result."""
+        _require_function("call", function)
         process = Process(self.clock, self.transport, "user")
         return self.clock.run(self._run(lambda c: function(c, *args), process, "user"))
 
@@ -152,6 +157,8 @@ class Sandbox(Cluster):
         _LOGGER.setLevel(_LOGGER.level or logging.INFO)
         _running.set(connection)
         go_offline()
+        if observer:
+            observer(connection)
         try:
             return await main(connection)
         except ExceptionGroup as group:  # one plain traceback is easier to read
@@ -160,6 +167,22 @@ class Sandbox(Cluster):
                 error = error.exceptions[0]
             raise error from None
 
+
+def _require_function(method: str, value: object) -> None:
+    if callable(value):
+        return
+    if asyncio.iscoroutine(value):
+        remedy = "pass the function and its arguments, without calling it"
+    else:
+        remedy = "if a variable in your notebook hides the function, delete it, as in `del run`"
+    raise TypeError(
+        f"Sandbox.{method} needs a function, but got a value of type {type(value).__name__}; "
+        f"{remedy}"
+    )
+
+
+observer: Callable[[Connection], None] | None = None
+"""Called when a process starts or sends a request, so that a chapter can name its experiments."""
 
 _open: dict[Sandbox, None] = {}
 """Garbage collection cannot stop a manager quietly, because a TaskGroup awaits its tasks."""
@@ -197,6 +220,8 @@ class Connection:
         return self._process.clock.now().timestamp()
 
     async def request(self, method: str, path: str, body: Json | None = None) -> Json:
+        if observer:
+            observer(self)
         code = 200
         try:
             request = self._parse(method, path, body)

@@ -23,6 +23,14 @@ def send(sandbox, *request):
     return sandbox.call(lambda connection: connection.request(*request))
 
 
+@pytest.mark.parametrize("method", ["start", "call"])
+def test_a_value_in_place_of_the_function_is_rejected(sandbox, method):
+    with pytest.raises(TypeError, match=f"{method} needs a function.* int; .*`del run`"):
+        getattr(sandbox, method)(2, new_config())
+    with closing(run(None, new_config())) as called, pytest.raises(TypeError, match="without call"):
+        getattr(sandbox, method)(called)
+
+
 def test_requests_change_the_cluster_and_are_recorded(sandbox):
     created = send(sandbox, "POST", SETS, WEB)
     assert send(sandbox, "GET", f"{SETS}/web") == created == sandbox.read("rs/web")
