@@ -44,7 +44,7 @@ class Checkout:
 
     def __init__(self, root: Path, files: Sequence[str]) -> None:
         self.bodies: dict[tuple[str, str], str] = {}  # by file and full name
-        self._fields: dict[str, str] = {}
+        self._fields: dict[tuple[Path, str], str] = {}  # by folder and name
         for folder in sorted({(root / file).parent for file in files}):
             for path in sorted(folder.glob("*.go")):
                 if not path.name.endswith("_test.go"):
@@ -52,19 +52,21 @@ class Checkout:
 
     def _read(self, path: Path, file: str) -> None:
         text = ONE_LINE.sub("\\1\n}", COMMENT.sub("", path.read_text(encoding="utf-8")))
-        self._fields |= {match["field"]: match["method"] for match in FIELD.finditer(text)}
+        for match in FIELD.finditer(text):
+            self._fields[Path(file).parent, match["field"]] = match["method"]
         for match in FUNCTION.finditer(text):
             name = f"{match['type']}.{match['name']}" if match["type"] else match["name"]
             self.bodies[file, name] = match["body"]
 
     def reaches(self, file: str, caller: str, callee: GoFunction) -> bool:
         """Return whether a function calls another, through functions of their two packages."""
-        folders = {Path(file).parent, Path(callee.file).parent}
+        folder = Path(file).parent
+        folders = {folder, Path(callee.file).parent}
         unvisited = {key for key in self.bodies if Path(key[0]).parent in folders}
         pending = [(file, caller)]
         while pending:
             body = self.bodies.get(pending.pop(), "")
-            called = {self._fields.get(name, name) for name in CALL.findall(body)}
+            called = {self._fields.get((folder, name), name) for name in CALL.findall(body)}
             if callee.name in called:
                 return True
             found = {key for key in unvisited if key[1].rpartition(".")[2] in called}

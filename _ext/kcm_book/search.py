@@ -75,6 +75,10 @@ def write_names(app: Sphinx, error: Exception | None) -> None:
         python = ", ".join(go_names.python_names(row))
         about = f"in Python, {python}" if row.file and python else row.note.replace("`", "")
         functions.append({"name": row.full_name, "about": about, "page": page, "anchor": anchor})
+        for keyword in row.keywords:
+            about = f"see {row.name}. {row.note.replace('`', '')}"
+            entry = {"name": keyword, "about": about, "page": page, "anchor": anchor}
+            functions.append(entry)
     anchors = app.env.domaindata["std"]["objects"]
     terms = [
         {**entry.groupdict(), "anchor": anchors["term", entry["term"]][1]}

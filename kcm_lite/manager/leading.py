@@ -75,15 +75,14 @@ class Manager:
 # %% book/kubernetes/02_leader_election.ipynb#a083d5e9
 def start(manager: Manager) -> None:
     """Join the election, or start the controllers immediately if leader election is off."""
-    config, descriptors = manager.completed.config, new_controller_descriptors()
+    config = manager.completed.config
     election, plan = config.component.generic.leader_election, config.leader_migration
     if not election.leader_elect:
-        _spawn(manager, _work(manager, "", descriptors), "controllers")
+        _spawn(manager, _work(manager, "", migrated=False), "controllers")
         return
-    main, migrated = migration_split(plan, descriptors)
-    _spawn(manager, _elect(manager, election.resource_name, main, "leaderelection"), "election")
+    _spawn(manager, _elect(manager, election.resource_name, migrated=False), "election")
     if plan is not None:
-        _spawn(manager, _migrate(manager, plan.leader_name, migrated), "migration election")
+        _spawn(manager, _migrate(manager, plan.leader_name), "migration election")
 
 
 def terminate(manager: Manager) -> None:
@@ -101,18 +100,18 @@ def _spawn(manager: Manager, coro: Any, name: str) -> None:
 
 
 # %% book/kubernetes/02_leader_election.ipynb#c2061546
-async def _migrate(manager: Manager, lease: str, descriptors: Descriptors) -> None:
+async def _migrate(manager: Manager, lease: str) -> None:
     """Compete for the migration lease after the main controllers have started.
 
     Otherwise one manager could hold the main lease while another held the migration lease.
     """
     await manager._started.wait()
-    await _elect(manager, lease, descriptors, "migration leaderelection")
+    await _elect(manager, lease, migrated=True)
 
 
 # %% book/kubernetes/02_leader_election.ipynb#ad261e3e
-async def _elect(manager: Manager, lease: str, descriptors: Descriptors, what: str) -> None:
-    """Acquire a lease and run the given controllers while holding it."""
+async def _elect(manager: Manager, lease: str, *, migrated: bool) -> None:
+    """Acquire a lease and run the main or the migrated controllers while holding it."""
     config, clock = manager.completed.config, manager.clock
     election = config.component.generic.leader_election
     registry = manager.metrics
@@ -132,12 +131,13 @@ async def _elect(manager: Manager, lease: str, descriptors: Descriptors, what: s
         if manager._terminating:
             manager.on_exit(0, "Requested to terminate. Exiting.")
         else:
+            what = "migration leaderelection" if migrated else "leaderelection"
             manager.on_exit(1, f"{what} lost/stopped")
 
     elector = new_leader_elector(
         LeaderElectionConfig(
             lock,
-            LeaderCallbacks(lambda: _work(manager, lease, descriptors), stopped),
+            LeaderCallbacks(lambda: _work(manager, lease, migrated=migrated), stopped),
             election.lease_duration,
             election.renew_deadline,
             election.retry_period,
@@ -154,8 +154,11 @@ async def _elect(manager: Manager, lease: str, descriptors: Descriptors, what: s
 
 
 # %% book/kubernetes/02_leader_election.ipynb#79b52b4e
-async def _work(manager: Manager, lease: str, descriptors: Descriptors) -> None:
+async def _work(manager: Manager, lease: str, *, migrated: bool) -> None:
     manager.on_leading(lease)
+    plan = manager.completed.config.leader_migration if lease else None
+    under_main_lease, under_migration_lease = migration_split(plan, new_controller_descriptors())
+    descriptors = under_migration_lease if migrated else under_main_lease
     context = new_context(
         manager.completed,
         manager.transport,

@@ -44,11 +44,12 @@ def resolve(package, path):
 def test_every_python_name_exists_or_the_row_says_why_not():
     for row in ROWS:
         assert row.python or row.note, row.full_name
+        assert all(keyword in row.note for keyword in row.keywords), row.full_name
         for path in row.mini:
             resolve("kcm_lite.mini", path)
         for path in row.parts:
             resolve("kcm_lite", path)
-        for path in row.python:
+        for path in (*row.python, *row.recorded):
             found = resolve("kcm_lite", path)
             if row.callers and "<locals>" not in path:  # the recorder goes by these two names
                 function = getattr(found, "fget", found)

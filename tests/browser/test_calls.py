@@ -69,7 +69,7 @@ def test_an_edited_story_draws_a_new_tree_whose_text_stays_text(page):
     tree = cell.result.locator(".kcm-calls")
     expect(tree).to_contain_text("slowStartBatch(7)")
     expect(tree).to_contain_text("The recording has no call of deletePod.")
-    expect(tree.get_by_role("region")).to_contain_text("async def manage_replicas(")
+    expect(tree.get_by_role("region")).to_contain_text("async def slow_start_batch(")
 
     cell = Cell(page, {"id": "startup"})
     cell.run(cell.code.input_value().replace('job")', 'job", "--cluster-name=<img src=x>")'))

@@ -86,7 +86,7 @@ def test_every_go_name_leads_first_to_its_page(ranking):
     pages = {}
     for row in go_functions():
         page = f"kubernetes/{row.page.partition('#')[0]}" if row.page else "reference/go_names"
-        for name in {row.name, row.full_name}:
+        for name in {row.name, row.full_name, *row.keywords}:
             pages.setdefault(name, set()).add(page)
     for name, wanted in pages.items():
         # For a word such as "release", the glossary's meaning can come first.

@@ -1,6 +1,8 @@
 """`follow_calls`: what it records, what it leaves alone, and what it says about its limits."""
 
+import io
 import json
+import pdb
 import re
 import sys
 
@@ -89,6 +91,15 @@ def stall(cluster):
 
 def apply(kind, **spec):
     return lambda cluster: cluster.apply(workload(kind, "new", **spec))
+
+
+def expire(**options):
+    job = apply("Job", command="sleep 1", ttlSecondsAfterFinished=5)
+    return record(running(controllers=["job", "ttl-after-finished"]), job, **options)
+
+
+def named(calls, name):
+    return [row for row in calls.rows if row["name"] == name]
 
 
 RS, DEPLOYMENT = (workload(kind, "web", replicas=4) for kind in ("ReplicaSet", "Deployment"))
@@ -194,8 +205,12 @@ def test_a_story_shows_its_chain_and_is_not_changed_by_recording(stories, name):
 
 def test_the_stories_reach_every_function_that_a_tree_can_show(stories):
     shown = {(row["file"], row["name"]) for _, calls in stories.values() for row in calls.rows}
-    more = record(running(RS), lambda c: c.scale("rs/web", 1))
-    shown |= {(row["file"], row["name"]) for row in more.rows}
+    for more in (
+        record(running(RS), lambda c: c.scale("rs/web", 1)),
+        record(running(DEPLOYMENT, JOB), delete_everything, 1, workers=True),
+        expire(unfold="processJob"),
+    ):
+        shown |= {(row["file"], row["name"]) for row in more.rows}
     assert {(row.file, row.name) for row in go_functions() if row.callers} - shown == set()
 
 
@@ -234,7 +249,8 @@ def test_a_script_prints_the_tree_with_its_arguments_and_results(capsys):
         " 10.002 s  ReplicaSet: updateRS(web: spec)",
         "             manageReplicas(4 active, 7 desired)",
         "               slowStartBatch(3) -> 3",
-        "                 CreatePods() ×3",
+        "                 CreatePods() in batch 1",
+        " 10.012 s        CreatePods() ×2 in batch 2",
         "                     createPods() [create Pod]",
     ):
         assert line in text.splitlines()
@@ -253,6 +269,93 @@ def test_a_script_prints_the_tree_with_its_arguments_and_results(capsys):
     }
 
 
+@pytest.mark.parametrize(("kind", "field"), [("ReplicaSet", "replicas"), ("Job", "parallelism")])
+def test_slow_start_shows_its_batches_and_observes_each_pod_that_it_did_not_create(kind, field):
+    text = str(record(running(), apply(kind, **{field: 11}), 0.5))
+    batches = re.findall(r"(?:×(\d) )?in batch (\d)", text)
+    assert batches == [("", "1"), ("2", "2"), ("4", "3"), ("4", "4")]
+
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "two"}}
+    cluster = running(quota | {"spec": {"hard": {"pods": "2"}}})
+    text = str(record(cluster, apply(kind, **{field: 10}), 0.1))
+    assert "-> error in batch 2" in text and "batch 3" not in text
+    assert re.search(r"CreationObserved\(\) ×8\n +LowerExpectations\(add 1, del 0\)", text)
+
+
+def test_workers_surround_the_same_syncs_in_the_same_order():
+    plain = record(running(DEPLOYMENT), new_image, 1)
+    cluster = running(DEPLOYMENT)
+    calls = record(cluster, new_image, 1, workers=True)
+    loops = {
+        " ".join(child.function.name for child in root.children)
+        for root in calls._roots
+        if root.function.name == "processNextWorkItem"
+    }
+    assert {"Get syncReplicaSet Forget Done", "Get syncDeployment handleErr Done"} <= loops
+    assert all(re.fullmatch(r"Get sync\w+ \w+ Done", loop) for loop in loops)
+    for step in ("Forget", "AddRateLimited"):
+        assert f"processNextWorkItem handleErr {step}" in chains(calls)
+    syncs = [row for row in plain.rows if row["name"] in ("syncReplicaSet", "syncDeployment")]
+    assert {row["depth"] for row in syncs} == {0} and not named(plain, "Get")
+    assert [(row["time"], row["controller"]) for row in named(calls, "processNextWorkItem")] == [
+        (row["time"], row["controller"]) for row in syncs
+    ]
+    assert calls.notes == []
+
+
+def test_only_the_leader_makes_descriptors():
+    calls = record(running(controllers=[]), lambda c: Replicas(c, 2, config=manager_config()), 1)
+    names = [row["name"] for row in calls.rows]
+    assert names.count("NewControllerDescriptors") == 1
+    assert names.index("acquire") < names.index("NewControllerDescriptors")
+
+
+@pytest.mark.parametrize("flag", ["--leader-elect=true", "--leader-elect=false"])
+@pytest.mark.parametrize("signal", [None, "terminate", "kill"])
+def test_run_blocks_until_the_manager_exits(flag, signal):
+    def start(cluster):
+        replicas = Replicas(cluster, 1, config=manager_config("--controllers=job", flag))
+        cluster.run_for(1)
+        if signal:
+            getattr(replicas, signal)(*replicas.running())
+
+    calls = record(running(controllers=[]), start, 1)
+    results = [row["result"] for row in named(calls, "Run") + named(calls, "RunControllers")]
+    assert results == ["" if signal else "still running"] * 3
+
+
+def test_calls_that_upstream_always_makes_are_there(stories):
+    assert "addJob enqueueSyncJobImmediately AddAfter Add" in chains(stories["retry"][1])
+    assert named(stories["retry"][1], "AddAfter")[0]["arguments"] == "default/new, 0 s"
+    _, calls = stories["rollback"]
+    found = named(calls, "getNewReplicaSet")
+    assert len(found) == len(named(calls, "getAllReplicaSetsAndSyncRevision"))
+    assert found[0]["result"] == "nil"
+    assert {row["requests"] for row in named(calls, "rollback")} == {0}
+    assert {row["requests"] for row in named(calls, "rollbackToTemplate")} == {1}
+
+
+def test_the_ttl_controller_is_shown_on_request():
+    plain = expire()
+    assert not named(plain, "processJob") and 'unfold="processJob"' in plain.notes[-1]
+    calls = expire(unfold="processJob")
+    assert "processJob processTTL AddAfter" in chains(calls)
+    assert "[get Job, delete Job]" in str(calls) and calls.notes == []
+
+
+def test_a_debugger_ends_the_recording_with_a_note():
+    def debug(cluster):
+        cluster.scale("rs/web", 5)
+        cluster.run_for(0.5)
+        commands = io.StringIO("continue\n")
+        pdb.Pdb(stdin=commands, stdout=io.StringIO(), nosigint=True, readrc=False).set_trace()
+
+    before = sys.gettrace()
+    (note,) = record(running(RS), debug).notes
+    assert re.match(r"Recording stopped after the call at 10\.\d+ s, .* debugger", note)
+    assert sys.gettrace() is before
+
+
 def test_unfold_opens_only_the_way_to_a_function():
     calls = record(running(RS), lambda c: c.scale("rs/web", 3), 1, unfold="getPodsToDelete")
     text = str(calls)
@@ -265,7 +368,8 @@ def test_an_error_is_shown_where_it_arose_and_its_retries_stay_apart():
     cluster.inject({"fault": "callError", "error": "internal", "resource": "pods", "times": 99})
     text = str(record(cluster, apply("ReplicaSet"), 3))
     assert re.search(r"createPods\(\) -> error: \w", text)
-    assert "CreatePods() -> error\n" in text and "syncReplicaSet(default/new) -> error" in text
+    assert "CreatePods() -> error in batch 1\n" in text
+    assert "syncReplicaSet(default/new) -> error" in text
     assert "When(per key) -> 1.28 s" in text
 
 
@@ -364,7 +468,9 @@ def add_rs(rsc, renamed, initial=False):
     ("name", "message"),
     [
         ("manageReplica", 'unknown Go function "manageReplica"; did you mean "manageReplicas"'),
-        ("processNextWorkItem", 'trees do not show "processNextWorkItem"'),
+        ("processNextWorkItem", 'trees do not show "processNextWorkItem" unless .* workers=True'),
+        ("waitingLoop", 'trees do not show "waitingLoop"; see'),
+        ("syncHandler", 'use "syncReplicaSet" or "syncJob" or "syncDeployment"'),
     ],
 )
 def test_a_wrong_name_is_rejected_before_the_block_runs(name, message):

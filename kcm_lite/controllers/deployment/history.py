@@ -76,17 +76,24 @@ async def rollback(dc: DeploymentController, view: SyncState, wish: int) -> None
     if target is None:
         which = "the revision to rollback to" if wish else "last revision"
         warn(dc, view.d, "DeploymentRollbackRevisionNotFound", f"Unable to find {which}.")
-    elif equal_ignore_hash(view.d.spec.template, target.spec.template):
-        what = f"The rollback revision contains the same template as current deployment {called}"
-        warn(dc, view.d, "DeploymentRollbackTemplateUnchanged", what)
-        target = None
-    else:
-        view.d = rolled_back(view.d, target)
-        decide(dc, view.d, "rollback", target, f"restoring the pod template of revision {wish}")
-    await dc.client.update(without_rollback_annotation(view.d))
-    if target is not None:
+        await dc.client.update(without_rollback_annotation(view.d))
+    elif await _rollback_to_template(dc, view, target):
         done = f"Rolled back deployment {called} to revision {wish}"
         dc.recorder.event(view.d, "Normal", "DeploymentRollback", done)
+
+
+async def _rollback_to_template(dc: DeploymentController, view: SyncState, rs: ReplicaSet) -> bool:
+    """Write the Deployment with a ReplicaSet's template. Return whether the template changed."""
+    changed = not equal_ignore_hash(view.d.spec.template, rs.spec.template)
+    if changed:
+        view.d = rolled_back(view.d, rs)
+        decide(dc, view.d, "rollback", rs, f"restoring the pod template of revision {revision(rs)}")
+    else:
+        name = quote(view.d.metadata.name)
+        message = f"The rollback revision contains the same template as current deployment {name}"
+        warn(dc, view.d, "DeploymentRollbackTemplateUnchanged", message)
+    await dc.client.update(without_rollback_annotation(view.d))
+    return changed
 
 
 # %% book/kubernetes/15_revisions_and_scaling.ipynb#fbbb1921

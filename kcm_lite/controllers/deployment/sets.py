@@ -57,12 +57,24 @@ async def get_all_replica_sets_and_sync_revision(
     """
     new = find_new_replica_set(view.d, view.sets)
     old = find_old_replica_sets(new, view.sets)
-    number = next_revision(old)
-    if new is not None:
-        new = await update_new_replica_set(dc, view, new, number)
-    elif create:
-        new = await create_new_replica_set(dc, view, old, number)
+    new = await _get_new_replica_set(dc, view, new, old, create=create)
     return new, old
+
+
+async def _get_new_replica_set(
+    dc: DeploymentController,
+    view: SyncState,
+    existing: ReplicaSet | None,
+    old: list[ReplicaSet],
+    *,
+    create: bool,
+) -> ReplicaSet | None:
+    number = next_revision(old)
+    if existing is not None:
+        return await update_new_replica_set(dc, view, existing, number)
+    if create:
+        return await create_new_replica_set(dc, view, old, number)
+    return None
 
 
 # %% book/kubernetes/14_deployment_status.ipynb#1d132605

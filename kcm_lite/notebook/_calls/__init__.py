@@ -2,7 +2,7 @@
 
 - ``show``: ``follow_calls``
 - ``names``: the table of Go names, ``go_names.toml``
-- ``recorder``, ``summaries``: the calls, and the words for their arguments and results
+- ``call``, ``recorder``, ``summaries``: the calls, and the words for their arguments and results
 - ``recording``, ``tree``: their rows, and the lines of the tree
 - ``page``: the interactive tree, with ``tree.js`` and ``tree.css``
 """

@@ -15,6 +15,12 @@ MAIN, INFORMER, WORKER = "main", "informer", "worker"
 ROOT_CALLERS = (MAIN, INFORMER, WORKER)
 """The callers that a tree omits, because they only wait for work. Their calls are its roots."""
 
+WORKER_LOOPS = ("processNextWorkItem", "processNextOrphanPod")
+WORKER_STEPS = (*WORKER_LOOPS, "Get", "handleErr", "Forget", "Done")
+"""The functions that a tree has only with ``workers=True``."""
+TTL_STEPS = ("processJob", "processTTL")
+"""The functions that a tree has only if ``unfold`` names one of them."""
+
 
 class GoFunction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """One row of the table.
@@ -25,11 +31,14 @@ class GoFunction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         full_name: Its name, with the type if it is a method.
         python: The definitions that play its part, as ``module:name`` within ``kcm_lite``.
         parts: Further definitions that have some of its code.
-        mini: Their counterparts within ``kcm_lite.mini``.
+        recorded: The definitions that trees show under its name, if they differ from ``python``.
+        mini: Its counterparts within ``kcm_lite.mini``.
         page: The page of ``book/kubernetes`` that teaches it. Without a ``#section``, that is the
             cell that defines the first name in ``python``.
         note: Why there is no Python function, or how it differs.
+        keywords: Other names under which a search finds it. The note explains them.
         callers: The functions under which a tree may show it. If there are none, trees omit it.
+        blocks: Whether upstream waits for the tasks that our function only starts.
     """
 
     subject: str
@@ -37,10 +46,13 @@ class GoFunction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     full_name: str
     python: tuple[str, ...] = ()
     parts: tuple[str, ...] = ()
+    recorded: tuple[str, ...] = ()
     mini: tuple[str, ...] = ()
     page: str = ""
     note: str = ""
+    keywords: tuple[str, ...] = ()
     callers: tuple[str, ...] = ()
+    blocks: bool = False
 
     @property
     def name(self) -> str:

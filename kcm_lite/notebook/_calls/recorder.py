@@ -23,9 +23,9 @@ import asyncio
 import dis
 import sys
 from collections import defaultdict
-from collections.abc import Iterator
-from dataclasses import dataclass, field
-from types import CodeType, FrameType
+from collections.abc import Collection
+from dataclasses import dataclass
+from types import FrameType
 from typing import Any
 
 from kcm_lite import _edits
@@ -33,39 +33,19 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.clock import VirtualClock
 from kcm_lite.eventloop import Loop
 from kcm_lite.notebook._calls import summaries
-from kcm_lite.notebook._calls.names import MAIN, ROOT_CALLERS, GoFunction, go_functions
+from kcm_lite.notebook._calls.call import Call
+from kcm_lite.notebook._calls.names import (
+    MAIN,
+    ROOT_CALLERS,
+    WORKER_LOOPS,
+    GoFunction,
+    go_functions,
+)
 
 MAX_CALLS = 20_000
-
-
-@dataclass(eq=False)
-class Call:
-    """One call, under its Go name.
-
-    Attributes:
-        module, code: The Python function that ran.
-        result: A summary of the return value or the error.
-        requests: The API requests that it sent, other than through its children.
-        resumed: Whether it began before the recording did.
-        finished: Whether it has returned or raised.
-    """
-
-    function: GoFunction
-    module: str
-    code: CodeType
-    time: float
-    arguments: str
-    resumed: bool
-    result: str = ""
-    finished: bool = False
-    requests: list[str] = field(default_factory=list)
-    children: list[Call] = field(default_factory=list)
-
-    def walk(self, depth: int = 0) -> Iterator[tuple[int, Call]]:
-        """Yield this call and everything inside it, each with its depth."""
-        yield depth, self
-        for child in self.children:
-            yield from child.walk(depth + 1)
+RUN_BATCH = "_run_batch"
+"""The Python function that runs one batch of a slow start. Upstream has only a loop."""
+BATCHED = ("CreatePods", "CreatePodsWithGenerateName")
 
 
 @dataclass
@@ -78,26 +58,34 @@ class _Activation:
 
 
 class Recorder:
-    """Records calls between `start` and `stop`.
+    """Records calls between `start` and `stop`, except those of the ``omitted`` Go functions.
 
     Attributes:
         roots: The handlers, the syncs and the steps of startup, in the order in which they began.
         stopped_at: The time at which `MAX_CALLS` was reached, or None.
+        displaced: Whether another trace function, such as a debugger's, ended the recording.
     """
 
-    def __init__(self, clock: VirtualClock) -> None:
+    def __init__(self, clock: VirtualClock, omitted: Collection[str]) -> None:
         self.roots: list[Call] = []
         self.stopped_at: float | None = None
+        self.displaced = False
         self._clock = clock
         self._count = 0
         self._activations: dict[FrameType, _Activation] = {}
         self._task_creators: dict[FrameType, Call] = {}
+        self._awaited: dict[Call, list[Any]] = defaultdict(list)  # the coroutines of blocking calls
+        self._batches: dict[Call, set[FrameType]] = defaultdict(set)
+        self._repeats: dict[Call | None, int] = {}
+        self._idle_workers: set[Call] = set()
         self._previous = sys.gettrace()
         # By name, because a reader's edit replaces a function's code object. The controllers' rows
         # come last in the table and are tried first, because they wrap those of the work queue.
         self._rows: dict[str, dict[str, list[GoFunction]]] = defaultdict(lambda: defaultdict(list))
         for function in reversed(go_functions()):
-            for path in function.python if function.callers else ():
+            if not function.callers or function.name in omitted:
+                continue
+            for path in function.recorded or function.python:
                 module, _, name = path.partition(":")
                 self._rows[name][f"kcm_lite.{module}"].append(function)
 
@@ -108,12 +96,27 @@ class Recorder:
 
     def stop(self) -> None:
         """Stop recording, and let the rest of the run proceed at full speed."""
-        sys.settrace(self._previous)
+        if self.stopped_at is not None:
+            return
+        current = sys.gettrace()
+        self.displaced = current != self._on_call
+        if current is None or not self.displaced:  # a debugger that is still stepping keeps control
+            sys.settrace(self._previous)
         _edits.FAST_PATHS_BYPASSED = False
         for frame in self._activations:
             frame.f_trace = None  # a coroutine can outlive the recording
         self._activations.clear()
         self._task_creators.clear()
+        for call in [call for call in self._awaited if self._is_blocked(call)]:
+            call.finished = False
+
+    def _is_blocked(self, call: Call) -> bool:
+        """Return whether upstream would still wait for a task that the call has started."""
+        return any(
+            coroutine.cr_frame is not None
+            for _, inner in call.walk()
+            for coroutine in self._awaited.get(inner, ())
+        )
 
     def _on_call(self, frame: FrameType, event: str, argument: Any) -> Any:
         """Handle the start of any Python function, or the resumption of a coroutine."""
@@ -124,6 +127,8 @@ class Recorder:
             self._note_task(frame)
         elif code is Client.call.__code__:
             self._note_request(frame)
+        elif code.co_qualname == RUN_BATCH:
+            self._note_batch(frame)
         return None
 
     def _enter(self, frame: FrameType) -> Any:
@@ -140,22 +145,42 @@ class Recorder:
             caller, chain = None, _root_chain(rows, values, inside_a_call=same_task)
         if not chain:
             return None
-        if self._count + len(chain) > MAX_CALLS:
-            self.stopped_at = self._clock.time()
+        repeats = summaries.repeats(chain[0], values)
+        size = len(chain) * repeats * self._repeats.get(caller, 1)
+        if self._count + size > MAX_CALLS:
             self.stop()
+            self.stopped_at = self._clock.time()
             return None
-        self._count += len(chain)
+        self._count += size
         resumed = frame.f_lineno != frame.f_code.co_firstlineno
         calls = []
         for function in chain:
             arguments = summaries.arguments(function, values)
             call = Call(function, module, frame.f_code, self._clock.time(), arguments, resumed)
-            (caller.children if caller else self.roots).append(call)
+            self._attach(call, caller, repeats)
             calls.append(call)
             caller = call
         self._activations[frame] = _Activation(calls, values)
         frame.f_trace_lines = False
         return self._on_event
+
+    def _attach(self, call: Call, caller: Call | None, repeats: int) -> None:
+        if caller is None:
+            if call.function.name in WORKER_LOOPS:
+                self._idle_workers.add(call)
+            else:
+                self.roots.append(call)
+            return
+        if caller in self._idle_workers:
+            # A worker can wait in Get for hours, so it enters the tree when it receives a key.
+            self._idle_workers.remove(caller)
+            caller.time = call.time
+            caller.resumed = call.resumed
+            self.roots.append(caller)
+        if call.function.name in BATCHED:
+            call.batch = len(self._batches.get(caller, ()))
+        self._repeats[call] = repeats
+        caller.children += [call] * repeats
 
     def _on_event(self, frame: FrameType, event: str, argument: Any) -> Any:
         """Handle an exception in a recorded function, its return, or its suspension."""
@@ -193,9 +218,20 @@ class Recorder:
 
     def _note_task(self, frame: FrameType) -> None:
         caller, _ = self._caller(frame)
-        start = getattr(frame.f_locals["coro"], "cr_frame", None)
-        if caller is not None and not caller.finished and start is not None:
+        coroutine = frame.f_locals["coro"]
+        start = getattr(coroutine, "cr_frame", None)
+        if caller is None or start is None:
+            return
+        if not caller.finished:
             self._task_creators[start] = caller
+        if caller.function.blocks:
+            self._awaited[caller].append(coroutine)
+
+    def _note_batch(self, frame: FrameType) -> None:
+        caller, _ = self._caller(frame)
+        # Batches that ran before the recording cannot be counted.
+        if caller is not None and not caller.resumed:
+            self._batches[caller].add(frame)
 
     def _note_request(self, frame: FrameType) -> None:
         caller, _ = self._caller(frame)

@@ -12,8 +12,9 @@ from typing import Any
 from kcm_lite.api._codec.secretvalues import redact, secret_data
 from kcm_lite.controllers._setup.builtin import ALL_REGISTERED
 from kcm_lite.notebook._calls import page, tree
-from kcm_lite.notebook._calls.names import go_functions
-from kcm_lite.notebook._calls.recorder import MAX_CALLS, Call, Recorder
+from kcm_lite.notebook._calls.call import Call
+from kcm_lite.notebook._calls.names import TTL_STEPS, WORKER_STEPS, go_functions
+from kcm_lite.notebook._calls.recorder import MAX_CALLS, Recorder
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite
 
@@ -24,17 +25,30 @@ AGENTS = {
     "job-controller",
 }
 """The controllers whose calls are recorded. ReplicationControllers use the ReplicaSet's code."""
+TTL_AGENT = "ttl-after-finished-controller"
 SMALL_TREE = 60
 """An interactive tree with more lines than this starts folded."""
 MAX_RESULT = 200  # characters
 
 
-def check_names(names: Collection[str]) -> None:
+def omitted_names(unfold: Collection[str], *, workers: bool) -> list[str]:
+    """Return the functions that a tree has only on request, and that were not requested."""
+    omitted = [] if workers else list(WORKER_STEPS)
+    if not any(name.endswith(TTL_STEPS) for name in unfold):
+        omitted += TTL_STEPS
+    return omitted
+
+
+def check_names(names: Collection[str], *, workers: bool) -> None:
     """Reject a name at which no tree can be unfolded."""
     shown = {name for row in go_functions() if row.callers for name in (row.name, row.full_name)}
     for name in names:
         if name in shown:
+            if not workers and name.rpartition(".")[2] in WORKER_STEPS:
+                raise ValueError(f'unfold: trees do not show "{name}" unless you pass workers=True')
             continue
+        if related := [f'"{row.name}"' for row in go_functions() if name in row.keywords]:
+            raise ValueError(f'unfold: "{name}" is not a function; use {" or ".join(related)}')
         if any(name in (row.name, row.full_name) for row in go_functions()):
             remedy = 'see the reference page "Go names" for its Python counterpart'
             raise ValueError(f'unfold: trees do not show "{name}"; {remedy}')
@@ -51,10 +65,11 @@ class Calls:
         notes: What the tree does not show although it happened.
     """
 
-    def __init__(self, cluster: Cluster, unfold: Collection[str]) -> None:
+    def __init__(self, cluster: Cluster, unfold: Collection[str], omitted: Collection[str]) -> None:
         self.rows: list[dict[str, Any]] = []
         self.notes: list[str] = []
         self._cluster, self._unfold = cluster, unfold
+        self._omitted = omitted
         self._first_record = len(cluster.trace.records)
         self._roots: list[Call] = []
 
@@ -77,7 +92,14 @@ class Calls:
         return {value for write in writes if write.new for value in secret_data(write.new).values()}
 
     def _notes(self, recorder: Recorder) -> Iterator[str]:
-        if not self._roots:
+        if recorder.displaced:
+            last = max((row["time"] for row in self.rows), default=None)
+            when = "before the first call" if last is None else f"after the call at {last:.3f} s"
+            yield (
+                f"Recording stopped {when}, because Python's trace function was replaced, as it is "
+                "by a debugger. The run continued. Remove the breakpoint to record all of it."
+            )
+        elif not self._roots:
             yield (
                 "No calls were recorded. Inside the block, change a ReplicaSet, a Deployment or "
                 "a Job of this cluster, and then call its run_for."
@@ -95,6 +117,8 @@ class Calls:
                 f"Not shown: {', '.join(others)}, which also wrote to the API server. The tree has "
                 "only startup and the ReplicaSet, Deployment and Job controllers."
             )
+            if TTL_AGENT in others:
+                yield 'To add the syncs of the TTL controller, pass unfold="processJob".'
         called = {call.function for root in self._roots for _, call in root.walk()}
         for name in self._unfold if self._roots else ():
             if not any(name in (function.name, function.full_name) for function in called):
@@ -103,6 +127,8 @@ class Calls:
     def _other_controllers(self) -> list[str]:
         records = self._cluster.trace.records[self._first_record :]
         writers = {record.agent for record in records if isinstance(record, ApiWrite)}
+        if "processJob" not in self._omitted:
+            writers.discard(TTL_AGENT)
         return sorted(writers & {each.agent for each in ALL_REGISTERED.values()} - AGENTS)
 
     def _lines(self, *, interactive: bool) -> list[tree.Line]:
@@ -132,6 +158,7 @@ class Calls:
                 "requests": line.requests(with_children=False),
                 "allRequests": line.requests(with_children=True),
                 "times": tree.times(len(line.calls)),
+                "batch": call.batch,
                 "unfolded": line.unfolded,
                 "children": [describe(child) for child in line.children],
             }
@@ -142,6 +169,7 @@ class Calls:
             "lines": [describe(line) for line in self._lines(interactive=True)],
             "functions": [_function(call) for _, call in functions.values()],
             "unfold": list(self._unfold),
+            "needWorkers": [name for name in WORKER_STEPS if name in self._omitted],
             "notes": self.notes,
         }
 
@@ -160,7 +188,7 @@ def _row(root: Call, depth: int, call: Call) -> dict[str, Any]:
     }
 
 
-def _function(call: Call) -> dict[str, str]:
+def _function(call: Call) -> dict[str, Any]:
     try:
         source = textwrap.dedent(inspect.getsource(call.code))
     except OSError:
@@ -169,6 +197,7 @@ def _function(call: Call) -> dict[str, str]:
     return {
         "name": function.name,
         "fullName": function.full_name,
+        "keywords": function.keywords,
         "subject": function.subject,
         "file": function.file,
         "url": function.url,

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 @contextmanager
 def follow_calls(
-    cluster: Cluster, *, unfold: str | Iterable[str] = (), show: bool = True
+    cluster: Cluster, *, unfold: str | Iterable[str] = (), show: bool = True, workers: bool = False
 ) -> Iterator[Calls]:
     """Record what the full manager calls during a ``with`` block, under Kubernetes' Go names.
 
@@ -32,12 +32,15 @@ def follow_calls(
     Args:
         cluster: The cluster whose time advances in the block.
         unfold: The Go functions at which to unfold the tree, such as ``"manageReplicas"``. By
-            default, text is fully unfolded, and so is a small interactive tree.
+            default, text is fully unfolded, and so is a small interactive tree. ``"processJob"``
+            also adds the syncs of the controller that deletes a finished Job after its TTL.
         show: Whether to show the tree when the block ends. Without it, only warnings are printed.
+        workers: Whether to show each sync inside its worker's ``processNextWorkItem``, between
+            ``Get`` and ``Done``. That root has the time at which the worker received the key.
 
     Raises:
         TypeError: ``cluster`` is not a `Cluster`.
-        ValueError: No tree can have a function with a name in ``unfold``.
+        ValueError: The tree cannot have a function with a name in ``unfold``.
         RuntimeError: Another ``follow_calls`` block is running.
     """
     from kcm_lite.notebook._calls import recorder, recording
@@ -50,8 +53,10 @@ def follow_calls(
     if _edits.FAST_PATHS_BYPASSED:
         raise RuntimeError("follow_calls is already recording; end that block first")
     names = (unfold,) if isinstance(unfold, str) else tuple(unfold)
-    recording.check_names(names)
-    calls, tracer = recording.Calls(cluster, names), recorder.Recorder(cluster.clock)
+    recording.check_names(names, workers=workers)
+    omitted = recording.omitted_names(names, workers=workers)
+    calls = recording.Calls(cluster, names, omitted)
+    tracer = recorder.Recorder(cluster.clock, omitted)
     tracer.start()
     try:
         yield calls

@@ -16,6 +16,7 @@ from kcm_lite.api.apps import DeploymentStatus, ReplicaSet, ReplicaSetStatus
 from kcm_lite.api.core import Pod, ReplicationControllerStatus
 from kcm_lite.api.meta import Condition, Object, controller_of
 from kcm_lite.client.cache import Tombstone
+from kcm_lite.controllers.deployment.revisions import next_revision
 from kcm_lite.controllers.job.handlers import SYNC_BATCH_PERIOD
 from kcm_lite.controllers.job.indexes import format_indexes
 from kcm_lite.controllers.job.types import OrphanKey
@@ -24,7 +25,8 @@ from kcm_lite.notebook._calls.names import GoFunction
 UNKNOWN = "?"
 """Stands for a summary that cannot be made, because a reader has changed the function."""
 
-QUEUES = ("replicaset", "replicationmanager", "deployment", "job", "job_orphan_pod")
+REPLICA_QUEUES = ("replicaset", "replicationmanager")
+QUEUES = (*REPLICA_QUEUES, "deployment", "job", "job_orphan_pod")
 
 T = TypeVar("T")
 
@@ -128,8 +130,15 @@ def _change(values: Values) -> str:
 
 
 def _remaining(values: Values, result: object) -> str:
+    if _creations(values) > 1:
+        return ""  # each of upstream's calls leaves another count
     counts = values.self.get(values.key)
     return "no expectations" if counts is None else f"add {counts.add}, del {counts.dele}"
+
+
+def _creations(values: Values) -> int:
+    """One ``lower_expectations`` stands for a ``CreationObserved`` for each missing pod."""
+    return int(getattr(values, "add", 1))
 
 
 def _job_status(values: Values) -> str:
@@ -183,8 +192,12 @@ CONDITIONS: dict[str, Callable[[Values], bool]] = {
     "ReplicaSetController.Run": lambda v: v.self.name == "replicaset-controller",
     "DeploymentController.Run": lambda v: v.self.name == "deployment-controller",
     "Controller.Run": lambda v: v.self.name == "job-controller",
+    "ReplicaSetController.processNextWorkItem": lambda v: v.queue.name in REPLICA_QUEUES,
+    "DeploymentController.processNextWorkItem": lambda v: v.queue.name == "deployment",
+    "Controller.processNextWorkItem": lambda v: v.queue.name == "job",
+    "processNextOrphanPod": lambda v: v.queue.name == "job_orphan_pod",
     # Upstream checks before the call, and ours returns early.
-    "LowerExpectations": lambda v: bool(v.add or v.dele),
+    "CreationObserved": lambda v: _creations(v) > 0,
     "matchPodFailurePolicy": lambda v: v.policy is not None,
     "removeTrackingFinalizerFromPods": lambda v: bool(v.pods),
     "resolveControllerRef": lambda v: v.ref is not None,
@@ -203,7 +216,11 @@ ARGUMENTS: dict[str, Callable[[Values], Any]] = {
     "Controller.Run": lambda v: v.self.name,
     # The work queue
     "Add": lambda v: v.item,
-    "AddAfter": lambda v: (v.item, float(v.seconds)),
+    "AddAfter": lambda v: (v.item, float(getattr(v, "seconds", 0))),
+    "Forget": lambda v: v.item,
+    "Done": lambda v: v.item,
+    "processNextWorkItem": lambda v: f"worker {v.worker}",
+    "processNextOrphanPod": lambda v: f"worker {v.worker}",
     "AddRateLimited": lambda v: v.item,
     "TypedItemExponentialFailureRateLimiter.When": lambda v: "per key",
     "TypedBucketRateLimiter.When": lambda v: "token bucket",
@@ -213,7 +230,7 @@ ARGUMENTS: dict[str, Callable[[Values], Any]] = {
     # An iterator would be used up by counting it.
     "ExpectDeletions": lambda v: len(v.uids) if isinstance(v.uids, list) else UNKNOWN,
     "SetExpectations": lambda v: f"add {v.add}, del {v.dele}",
-    "LowerExpectations": lambda v: f"add {abs(v.add)}, del {abs(v.dele)}",
+    "LowerExpectations": lambda v: f"add {min(abs(v.add), 1)}, del {abs(v.dele)}",
     "UIDTrackingControllerExpectations.DeletionObserved": lambda v: v.uid,
     "Fulfilled": lambda v: f"add {v.self.add}, del {v.self.dele}",
     # Ownership and pods
@@ -249,6 +266,9 @@ ARGUMENTS: dict[str, Callable[[Values], Any]] = {
     "slowStartBatch": lambda v: v.count,
     "getPodsToDelete": lambda v: f"{v.diff} of {len(v.pods)}",
     # Job
+    "enqueueSyncJobImmediately": lambda v: v.item,
+    "processJob": lambda v: v.key,
+    "processTTL": lambda v: v.job,
     "syncJob": lambda v: v.key,
     "syncOrphanPod": lambda v: v.key,
     "handleSingleOrphanPod": lambda v: v.pod,
@@ -265,7 +285,7 @@ ARGUMENTS: dict[str, Callable[[Values], Any]] = {
     "syncDeployment": lambda v: v.key,
     "checkPausedConditions": lambda v: "paused" if v.view.d.spec.paused else "not paused",
     "getAllReplicaSetsAndSyncRevision": lambda v: "create if missing" if v.create else "",
-    "getNewReplicaSet": lambda v: f"revision {v.number}",
+    "getNewReplicaSet": lambda v: f"revision {next_revision(v.old)}",
     "scaleReplicaSet": _scaling,
     "rollback": lambda v: f"revision {v.wish}",
     "rollbackToTemplate": lambda v: v.rs,
@@ -288,6 +308,7 @@ RESULTS: dict[str, Callable[[Values, Any], Any]] = {
     "updateReplicaSetStatus": lambda v, rs: "unchanged" if rs is v.rs else "",
     "getNewFinishedPods": lambda v, pods: f"{len(pods[0])} succeeded, {len(pods[1])} failed",
     "newBackoffRecord": lambda v, record: _count(record.failures, "failure"),
+    "processTTL": lambda v, expired: "expired" if expired else "nil",
     "getFailJobMessage": _or_nil,
     "pastActiveDeadline": lambda v, deadline: deadline is not None and deadline <= v.clock_time,
     "matchPodFailurePolicy": lambda v, match: match.action or "no rule",
@@ -298,7 +319,7 @@ RESULTS: dict[str, Callable[[Values, Any], Any]] = {
     "getAllReplicaSetsAndSyncRevision": _new_and_old,
     "scaleReplicaSet": _nothing,
     "getRollbackTo": _or_nil,
-    "rollbackToTemplate": _nothing,
+    "getNewReplicaSet": _or_nil,
     "FindActiveOrLatest": _or_nil,
 }
 """What to show of a return value. By default, that is the whole value."""
@@ -311,6 +332,11 @@ def applies(function: GoFunction, values: Values) -> bool:
         return condition is None or condition(values)
     except Exception:
         return False
+
+
+def repeats(function: GoFunction, values: Values) -> int:
+    """Return for how many calls of the Go function a Python call stands."""
+    return _creations(values) if function.name == "CreationObserved" else 1
 
 
 def arguments(function: GoFunction, values: Values) -> str:

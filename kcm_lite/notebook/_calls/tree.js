@@ -16,7 +16,8 @@
   }
 
   class Tree {
-    constructor(root, { lines, functions, unfold, notes }) {
+    constructor(root, { lines, functions, unfold, needWorkers, notes }) {
+      this.needWorkers = needWorkers;
       this.lines = lines;
       this.functions = functions;
       this.all = [];
@@ -88,11 +89,13 @@
       arrow.setAttribute("aria-hidden", "true");
       const text = make("span", "text");
       if (!line.depth) text.append(make("span", "when", `${line.time.toFixed(3)} s · ${line.about.subject}`), " ");
+      else if (line.time !== line.parent.time) text.append(make("span", "when", `${line.time.toFixed(3)} s`), " ");
       text.append(make(this.matches.has(line) ? "mark" : "span", "name", line.about.name), make("wbr"), `(${line.arguments ?? ""})`);
       if (line.result) text.append(" ", make("span", /^error\b|, error: /.test(line.result) ? "error" : "result", `→ ${line.result}`));
       const requests = line.unfolded ? line.requests : line.allRequests;
       if (requests) text.append(" ", make("span", "requests", requests));
       if (line.times) text.append(make("span", "times", line.times));
+      if (line.batch) text.append(" ", make("span", "when", `in batch ${line.batch}`));
       row.append(arrow, text);
       // The first click on a name only shows its code, so that an unfolded branch stays open.
       row.addEventListener("click", ({ target }) => {
@@ -165,7 +168,9 @@
     }
 
     #find(text) {
-      this.matches = new Set(this.all.filter(({ about }) => text && about.name.toLowerCase().includes(text)));
+      const hasText = (name) => name.toLowerCase().includes(text);
+      const isText = (name) => name.toLowerCase() === text;
+      this.matches = new Set(this.all.filter(({ about }) => text && (hasText(about.name) || about.keywords.some(isText))));
       if (this.matches.size) for (const line of this.all) line.unfolded = false;
       for (const match of this.matches) {
         for (let line = match.parent; line; line = line.parent) line.unfolded = true;
@@ -174,7 +179,9 @@
       this.#draw(first ?? this.selected);
       this.#center();
       if (!text) this.status.textContent = "";
-      else this.status.textContent = first ? `1 of ${this.matches.size}. Enter finds the next.` : "No such call.";
+      else if (first) this.status.textContent = `1 of ${this.matches.size}. Enter finds the next.`;
+      else if (this.needWorkers.some(hasText)) this.status.textContent = "Pass workers=True to record the worker loop.";
+      else this.status.textContent = "No such call.";
     }
 
     #nextMatch() {

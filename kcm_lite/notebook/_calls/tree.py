@@ -7,8 +7,8 @@ from collections.abc import Collection, Hashable, Iterator
 from dataclasses import dataclass, field
 from itertools import groupby
 
+from kcm_lite.notebook._calls.call import Call
 from kcm_lite.notebook._calls.names import INFORMER
-from kcm_lite.notebook._calls.recorder import Call
 
 MAX_GAP = 0.1
 """Repeats that are more seconds apart are not merged, because their delays tell a story."""
@@ -107,7 +107,14 @@ def _repeats(calls: list[Call]) -> Iterator[list[Call]]:
 
 def _signature(call: Call, *, arguments: bool) -> Hashable:
     return tuple(
-        (depth, id(each.function), each.result, each.arguments if arguments else "", *each.requests)
+        (
+            depth,
+            id(each.function),
+            each.batch,
+            each.result,
+            each.arguments if arguments else "",
+            *each.requests,
+        )
         for depth, each in call.walk()
     )
 
@@ -132,21 +139,24 @@ def unfold_around(lines: list[Line], names: Collection[str]) -> bool:
     return found
 
 
-def as_text(lines: list[Line], depth: int = 0) -> Iterator[str]:
-    """Yield the visible lines. A root has its time and its controller."""
+def as_text(lines: list[Line], depth: int = 0, callers_time: str = "") -> Iterator[str]:
+    """Yield the visible lines. Each has its time, unless that is also its caller's."""
     for line in lines:
         call = line.calls[0]
-        margin = " " * (11 + 2 * depth)
+        time = f"{call.time:7.3f} s"
+        margin = ("" if time == callers_time else time).ljust(11 + 2 * depth)
         if depth == 0:
-            margin = f"{call.time:7.3f} s  {call.function.subject}: "
+            margin = f"{time}  {call.function.subject}: "
         text = f"{margin}{call.function.name}({line.arguments})"
         if line.result:
             text += f" -> {line.result}"
         if requests := line.requests(with_children=not line.unfolded):
             text += f" [{requests}]"
         text += times(len(line.calls))
+        if call.batch:
+            text += f" in batch {call.batch}"
         if line.children and not line.unfolded:
             yield f"{text} ..."
         else:
             yield text
-            yield from as_text(line.children, depth + 1)
+            yield from as_text(line.children, depth + 1, time)
