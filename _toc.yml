@@ -18,7 +18,7 @@ parts:
     chapters:
       - file: book/kubernetes/00_overview
       - file: book/kubernetes/00a_follow_the_calls
-  - caption: The articles' controllers
+  - caption: Startup and the core controllers
     chapters:
       - file: book/kubernetes/01_startup_in_depth
         sections:

@@ -75,10 +75,12 @@ def test_every_live_cell_runs_in_the_browser(watched, chapter):
             preview = cell.lines()
             exported, old, new = suggested_edit(chapter, source)
             code = Cell(watched.page, exported).code
-            code.fill(code.input_value().replace(old, new))
+            shipped = code.input_value()
+            code.fill(shipped.replace(old, new))
             output = cell.run()
             assert "your edit" in output, output
             assert cell.lines() == preview
+            code.fill(shipped)  # the edit would change what later cells print
     watched.check()
 
 
