@@ -2,6 +2,9 @@ name: CI
 on:
   push: {branches: [main]}
   pull_request:
+  # These two run all trials. Start the second one before a release.
+  schedule: [{cron: "17 4 * * 0"}]
+  workflow_dispatch:
 permissions: {contents: read}
 jobs:
   # Needs only Python and make. A test that runs another program, such as kubectl, is skipped
@@ -26,8 +29,13 @@ jobs:
     runs-on: ubuntu-latest
     container: python:3.11-bookworm
     timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix: {stage: [lint, test, installs, slow, browser]} # browser includes book
+    env:
+      KCM_LITE_ALL_TRIALS: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '1' || '0' }}
     steps:
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v3
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.stage }}

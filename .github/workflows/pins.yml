@@ -8,11 +8,14 @@ jobs:
   check:
     runs-on: ubuntu-latest
     container: python:3.11-bookworm
-    timeout-minutes: 90
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix: {stage: [lint, test, installs, slow, browser]} # browser includes book
     steps:
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v3
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
       - run: make pins
       - run: git -c safe.directory="$PWD" diff
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.stage }}

@@ -166,7 +166,7 @@ def test_ci_runs_the_quick_start():
     _, quick_start = guides.blocks(README)[0]
     for line in quick_start.splitlines():
         command = re.escape(line.partition("#")[0].strip())
-        assert re.search(rf"^(\w+=\S+ )*timed {command}$", script, re.MULTILINE), line
+        assert re.search(rf"^ *(\w+=\S+ )*timed {command}$", script, re.MULTILINE), line
 
 
 @pytest.mark.parametrize(
