@@ -19,10 +19,12 @@ from kcm_lite.api._scheduling.taints import untolerated
 from kcm_lite.api._scheduling.topologyspread import spreads
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job
-from kcm_lite.api.core import Event, Namespace, Node, Pod, PodSpec
+from kcm_lite.api.core import Event, Namespace, Node, Pod, PodSpec, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.api.selectors import Selector, SelectorError
-from kcm_lite.controllers.deployment.limits import by_creation, is_rolling_update, wanted
+from kcm_lite.controllers.deployment.limits import active, by_creation, is_rolling_update, wanted
+from kcm_lite.controllers.deployment.proportions import is_saturated
+from kcm_lite.controllers.deployment.revisions import DESIRED_REPLICAS, number_of
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
 from kcm_lite.sim._analysis.commands import command_problem, endless_command
@@ -33,7 +35,7 @@ from kcm_lite.sim._analysis.volumes import (
     node_problem,
     volume_hints,
 )
-from kcm_lite.sim._kubelet.nodefit import NODE_AFFINITY, OUT_OF
+from kcm_lite.sim._kubelet.nodefit import NODE_AFFINITY, NODE_PORTS, OUT_OF
 from kcm_lite.sim._kubelet.probes import fatal_probe
 from kcm_lite.sim._kubelet.startchecks import HOOK_FAILED, START_ERROR
 from kcm_lite.sim._scheduler.binder import other_scheduler
@@ -54,6 +56,16 @@ from kcm_lite.trace import ApiWrite
 
 COMBINED_EVENT_PREFIX = "(combined from similar events): "
 
+_UNPIN = "spec.nodeName bypasses the scheduler, so remove it or name a node that fits"
+REJECTION_REMEDIES = {
+    OUT_OF: _UNPIN,
+    NODE_AFFINITY: _UNPIN,
+    NODE_PORTS: f"only one pod per node can use a hostPort or a hostNetwork port; {_UNPIN}",
+    "Sysctl": "remove the sysctl, unless your kubelets have it in --allowed-unsafe-sysctls",
+    "PodOS": "correct the pod's OS, or add a nodeSelector for kubernetes.io/os",
+}
+"""The remedy for each rejection by the kubelet, by the start of its reason."""
+
 
 @dataclass(frozen=True)
 class FinalState:
@@ -72,6 +84,13 @@ class FinalState:
     def sets(self) -> dict[str, list[ReplicaSet]]:
         """All ReplicaSets by the UID of their Deployment, the oldest first."""
         return grouped(by_creation(self.cluster.objects(ReplicaSet, namespace="")), owner_uid)
+
+    @cached_property
+    def min_ready(self) -> dict[str, int]:
+        """The ``minReadySeconds`` of each controller of pods, by its UID."""
+        kinds = ReplicaSet, ReplicationController, StatefulSet, DaemonSet
+        owners = (obj for kind in kinds for obj in self.cluster.objects(kind, namespace=""))
+        return {obj.metadata.uid: value_at(obj, "spec.minReadySeconds") or 0 for obj in owners}
 
     @cached_property
     def restarts(self) -> dict[str, Restarts]:
@@ -132,13 +151,39 @@ def _deployment_blockers(final: FinalState, d: Deployment) -> list[str]:
     """Diagnose the new ReplicaSet, and any old pods that must terminate first."""
     sets = final.sets.get(d.metadata.uid, [])
     new = find_new_replica_set(d, sets)
+    if stall := _stalled_scaling(d, new, sets):
+        return [stall, *describe_pods(final, unavailable_pods(final, d))]
     old = [p for rs in sets if rs is not new for p in final.pods.get(rs.metadata.uid, [])]
     running = [] if is_rolling_update(d) else [p for p in old if not is_pod_terminal(p)]
     out = describe_pods(final, running, "old ")
     if new is None:
         return out or ["no pods have been created from the new template yet"]
     out += _replica_blockers(final, new, wanted(d))
-    return out or ["the Deployment's status is not up to date yet"]
+    if out:
+        return out
+    pods = [*old, *final.pods.get(new.metadata.uid, [])]
+    if (surplus := sum(map(is_pod_active, pods)) - wanted(d)) > 0:
+        return [f"{counted(surplus, 'surplus pod')} not deleted yet"]
+    return ["the Deployment's status is not up to date yet"]  # its pods are all as desired
+
+
+def _stalled_scaling(d: Deployment, new: ReplicaSet | None, sets: list[ReplicaSet]) -> str:
+    """Describe a scaling event that never ends, because `scale` has nothing that it can change."""
+    sets = [*active(sets)]
+    earlier = {number_of(rs, DESIRED_REPLICAS) for rs in sets} - {None, wanted(d)}
+    if not earlier or d.status.observed_generation != d.metadata.generation:
+        return ""
+    if len(sets) > 1 and not is_rolling_update(d) and not is_saturated(d, new):
+        return (
+            f"Recreate cannot scale {len(sets)} active ReplicaSets, and the rollout waits for that "
+            "scaling; restore spec.replicas or use RollingUpdate until the rollout has finished"
+        )
+    if len(sets) == 1 and sets[0] is not new and wanted(sets[0]) == wanted(d):
+        return (
+            f"the rollout waits for ReplicaSet/{_names(sets)} to be scaled, but it already has "
+            f"{counted(wanted(d), 'replica')}; change spec.replicas again"
+        )
+    return ""
 
 
 def _replica_blockers(final: FinalState, rs: Object, replicas: int) -> list[str]:
@@ -222,7 +267,7 @@ def _pod_state(final: FinalState, pod: Pod) -> str:
         images = ", ".join(dict.fromkeys(c.image for c in pod.spec.containers))
         return f"not started on {pod.spec.node_name}, image {images}"
     if pod.status.phase != "Running":
-        return pod.status.phase.lower()
+        return ": ".join(filter(None, (pod.status.phase.lower(), pod.status.reason)))
     state = final.cluster.kubelets.pods.get(pod.metadata.uid)
     if state is not None and (why := fatal_probe(pod.spec, state.behaviour.ready_after)):
         return f"restarting repeatedly: {why}"
@@ -236,6 +281,8 @@ def _pod_state(final: FinalState, pod: Pod) -> str:
     more = ", after restarts" if restarted else ""
     if is_owned_by(pod, Job):
         return f"running{more}"
+    if is_pod_available(pod, final.min_ready.get(owner_uid(pod), 0), final.cluster.clock.now()):
+        return "running and ready"
     if is_ready(pod):
         return "ready but waiting for minReadySeconds"
     return f"running but not ready{more}"
@@ -245,10 +292,9 @@ def _start_problem(cluster: Cluster, pod: Pod) -> str:
     """Describe a mistake in a pod's spec that the statuses of its containers do not show."""
     state = cluster.kubelets.pods.get(pod.metadata.uid)
     if state is not None and state.rejection:
-        text = f"rejected by the kubelet: {': '.join(state.rejection)}"
-        if state.rejection[0].startswith((OUT_OF, NODE_AFFINITY)):
-            text += "; spec.nodeName bypasses the scheduler, so remove it or name a node that fits"
-        return text
+        reason, message = state.rejection
+        remedies = [text for start, text in REJECTION_REMEDIES.items() if reason.startswith(start)]
+        return "; ".join([f"rejected by the kubelet: {reason}: {message}", *remedies])
     if state is None:
         return ""
     if error := state.runtime and state.runtime.error:

@@ -12,6 +12,7 @@ from kcm_lite.api._custom.definition import skipped_checks
 from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api.core import Namespace, Node
 from kcm_lite.api.scheme import RESOURCES
+from kcm_lite.sim._analysis.adoptions import adoption_lines
 from kcm_lite.sim._analysis.assumptions import (
     assumption_lines,
     assumptions_of,
@@ -81,6 +82,7 @@ def diagnostics(cluster: Cluster, found: Iterable[WorkloadOutcome]) -> list[str]
     final = FinalState(cluster)
     placed = (pod for pod in stuck_pods(final) if pod.metadata.name not in unplaced)
     lines += describe_pods(final, placed, "standalone ")
+    lines += adoption_lines(cluster.trace)
     lines += attachment_lines(cluster)
     lines += terminating_namespaces(cluster).values()
     lines += unfinished_installation(cluster)
@@ -282,6 +284,7 @@ def as_json(run: Run) -> dict[str, Any]:
             for group in unschedulable_pods(cluster)
         ],
         "drains": drain_reports(cluster),
+        "adoptions": adoption_lines(cluster.trace),
         "sharedClaims": multi_attach_warnings(cluster),
         "lostServices": service_warnings(cluster),
         "assumed": assumptions_of(cluster),

@@ -103,7 +103,7 @@ def workload_outcomes(
     """
     out, final, upgrade = [], FinalState(cluster), upgrade_time(cluster)
     histories = courses(cluster.trace, end, all_kinds=True, upgrade=upgrade)
-    rollouts = {c.last.metadata.uid: _Rollout(c, end, upgrade) for c in histories}
+    rollouts = {c.last.metadata.uid: _Rollout(final, c, end, upgrade) for c in histories}
     for resource in RESOURCES:
         for obj in cluster.objects(resource.type, namespace=""):
             if isinstance(obj, Pod | Deployment | Job) or is_owned_by(obj, Deployment):
@@ -177,7 +177,9 @@ class _Rollout:
         numbers: The same counts as JSON-compatible data.
     """
 
-    def __init__(self, course: Course, end: float, upgrade: float | None) -> None:
+    def __init__(
+        self, final: FinalState, course: Course, end: float, upgrade: float | None
+    ) -> None:
         self.course, self.times = course, _times(course.changed, course.finished, end)
         self.is_old = upgrade is not None and course.changed < upgrade
         start, stop = course.changed, end if course.finished is None else course.finished
@@ -185,7 +187,7 @@ class _Rollout:
         self.progress = f"has not finished after {took}"
         if course.finished is not None:
             self.progress = f"finished in {took}, from {stamp(start)} to {stamp(stop)}"
-        self.facts, self.numbers = _pod_counts(course, stop)
+        self.facts, self.numbers = _pod_counts(final, course, stop)
         if self.is_old:
             self.facts = ["this rollout started before --apply"] if course.finished is None else []
         if (shortage := _availability_drop(course, end)) is not None:
@@ -198,13 +200,21 @@ class _Rollout:
             )
 
 
-def _pod_counts(course: Course, stop: float) -> tuple[list[str], dict[str, Any]]:
+def _has_failed_pods(final: FinalState, obj: Object) -> bool:
+    """Return whether a workload has failed pods that nobody has deleted."""
+    owners = [obj, *final.sets.get(obj.metadata.uid, [])]
+    pods = (pod for owner in owners for pod in final.pods.get(owner.metadata.uid, []))
+    return any(pod.status.phase == "Failed" and not pod.metadata.deletion_timestamp for pod in pods)
+
+
+def _pod_counts(final: FinalState, course: Course, stop: float) -> tuple[list[str], dict[str, Any]]:
     """Return the peak pod count and, except for the initial rollout, the lowest availability."""
     points = course.window(stop)
     top = max(points, key=lambda p: p.pods)
     total = max(p.pods + p.terminating for p in points)
     surge = f", maxSurge {top.ceiling - top.wanted}" if top.wanted < top.pods <= top.ceiling else ""
-    more = f", {total} including terminating pods" if total > top.pods else ""
+    inactive = "failed and deleted" if _has_failed_pods(final, course.last) else "terminating"
+    more = f", {total} including {inactive} pods" if total > top.pods else ""
     facts = [f"peak of {counted(top.pods)} ({top.wanted} desired{surge}){more}"]
     numbers = {"peak": top.pods, "peakAllowed": top.ceiling, "peakWithTerminating": total}
     if course.is_first:

@@ -17,7 +17,6 @@ from collections.abc import Collection, Iterable
 from contextlib import suppress
 from datetime import datetime
 
-from kcm_lite.api._scheduling.hostports import collide
 from kcm_lite.api.core import Container, Pod, PodIP, PodStatus
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import Condition, DeleteOptions, Preconditions, controller_of, replace
@@ -27,7 +26,7 @@ from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_ready, is_pod_terminal
 from kcm_lite.sim._kubelet.config import ConfigSources
 from kcm_lite.sim._kubelet.containers import KILLED, stop_of, with_job_index
-from kcm_lite.sim._kubelet.nodefit import misfit
+from kcm_lite.sim._kubelet.nodefit import depends_on_other_pods, misfit, port_conflict
 from kcm_lite.sim._kubelet.podevents import PodEvents
 from kcm_lite.sim._kubelet.podstatus import (
     HOST_IPS,
@@ -61,12 +60,12 @@ _IGNORES_GRACE = (
     "terminationGrace exceeded a pod's grace period, but a real kubelet kills the pod when that "
     "period ends; add version: 2 to the scenario to simulate that"
 )
-_PORT_TAKEN = (
-    "Predicate NodePorts failed: node(s) didn't have free ports for the requested pod ports"
-)
 
 MAX_REJECTIONS = 10
-"""A controller replaces rejected pods forever. After this many, its pods stay Pending instead."""
+"""A controller replaces rejected pods forever. After this many, its pods stay Pending instead.
+
+They fail when another pod leaves their node, because their replacements may then fit.
+"""
 
 
 class Kubelets:
@@ -134,6 +133,7 @@ class Kubelets:
         self.allowed_sysctls: set[str] = set()
         self.admitted: set[tuple[str, str]] = set()
         self._rejections = Counter[str]()  # by the uid of the controller
+        self._postponed_rejections: dict[str, list[PodState]] = {}  # by node
         storage = self.binder.storage
         self._mounts = Mounts(server, clock, machines, storage, self._on_volumes, reports=enabled)
         if binder is None:
@@ -155,6 +155,8 @@ class Kubelets:
         meta, spec = pod.metadata, pod.spec
         uid = meta.uid
         state = self.pods.get(uid)
+        if self._postponed_rejections and (event.type == "DELETED" or is_pod_terminal(pod)):
+            self._resume_rejections(state)
         if event.type == "DELETED":
             if state is not None:
                 del self.pods[uid]
@@ -177,9 +179,7 @@ class Kubelets:
         if not state.bound and spec.node_name:
             state.bound = True
             if pod.status.phase == "Pending":
-                if before is pod and state.demands.ports and _has_port_conflict(state):
-                    self._plan(now, "reject", state)
-                elif before is pod and self._is_misplaced(state):
+                if before is pod and self._is_misplaced(state):
                     self._plan(now, "start", state)  # which rejects it
                 else:
                     if self.events.routine and self.profile.version > 1:
@@ -206,9 +206,18 @@ class Kubelets:
         """Check a pod that was created with a ``nodeName``, and note why it does not fit."""
         meta, machine = state.pod.metadata, self.machines.by_name.get(state.pod.spec.node_name)
         is_new = (meta.namespace, meta.name) not in self.admitted
-        if self.enabled and self.profile.version > 1 and machine and is_new:
+        if not self.enabled or machine is None:
+            return False
+        state.rejection = port_conflict(state)
+        if state.rejection is None and self.profile.version > 1 and is_new:
             state.rejection = misfit(state, machine)
         return state.rejection is not None
+
+    def _resume_rejections(self, leaving: PodState | None) -> None:
+        """Fail the pods that `MAX_REJECTIONS` has kept Pending, if a pod frees room for others."""
+        if leaving and leaving.place and not leaving.rejection:
+            for state in self._postponed_rejections.pop(leaving.pod.spec.node_name, ()):
+                self._plan(self.clock.time() + self._watch, "reject", state)
 
     def _on_spec_change(self, state: PodState, before: Pod, now: float) -> None:
         """Apply a new deadline or image, and report the new generation."""
@@ -305,8 +314,8 @@ class Kubelets:
         self.binder.bind(state, due)
 
     def _reject(self, state: PodState, due: float) -> None:
-        """Fail a pod that bypassed the scheduler and needs a host port that is in use."""
-        self._fail_admission(state, "NodePorts", _PORT_TAKEN)
+        if state.rejection and not (state.done or state.deleting or state.gone):
+            self._fail_admission(state, *state.rejection)
 
     def _fail_admission(self, state: PodState, reason: str, message: str) -> None:
         state.done = True
@@ -325,6 +334,8 @@ class Kubelets:
         if pod.spec.restart_policy == "Always" and (owner := controller_of(pod)):
             self._rejections[owner.uid] += 1
             if self._rejections[owner.uid] > MAX_REJECTIONS:
+                if depends_on_other_pods(state.rejection[0]):
+                    self._postponed_rejections.setdefault(node.name, []).append(state)
                 return False
         self._fail_admission(state, *state.rejection)
         return False
@@ -594,11 +605,6 @@ class Kubelets:
 def _update_readiness(state: PodState, ready: bool, now: datetime) -> None:
     if state.ready != ready or state.ready_since is None:
         state.ready, state.ready_since = ready, now
-
-
-def _has_port_conflict(state: PodState) -> bool:
-    pods = state.place.pods.values() if state.place else ()
-    return any(collide(state.demands.ports, p.demands.ports) for p in pods if p is not state)
 
 
 TRANSITIONS = {

@@ -5,6 +5,7 @@ See: upstream ``pkg/kubelet/lifecycle/predicate.go``.
 
 from __future__ import annotations
 
+from kcm_lite.api._scheduling.hostports import collide
 from kcm_lite.api._scheduling.nodeaffinity import meets
 from kcm_lite.api._scheduling.priority import HIGHEST
 from kcm_lite.api._scheduling.resources import insufficient
@@ -14,6 +15,22 @@ from kcm_lite.sim._scheduler.podinfo import PodInfo
 from kcm_lite.sim.nodes.machines import Machine
 
 NODE_AFFINITY, OUT_OF = "NodeAffinity", "OutOf"
+NODE_PORTS = "NodePorts"
+_PORT_TAKEN = "node(s) didn't have free ports for the requested pod ports"
+
+
+def depends_on_other_pods(reason: str) -> bool:
+    """Return whether the reason for a rejection can end when another pod leaves the node."""
+    return reason.startswith((OUT_OF, NODE_PORTS))
+
+
+def port_conflict(state: PodState) -> tuple[str, str] | None:
+    """Return the reason and message if a new pod needs a host port that is in use."""
+    ports = state.demands.ports
+    for other in state.place.pods.values() if ports and state.place else ():
+        if other is not state and not _is_rejected(other) and collide(ports, other.demands.ports):
+            return NODE_PORTS, f"Predicate {NODE_PORTS} failed: {_PORT_TAKEN}"
+    return None
 
 
 def misfit(state: PodState, machine: Machine) -> tuple[str, str] | None:
@@ -34,7 +51,12 @@ def misfit(state: PodState, machine: Machine) -> tuple[str, str] | None:
     return None
 
 
+def _is_rejected(pod: PodInfo) -> bool:
+    """Return whether a pod is on its node only because it has not been marked as failed yet."""
+    return isinstance(pod, PodState) and pod.rejection is not None
+
+
 def _request(pod: PodInfo, name: str) -> int:
-    if isinstance(pod, PodState) and pod.rejection:  # it has not been marked as failed yet
+    if _is_rejected(pod):
         return 0
     return 1 if name == "pods" else pod.demands.asked.get(name, 0)

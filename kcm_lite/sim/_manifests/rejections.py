@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
+from difflib import get_close_matches
 from typing import Any
 
 from kcm_lite.api._codec.fieldcheck import Reading, availability, check_fields
@@ -14,7 +15,11 @@ from kcm_lite.api._codec.yaml import RENDER
 from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
 from kcm_lite.api._rules.untyped import validate_stored
 from kcm_lite.manager.featuregates import parse_release
+from kcm_lite.sim._manifests.misplaced import valid_paths
 from kcm_lite.sim.input.check import Problem, nearest, show
+
+MAX_SEARCHES = 20
+"""How many errors of a manifest are checked for a misplaced field. Each check walks its schema."""
 
 
 def wrong_fields(raw: Mapping[str, Any], release: str) -> list[Problem]:
@@ -59,7 +64,20 @@ def with_remedy(problem: str) -> str:
 
 
 def _problems(errors: Iterable[DecodeError], raw: Mapping[str, Any]) -> list[Problem]:
-    return [_problem(error.path, described(error, secret=is_secret(raw)), raw) for error in errors]
+    problems = []
+    for number, error in enumerate(errors):
+        text = _misplaced(error, raw) if number < MAX_SEARCHES else ""
+        problems.append(_problem(error.path, text or described(error, secret=is_secret(raw)), raw))
+    return problems
+
+
+def _misplaced(error: DecodeError, raw: Mapping[str, Any]) -> str:
+    """Describe a field that is valid at another level, unless it is a typo such as ``port``."""
+    name = error.path.rpartition(".")[2]
+    if not error.choices or get_close_matches(name, error.choices, cutoff=0.85):
+        return ""
+    paths = " or ".join(f'"{path}"' for path in valid_paths(raw, error.path)[:3])
+    return paths and f"{error.problem} (did you mean {paths}?)"
 
 
 def _problem(path: str, message: str, raw: Mapping[str, Any]) -> Problem:
