@@ -22,8 +22,9 @@ from typing import Any, Protocol
 
 import msgspec
 
-from kcm_lite.api.errors import Conflict, NotFound, StatusError
+from kcm_lite.api.errors import AlreadyExists, Conflict, NotFound, StatusError
 from kcm_lite.api.names import new_uid
+from kcm_lite.client._log import log_failure
 from kcm_lite.client.resourcelock import LeaderElectionRecord, Lock, timeout
 from kcm_lite.clock import Clock
 
@@ -173,7 +174,10 @@ async def try_acquire_or_renew(elector: LeaderElector) -> bool:
     """Try once to acquire or renew the lease, and return whether that succeeded."""
     try:
         return await _try(elector)
-    except (StatusError, OSError):
+    except (AlreadyExists, Conflict):  # another candidate wrote first
+        return False
+    except (StatusError, OSError) as error:
+        log_failure("leader-election", "acquire or renew the lease", error, key=elector.config.name)
         return False
 
 

@@ -124,7 +124,7 @@ def test_the_controller_manager_guide_works_with_a_real_api_server(tmp_path):
     steps = [
         s
         for s in guides.steps("guides/run_on_a_real_api_server.md")
-        if not s.line.startswith(SERVE)
+        if isinstance(s, guides.File) or not s.line.startswith(SERVE)
     ]
     # On the shared control plane, the controllers would modify the objects of other tests.
     with control_plane(tmp_path):

@@ -121,6 +121,17 @@ def test_the_first_one_leads_and_the_others_hear_of_it() -> None:
     assert 56 < (spec.renew_time - spec.acquire_time).total_seconds() <= 60
 
 
+def test_a_failed_request_is_logged_but_a_lost_race_is_not(caplog):
+    rig = Rig()
+    Candidate(rig, "a")
+    loser = Candidate(rig, "b")
+    rig.clock.run_for(10)
+    assert "create" in dict(loser.wire.asked).values() and not caplog.messages
+    loser.wire.mode = "refused"
+    rig.clock.run_for(5)
+    assert "leader-election: failed to acquire or renew the lease lock: refused" in caplog.messages
+
+
 def test_only_waiting_is_jittered() -> None:
     rig = Rig()
     a, b = Candidate(rig, "a"), Candidate(rig, "b")
