@@ -17,6 +17,7 @@ from playwright.sync_api import Browser, Locator, Page, expect
 from kcm_lite.viz._plotting.jupyter import HEIGHT
 from kcm_lite.viz.explorer import MIME
 from tests.notebook import support
+from tests.support.go_server import go_server
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 from tests.support.plots import TRACES, wait_until
 from tests.support.tools import ROOT, code, text, write_notebook
@@ -461,7 +462,7 @@ RESULT = """
 """
 
 
-def test_a_tree_of_calls_keeps_the_arrow_keys_from_the_notebook(
+def test_a_tree_of_calls_keeps_its_keys_from_the_notebook_and_shows_the_go(
     page: Page, run_all: Callable[[str], None]
 ) -> None:
     run_all("kubernetes/00a_follow_the_calls.ipynb")
@@ -471,6 +472,13 @@ def test_a_tree_of_calls_keeps_the_arrow_keys_from_the_notebook(
     page.keyboard.press("ArrowDown")
     selected.filter(has_text="PatchPod").wait_for()
     assert "async def patch_pod(" in tree.get_by_role("region").inner_text()
+
+    with go_server() as server:
+        redirect = f"from kcm_lite.notebook._calls import names; names.RAW_SOURCE = {server.url!r}"
+        page.evaluate(RUN_CELL, ["orphan", "with follow_calls", f"{redirect}\nwith follow_calls"])
+        tree.get_by_title("downloads the Go from 127.0.0.1").press("Enter")
+        tree.get_by_role("treeitem").filter(has_text="PatchPod").click()
+        tree.get_by_role("region", name="Go source").filter(has_text="repaint()").wait_for()
 
 
 def test_the_supporting_code_is_closed(page: Page, run_all: Callable[[str], None]) -> None:

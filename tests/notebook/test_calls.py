@@ -303,6 +303,43 @@ def test_workers_surround_the_same_syncs_in_the_same_order():
     assert calls.notes == []
 
 
+def code_of(calls, name):
+    """Return the code that the first call with this name ran, and the code that it skipped."""
+    data = calls.data()
+    pending = list(data["lines"])
+    while data["functions"][pending[0]["function"]]["name"] != name:
+        pending[:1] = pending[0].get("children", [])
+    ran, dimmed = [], []
+    for source, skipped in data["paths"][pending[0]["path"]]:
+        for index, line in enumerate(data["sources"][source].splitlines()):
+            (dimmed if index in skipped else ran).append(line.strip())
+    return ran, dimmed
+
+
+@pytest.mark.parametrize("fails", [False, True])
+def test_a_call_has_the_lines_of_its_parts_and_closures_across_awaits(fails):
+    cluster = running(RS)
+    if fails:
+        cluster.inject({"fault": "callError", "error": "internal", "resource": "pods"})
+    calls = record(cluster, lambda c: c.scale("rs/web", 7), 0.1, workers=True)
+
+    ran, dimmed = code_of(calls, "manageReplicas")
+    assert {"if diff == 0:", "left -= size", "nonlocal left", ")", "return error"} <= set(ran)
+    assert "return None" in dimmed
+    assert {"except (StatusError, OSError) as error:", "raise"} <= set(ran if fails else dimmed)
+    assert not any("def delete_surplus" in line for line in ran + dimmed)
+
+    ran, dimmed = code_of(calls, "processNextWorkItem")  # it was waiting before the block
+    assert {"key = await queue.get()", "finally:", "queue.done(key)"} <= set(ran)
+    assert "queue.add_rate_limited(key)" in (ran if fails else dimmed)
+    assert {"else:", "queue.forget(key)"} <= set(dimmed if fails else ran)
+
+
+def test_every_recorded_function_has_its_source(stories):
+    sources = {text for _, calls in stories.values() for text in calls.data()["sources"]}
+    assert [text for text in sources if "def " not in text] == []
+
+
 def test_only_the_leader_makes_descriptors():
     calls = record(running(controllers=[]), lambda c: Replicas(c, 2, config=manager_config()), 1)
     names = [row["name"] for row in calls.rows]

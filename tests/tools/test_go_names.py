@@ -45,6 +45,25 @@ def test_a_row_is_compared_with_the_source(tmp_path, file, name, callers, proble
     assert list(go_names.problems(tmp_path, rows)) == ([problem] if problem else [])
 
 
+def test_the_extraction_finds_the_exact_lines_of_each_function(tmp_path):
+    functions = {
+        "Moor": "// Moor has\n// a comment.\nfunc Moor() {\n\tif full {\n\t}\n}",
+        "Dock.Moor": "func (d *Dock) Moor() int { return 1 } // not {",
+        "Buoy.Moor": "func (Buoy) Moor() {}",
+        "Chart.Moor": "func (c Chart[K, V]) Moor(\n\tship interface{},\n) struct{} {\n}",
+        "MoorAll": "func MoorAll[T interface{ ~[]int }](ships T) {\n}",
+        "flag": 'func flag() {\n\traise(`\n}\nfunc ghost() {`, \'}\', "\\"}//")\n}',
+        "drift": "func drift() {\n\t/* it's\n}\n*/\n}",
+    }
+    text = "\n\n".join(["/*\nfunc wreck() {}\n*/", *functions.values(), "func truncated() {"])
+    (tmp_path / "harbor.go").write_text(text, encoding="utf-8")
+    (found,) = go_names.extract([tmp_path / "harbor.go"])
+    assert {name: function["source"] for name, function in found.items()} == functions
+    for function in found.values():
+        lines = text.splitlines()[function["first"] - 1 : function["last"]]
+        assert lines == function["source"].splitlines()
+
+
 def test_another_folder_is_rejected(tmp_path, capsys):
     with pytest.raises(SystemExit):
         go_names.main([str(tmp_path)])

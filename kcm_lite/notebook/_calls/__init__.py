@@ -3,6 +3,7 @@
 - ``show``: ``follow_calls``
 - ``names``: the table of Go names, ``go_names.toml``
 - ``call``, ``recorder``, ``summaries``: the calls, and the words for their arguments and results
+- ``lines``, ``sources``: the lines of Python that each call ran, and those that it skipped
 - ``recording``, ``tree``: their rows, and the lines of the tree
-- ``page``: the interactive tree, with ``tree.js`` and ``tree.css``
+- ``data``, ``page``: the interactive tree, which ``tree.js`` draws. ``pane.mjs`` shows the code.
 """

@@ -20,6 +20,7 @@ class Call:
         resumed: Whether it began before the recording did.
         finished: Whether it has returned or raised.
         batch: The number of the slow start batch to which it belongs, or 0.
+        lines: The numbers of the lines that ran, in ``code`` and in the Go function's other parts.
     """
 
     function: GoFunction
@@ -31,6 +32,8 @@ class Call:
     result: str = ""
     finished: bool = False
     batch: int = 0
+    caller: Call | None = field(default=None, repr=False)
+    lines: dict[CodeType, set[int]] = field(default_factory=dict)
     requests: list[str] = field(default_factory=list)
     children: list[Call] = field(default_factory=list)
 

@@ -10,6 +10,7 @@ import msgspec
 
 RELEASE = "v1.36.2"
 SOURCE = f"https://github.com/kubernetes/kubernetes/blob/{RELEASE}/"
+RAW_SOURCE = f"https://raw.githubusercontent.com/kubernetes/kubernetes/{RELEASE}/"
 
 MAIN, INFORMER, WORKER = "main", "informer", "worker"
 ROOT_CALLERS = (MAIN, INFORMER, WORKER)
@@ -58,6 +59,11 @@ class GoFunction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     def name(self) -> str:
         """The function's name without its type."""
         return self.full_name.rpartition(".")[2]
+
+    @property
+    def helpers(self) -> tuple[str, ...]:
+        """The definitions whose lines belong to a recorded call if they run inside it."""
+        return (*self.parts, *self.python) if self.recorded else self.parts
 
     @property
     def url(self) -> str:

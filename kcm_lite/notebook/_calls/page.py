@@ -2,10 +2,23 @@
 
 from __future__ import annotations
 
+import re
 from importlib.resources import files
 from typing import Any
 
 import msgspec
+
+SCRIPTS = (
+    "elements.mjs",
+    "tokens.mjs",
+    "go_functions.mjs",
+    "go_files.mjs",
+    "listing.mjs",
+    "pane.mjs",
+    "tree.js",
+)
+"""Each comes after those that it imports."""
+MODULE_SYNTAX = re.compile(r"^import .*;\n|^export ", re.MULTILINE)
 
 
 def html(data: dict[str, Any] | None) -> str:
@@ -15,8 +28,14 @@ def html(data: dict[str, Any] | None) -> str:
         '<div class="kcm-calls" role="group" aria-label="Calls of the controller manager"'
         ' data-lm-suppress-shortcuts="true">'
         f'<script type="application/json" class="kcm-data">{content}</script></div>'
-        f"<style>{_asset('tree.css')}</style><script>{_asset('tree.js')}</script>"
+        f"<style>{_asset('tree.css')}</style><script>{_script()}</script>"
     )
+
+
+def _script() -> str:
+    """Join the modules in one scope, because a notebook's output has no address to import from."""
+    code = "".join(MODULE_SYNTAX.sub("", _asset(name)) for name in SCRIPTS)
+    return f'(() => {{\n"use strict";\n{code}}})();'
 
 
 def _asset(name: str) -> str:

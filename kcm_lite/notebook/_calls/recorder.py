@@ -34,6 +34,7 @@ from kcm_lite.clock import VirtualClock
 from kcm_lite.eventloop import Loop
 from kcm_lite.notebook._calls import summaries
 from kcm_lite.notebook._calls.call import Call
+from kcm_lite.notebook._calls.lines import LineRecorder
 from kcm_lite.notebook._calls.names import (
     MAIN,
     ROOT_CALLERS,
@@ -72,6 +73,7 @@ class Recorder:
         self.displaced = False
         self._clock = clock
         self._count = 0
+        self._lines = LineRecorder()
         self._activations: dict[FrameType, _Activation] = {}
         self._task_creators: dict[FrameType, Call] = {}
         self._awaited: dict[Call, list[Any]] = defaultdict(list)  # the coroutines of blocking calls
@@ -103,10 +105,9 @@ class Recorder:
         if current is None or not self.displaced:  # a debugger that is still stepping keeps control
             sys.settrace(self._previous)
         _edits.FAST_PATHS_BYPASSED = False
-        for frame in self._activations:
-            frame.f_trace = None  # a coroutine can outlive the recording
         self._activations.clear()
         self._task_creators.clear()
+        self._lines.leave_all()
         for call in [call for call in self._awaited if self._is_blocked(call)]:
             call.finished = False
 
@@ -121,8 +122,8 @@ class Recorder:
     def _on_call(self, frame: FrameType, event: str, argument: Any) -> Any:
         """Handle the start of any Python function, or the resumption of a coroutine."""
         code = frame.f_code
-        if code.co_qualname in self._rows:
-            return self._enter(frame)
+        if code.co_qualname in self._rows or code.co_qualname in self._lines.helpers:
+            return self._on_event if self._follow(frame) else None
         if code is Loop.create_task.__code__:
             self._note_task(frame)
         elif code is Client.call.__code__:
@@ -131,26 +132,39 @@ class Recorder:
             self._note_batch(frame)
         return None
 
-    def _enter(self, frame: FrameType) -> Any:
-        if frame in self._activations:
-            return self._on_event
+    def _follow(self, frame: FrameType) -> bool:
+        """Record a frame as a call or as a helper of one. Return whether it is either."""
+        if self._lines.is_following(frame):
+            return True
+        name = frame.f_code.co_qualname
+        if name in self._rows:
+            self._enter(frame)
+        if activation := self._activations.get(frame):
+            for call in activation.calls:
+                self._lines.follow(frame, call)
+        if name in self._lines.helpers:
+            caller, _ = self._caller(frame)
+            self._lines.follow_helper(frame, caller)
+        return self._lines.is_following(frame)
+
+    def _enter(self, frame: FrameType) -> None:
         module = frame.f_globals.get("__name__", "")
         rows = self._rows[frame.f_code.co_qualname].get(module)
         if not rows or self._is_another_cluster():
-            return None
+            return
         values = summaries.Values(frame.f_locals, self._clock.now())
         caller, same_task = self._caller(frame)
         chain = _chain(rows, caller.function, values) if caller else []
         if not chain:
             caller, chain = None, _root_chain(rows, values, inside_a_call=same_task)
         if not chain:
-            return None
+            return
         repeats = summaries.repeats(chain[0], values)
         size = len(chain) * repeats * self._repeats.get(caller, 1)
         if self._count + size > MAX_CALLS:
             self.stop()
             self.stopped_at = self._clock.time()
-            return None
+            return
         self._count += size
         resumed = frame.f_lineno != frame.f_code.co_firstlineno
         calls = []
@@ -161,8 +175,6 @@ class Recorder:
             calls.append(call)
             caller = call
         self._activations[frame] = _Activation(calls, values)
-        frame.f_trace_lines = False
-        return self._on_event
 
     def _attach(self, call: Call, caller: Call | None, repeats: int) -> None:
         if caller is None:
@@ -179,19 +191,26 @@ class Recorder:
             self.roots.append(caller)
         if call.function.name in BATCHED:
             call.batch = len(self._batches.get(caller, ()))
+        call.caller = caller
         self._repeats[call] = repeats
         caller.children += [call] * repeats
 
     def _on_event(self, frame: FrameType, event: str, argument: Any) -> Any:
-        """Handle an exception in a recorded function, its return, or its suspension."""
+        """Handle a line of a recorded function, an exception, its return, or its suspension."""
+        if event == "line":
+            self._lines.note_line(frame)
+            return self._on_event
+        # Python reports an await and an uncaught exception as a return too.
+        instruction = dis.opname[frame.f_code.co_code[frame.f_lasti]]
+        returned = event == "return" and instruction.startswith("RETURN")
+        if returned:
+            self._lines.leave(frame)
         activation = self._activations.get(frame)
         if activation is None:
-            return None
+            return self._on_event
         if event == "exception" and not isinstance(argument[1], StopIteration):
             activation.error = argument[1]
         elif event == "return":
-            # Python reports an await and an uncaught exception as a return too.
-            returned = dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
             if returned:
                 self._finish(frame, argument)
             elif activation.error is not None and argument is None:

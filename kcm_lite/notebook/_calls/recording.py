@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import textwrap
 from collections.abc import Collection, Iterator
 from difflib import get_close_matches
@@ -13,6 +12,7 @@ from kcm_lite.api._codec.secretvalues import redact, secret_data
 from kcm_lite.controllers._setup.builtin import ALL_REGISTERED
 from kcm_lite.notebook._calls import page, tree
 from kcm_lite.notebook._calls.call import Call
+from kcm_lite.notebook._calls.data import describe
 from kcm_lite.notebook._calls.names import TTL_STEPS, WORKER_STEPS, go_functions
 from kcm_lite.notebook._calls.recorder import MAX_CALLS, Recorder
 from kcm_lite.sim.cluster import Cluster
@@ -146,28 +146,9 @@ class Calls:
         return page.html(self.data())
 
     def data(self) -> dict[str, Any]:
-        """Return what ``tree.js`` draws. Each function's source is included only once."""
-        functions: dict[Any, tuple[int, Call]] = {}
-
-        def describe(line: tree.Line) -> dict[str, Any]:
-            call = line.calls[0]
-            number, _ = functions.setdefault((call.function, call.code), (len(functions), call))
-            content = {
-                "arguments": line.arguments,
-                "result": line.result,
-                "requests": line.requests(with_children=False),
-                "allRequests": line.requests(with_children=True),
-                "times": tree.times(len(line.calls)),
-                "batch": call.batch,
-                "unfolded": line.unfolded,
-                "children": [describe(child) for child in line.children],
-            }
-            present = {key: value for key, value in content.items() if value}
-            return {"function": number, "time": round(call.time, 3), **present}
-
+        """Return what ``tree.js`` draws."""
         return {
-            "lines": [describe(line) for line in self._lines(interactive=True)],
-            "functions": [_function(call) for _, call in functions.values()],
+            **describe(self._lines(interactive=True)),
             "unfold": list(self._unfold),
             "needWorkers": [name for name in WORKER_STEPS if name in self._omitted],
             "notes": self.notes,
@@ -185,23 +166,4 @@ def _row(root: Call, depth: int, call: Call) -> dict[str, Any]:
         "controller": root.function.subject,
         "requests": len(call.requests),
         "python": f"{call.module}.{call.code.co_qualname}",
-    }
-
-
-def _function(call: Call) -> dict[str, Any]:
-    try:
-        source = textwrap.dedent(inspect.getsource(call.code))
-    except OSError:
-        source = "# The source code is not available here."
-    function = call.function
-    return {
-        "name": function.name,
-        "fullName": function.full_name,
-        "keywords": function.keywords,
-        "subject": function.subject,
-        "file": function.file,
-        "url": function.url,
-        "python": call.code.co_qualname,
-        "module": call.module,
-        "source": source,
     }

@@ -1,40 +1,29 @@
 // Draws each tree of calls on the page that has not been drawn yet. All of its data is inserted as text.
+import { button, make } from "./elements.mjs";
+import { Pane } from "./pane.mjs";
+
 (() => {
-  "use strict";
-
-  function make(tag, className, text) {
-    const node = document.createElement(tag);
-    if (className) node.className = `kcm-calls-${className}`;
-    if (text !== undefined) node.textContent = text;
-    return node;
-  }
-
-  function button(text, action) {
-    const node = Object.assign(make("button", "", text), { type: "button" });
-    node.addEventListener("click", action);
-    return node;
-  }
-
   class Tree {
-    constructor(root, { lines, functions, unfold, needWorkers, notes }) {
+    constructor(root, recording) {
+      const { lines, functions, unfold, needWorkers, notes } = recording;
       this.needWorkers = needWorkers;
       this.lines = lines;
       this.functions = functions;
       this.all = [];
       this.#link(lines, undefined, 0);
-      if (lines.length) this.#build(root, unfold);
+      if (lines.length) this.#build(root, unfold, new Pane(recording, lines[0]));
       root.append(...notes.map((note) => make("p", "note", note)));
     }
 
     #link(lines, parent, depth) {
       for (const line of lines) {
-        Object.assign(line, { parent, depth, children: line.children ?? [], about: this.functions[line.function] });
+        Object.assign(line, { parent, root: parent?.root ?? line, depth, children: line.children ?? [], about: this.functions[line.function] });
         this.all.push(line);
         this.#link(line.children, line, depth + 1);
       }
     }
 
-    #build(root, unfold) {
+    #build(root, unfold, pane) {
       const search = Object.assign(make("input"), { type: "search", placeholder: "Find a call", spellcheck: false, autocapitalize: "off" });
       search.setAttribute("aria-label", "Find a call by its Go name");
       search.addEventListener("input", () => this.#find(search.value.trim().toLowerCase()));
@@ -48,9 +37,9 @@
       this.list.setAttribute("role", "tree");
       this.list.setAttribute("aria-label", "Calls. The arrow keys move, fold and unfold.");
       this.list.addEventListener("keydown", (event) => this.#onKey(event));
-      this.detail = make("div", "detail");
+      this.pane = pane;
       const panes = make("div", "panes");
-      panes.append(this.list, this.detail);
+      panes.append(this.list, pane.element);
       root.append(bar, panes);
 
       this.matches = new Set(this.all.filter(({ about }) => unfold.includes(about.name) || unfold.includes(about.fullName)));
@@ -71,7 +60,11 @@
       const { scrollTop } = this.list;
       this.visible = visible(this.lines);
       const rows = document.createDocumentFragment();
-      for (const line of this.visible) rows.append(line.row = this.#row(line));
+      for (const line of this.visible) {
+        // A root sticks to the top of the tree while any of its branch is in view.
+        if (!line.depth) rows.appendChild(make("div", "branch")).setAttribute("role", "none");
+        rows.lastChild.append(line.row = this.#row(line));
+      }
       this.list.replaceChildren(rows);
       this.list.scrollTop = scrollTop;
       while (!this.visible.includes(selected)) selected = selected.parent;
@@ -89,13 +82,13 @@
       arrow.setAttribute("aria-hidden", "true");
       const text = make("span", "text");
       if (!line.depth) text.append(make("span", "when", `${line.time.toFixed(3)} s · ${line.about.subject}`), " ");
-      else if (line.time !== line.parent.time) text.append(make("span", "when", `${line.time.toFixed(3)} s`), " ");
       text.append(make(this.matches.has(line) ? "mark" : "span", "name", line.about.name), make("wbr"), `(${line.arguments ?? ""})`);
       if (line.result) text.append(" ", make("span", /^error\b|, error: /.test(line.result) ? "error" : "result", `→ ${line.result}`));
       const requests = line.unfolded ? line.requests : line.allRequests;
       if (requests) text.append(" ", make("span", "requests", requests));
       if (line.times) text.append(make("span", "times", line.times));
       if (line.batch) text.append(" ", make("span", "when", `in batch ${line.batch}`));
+      if (line.depth && line.time !== line.parent.time) text.append(" ", make("span", "when", `at ${line.time.toFixed(3)} s`));
       row.append(arrow, text);
       // The first click on a name only shows its code, so that an unfolded branch stays open.
       row.addEventListener("click", ({ target }) => {
@@ -109,6 +102,14 @@
       if (!line.children.length) return;
       line.unfolded = !line.unfolded;
       this.#draw(line);
+      this.#uncover();
+    }
+
+    // Scrolls up if the selected row is above the tree's view, or behind its root.
+    #uncover() {
+      const { row, root, depth } = this.selected;
+      const top = depth ? row.offsetTop - root.row.offsetHeight : row.parentNode.offsetTop;
+      this.list.scrollTop = Math.min(this.list.scrollTop, top);
     }
 
     #select(line, focus) {
@@ -117,20 +118,8 @@
       line.row.setAttribute("aria-selected", "true");
       line.row.tabIndex = 0;
       if (focus) line.row.focus({ preventScroll: true });
-      if (this.selected?.about !== line.about) this.#describe(line.about);
+      this.pane.show(line);
       this.selected = line;
-    }
-
-    #describe({ fullName, file, url, python, module, source }) {
-      const link = Object.assign(make("a", "", file.split("/").pop()), { href: url, title: file, target: "_blank", rel: "noopener" });
-      const go = make("p");
-      go.append("Go: ", make("span", "name", fullName), " in ", link);
-      const ours = make("p");
-      ours.append("Python: ", make("span", "name", python), ` in ${module}`);
-      const code = Object.assign(make("div", "source", source), { tabIndex: 0 });
-      code.setAttribute("role", "region");
-      code.setAttribute("aria-label", `Source of ${python}`);
-      this.detail.replaceChildren(go, ours, code);
     }
 
     #onKey(event) {
@@ -158,6 +147,7 @@
       event.preventDefault();
       event.stopPropagation(); // the site's theme turns the page on the left and right arrows
       if (next) this.#select(next, true);
+      this.#uncover();
       this.selected.row.scrollIntoView({ block: "nearest" });
     }
 
@@ -194,12 +184,12 @@
       this.status.textContent = `${index + 1} of ${matches.length}.`;
     }
 
-    // Scrolls only the tree, and not the page. It prefers to show the selected call's root too.
+    // Scrolls only the tree, and not the page.
     #center() {
-      let root = this.selected;
-      while (root.parent) root = root.parent;
-      const lowest = this.selected.row.offsetTop - 0.6 * this.list.clientHeight;
-      this.list.scrollTop = Math.max(root.row.offsetTop - 0.15 * this.list.clientHeight, lowest);
+      const { row, depth } = this.selected;
+      const lowest = depth ? row.offsetTop - 0.35 * this.list.clientHeight : 0;
+      this.list.scrollTop = Math.max(row.parentNode.offsetTop - 0.15 * this.list.clientHeight, lowest);
+      this.#uncover();
     }
   }
 

@@ -26,6 +26,7 @@ SUFFIXES = (
     ".html",
     ".css",
     ".js",
+    ".mjs",
 )
 """The modules, and the package data in ``pyproject.toml``."""
 FIELDS = ("Name", "Summary", "License-", "Requires-", "Provides-")
