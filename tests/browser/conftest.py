@@ -13,6 +13,7 @@ from playwright.sync_api import Browser, BrowserContext, Page, expect, sync_play
 from tests.support.browser import TIMEOUT, new_context
 from tests.support.programs import chromium, unavailable
 from tests.support.tools import ROOT
+from tests.support.trials import chosen, trials
 
 FLAGS = [
     "--headless",
@@ -23,6 +24,18 @@ FLAGS = [
     "--disable-component-update",
     "--disable-sync",
 ]
+# V8 optimizes Pyodide in the background at every start, which costs more than a short test gains.
+FLAGS += trials(["--js-flags=--liftoff-only"], full=[])
+KINDS_OF_PAGE = [
+    "book/index.html",
+    "book/4_job.html",
+    "book/kubernetes/07_informers.html",
+    "book/kubernetes/13_deployment_in_depth.html",
+    "book/guides/paste_your_deployment.html",
+    "book/reference/all_52_controllers.html",
+    "book/reference/api/client.html",
+    "search.html",
+]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -30,13 +43,16 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Give tests of a ``page_path`` one run for each page of the book (but sources)."""
-    if "page_path" in metafunc.fixturenames:
+    """Run a test for each ``page_path`` but the sources, or for a ``chosen_page`` of each kind."""
+    for name in {"page_path", "chosen_page"}.intersection(metafunc.fixturenames):
         site = Path(metafunc.config.getoption("site"))
         pages = [path for path in built_pages(site) if not path.startswith("_modules/")]
-        metafunc.parametrize("page_path", pages or ["(the book is not built: run make book)"])
+        if pages and name == "chosen_page":
+            pages = chosen(pages, usual=KINDS_OF_PAGE)
+        metafunc.parametrize(name, pages or ["(the book is not built: run make book)"])
 
 
+@functools.cache
 def built_pages(site: Path) -> list[str]:
     """Every page of the site, relative to it, but not those that only lead to another."""
     return sorted(
@@ -55,7 +71,7 @@ def site(request: pytest.FixtureRequest) -> Path:
     return path
 
 
-@pytest.fixture
+@pytest.fixture(scope="session")
 def built_with_python(site: Path) -> None:
     if not (site / "_static/live").exists():
         unavailable("the site was built without Python for the browser: no package registry")
@@ -132,7 +148,6 @@ class Watched:
     def open(self, path: str) -> None:
         """Go to a page and draw everything on it, as if it had been scrolled through."""
         self.page.goto(self.origin + path)
-        self.page.wait_for_load_state("load")
         plots = self.page.locator(".kcm-plot")
         if plots.count():
             self.page.evaluate("dispatchEvent(new Event('beforeprint'))")
@@ -142,8 +157,11 @@ class Watched:
 
     def check(self) -> None:
         """Nothing went wrong, and nothing came from elsewhere."""
-        assert self.foreign == []
-        assert self.errors == []
+        problems = [*(f"from elsewhere: {url}" for url in self.foreign), *self.errors]
+        # The next test may share this page.
+        self.foreign.clear()
+        self.errors.clear()
+        assert problems == []
 
 
 @pytest.fixture
@@ -155,3 +173,10 @@ def context(browser: Browser) -> Iterator[BrowserContext]:
 @pytest.fixture
 def watched(context: BrowserContext, address: str) -> Watched:
     return Watched(context.new_page(), address)
+
+
+@pytest.fixture(scope="module")
+def shared(browser: Browser, address: str) -> Iterator[Watched]:
+    """One page for several tests of a file, so that they share its scripts and its Python."""
+    with new_context(browser, viewport={"width": 1280, "height": 900}) as context:
+        yield Watched(context.new_page(), address)

@@ -10,6 +10,7 @@ from playwright.sync_api import expect
 from tests.support.browser import moved_pages
 from tests.support.livecell import Cell
 from tests.support.tools import ROOT
+from tests.support.trials import chosen
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -57,7 +58,11 @@ def cell(page):
     return Cell(page, tagged(CHAPTER, "exercise")[0])
 
 
-@pytest.mark.parametrize("chapter", [name for name in NOTEBOOKS if tagged(name, "live")])
+WITH_LIVE_CELLS = [name for name in NOTEBOOKS if tagged(name, "live")]
+USUAL = ["kubernetes/11_job_in_depth", "kubernetes/22_cronjob"]  # the second needs time zones
+
+
+@pytest.mark.parametrize("chapter", chosen(WITH_LIVE_CELLS, usual=USUAL))
 def test_every_live_cell_runs_in_the_browser(watched, chapter):
     """Solutions pass, suggested edits apply, and other cells print what the book shows."""
     watched.page.goto(f"{watched.origin}book/{chapter}.html")
@@ -84,7 +89,20 @@ def test_every_live_cell_runs_in_the_browser(watched, chapter):
     watched.check()
 
 
-def test_an_exercise_is_solved_first_wrongly_and_then_correctly(cell):
+@pytest.fixture
+def shared_cell(shared):
+    """The same cell, in a page whose Python keeps running between tests."""
+    if CHAPTER not in shared.page.url:
+        shared.page.goto(f"{shared.origin}book/{CHAPTER}.html")
+    cell = Cell(shared.page, tagged(CHAPTER, "exercise")[0])
+    yield cell
+    cell.code.fill("")
+    cell.button("Reset").click()
+    shared.check()
+
+
+def test_an_exercise_is_solved_first_wrongly_and_then_correctly(shared_cell):
+    cell = shared_cell
     static = cell.root.locator(".cell_output")
     assert static.is_visible()
     starter = cell.code.input_value()
@@ -103,7 +121,9 @@ def test_an_exercise_is_solved_first_wrongly_and_then_correctly(cell):
     expect(cell.result).to_be_in_viewport()
 
 
-def test_an_edit_changes_the_plot_and_a_broken_edit_blocks_no_exercise(page, cell):
+def test_an_edit_changes_the_plot_and_a_broken_edit_blocks_no_exercise(shared_cell):
+    cell = shared_cell
+    page = cell.page
     source = tagged(CHAPTER, "experiment")[0]
     exported, old, new = suggested_edit(CHAPTER, source)
     exported, experiment = Cell(page, exported), Cell(page, source)
@@ -127,7 +147,8 @@ def test_an_edit_changes_the_plot_and_a_broken_edit_blocks_no_exercise(page, cel
     assert "suggested edit" in experiment.run()
 
 
-def test_stop_ends_an_infinite_loop(cell):
+def test_stop_ends_an_infinite_loop(shared_cell):
+    cell = shared_cell
     for code, shown in (
         ("print('looping')\nwhile True: pass", "looping"),
         ("while True: print('again')", "Output truncated"),

@@ -19,6 +19,7 @@ from tests.support.livecell import Reader
 from tests.support.plots import TRACES, wait_until
 from tests.support.programs import require, unavailable
 from tests.support.serveprocess import serve
+from tests.support.trials import chosen
 from tests.workbook.support import released_source
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
@@ -251,7 +252,7 @@ def test_a_replacement_is_marked_and_a_temporary_edit_is_flagged(reader):
     assert warning.is_visible()
 
 
-@pytest.mark.parametrize("chapter", range(1, len(NOTEBOOKS) + 1))
+@pytest.mark.parametrize("chapter", chosen(range(1, len(NOTEBOOKS) + 1), usual=[5, 7]))
 def test_the_package_is_visible_and_editable_on_a_phone(reader, chapter):
     reader.page.set_viewport_size({"width": 380, "height": 800})
     reader.open(chapter)

@@ -21,6 +21,7 @@ from tests.support.go_server import go_server
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 from tests.support.plots import TRACES, wait_until
 from tests.support.tools import ROOT, code, text, write_notebook
+from tests.support.trials import chosen
 
 pytestmark = pytest.mark.book
 
@@ -273,7 +274,17 @@ def test_an_answer_is_used_until_one_click_selects_the_books_version(page, run_a
     assert "6 answered at 0.06" in page.evaluate(RUN_CELL, ["options-bucket"])
 
 
-@pytest.mark.parametrize("name", NOTEBOOKS)
+USUAL = [
+    *(name for name in NOTEBOOKS if name[0] in "123456"),
+    "8_write_an_operator.ipynb",  # a download
+    "index.ipynb",  # an animation
+    "kubernetes/07_informers.ipynb",  # an Explorer, a tree of calls, a diagram and a solution
+    "kubernetes/11_job_in_depth.ipynb",  # an exercise, an experiment and a lab
+    "reference/fidelity.ipynb",  # tables from data files
+]
+
+
+@pytest.mark.parametrize("name", chosen(NOTEBOOKS, usual=USUAL))
 def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
     page: Page, run_all: Callable[[str], None], site: Path, name: str
 ) -> None:

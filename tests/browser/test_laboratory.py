@@ -11,6 +11,7 @@ from playwright.sync_api import expect
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from tests.support.livecell import Reader
 from tests.support.tools import ROOT
+from tests.support.trials import chosen
 from tools.outputs import WITH_OUTPUTS, kept_outputs
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
@@ -50,12 +51,13 @@ def test_a_control_changes_the_figure_with_and_without_python(reader, chapter, c
         expect(caption).to_contain_text(expected)
         is_new = "([plot, before]) => JSON.stringify(plot.data) !== before"
         reader.page.wait_for_function(is_new, arg=[plot.element_handle(), before])
-    stored = caption.inner_text()
-    assert cell.run() == "" and caption.inner_text() == stored
+    if chapter in chosen([1, 3, 4], usual=[4]):
+        stored = caption.inner_text()
+        assert cell.run() == "" and caption.inner_text() == stored
     assert reader.notice.is_hidden(), "trying a value is not an edit"
 
 
-@pytest.mark.parametrize("chapter", range(1, 7))
+@pytest.mark.parametrize("chapter", chosen(range(1, 7), usual=[4, 6]))
 def test_the_site_shows_the_table_and_the_figure_of_a_cell_that_needs_a_kernel(reader, chapter):
     reader.open(chapter)
     table, figure = reader.page.locator("#ask-your-own-question .cell").all()

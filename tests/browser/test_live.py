@@ -59,9 +59,16 @@ def test_a_pasted_manifest_is_played_in_the_page(watched: Watched) -> None:
     watched.check()
 
 
-def test_a_before_and_an_after_are_simulated_as_an_upgrade(watched: Watched) -> None:
-    page = watched.page
-    watched.open("book/guides/paste_your_deployment.html")
+@pytest.fixture
+def page(shared):
+    """The form, in a page whose Python keeps running between tests."""
+    if shared.page.url == "about:blank":
+        shared.open("book/guides/paste_your_deployment.html")
+    yield shared.page
+    shared.check()
+
+
+def test_a_before_and_an_after_are_simulated_as_an_upgrade(page) -> None:
     page.get_by_label("Your manifest").fill(MANIFEST)
     page.get_by_role("button", name="Copy before to after").click()
     after = page.get_by_label("New version")
@@ -76,31 +83,22 @@ def test_a_before_and_an_after_are_simulated_as_an_upgrade(watched: Watched) -> 
 
     after.fill("")
     assert page.get_by_label("New image").is_enabled()
-    watched.check()
 
 
-def test_a_job_is_not_asked_for_a_new_image(watched: Watched) -> None:
-    page = watched.page
-    watched.open("book/guides/paste_your_deployment.html")
+def test_a_job_is_not_asked_for_a_new_image(page) -> None:
     page.get_by_label("Your manifest").fill(JOB)
     run(page)
     says(page.locator(".kcm-verdict"), "Job/pasted is Complete")
-    watched.check()
 
 
-def test_the_time_zone_of_a_cron_job_counts(watched: Watched) -> None:
-    page = watched.page
-    watched.open("book/guides/paste_your_deployment.html")
+def test_the_time_zone_of_a_cron_job_counts(page) -> None:
     page.get_by_label("Your manifest").fill(CRON_JOB)
     run(page)
     says(page.locator(".kcm-verdict"), "next run at")
     says(page.locator(".kcm-verdict"), "(2026-01-03 00:00 UTC)")  # nine o'clock in Tokyo
-    watched.check()
 
 
-def test_a_long_run_can_be_stopped(watched: Watched) -> None:
-    page = watched.page
-    watched.open("book/guides/paste_your_deployment.html")
+def test_a_long_run_can_be_stopped(page) -> None:
     page.get_by_label("More options").fill("--until 365d")
     # Half a million Jobs, so that even a fast machine cannot finish before the click.
     page.get_by_label("Your manifest").fill(CRON_JOB.replace("0 9 * * *", "* * * * *"))
@@ -112,7 +110,6 @@ def test_a_long_run_can_be_stopped(watched: Watched) -> None:
     page.get_by_label("Your manifest").fill(MANIFEST)
     run(page)
     says(page.locator(".kcm-verdict"), "Deployment/pasted finished")
-    watched.check()
 
 
 def test_a_page_from_the_file_system_says_what_it_needs(watched: Watched, site: Path) -> None:

@@ -12,6 +12,7 @@ from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from tests.browser.conftest import Watched
 from tests.support.browser import new_context, run, says
 from tests.support.livecell import Cell
+from tests.support.trials import chosen
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -156,7 +157,10 @@ def test_a_run_takes_over_the_progress_and_can_be_stopped(visit):
     assert visit.status.inner_text().startswith("Done")
 
 
-@pytest.mark.parametrize("name", ["contents.json", "chapters.zip", WASM, "python_stdlib.zip"])
+DOWNLOADS = ["contents.json", "chapters.zip", WASM, "python_stdlib.zip"]
+
+
+@pytest.mark.parametrize("name", chosen(DOWNLOADS, usual=["chapters.zip", WASM]))
 def test_only_a_run_retries_a_failed_download_and_reports_it(visit, name):
     visit.page.context.route(f"**/{name}", lambda route: route.fulfill(status=503))
     visit.open()
@@ -193,7 +197,7 @@ def test_other_modules_are_downloaded_when_a_cell_imports_them(visit, site):
     assert (visit.files.count("more_packages.zip"), visit.files.count("more_stdlib.zip")) == (2, 1)
 
 
-@pytest.mark.parametrize("chapter", range(1, len(NOTEBOOKS) + 1))
+@pytest.mark.parametrize("chapter", chosen(range(1, len(NOTEBOOKS) + 1), usual=[3, 8]))
 def test_the_first_part_needs_no_other_modules(visit, chapter):
     visit.open(f"book/{NOTEBOOKS[chapter - 1]}.html")
     for appendix in visit.page.locator(".kcm-appendix > summary").all():

@@ -4,6 +4,7 @@ import json
 import re
 from collections.abc import Iterator
 from html.parser import HTMLParser
+from itertools import product
 from pathlib import Path
 from urllib.parse import unquote, urldefrag, urljoin
 
@@ -11,9 +12,10 @@ import pytest
 from playwright.sync_api import Browser, BrowserContext, Locator, ViewportSize, expect
 
 import kcm_lite
-from tests.browser.conftest import Watched, built_pages
+from tests.browser.conftest import KINDS_OF_PAGE, Watched, built_pages
 from tests.support.browser import moved_pages, new_context
 from tests.support.tools import ROOT
+from tests.support.trials import evenly_spaced, trials
 
 pytestmark = pytest.mark.book
 
@@ -23,16 +25,13 @@ SHARED_BUDGET = 1_900_000
 """Bytes of all that a page loads besides itself, without compression; 1.5 MB of them draw plots."""
 
 
-def test_on_a_desktop(context: BrowserContext, site: Path, page_path: str) -> None:
+def test_on_a_desktop(context: BrowserContext, site: Path, chosen_page: str) -> None:
     """No error, nothing from elsewhere; plots follow the theme; every control works by keyboard.
 
     All that without a server, from the file system.
     """
     watched = Watched(context.new_page(), site.as_uri() + "/")
-    if page_path.startswith("book/kubernetes/"):
-        watched.page.goto(watched.origin + page_path)  # `open` would also open the supporting code
-        a_lesson_is_short(watched)
-    watched.open(page_path)
+    watched.open(chosen_page)
     assert watched.page.evaluate(MISLABELLED) == []
     plots_follow_the_theme(watched)
     explorers = watched.page.locator("figure.kcm-explorer:not(#kcm-opening *)")
@@ -50,13 +49,17 @@ def test_on_a_desktop(context: BrowserContext, site: Path, page_path: str) -> No
 
 def test_on_a_phone(phone: Watched, page_path: str) -> None:
     """From a server: light; no error; no sideways scroll; text that stands out."""
+    phone.page.emulate_media(color_scheme="light")
     phone.open(page_path)
+    assert phone.page.evaluate(MISLABELLED) == []
     assert 0 < phone.page.evaluate(LOADED) <= SHARED_BUDGET
     assert phone.page.evaluate(WIDTH) <= 380
     assert phone.page.evaluate(SCROLLING_CODE) == []
     for slider in phone.page.locator(".kcm-controls input[type=range]").all():
         assert slider.evaluate("(slider) => slider.offsetWidth") >= 60  # a finger's room
-    for scheme in ("light", "dark"):
+    # A change of theme draws every plot again. Chapter 6 has a heatmap with labels.
+    is_chosen = page_path in (*KINDS_OF_PAGE, "book/6_expectations.html")
+    for scheme in ("light", "dark") if trials(is_chosen, full=True) else ("light",):
         phone.page.emulate_media(color_scheme=scheme)
         phone.page.wait_for_function(
             "(scheme) => document.documentElement.dataset.theme === scheme", arg=scheme
@@ -72,16 +75,19 @@ def test_on_a_phone(phone: Watched, page_path: str) -> None:
 def test_sources_on_a_phone(phone: Watched, site: Path) -> None:
     """The highlighted source of each module, which a reference links to."""
     paths = [path for path in built_pages(site) if path.startswith("_modules/")]
-    for path in paths:
+    for path in evenly_spaced(paths, usual=4):
         phone.page.goto(phone.origin + path)
         assert phone.page.evaluate(WIDTH) <= 380, path
     phone.check()
 
 
-@pytest.fixture
+PHONE: ViewportSize = {"width": 380, "height": 800}
+
+
+@pytest.fixture(scope="module")
 def phone(browser: Browser, address: str) -> Iterator[Watched]:
-    size: ViewportSize = {"width": 380, "height": 800}
-    with new_context(browser, viewport=size, has_touch=True, color_scheme="light") as context:
+    """One tab for all pages, so that the browser compiles their scripts only once."""
+    with new_context(browser, viewport=PHONE, has_touch=True, color_scheme="light") as context:
         yield Watched(context.new_page(), address)
 
 
@@ -132,9 +138,11 @@ CONTRASTS = """
 """
 
 
-def a_lesson_is_short(watched: Watched) -> None:
+@pytest.mark.parametrize("name", sorted(path.stem for path in ROOT.glob("book/kubernetes/[0-9]*")))
+def test_a_lesson_is_short(shared, name):
     """It has at most 18 screens, and at most eight folds besides its closed supporting code."""
-    page = watched.page
+    page = shared.page
+    page.goto(f"{shared.origin}book/kubernetes/{name}.html")  # `open` would open that code too
     assert page.evaluate("document.documentElement.scrollHeight") <= 18 * 800
     assert page.locator("article details:not(#supporting-code *)").count() <= 8
     assert page.locator("#supporting-code .cell:visible").count() == 0
@@ -356,7 +364,7 @@ def test_the_opening_explorer_is_at_the_top_and_in_place(watched: Watched) -> No
 
 
 def test_figures_say_what_they_show(site: Path, page_path: str) -> None:
-    """Alt text for every plot, a caption for every Explorer."""
+    """Alt text for every plot, a caption for every Explorer, and an effect for every control."""
     content = (site / page_path).read_text(encoding="utf-8")
     labels = re.findall(r'<div class="kcm-plot" role="img" aria-label="([^"]*)"', content)
     assert "" not in labels and "Figure" not in labels
@@ -366,4 +374,20 @@ def test_figures_say_what_they_show(site: Path, page_path: str) -> None:
     for figure in figures:
         assert "<figcaption>" in figure
         data = re.search(r'<script type="application/json">(.*?)</script>', figure, re.DOTALL)
-        assert data is not None and json.loads(data[1])["points"]
+        assert data is not None
+        assert dead_controls(json.loads(data[1])) == []
+
+
+def dead_controls(explorer):
+    """Return the labels of the controls that change neither the plot nor the readout."""
+    controls = explorer["controls"]
+    grid = product(*(range(len(control["options"])) for control in controls))
+    shown = {
+        position: [point.get(part) for part in ("data", "layout", "readout")]
+        for position, point in zip(grid, explorer["points"], strict=True)
+    }
+    return [
+        control["label"]
+        for axis, control in enumerate(controls)
+        if all(shown[at] == shown[(*at[:axis], 0, *at[axis + 1 :])] for at in shown)
+    ]

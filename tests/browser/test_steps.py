@@ -6,6 +6,7 @@ from playwright.sync_api import expect
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.modules import assemble
 from tests.support.livecell import Reader
+from tests.support.trials import chosen
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -21,7 +22,7 @@ def go_to(film, text):
     film.locator(".kcm-steps button", has_text=text).first.click()
 
 
-@pytest.mark.parametrize("chapter", [1, 2, 3, 4, 5, 6, 8])
+@pytest.mark.parametrize("chapter", chosen([1, 2, 3, 4, 5, 6, 8], usual=[1, 8]))
 def test_the_steps_work_on_a_phone_without_python(reader, chapter):
     requests = []
     reader.page.on("request", lambda request: requests.append(request.url))

@@ -14,6 +14,7 @@ from tests.support.manifests import annotated, config_map, deployment, secret, s
 from tests.support.programs import require
 from tests.support.simulate import container, edited, save, simulate, upgrade
 from tests.support.tools import ROOT
+from tests.support.trials import chosen
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
@@ -144,7 +145,9 @@ PULL_REQUESTS = {
 }
 
 
-@pytest.mark.parametrize("case", PULL_REQUESTS)
+@pytest.mark.parametrize(
+    "case", chosen(PULL_REQUESTS, usual=["bad image", "kustomization", "first"])
+)
 def test_the_example_workflow_checks_a_pull_request(case, tmp_path):
     old, new, code = PULL_REQUESTS[case]
     example = ROOT / "examples/rollout_check"

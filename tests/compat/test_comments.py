@@ -20,7 +20,7 @@ from kcm_lite.notebook._chapters import library, trial
 from kcm_lite.testing._server.admin import Admin
 from kcm_lite.testing.served import served
 from tests.support.operator import eventually
-from tests.support.trials import trials
+from tests.support.trials import evenly_spaced
 from tests.workbook.support import released_notebooks, tried_editions
 
 pytestmark = pytest.mark.slow
@@ -47,13 +47,11 @@ def code_of(source):
 
 
 def chosen_cells(edition):
-    """Usually, try the cells that the book has changed since, and a sample of the others."""
+    """Usually, try five of the cells that the book has changed since, and two of the others."""
     current = {(cell.chapter, cell.id, cell.source) for cell in editions.current().cells}
-    return [
-        cell
-        for index, cell in enumerate(edition.cells)
-        if (cell.chapter, cell.id, cell.source) not in current or index % trials(20, full=1) == 0
-    ]
+    same = [cell for cell in edition.cells if (cell.chapter, cell.id, cell.source) in current]
+    changed = [cell for cell in edition.cells if cell not in same]
+    return [*evenly_spaced(changed, usual=5), *evenly_spaced(same, usual=2)]
 
 
 @pytest.fixture(scope="module")

@@ -10,6 +10,7 @@ from kcm_lite.notebook._chapters.folder import Folder
 from kcm_lite.notebook._chapters.wheel import package_files
 from tests.editions import RELEASED, results
 from tests.support.project import sh_blocks, shell
+from tests.support.trials import chosen
 from tests.workbook.support import released_notebooks, tried_editions
 
 pytestmark = pytest.mark.slow
@@ -30,6 +31,8 @@ CHANGED = {
     ("ad94f52", "operator-search"): "AssertionError: 2 of",
     ("762398e2", "reliable-search"): "AssertionError: 2 of",
 }
+PAGES = chosen(range(1, 10), usual=[1, 5, 7, 8])
+"""The first chapter, one that builds on others, the finished manager and the operator."""
 
 
 def recorded(edition):
@@ -42,6 +45,7 @@ def recorded(edition):
         pytest.param(e, name, id=f"{e.release}-{name}")
         for e in tried_editions()
         for name in recorded(e)
+        if int(name[0]) in PAGES
     ],
 )
 def test_a_stored_notebook_prints_what_it_printed(tmp_path, edition, name):

@@ -44,6 +44,7 @@ from tests.convergence.points import (
 from tests.convergence.repro import scenario_file, shrink
 from tests.convergence.runs import run_forked, run_to_end
 from tests.convergence.table import Row, table_document
+from tests.support.trials import evenly_spaced
 
 pytestmark = pytest.mark.slow
 
@@ -73,7 +74,7 @@ def unexplained(points: list[Point]) -> list[str]:
     ]
 
 
-@pytest.mark.parametrize("name", CHOSEN)
+@pytest.mark.parametrize("name", evenly_spaced(CHOSEN, usual=4))
 def test_a_sample_comes_right_after_every_fault(name: str) -> None:
     sample = SAMPLES[name]
     writes = run_to_end(sample.scenario()).writes
@@ -95,7 +96,7 @@ AFTER_A_STALE_LIST = {
 """The invariants that a stale list violates, and ``end`` if it changes a Job's pod counts."""
 
 
-@pytest.mark.parametrize("name", CHOSEN)
+@pytest.mark.parametrize("name", evenly_spaced(CHOSEN, usual=4))
 def test_a_sample_recovers_from_a_stale_list(name):
     scenario = SAMPLES[name].scenario()
     faults = [read_fault(entry) for entry in KINDS["stale"][1]]

@@ -7,7 +7,7 @@ from kcm_lite.notebook import workload
 from kcm_lite.sim.faults.types import CallError, DropWatch
 from tests.mini.sweep import CONFIG, with_crashes, with_faults
 from tests.mini.workloads import GENERATORS
-from tests.support.trials import trials
+from tests.support.trials import chosen, trials
 
 pytestmark = pytest.mark.slow
 
@@ -21,7 +21,7 @@ def test_outcomes_agree_with_lag_dropped_watches_and_errors(kind, seed):
     with_faults(kind, seed)
 
 
-@pytest.mark.parametrize(("kind", "seed"), CRASHED)
+@pytest.mark.parametrize(("kind", "seed"), chosen(CRASHED, usual=[("Job", 9), ("Deployment", 0)]))
 def test_outcomes_agree_with_a_crash_after_each_write(kind, seed):
     assert with_crashes(kind, seed) > 10
 

@@ -1,15 +1,17 @@
 """Read, edit and run the book's notebooks."""
 
 import ast
+import atexit
 import re
 import shutil
 import sys
 import tempfile
+from contextlib import ExitStack
+from functools import cache
 from itertools import takewhile
 from pathlib import Path
 
 import nbformat
-from jupyter_client.manager import AsyncKernelManager
 
 from kcm_lite.notebook import _export
 
@@ -87,11 +89,21 @@ def solve_exercises(notebook):
                 cell.source = cell.source.replace("\ncheck(", f"\n{solution}\ncheck(")
 
 
+@cache
+def kernel_factory():
+    """Fork this process's kernels from one template, as the build does, to share their imports."""
+    from kcm_book.kernels import kernel_managers
+
+    stack = ExitStack()
+    atexit.register(stack.close)
+    return stack.enter_context(kernel_managers())
+
+
 def execute(notebook, cwd=ROOT / "book", **options):
     """Run a notebook in a new kernel."""
     from kcm_book.client import new_client  # it imports Sphinx, which the quick tests do not need
 
-    kernel = AsyncKernelManager()
+    kernel = kernel_factory()()
     with tempfile.TemporaryDirectory() as sockets:
         if sys.platform != "win32":  # kernels that start concurrently can pick the same TCP port
             kernel.transport, kernel.ip = "ipc", str(Path(sockets, "kernel"))

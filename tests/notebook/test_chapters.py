@@ -20,6 +20,7 @@ from tests.notebook.support import (
     suggested_edit,
     tagged,
 )
+from tests.support.trials import chosen
 
 pytestmark = pytest.mark.slow
 
@@ -50,7 +51,10 @@ def test_a_chapter_that_exports_code_enables_live_cells_first(chapter):
     assert "\nenable_live_cells()" in first.source
 
 
-@pytest.mark.parametrize("chapter", [*MAIN_CHAPTERS, "kubernetes/12_job_policies"])
+INVITING = [*MAIN_CHAPTERS, "kubernetes/12_job_policies"]
+
+
+@pytest.mark.parametrize("chapter", chosen(INVITING, usual=["kubernetes/09_replicaset_in_depth"]))
 def test_the_invited_edit_changes_the_chapter(chapter):
     shipped, edited = execute(read(chapter)), read(chapter)
     (experiment,) = tagged(edited, "experiment")

@@ -22,6 +22,7 @@ from tests.notebook.support import read, solve_exercises
 from tests.support.programs import require
 from tests.support.project import sh_blocks, shell, unpack
 from tests.support.tools import ROOT
+from tests.support.trials import evenly_spaced
 
 pytestmark = pytest.mark.slow
 
@@ -88,26 +89,28 @@ def test_the_projects_code_is_clean(folder):
     subprocess.run(command, cwd=folder, check=True)
 
 
+MISTAKES = [
+    (RBAC, ", delete]", "]", "deletion", "resources: [configmaps], verbs: [delete]"),
+    (RBAC, "watch, ", "", "ready", "resources: [websites], verbs: [watch]"),
+    (RBAC, "ServiceAccount, name: my-", "ServiceAccount, name: ", "ready", "[leases]"),
+    (RBAC, "[leases]", "[leases], resourceNames: [a]", "ready", "[leases], verbs: [get"),
+    (
+        CODE,
+        "owns(controller, *CHILD_KINDS)",
+        "[informers[k] for k in CHILD_KINDS]",
+        "edits",
+        "1 failed",
+    ),
+    (CODE, '("ConfigMap", "Deployment")', '["ConfigMap"]', "ready", "pass it to `owns`"),
+    (CODE, "{GROUP}/v1", "{GROUP}/v2", "ready", "no resource at"),
+    (CODE, "{GROUP}/v1", "{GROUP}/v2", "no_crash", "no resource at"),
+    (CODE, '"mountPath"', '"mountPth"', "no_crash", "not declared in schema"),
+    (RBAC, "patch, update", "patch", "ready", "[configmaps], verbs: [update]"),
+]
+
+
 @pytest.mark.parametrize(
-    ("path", "old", "new", "test", "message"),
-    [
-        (RBAC, ", delete]", "]", "deletion", "resources: [configmaps], verbs: [delete]"),
-        (RBAC, "watch, ", "", "ready", "resources: [websites], verbs: [watch]"),
-        (RBAC, "ServiceAccount, name: my-", "ServiceAccount, name: ", "ready", "[leases]"),
-        (RBAC, "[leases]", "[leases], resourceNames: [a]", "ready", "[leases], verbs: [get"),
-        (
-            CODE,
-            "owns(controller, *CHILD_KINDS)",
-            "[informers[k] for k in CHILD_KINDS]",
-            "edits",
-            "1 failed",
-        ),
-        (CODE, '("ConfigMap", "Deployment")', '["ConfigMap"]', "ready", "pass it to `owns`"),
-        (CODE, "{GROUP}/v1", "{GROUP}/v2", "ready", "no resource at"),
-        (CODE, "{GROUP}/v1", "{GROUP}/v2", "no_crash", "no resource at"),
-        (CODE, '"mountPath"', '"mountPth"', "no_crash", "not declared in schema"),
-        (RBAC, "patch, update", "patch", "ready", "[configmaps], verbs: [update]"),
-    ],
+    ("path", "old", "new", "test", "message"), evenly_spaced(MISTAKES, usual=3)
 )
 def test_the_projects_tests_notice_a_mistake(folder, tmp_path, path, old, new, test, message):
     copy = shutil.copytree(folder, tmp_path / "copy", ignore=shutil.ignore_patterns(".venv"))

@@ -1,8 +1,25 @@
-"""How many seeds or examples an expensive randomized test tries."""
+"""The two depths of a test run. ``KCM_LITE_ALL_TRIALS=1`` selects the full one."""
 
 import os
 
 
-def trials(usual: int, *, full: int) -> int:
-    """Return ``full`` if ``KCM_LITE_ALL_TRIALS=1`` is set, and otherwise ``usual``."""
+def trials(usual, *, full):
+    """Return ``full`` in the full run, and otherwise ``usual``."""
     return full if os.environ.get("KCM_LITE_ALL_TRIALS") == "1" else usual
+
+
+def chosen(cases, *, usual):
+    """Return the cases that this run tries. A renamed case cannot drop out of the usual run."""
+    cases = list(cases)
+    missing = [case for case in usual if case not in cases]
+    assert not missing, f"the usual run names cases that do not exist: {missing}"
+    return trials(list(usual), full=cases)
+
+
+def evenly_spaced(cases, *, usual):
+    """Return all cases in the full run, and otherwise this many, with the first and the last."""
+    cases = list(cases)
+    if len(cases) <= usual:
+        return cases
+    last = len(cases) - 1
+    return trials([cases[step * last // (usual - 1)] for step in range(usual)], full=cases)

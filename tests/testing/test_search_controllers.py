@@ -20,6 +20,7 @@ from tests.support.manifests import (
     service,
     stateful_set,
 )
+from tests.support.trials import chosen
 
 pytestmark = pytest.mark.slow
 
@@ -39,7 +40,7 @@ WORKLOADS = {
 PROFILE = {"exit": {"after": 5, "code": 0}}
 
 
-@pytest.mark.parametrize("kind", WORKLOADS)
+@pytest.mark.parametrize("kind", chosen(WORKLOADS, usual=["deployment"]))
 def test_the_full_controllers(kind):
     profile = PROFILE if kind == "job" else None
     summary = assert_fault_tolerant(kind, WORKLOADS[kind], profile=profile)
@@ -57,13 +58,13 @@ def test_the_quota_controller():
     assert summary.startswith("No fault changed the outcome") and "Skipped" not in summary
 
 
-@pytest.mark.parametrize(
-    ("kind", "workload"),
-    [("statefulset", stateful_set(1, "web")), ("daemonset", daemon_set("web"))],
-)
-def test_a_stale_cache_gives_two_revisions_one_number_as_it_does_upstream(kind, workload):
+WITH_REVISIONS = {"statefulset": stateful_set(1, "web"), "daemonset": daemon_set("web")}
+
+
+@pytest.mark.parametrize("kind", chosen(WITH_REVISIONS, usual=["statefulset"]))
+def test_a_stale_cache_gives_two_revisions_one_number_as_it_does_upstream(kind):
     steps = [
-        lambda cluster: cluster.apply(workload),
+        lambda cluster: cluster.apply(WITH_REVISIONS[kind]),
         lambda cluster: cluster.set_image(f"{kind}/web", {"*": "app:2"}),
     ]
     with pytest.raises(AssertionError, match=r"^1 of \d+ faults") as failure:
@@ -72,7 +73,7 @@ def test_a_stale_cache_gives_two_revisions_one_number_as_it_does_upstream(kind, 
     assert "revision=1, not 2" in str(failure.value)
 
 
-@pytest.mark.parametrize("kind", ["deployment", "job"])
+@pytest.mark.parametrize("kind", chosen(["deployment", "job"], usual=["job"]))
 def test_the_small_manager(kind):
     config = new_config()  # with leader election, so a restart has to wait for the Lease
     profile = PROFILE if kind == "job" else None

@@ -8,6 +8,7 @@ import pytest
 
 from kcm_lite.mini.client import ignoring
 from kcm_lite.mini.objects import timestamp
+from tests.support.trials import chosen
 from tests.support.widget_search import CREATE, KEY, change, create, delete, report, search
 from tests.testing.cronjob_operator import search_cronjobs, seconds
 
@@ -47,8 +48,11 @@ def backups(period, bug="", style="cron", duration=10):
     return sync
 
 
+SCHEDULES = [(60, "waits"), (60, "polls"), (60, "drifts"), (70, "cron"), (130, "age")]
+
+
 @pytest.mark.parametrize(
-    ("period", "style"), [(60, "waits"), (60, "polls"), (60, "drifts"), (70, "cron"), (130, "age")]
+    ("period", "style"), chosen(SCHEDULES, usual=[(60, "drifts"), (70, "cron")])
 )
 def test_a_correct_schedule_passes(period, style):
     sync = backups(period, style=style)

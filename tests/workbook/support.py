@@ -6,7 +6,7 @@ from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell
 from kcm_lite._workbook.edits import header
 from tests.support.tools import ROOT, code, write_notebook
-from tests.support.trials import trials
+from tests.support.trials import evenly_spaced
 
 
 def exported(cell_id, source, module="pods", chapter=1):
@@ -48,11 +48,8 @@ def edition(release):
 
 
 def tried_editions():
-    """Usually, leave out the book's own edition, and the first of two with the same format."""
-    if trials(False, full=True):
-        return editions.released()
-    by_stamp = {each.stamp: each for each in editions.released()}
-    return [each for each in by_stamp.values() if each != editions.current()]
+    """Usually, try the oldest and the newest, so that a release does not lengthen the run."""
+    return evenly_spaced(editions.released(), usual=2)
 
 
 def released_notebooks(folder, *names, release="6816c2e"):

@@ -16,7 +16,8 @@ from kcm_lite.notebook._chapters import library
 from kcm_lite.sim import _sandbox
 from tests.notebook.support import read
 from tests.support.tools import ROOT
-from tests.workbook.support import BOOK, released_source, save
+from tests.support.trials import chosen
+from tests.workbook.support import BOOK, released_source, save, tried_editions
 
 sys.path.append(str(ROOT / "_ext"))
 from kcm_book import folding, in_chapter, part_one
@@ -36,7 +37,7 @@ def run(*cells, settings=None, old=None, **drafts):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", NOTEBOOKS)
+@pytest.mark.parametrize("name", chosen(NOTEBOOKS, usual=NOTEBOOKS[:8]))  # 9 has long searches
 def test_every_cell_prints_what_it_prints_in_the_notebook(name):
     cells = {cell.id: cell for cell in read_cells() if part_one.is_runnable(cell)}
     before = set(_sandbox._open)
@@ -198,7 +199,7 @@ def downloaded(output, name):
 
 @pytest.mark.parametrize(
     ("release", "stamp"),
-    [(e.release, e.stamp if e.stamp not in "123" else None) for e in editions.released()]
+    [(e.release, e.stamp if e.stamp not in "123" else None) for e in tried_editions()]
     + [("762398e2", 4), ("ad94f52", "unknown")],
 )
 def test_a_draft_of_any_edition_becomes_a_current_one(release, stamp):
