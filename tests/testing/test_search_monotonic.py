@@ -202,6 +202,18 @@ def test_a_later_step_that_needs_an_omitted_one_is_omitted_too():
     assert f"(without steps 2, 4), after step 3:\n  {LEAK}" in text
 
 
+@pytest.mark.parametrize("others", [[], [check_and_add_a_config_map, wait]])
+def test_a_stale_cache_keeps_a_step_that_its_last_step_needs(others):
+    def delete_both(cluster):
+        delete(cluster)
+        cluster.delete("configmap/other-0")
+
+    steps = [CREATE, add_a_config_map, *others, delete_both]
+    text = search("trusts-the-cache", steps, replay="stale:secrets:1")
+    assert f"after step {len(steps)}:\n  {LEAK}" in text
+    assert search("none", steps, replay="stale:secrets:1").startswith("No fault changed")
+
+
 def test_a_later_check_that_needs_every_state_to_be_seen():
     def expect_a_former_child(cluster):
         assert cluster.created("secrets") == 1

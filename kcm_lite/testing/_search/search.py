@@ -308,10 +308,22 @@ class Search:
             return result
         for last in (step for step in self._changes if step > first):
             with suppress(NeedsOperator):
-                longer = self._across(fault, range(first, last + 1), {*range(first + 1, last)})
+                steps = range(first, last + 1)
+                longer = self._across(fault, steps, self._unneeded(steps))
                 if longer and longer.findings:
                     return longer
         return result
+
+    def _unneeded(self, steps: range) -> set[int]:
+        """Return the steps between the first and the last one that the last one can do without."""
+        between = steps[1:-1]
+        if self._without({*between}, steps[-1]):
+            return {*between}
+        omitted: set[int] = set()
+        for step in reversed(between):  # a step can depend only on earlier ones
+            if self._without(omitted | {step}, steps[-1]):
+                omitted.add(step)
+        return omitted
 
     def _until_the_restart(self, fault: Fault) -> Result:
         """Try the outage without the steps in between, and with them if that can show more."""
