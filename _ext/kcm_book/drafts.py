@@ -65,20 +65,22 @@ class Drafts:
         """Return the workbook for a cell; see `updates.for_run`."""
         return updates.for_run(self._work, self._current, cell.chapter, "download" in cell.tags)
 
-    def for_download(self, last: int) -> Workbook:
+    def for_download(self, last: int, own_edition: bool = False) -> Workbook:
         """Return the workbook for a download; see `updates.for_download`."""
-        return updates.for_download(self._work, last)
+        return updates.for_download(self._work, last, own_edition)
 
     def merged(self) -> dict[str, dict[str, str]]:
         """Return the drafts to store as current ones.
 
         Those of the package wait until all of them fit, so that their own edition stays whole.
+        Those for another toolkit keep their edition, so that the reader can still download it.
         """
         ids = set(self._examples())
         with suppress(Obstacle):
             last = max((edit.cell.chapter for edit in self._edits), default=CHAPTERS[0])
             updates.merged(self._work, self._current, last)
             ids = set(self._texts) & set(self._cells)
+            ids -= {edit.cell.id for edit in updates.edits_for_another_toolkit(self._work, last)}
         found = {}
         for cell_id in sorted(ids):
             base = _editable(self._cells[cell_id])

@@ -30,7 +30,7 @@ def project(tmp_path, monkeypatch):
             replace(cell, source=f"{cell.source}\n{(added or {}).get(cell.id, '')}".rstrip())
             for cell in cells or read_cells()
         ]
-        monkeypatch.setattr(download, "reader_workbook", lambda _: Workbook(cells, read_cells()))
+        monkeypatch.setattr(download, "reader_workbook", lambda *_: Workbook(cells, read_cells()))
         return unpack(download_project(tmp_path, **names), tmp_path)
 
     monkeypatch.setattr(library, "build", bytes)

@@ -243,7 +243,7 @@ def test_the_download_warns_of_a_wrong_answer_and_of_the_edit_it_hides(
     tmp_path, monkeypatch, capsys
 ):
     cells = edited(answered(1, "def add(self, key):\n    pass"), "work-queue", "Ask for", "Request")
-    monkeypatch.setattr(download, "reader_workbook", lambda _: Workbook(cells, BOOK))
+    monkeypatch.setattr(download, "reader_workbook", lambda *_: Workbook(cells, BOOK))
     download_manager(tmp_path)
     text = " ".join(capsys.readouterr().out.split())
     assert "your WorkQueue.add fails the check" in text and "your edit to WorkQueue in" in text

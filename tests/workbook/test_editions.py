@@ -245,6 +245,58 @@ def test_an_edit_to_the_old_ensure_gives_that_project_with_its_warning(tmp_path,
         opened(tmp_path, 9)
 
 
+RECORD_END = '    return {"kind": "ConfigMap", "metadata": metadata,'
+ENSURE_DEPLOYMENT = "    await ensure(controller, new_deployment(website))"
+DELETE_AT_ZERO = f"""\
+    from .desired import find_actual
+    from .owners import delete_if_ours
+
+    if website["spec"].get("replicas") != 0:
+    {ENSURE_DEPLOYMENT}
+    elif actual := find_actual(controller, new_deployment(website)):
+        await delete_if_ours(controller.client, actual)"""
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "problem"),
+    [
+        (
+            RECORD_END,
+            f'    metadata["annotations"] = {{"ttl": "300"}}\n{RECORD_END}',
+            "deletes ConfigMap my-operator/default.blog, it does not recreate",
+        ),
+        (ENSURE_DEPLOYMENT, DELETE_AT_ZERO, "patches spec.replicas with 0"),
+        (
+            "client, new_record(key))",
+            'client, await client.get("ConfigMap", f"{NAMESPACE}/default.blog"))',
+            "deletes Website/blog, it fails",
+        ),
+    ],
+    ids=["child", "edit", "cleanup"],
+)
+def test_an_operator_that_a_merge_makes_worse_keeps_its_edition(
+    tmp_path, download, old, new, problem
+):
+    change(released_notebooks(tmp_path, release="762398e2"), old, new)
+    output, files = download(download_project)
+    assert problem in output and "my_manager/belonging.py" not in files
+    assert new in files["my_manager/website.py"].decode()
+
+
+def test_an_edit_that_moves_to_another_toolkit_has_a_warning_and_a_way_back(tmp_path, download):
+    released_notebooks(tmp_path, release="762398e2")
+    with pytest.raises(Obstacle, match="Remove own_edition"):
+        download(download_project, own_edition=True)
+    # This operator leaves its record behind in both editions, so the merge is no worse.
+    change(tmp_path, "await delete_if_ours(client, new_record(key))", "pass  # Mine")
+    output, files = download(download_project)
+    assert "own_edition=True" in output and "my_manager/belonging.py" in files
+    output, files = download(download_project, own_edition=True)
+    assert "can delete other people's" in output and "my_manager/belonging.py" not in files
+    assert b"# Mine" in files["my_manager/website.py"]
+    assert "Warning" not in download()[0]
+
+
 def test_in_a_clone_an_unreadable_notebook_can_be_moved_away(tmp_path, monkeypatch, download):
     for name in NOTEBOOKS:
         shutil.copy(FOLDER / f"{name}.ipynb", tmp_path)

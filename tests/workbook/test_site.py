@@ -225,6 +225,13 @@ def test_a_draft_that_does_not_fit_stops_its_chapter_and_downloads_its_own_editi
     assert "DURATION = 30" in downloaded(output, "my_manager/leaderelection.py")
 
 
+def test_a_draft_for_another_toolkit_keeps_its_edition():
+    edits = {"website-crd": ("nginx:1.27", "nginx:2")}
+    edits["elector"] = "DURATION = 15", "DURATION = 30"
+    output = run_old("operator-scratch", edits, "762398e2", 4)
+    assert list(output["merged"]) == ["elector"] and "own_edition=True" in output["warning"]
+
+
 def test_a_draft_of_a_dropped_cell_is_in_the_download(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(library, "build", bytes)

@@ -82,6 +82,7 @@ def download_project(
     name: str | None = None,
     group: str | None = None,
     namespace: str | None = None,
+    own_edition: bool = False,
 ) -> Path:
     """Build a ZIP file with a project for your operator, including your edits from all chapters.
 
@@ -95,6 +96,8 @@ def download_project(
             are in the first package cell of page 8, where this one is ``my-operator``.
         group: The API group of its CRD, in place of ``example.com``.
         namespace: The namespace in which it runs, in place of ``my-operator``.
+        own_edition: If your edits are to an earlier edition of the book, use that edition and its
+            toolkit, which lacks later fixes. By default, the edits move to the current edition.
 
     Returns:
         The path of the file.
@@ -103,7 +106,7 @@ def download_project(
         ValueError: A name is invalid.
         Exception: The package does not load. The error names the cell.
     """
-    workbook = _checked_workbook(len(NOTEBOOKS))
+    workbook = _checked_workbook(len(NOTEBOOKS), own_edition)
     names = {"name": name, "group": group, "namespace": namespace}
     path = project.build(workbook.cells, Path(directory), _warn, workbook.edition, **names)
     _print_edits(workbook)
@@ -112,9 +115,9 @@ def download_project(
     return path
 
 
-def _checked_workbook(last: int) -> Workbook:
+def _checked_workbook(last: int, own_edition: bool = False) -> Workbook:
     """Return the chapters up to one, unless a cell would lose its code."""
-    workbook = reader_workbook(last)
+    workbook = reader_workbook(last, own_edition)
     for warning in workbook.warnings:
         _warn(warning)
     cells = [cell for cell in workbook.cells if cell.chapter <= last]
@@ -189,7 +192,7 @@ def _committed_cells() -> list[Cell]:
     return list(editions.decode(content).cells)
 
 
-def _workbook_in_jupyter(last: int) -> Workbook:
+def _workbook_in_jupyter(last: int, own_edition: bool) -> Workbook:
     """Return the saved notebooks plus the cells that have run since, and say where they are."""
     chapter = kernel.opened
     if chapter:
@@ -200,7 +203,7 @@ def _workbook_in_jupyter(last: int) -> Workbook:
             f"your experiment with {name} is not in the download. To keep it, put it into "
             f"{experiment.place}."
         )
-    workbook = _folder().for_download(chapter.page if chapter else None, last)
+    workbook = _folder().for_download(chapter.page if chapter else None, last, own_edition)
     if _in_clone() and workbook.edition == editions.current():
         workbook.book = _committed_cells()
     return workbook
@@ -213,7 +216,7 @@ def _offer_in_jupyter(path: Path) -> None:
         display(DownloadLink(path))
 
 
-reader_workbook: Callable[[int], Workbook] = _workbook_in_jupyter
+reader_workbook: Callable[[int, bool], Workbook] = _workbook_in_jupyter
 """Returns the reader's cells, for a download up to a chapter. The static site replaces it."""
 offer: Callable[[Path], None] = _offer_in_jupyter
 """Lets the reader save a file. The static site replaces it."""

@@ -62,9 +62,9 @@ class Folder:
         is_download = any(cell.id == position and "download" in cell.tags for cell in page.cells)
         return updates.for_run(work, edition_of[page.chapter], page.chapter, is_download)
 
-    def for_download(self, page: Page | None, last: int) -> Workbook:
+    def for_download(self, page: Page | None, last: int, own_edition: bool = False) -> Workbook:
         """Return the workbook for a download of the chapters up to one."""
-        return updates.for_download(self._work(page, last)[0], last)
+        return updates.for_download(self._work(page, last)[0], last, own_edition)
 
     def _work(self, page: Page | None, last: int) -> tuple[updates.Work, dict[int, Edition]]:
         """Read the saved cells, with those of the open page in place of its file.

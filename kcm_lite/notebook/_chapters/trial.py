@@ -11,7 +11,7 @@ import importlib
 import io
 import linecache
 from collections.abc import Iterator, Sequence
-from contextlib import closing, redirect_stdout
+from contextlib import closing, contextmanager, redirect_stdout
 from functools import lru_cache
 from pathlib import Path
 
@@ -25,17 +25,26 @@ from kcm_lite.sim import Sandbox
 @lru_cache(maxsize=100)
 def failure(cells: tuple[Cell, ...], toolkit: Path) -> str:
     """Return the error of some exported cells, or an empty string if they pass."""
-    sources = dict(linecache.cache)  # tracebacks must still quote the package that is running
+    with unnoticed():
+        try:
+            with package.loaded(cells, toolkit):
+                _run_manager()
+                if any(cell.chapter > SHIPPED_CHAPTERS for cell in cells):
+                    _run_operator()
+        except (Exception, SystemExit) as error:
+            return package.describe(error)
+    return ""
+
+
+@contextmanager
+def unnoticed() -> Iterator[None]:
+    """Discard what a block prints, and let later tracebacks quote the package that is running."""
+    sources = dict(linecache.cache)
     try:
-        with redirect_stdout(io.StringIO()), package.loaded(cells, toolkit):
-            _run_manager()
-            if any(cell.chapter > SHIPPED_CHAPTERS for cell in cells):
-                _run_operator()
-    except (Exception, SystemExit) as error:
-        return package.describe(error)
+        with redirect_stdout(io.StringIO()):
+            yield
     finally:
         linecache.cache.update(sources)
-    return ""
 
 
 def cannot_vouch_for(kept: Cell, book: Sequence[Cell]) -> bool:
@@ -83,13 +92,20 @@ def _run_manager() -> None:
         stories.wait(sandbox, 15)
 
 
-def _run_operator() -> None:
+@contextmanager
+def running_operator() -> Iterator[Sandbox]:
+    """Start the loaded package's operator in a sandbox that has its CRD and its example."""
     run, manifests = package.namespace_of("manager")["run"], package.namespace_of("manifests")
     config = importlib.import_module(f"{package.NAME}.operator").operator_config()
     with closing(Sandbox(controllers=[], detail=False)) as sandbox:
         sandbox.ensure_namespace(config.lease["namespace"])
         sandbox.apply(manifests["CRD"])
         sandbox.apply(manifests["EXAMPLE"])
-        stories.wait(sandbox.start(run, config), 10)
+        yield sandbox.start(run, config)
+
+
+def _run_operator() -> None:
+    with running_operator() as sandbox:
+        stories.wait(sandbox, 10)
         if all(sent.method == "GET" or "/leases" in sent.path for sent in sandbox.requests):
             raise CellError("The operator has written nothing for its example after 10 seconds.")

@@ -2,8 +2,8 @@
 
 1. A notebook runs on its own edition, so its text stays true.
 2. A download, or a newer chapter, gets the reader's edits by a merge. The result counts only if no
-   edit is lost and it passes a `trial`. Otherwise, the download is the reader's own edition, and
-   the chapter stops.
+   edit is lost, it passes a `trial`, and its operator is no worse in the `lifecycle`. Otherwise,
+   the download is the reader's own edition, and the chapter stops.
 
 For example, a reader has put a comment on the signature of ``parse_flags``, which has since gained
 a parameter. The merge keeps their cell, so the current ``new_config`` fails in the trial. Their
@@ -20,7 +20,7 @@ from kcm_lite._workbook.carry import Edit, Obstacle, carry
 from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell
 from kcm_lite._workbook.editions import Edition, released
 from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import toolkit, trial
+from kcm_lite.notebook._chapters import lifecycle, toolkit, trial
 
 
 @dataclass
@@ -78,23 +78,34 @@ def for_run(work: Work, edition: Edition, chapter: int, is_download: bool = Fals
                 f"the book has moved {edit.cell.filename}, so your edit to it applies only from "
                 f"{moved.filename} on."
             )
+    if edition == work.current and not is_download:  # a download prints its own warnings
+        workbook.warnings += _toolkit_warnings(work, last)
     return workbook
 
 
-def for_download(work: Work, last: int) -> Workbook:
+def for_download(work: Work, last: int, own_edition: bool = False) -> Workbook:
     """Return the workbook for a download of the chapters up to one.
+
+    With ``own_edition``, it is the earlier edition that the reader has edited.
 
     Raises:
         Obstacle: No edition can take all of the edits.
     """
+    if own_edition:
+        if own := _own_editions(work, last):
+            return merged(work, own[0], last)
+        raise Obstacle(
+            "You have no edits to an earlier edition of the book that has an operator. "
+            "Remove own_edition=True."
+        )
     try:
-        return merged(work, work.current, last)
+        workbook = merged(work, work.current, last)
     except Obstacle as error:
         obstacle = error
-    own = {edit.edition for edit in _foreign_edits(work, work.current, last)}
-    for edition in reversed(released()):
-        if edition not in own or (last > SHIPPED_CHAPTERS and not edition.files):
-            continue
+    else:
+        workbook.warnings += _toolkit_warnings(work, last)
+        return workbook
+    for edition in _own_editions(work, last):
         with suppress(Obstacle):
             workbook = merged(work, edition, last)
             workbook.warnings.append(
@@ -108,19 +119,48 @@ def for_download(work: Work, last: int) -> Workbook:
     )
 
 
+def _own_editions(work: Work, last: int) -> list[Edition]:
+    """Return the edited editions that can make a download, with those of the operator first."""
+    edits = _foreign_edits(work, work.current, last)
+    edited = {edit.edition for edit in edits}
+    of_operator = {edit.edition for edit in _operator_edits(edits)}
+    usable = [each for each in reversed(released()) if each.files or last <= SHIPPED_CHAPTERS]
+    return sorted((e for e in usable if e in edited), key=lambda each: each not in of_operator)
+
+
+def edits_for_another_toolkit(work: Work, last: int) -> list[Edit]:
+    """Return the edits to the operator whose edition does not have the current toolkit."""
+    return [
+        edit
+        for edit in _operator_edits(_foreign_edits(work, work.current, last))
+        if toolkit.sources(toolkit.folder_of(edit.edition)) != toolkit.sources()
+    ]
+
+
+def _toolkit_warnings(work: Work, last: int) -> list[str]:
+    if last <= SHIPPED_CHAPTERS or not (edits := edits_for_another_toolkit(work, last)):
+        return []
+    names = ", ".join(edit.cell.filename for edit in edits)
+    return [
+        f"the operator's toolkit has changed since you edited {names}. A short trial cannot cover "
+        'every edit, so test your operator, and see the book\'s guide "Upgrade kcm-lite". To get '
+        "your earlier edition instead, without the toolkit's fixes, call "
+        "download_project(own_edition=True)."
+    ]
+
+
 def merged(work: Work, target: Edition, last: int) -> Workbook:
     """Return an edition with the reader's edits to the chapters up to one.
 
     Raises:
-        Obstacle: An edit would be lost, or the package fails the trial.
+        Obstacle: An edit would be lost, the package fails the trial, or the operator is worse.
     """
     start, edits = work.cells_of(target), _foreign_edits(work, target, last)
     if not edits:
         return Workbook(start, list(target.cells), list(work.warnings), target)
 
     def failure(some: Sequence[Edit], cells: Sequence[Cell]) -> str:
-        end = max(last, SHIPPED_CHAPTERS)
-        tried = tuple(c for c in carry(some, cells, target)[0] if c.module and c.chapter <= end)
+        tried = _exported(carry(some, cells, target)[0], max(last, SHIPPED_CHAPTERS))
         return trial.failure(tried, toolkit.folder_of(target))
 
     cells, conflicts = carry(edits, start, target)
@@ -130,6 +170,10 @@ def merged(work: Work, target: Edition, last: int) -> Workbook:
         needed = (e for e in edits if not failure([o for o in edits if o != e], target.cells))
         names = ", ".join(edit.cell.filename for edit in list(needed) or named or edits)
         raise Obstacle(f"With your edit to {names}, the package fails there:\n{error.rstrip()}")
+    if last > SHIPPED_CHAPTERS:
+        worse = _regression(work, target, carry(edits, target.cells, target)[0], last)
+        if worse and _regression(work, target, cells, last):
+            raise Obstacle(worse)
     for edit in conflicts:
         if trial.cannot_vouch_for(edit.cell, target.cells):
             raise Obstacle(
@@ -142,6 +186,32 @@ def merged(work: Work, target: Edition, last: int) -> Workbook:
         for edit in conflicts
     ]
     return Workbook(cells, list(target.cells), [*work.warnings, *warnings], target)
+
+
+def _regression(work: Work, target: Edition, cells: Sequence[Cell], last: int) -> str:
+    """Describe a step that merged cells fail, but that the reader's own operator passes."""
+
+    def problems(edition: Edition, cells: Sequence[Cell]) -> dict[str, str]:
+        return lifecycle.problems(_exported(cells, last), toolkit.folder_of(edition))
+
+    edits = _operator_edits(_foreign_edits(work, target, last))
+    for own in dict.fromkeys(edit.edition for edit in edits):
+        for step, problem in problems(target, cells).items():
+            if problem and problems(own, work.cells_of(own)).get(step) == "":
+                names = ", ".join(edit.cell.filename for edit in edits if edit.edition == own)
+                return (
+                    f"With your edit to {names}, the operator does worse there. "
+                    f"After a trial {step}, {problem}"
+                )
+    return ""
+
+
+def _exported(cells: Sequence[Cell], last: int) -> tuple[Cell, ...]:
+    return tuple(cell for cell in cells if cell.module and cell.chapter <= last)
+
+
+def _operator_edits(edits: Sequence[Edit]) -> list[Edit]:
+    return [edit for edit in edits if edit.cell.chapter > SHIPPED_CHAPTERS]
 
 
 def _foreign_edits(work: Work, target: Edition, last: int) -> list[Edit]:
