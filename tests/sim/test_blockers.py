@@ -8,7 +8,14 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.sim._analysis.blockers import unschedulable_pods
+from kcm_lite import Cluster
+from kcm_lite.api.core import Pod
+from kcm_lite.sim._analysis.blockers import (
+    FinalState,
+    blockers_of,
+    describe_pods,
+    unschedulable_pods,
+)
 from kcm_lite.sim._analysis.results import verdicts
 from tests.support.manifests import daemon_set, deployment, job, replica_set, stateful_set
 from tests.support.sim import run
@@ -86,6 +93,25 @@ def test_what_holds_a_workload_up_is_named(
     text = "\n".join(answer.lines())
     assert told in text and told in " ".join(answer.data["heldUpBy"])
     assert "successfully progressed" not in text
+
+
+def test_a_replica_set_that_was_scaled_first_stalls_the_rollout():
+    cluster = Cluster()
+    cluster.apply(deployment(3))
+    cluster.run_for(10)
+    cluster.manager.kill()
+    (row,) = cluster.get("replicasets")
+    cluster.scale(f"replicaset/{row['NAME']}", 2)
+    cluster.apply(deployment(2, image="app:2"))
+    cluster.manager.start()
+    cluster.run_for(60)
+    final = FinalState(cluster)
+    (cause,) = blockers_of(final, cluster.object("deployment/web"))
+    assert cause.endswith("already has 2 replicas; change spec.replicas again")
+    assert describe_pods(final, cluster.objects(Pod))[0].startswith("2 pods running and ready")
+    cluster.scale("deployment/web", 3)
+    cluster.run_for(60)
+    assert cluster.object("deployment/web").status.updated_replicas == 3
 
 
 def test_json_says_the_same(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
