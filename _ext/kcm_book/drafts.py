@@ -78,9 +78,11 @@ class Drafts:
         ids = set(self._examples())
         with suppress(Obstacle):
             last = max((edit.cell.chapter for edit in self._edits), default=CHAPTERS[0])
-            updates.merged(self._work, self._current, last)
+            staying = updates.edits_for_another_toolkit(self._work, last)
+            if any(edit.edition != self._current and edit not in staying for edit in self._edits):
+                updates.merged(self._work, self._current, last)
             ids = set(self._texts) & set(self._cells)
-            ids -= {edit.cell.id for edit in updates.edits_for_another_toolkit(self._work, last)}
+            ids -= {edit.cell.id for edit in staying}
         found = {}
         for cell_id in sorted(ids):
             base = _editable(self._cells[cell_id])

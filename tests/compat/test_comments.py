@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tokenize
 import zipfile
-from functools import cache
+from functools import cache, partial
 from itertools import count
 
 import pytest
@@ -16,7 +16,7 @@ from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import SHIPPED_CHAPTERS
 from kcm_lite._workbook.merge import merge
 from kcm_lite.notebook import download_manager, download_project, workload
-from kcm_lite.notebook._chapters import library, trial
+from kcm_lite.notebook._chapters import library, lifecycle, trial
 from kcm_lite.testing._server.admin import Admin
 from kcm_lite.testing.served import served
 from tests.support.operator import eventually
@@ -63,16 +63,17 @@ def cluster():
 @pytest.fixture(scope="module")
 def known():
     """Comments change no result, so each version of the code has to run only once."""
-    results, failure = {}, trial.failure
+    results = {}
 
-    def failure_once(cells, toolkit):
-        key = tuple(code_of(cell.source) for cell in cells), toolkit
+    def once(run, cells, toolkit):
+        key = run, tuple(code_of(cell.source) for cell in cells), toolkit
         if key not in results:
-            results[key] = failure(cells, toolkit)
+            results[key] = run(cells, toolkit)
         return results[key]
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(trial, "failure", failure_once)
+        patch.setattr(trial, "failure", partial(once, trial.failure))
+        patch.setattr(lifecycle, "problems", partial(once, lifecycle.problems))
         patch.setattr(library, "build", bytes)
         yield set()
 

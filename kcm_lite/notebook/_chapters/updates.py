@@ -145,7 +145,7 @@ def _toolkit_warnings(work: Work, last: int) -> list[str]:
         f"the operator's toolkit has changed since you edited {names}. A short trial cannot cover "
         'every edit, so test your operator, and see the book\'s guide "Upgrade kcm-lite". To get '
         "your earlier edition instead, without the toolkit's fixes, call "
-        "download_project(own_edition=True)."
+        f"download_project(own_edition=True).\n{work.remedy}"
     ]
 
 
