@@ -1,7 +1,19 @@
 """Kubernetes' kube-controller-manager, rebuilt in Python and run in virtual time.
 
->>> from kcm_lite import WorkQueue
->>> queue = WorkQueue()
+Use `Cluster`, unless you wrote the manager; in that case, use `Sandbox`. ::
+
+    from kcm_lite import Cluster, plot, to_pandas
+
+    cluster = Cluster(job_duration=10)        # how long a Job's unknown command takes
+    cluster.apply("app.yaml")                 # a file, a folder, YAML text or a dictionary
+    cluster.wait("deployment/web")            # raises WaitError, with the cause, if it is stuck
+    cluster.set_image("deployment/web", "nginx:2")
+    seconds = cluster.wait("deployment/web")  # how long the rollout took
+    plot(cluster, "deployment/web").show()    # for a Job, its attempts and their backoff
+    to_pandas(cluster, "deployment/web")      # or "pods", "events" or "writes"
+
+`plot` and `to_pandas` need the ``viz`` extra. The guide *Use the Python library*, which is the
+notebook ``book/guides/use_the_python_library.ipynb``, continues with sweeps and sliders.
 
 Importing this package starts nothing and prints nothing. Subpackages are loaded lazily, when you
 first use one of the names below. The rest of the public API is in the subpackages, such as
@@ -33,14 +45,18 @@ if TYPE_CHECKING:
     from kcm_lite.client.resourcelock import LeaseLock
     from kcm_lite.client.workqueue import DelayingQueue, RateLimitingQueue, ShutDown, WorkQueue
     from kcm_lite.clock import RealClock, VirtualClock
+    from kcm_lite.notebook._chapters.workloads import workload
     from kcm_lite.reconcile.expectations import (
         ControllerExpectations,
         UIDTrackingControllerExpectations,
     )
     from kcm_lite.reconcile.worker import start_workers
+    from kcm_lite.sim._library.waiting import WaitError
+    from kcm_lite.sim._sandbox import Sandbox
     from kcm_lite.sim.cluster import Cluster
     from kcm_lite.sim.scenario.run import run_scenario
     from kcm_lite.trace import Trace
+    from kcm_lite.viz._workloads.api import plot, to_pandas
 
 __version__ = "0.4.0"
 
@@ -55,11 +71,15 @@ _HOMES = {
     "client.resourcelock": "LeaseLock",
     "client.workqueue": "DelayingQueue RateLimitingQueue ShutDown WorkQueue",
     "clock": "RealClock VirtualClock",
+    "notebook._chapters.workloads": "workload",
     "reconcile.expectations": "ControllerExpectations UIDTrackingControllerExpectations",
     "reconcile.worker": "start_workers",
+    "sim._library.waiting": "WaitError",
+    "sim._sandbox": "Sandbox",
     "sim.cluster": "Cluster",
     "sim.scenario.run": "run_scenario",
     "trace": "Trace",
+    "viz._workloads.api": "plot to_pandas",
 }
 _HOME = {name: home for home, names in _HOMES.items() for name in names.split()}
 
@@ -76,17 +96,22 @@ __all__ = [
     "LeaseLock",
     "RateLimitingQueue",
     "RealClock",
+    "Sandbox",
     "SharedInformerFactory",
     "ShutDown",
     "Trace",
     "UIDTrackingControllerExpectations",
     "VirtualClock",
+    "WaitError",
     "WorkQueue",
     "__version__",
     "new_leader_elector",
+    "plot",
     "replace",
     "run_scenario",
     "start_workers",
+    "to_pandas",
+    "workload",
 ]
 
 

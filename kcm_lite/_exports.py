@@ -14,17 +14,21 @@ from collections.abc import Callable
 from importlib import import_module
 
 
-def lazy_exports(package: str) -> tuple[list[str], Callable[[str], object], Callable[[], set[str]]]:
-    """Return ``__all__``, ``__getattr__`` and ``__dir__`` for a package."""
+def lazy_exports(
+    package: str, *submodules: str
+) -> tuple[list[str], Callable[[str], object], Callable[[], set[str]]]:
+    """Return ``__all__``, ``__getattr__`` and ``__dir__`` for a package and its submodules."""
     module = sys.modules[package]
     with open(os.path.join(module.__path__[0], "__init__.pyi"), encoding="utf-8") as stub:
         imports = re.findall(r"^from (\S+) import \(?\s*(\w+) as", stub.read(), re.MULTILINE)
     sources = {name: source for source, name in imports}
 
     def lookup(name: str) -> object:
+        if name in submodules:
+            return import_module(f"{package}.{name}")
         if name not in sources:
             raise AttributeError(f"module {package!r} has no attribute {name!r}", name=name)
         # The value is not cached, because a live cell can replace it.
         return getattr(import_module(sources[name]), name)
 
-    return list(sources), lookup, lambda: {*vars(module), *sources}
+    return list(sources), lookup, lambda: {*vars(module), *sources, *submodules}

@@ -33,7 +33,7 @@ from kcm_lite.sim._manifests.files import is_report
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubectl import CommandError
-from kcm_lite.sim.report.explain import in_short
+from kcm_lite.sim.report.explain import explain, in_short
 from kcm_lite.sim.scenario._setup.restore import location_of
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
@@ -68,9 +68,9 @@ def main(args: argparse.Namespace) -> int:
     print("\n".join(report(run, every_line=args.all, look=style)), file=out)
     if args.explain is not None:
         ref, namespace = args.explain
-        explanation = run.cluster.explain(ref, namespace=namespace)
+        explanation = explain(run.cluster.trace, *run.cluster.locate(ref, namespace))
         if explanation.home and not namespace:
-            explanation = run.cluster.explain(ref, namespace=explanation.home)
+            explanation = explain(run.cluster.trace, *run.cluster.locate(ref, explanation.home))
         lines = explanation._lines() if args.all else in_short(explanation, MAX_LINES)
         print("", *(part for line in lines for part in style.wrapped(line, 12)), sep="\n", file=out)
     try:

@@ -24,13 +24,14 @@ from kcm_lite.apiserver._plugins.chain import enable
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.apiserver.store import new_bookmark
 from kcm_lite.apiserver.transport import Latency, send
+from kcm_lite.eventloop import Handle
+from kcm_lite.sim._arguments import Duration, seconds_of, warn
 from kcm_lite.sim._fieldowners import FIELD_OWNERS
-from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim._requestbody import as_received
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._runtime.plans import Plan
 from kcm_lite.sim.faults.process import ManagerProcess, Process
-from kcm_lite.trace import ApiWrite, Trace
+from kcm_lite.trace import Trace
 
 Json = dict[str, Any]
 VERBS = {"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
@@ -40,6 +41,7 @@ _PARAMETERS = {
     "PUT": ["fieldManager", "dryRun"],
     "PATCH": ["fieldManager", "dryRun", "force"],
 }
+_LAG = 0.002
 _LOGGER = logging.getLogger("controller-manager")
 
 
@@ -56,6 +58,13 @@ class SentRequest(NamedTuple):
 class Sandbox(Cluster):
     """A `Cluster` in which you supply the controller manager, such as `kcm_lite.mini`.
 
+    ::
+
+        from kcm_lite.mini.manager import run  # or my_manager.manager
+        from kcm_lite.mini.options import new_config
+
+        sandbox = Sandbox().start(run, new_config("--kube-api-qps=50"))
+
     Crashes apply only to that manager, but API faults also apply to the sandbox's own controllers.
     By default, those are a garbage collector and quotas. Once a manager has started, the sandbox
     stays in memory until you call `close`.
@@ -70,9 +79,16 @@ class Sandbox(Cluster):
         log: The time, the manager's identity and the text of each message that a manager logged.
     """
 
-    def __init__(self, *, lag: float = 0.002, faults: Iterable[Plan] = (), **options: Any) -> None:
+    def __init__(
+        self, *, lag: Duration = _LAG, faults: Iterable[Plan] = (), **options: Any
+    ) -> None:
+        self._has_rate_limit = "qps" in options or "burst" in options
+        if "controllers" not in options:  # otherwise, there may never be another manager
+            self._warn_about_rate_limit()
+        if "latency" in options and lag != _LAG:
+            warn("lag has no effect if you also pass latency; set the latency's watch instead")
         options.setdefault("controllers", ["garbage-collector"])
-        options.setdefault("latency", Latency(watch=lag))
+        options.setdefault("latency", Latency(watch=seconds_of(lag, "lag")))
         super().__init__(**options)
         self.ensure_namespace("kube-system")
         enable(self.server.registry, FIELD_OWNERS)
@@ -83,6 +99,14 @@ class Sandbox(Cluster):
         self.manager = ManagerProcess(self.transport, self.trace, self._start_process)
         for fault in faults:
             self.inject(fault)
+
+    def _warn_about_rate_limit(self) -> None:
+        if self._has_rate_limit:
+            self._has_rate_limit = False
+            warn(
+                "qps and burst limit only a sandbox's built-in controllers; to limit your manager, "
+                'pass its flags, as in new_config("--kube-api-qps=1", "--kube-api-burst=1")'
+            )
 
     def start(self, main: Callable[..., Awaitable[object]], *args: Any) -> Self:
         """Start ``main(connection, *args)`` as a new process, which also runs after a crash.
@@ -95,6 +119,7 @@ class Sandbox(Cluster):
         _require_function("start", main)
         self._main = lambda connection: main(connection, *args)
         _open[self] = None
+        self._warn_about_rate_limit()
         self.manager.start()
         return self
 
@@ -110,36 +135,13 @@ class Sandbox(Cluster):
         process = Process(self.clock, self.transport, "user")
         return self.clock.run(self._run(lambda c: function(c, *args), process, "user"))
 
-    def read(self, ref: str, *, namespace: str = "") -> Json:
-        """Return the object ``kind/name`` as a dictionary."""
-        return encode(self.object(ref, namespace=namespace))
-
-    def read_all(self, kind: str, *, namespace: str | None = None) -> list[Json]:
-        """Return the objects of a kind, such as ``pods``, as dictionaries.
-
-        If you omit the namespace, the default one is used. An empty string selects all namespaces.
-        """
-        resource = resource_named(kind, self.server.kinds)
-        return [encode(obj) for obj in self.objects(resource.type, namespace=namespace)]
-
-    def created(self, kind: str) -> int:
-        """Return how many objects of a kind have been created, including those that are gone."""
-        return sum(write.old is None for write in self._writes(kind))
-
-    def history(self, kind: str, value: Callable[[Json], float]) -> list[tuple[float, float]]:
-        """Return the sum of ``value`` over the objects of a kind, as it changed until now."""
-        values: dict[tuple[str, str], float] = {}
-        totals, total = {0.0: 0.0}, 0.0
-        for write in self._writes(kind):
-            key = write.namespace, write.name
-            before, values[key] = values.get(key, 0), value(encode(write.new)) if write.new else 0
-            if values[key] != before:
-                totals[write.t] = total = total + values[key] - before
-        return list((totals | {self.now: total}).items())
-
-    def _writes(self, kind: str) -> list[ApiWrite]:
-        resource = resource_named(kind, self.server.kinds).name
-        return [write for write in self.trace.of(ApiWrite, resource=resource) if write.code < 300]
+    def _has_only_manager_timers(self) -> bool:
+        """Return whether neither the user nor a kubelet has scheduled anything."""
+        delivered = self.now + 2 * self.transport.latency.watch  # bookmarks may be on their way
+        handles = (timer for _, _, timer in self.clock._timers if isinstance(timer, Handle))
+        timers = (timer for timer in handles if timer.when() > delivered)
+        is_quiet = all(timer.cancelled() or _running in timer.context for timer in timers)
+        return is_quiet and self.kubelets._transitions.is_empty
 
     def _start_process(self, process: Process, trace: Trace, earlier: int) -> None:
         async def live() -> None:

@@ -1,7 +1,7 @@
 """A simulated Kubernetes cluster that runs inside your Python process.
 
 >>> cluster = Cluster(nodes=3)
->>> cluster.apply(open("web.yaml").read())          # doctest: +SKIP
+>>> cluster.apply("web.yaml")                       # doctest: +SKIP
 >>> cluster.run_for(30)
 >>> cluster.get("pods")
 No resources found.
@@ -13,18 +13,19 @@ The cluster contains a virtual clock, an API server, the controllers, a schedule
 from __future__ import annotations
 
 import math
+import os
 import random
 from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, TypeVar, cast
+from typing import Any, Self, TypeVar, cast
 
 from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api._kinds.gates import feature_gates
 from kcm_lite.api.core import Namespace, Node, Pod, ResourceQuota
-from kcm_lite.api.errors import NotFound
+from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.apiserver._plugins.crdschema import definition_of, enforce_schemas
@@ -48,19 +49,23 @@ from kcm_lite.sim._admission import (
     enforce_pod_security,
     taint_joining_nodes,
 )
+from kcm_lite.sim._arguments import (
+    Duration,
+    namespace_hint,
+    node_shape,
+    profile_of,
+    seconds_of,
+    with_job_duration,
+)
 from kcm_lite.sim._kubelet.kubelet import Kubelets
 from kcm_lite.sim._kubelet.startchecks import allowable_sysctls
 from kcm_lite.sim._manifests.kinds import controllers_named, resource_named
 from kcm_lite.sim._manifests.reading import (
     Inert,
     after_their_crds,
-    crds_of_classes,
-    custom_kinds,
     decode_inert,
     in_namespace,
     live_owners,
-    read_documents,
-    read_manifest,
 )
 from kcm_lite.sim._scheduler.binder import Binder
 from kcm_lite.sim._storage.driver import Driver
@@ -69,7 +74,6 @@ from kcm_lite.sim.apply import Applied, apply, outcome
 from kcm_lite.sim.faults._runtime.injection import Injection
 from kcm_lite.sim.faults._runtime.plans import Plan, read_plan
 from kcm_lite.sim.faults.process import ManagerProcess, Process
-from kcm_lite.sim.faults.types import Fault
 from kcm_lite.sim.faults.wire import FaultyWire
 from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.input.durations import START
@@ -78,13 +82,14 @@ from kcm_lite.sim.kubectl import Rollout, scale, set_image
 from kcm_lite.sim.nodes.heartbeats import INTERVAL
 from kcm_lite.sim.nodes.load import Load, SimulatedMetrics, parse_load
 from kcm_lite.sim.nodes.machines import Machines, first_nodes
-from kcm_lite.sim.nodes.profile import Profile, parse_profile
+from kcm_lite.sim.nodes.profile import Profile
 from kcm_lite.sim.nodes.shape import PLAIN, NodeShape
 from kcm_lite.sim.quota import QuotaLoop, count_now
+from kcm_lite.sim.report._common.wording import counted
 from kcm_lite.sim.report.explain import Explanation, explain
 from kcm_lite.sim.report.tables import Table, table
 from kcm_lite.sim.report.timeline import Timeline, timeline
-from kcm_lite.trace import Note, Trace
+from kcm_lite.trace import ApiWrite, Note, Trace
 
 _Send = Callable[[APIServer, Object, Mapping[str, Any] | None], Object]
 T = TypeVar("T", bound=Object)
@@ -96,16 +101,25 @@ CLUSTER = "cluster"
 """The user agent that creates the cluster's initial objects."""
 
 Manifest = Object | Mapping[str, Any]
+_Source = str | os.PathLike[str] | Manifest
 
 
 class Cluster:
-    """A simulated cluster.
+    """A simulated cluster. Its time passes only in methods such as `wait` and `run_for`.
+
+    Times are seconds, or strings such as ``"2m"``. A ``with`` block closes the cluster at its end.
 
     Args:
         nodes: The number of nodes, which are named node-1, node-2 and so on.
         seed: The random seed for UIDs, generated names and jitter. The same seed reproduces the
             same run.
-        profile: Pod behavior (see `kcm_lite.sim.nodes.profile`). By default, pods become ready.
+        profile: Pod behavior, with the keys of a scenario's ``kubelet`` section. By default, a pod
+            starts after one second and is ready a second later. ``{"readyAfter": 20}`` delays
+            that, and ``{"version": 2, "exit": {"after": 5, "code": 1}}`` makes containers fail.
+            ``{"overrides": [{"match": {"image": "app:2"}, "neverReady": True}]}`` affects only
+            some pods.
+        job_duration: The time after which a Job's pods succeed, unless their command is as simple
+            as ``sleep 5; exit 1``. By default, they run forever. ``kcm-lite simulate`` uses 10.
         qps: The maximum requests per second for each controller, or 0 for no limit.
         burst: The maximum burst of requests for each controller.
         controllers: The names of the controllers to run. ``*``, the default, stands for those that
@@ -120,10 +134,12 @@ class Cluster:
         latency: The latency of API requests and watch events.
         namespace: The default namespace.
         faults: The faults to inject (see `kcm_lite.sim.faults.types`). Use `inject` to add more.
-        node: The resources, labels and taints of each node.
+        node: The resources, labels and taints of each node, as in
+            ``{"allocatable": {"cpu": 4}, "labels": {"disk": "ssd"}}``.
         load: The simulated load (see `kcm_lite.sim.nodes.load`). By default, no metrics exist.
         heartbeat: The interval between node heartbeats, in seconds.
-        settings: Controller flag values, such as ``{"node-monitor-period": 1.0}``.
+        settings: Controller flag values, such as ``{"node-monitor-period": 1.0}``. A setting that
+            no controller reads causes a warning.
         root_ca: The PEM bundle to publish as ``kube-root-ca.crt`` in every namespace, if any.
 
     Raises:
@@ -155,6 +171,7 @@ class Cluster:
         seed: int = 0,
         *,
         profile: Profile | Mapping[str, Any] | None = None,
+        job_duration: Duration | None = None,
         qps: float = 20.0,
         burst: int = 30,
         controllers: Iterable[str] | None = None,
@@ -165,16 +182,25 @@ class Cluster:
         detail: bool = True,
         latency: Latency = LATENCY,
         namespace: str = "default",
-        faults: Iterable[Fault] = (),
-        node: NodeShape = PLAIN,
+        faults: Iterable[Plan] = (),
+        node: NodeShape | Mapping[str, Any] = PLAIN,
         load: Iterable[Load | Mapping[str, Any]] = (),
-        heartbeat: float = INTERVAL,
+        heartbeat: Duration = INTERVAL,
         settings: Mapping[str, Any] = NO_SETTINGS,
         root_ca: bytes = b"",
         _token_signer: Sign | None = None,
     ) -> None:
         if not isinstance(profile, Profile):
-            profile = parse_profile(profile)
+            profile = profile_of(profile)
+        self._job_duration = None
+        if job_duration is not None:
+            self._job_duration = seconds_of(job_duration, "job_duration")
+            profile = with_job_duration(profile, self._job_duration)
+        recorded = None
+        if settings:
+            from kcm_lite.sim._library.settings import Settings
+
+            settings = recorded = Settings(settings)
         if release is not None:
             from kcm_lite.manager.start import gates_for  # most clusters need no manager options
 
@@ -212,7 +238,7 @@ class Cluster:
             chance=Chance(f"{seed}/kubelets"),
             watch=latency.watch,
             call=latency.call / 2,
-            heartbeat=heartbeat,
+            heartbeat=seconds_of(heartbeat, "heartbeat"),
             binder=self._scheduler,
             strict=self._strict,
             enabled="kubelet" not in self._disabled,
@@ -235,7 +261,7 @@ class Cluster:
             QuotaLoop(self.server, self.clock, delay=latency.watch + latency.call / 2)
         self.server.subscribe(Node, self.machines.on_node)
         self.server.subscribe(Pod, self.kubelets.on_pod)
-        for machine in first_nodes(nodes, namespace, self.clock.timestamp(), node):
+        for machine in first_nodes(nodes, namespace, self.clock.timestamp(), node_shape(node)):
             self.server.create(machine, agent=CLUSTER)
         self.ensure_namespace(namespace)
         # Use a separate random stream so that startup does not affect the UIDs of user objects.
@@ -263,6 +289,32 @@ class Cluster:
         self.faults = Injection(self, seed)
         for fault in faults:
             self.inject(fault)
+        if recorded:
+            recorded.warn_about_unused(wanted)
+
+    def __repr__(self) -> str:
+        kinds = (
+            "Node",
+            "Deployment",
+            "StatefulSet",
+            "DaemonSet",
+            "ReplicaSet",
+            "CronJob",
+            "Job",
+            "Pod",
+        )
+        counts = {
+            kind: len(self.objects(resource_named(kind).type, namespace="")) for kind in kinds
+        }
+        contents = ", ".join(counted(count, kind) for kind, count in counts.items() if count)
+        state = "closed at" if self.clock.is_closed() else "at"
+        return f"<{type(self).__name__} {state} {self.now:.1f} s: {contents or 'empty'}>"
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: Any) -> None:
+        self.close()
 
     def client_for(self, agent: str) -> Client:
         """Return a client with the given user agent and its own rate limiter."""
@@ -323,17 +375,55 @@ class Cluster:
         """Seconds since the start."""
         return self.clock.time()
 
-    def run_for(self, seconds: float) -> None:
-        """Advance the simulation by the given number of seconds."""
-        self.clock.run_for(seconds)
+    def run_for(self, seconds: Duration) -> None:
+        """Advance the simulation by a number of seconds, or by a duration such as ``"2m"``."""
+        self.clock.run_for(seconds_of(seconds, "run_for"))
 
-    def run_until(self, when: float) -> None:
+    def run_until(self, when: Duration) -> None:
         """Advance the simulation to time ``when``, in seconds since the start."""
-        self.clock.run_until(when)
+        self.clock.run_until(seconds_of(when, "run_until"))
 
-    def settle(self, *, until: float) -> float:
-        """Run the simulation until the cluster is idle or the time limit (``until``) is reached."""
-        return self.clock.settle(until=until)
+    def settle(self, *, until: Duration) -> float:
+        """Run until the cluster is idle or the time ``until`` is reached, and return the time.
+
+        Timers keep a cluster busy long after a rollout has finished, so use `wait` to time one.
+        """
+        return self.clock.settle(until=seconds_of(until, "until"))
+
+    def wait(
+        self,
+        ref: str,
+        condition: str | Callable[[dict[str, Any]], Any] | None = None,
+        timeout: Duration | None = None,
+        *,
+        namespace: str = "",
+    ) -> float:
+        """Advance to the moment at which a workload has rolled out or completed.
+
+        For a CronJob, that is when its next Job has completed. A status from before the last
+        change does not count. Pods that are ready, but are going to crash, cause a warning.
+
+        Args:
+            ref: ``kind/name``, such as ``deployment/web``.
+            condition: What to wait for instead: a condition's type, such as ``"Failed"`` or
+                ``"Available=False"``, a phase, ``"delete"``, or a function. The function gets the
+                object's dictionary after each change. A ``KeyError`` counts as false, because a
+                status omits the counts that are zero.
+            timeout: The limit in simulated time. The default is an hour, or longer if the manifest
+                has long durations. A Job gets up to a day more while its status keeps changing.
+            namespace: Defaults to the cluster's, or else to the only one that has this name.
+
+        Returns:
+            The simulated seconds that the wait took.
+
+        Raises:
+            WaitError: The outcome can no longer come, or time ran out. The message has the cause.
+            NotFound: The object has never existed.
+            ValueError: The object's kind has no such condition.
+        """
+        from kcm_lite.sim._library.waiting import wait
+
+        return wait(self, ref, condition, timeout, namespace)
 
     def close(self) -> None:
         """Stop the simulation."""
@@ -341,50 +431,47 @@ class Cluster:
 
     # ---- writing, as a user
 
-    def apply(self, what: str | Manifest | Iterable[Manifest]) -> Applied:
+    def apply(self, what: _Source | Iterable[_Source]) -> Applied:
         """Create or update objects, as ``kubectl apply`` does.
 
         Args:
-            what: YAML text, an object, a mapping, or several of them.
+            what: The path of a file or a folder, YAML text, an object, a mapping, or several of
+                them. Paths are read as by ``kcm-lite simulate``.
 
         Returns:
             The stored objects of the simulated kinds. Other kinds are stored too, and are listed in
-            `inert`. A custom resource whose CRD is missing is skipped, and the result says so.
+            `inert`. Print the result to see what was skipped, such as a file without manifests or
+            a custom resource whose CRD is missing.
 
         Raises:
-            BadInput: The YAML or an object is invalid. Nothing was applied.
+            BadInput: An object is invalid. Nothing was applied.
+            ValueError: A file or its YAML cannot be read. Nothing was applied.
             StatusError: The API server rejected an object. Earlier objects remain applied.
         """
-        written: list[Manifest]
-        gates = feature_gates(self._api.enabled)
-        if isinstance(what, str):
-            documents = list(load_documents(what))
-            with gates, custom_kinds((), self.server.kinds.own):
-                prepared = read_documents(documents, self.namespace, release=self.release)
-            written = [document.raw for document in documents]
-        else:
-            written = [what] if isinstance(what, Object | Mapping) else list(what)
-            read = partial(read_manifest, namespace=self.namespace, release=self.release)
-            with gates, custom_kinds(crds_of_classes(written), self.server.kinds.own):
-                prepared = [
-                    in_namespace(m, self.namespace)
-                    if isinstance(m, Object)
-                    else read(m, where=f"[{i}]")
-                    for i, m in enumerate(written)
-                ]
+        from kcm_lite.sim._library.sources import read_sources
+
+        with feature_gates(self._api.enabled):
+            items, notes = read_sources(self, what)
+        prepared = [item.obj for item in items]
         reserve(self.server.registry, prepared)
         self._priority_classes.expect(prepared)
         lines, objects = [], []
         for i in after_their_crds(prepared):
-            obj, manifest, before = prepared[i], written[i], len(self.trace.records)
-            raw = manifest if isinstance(manifest, Mapping) else None
-            if (stored := self.put(obj, raw)) is not None:
+            obj, manifest, location = items[i]
+            before = len(self.trace.records)
+            try:
+                stored = self.put(obj, manifest)
+            except StatusError as error:
+                if location:
+                    error.add_note(location)
+                raise
+            if stored is not None:
                 objects.append(stored)
             if isinstance(obj, Inert) and not self._serves(obj):
                 lines.append(f"{obj} skipped, because its CRD is missing")
             else:
                 lines.append(outcome(obj, stored, self.trace.records[before:]))
-        return Applied(lines, objects)
+        return Applied([*lines, *notes], objects)
 
     def put(self, obj: Object | Inert, manifest: Mapping[str, Any] | None = None) -> Object | None:
         """Create or update a single object, and return it unless it is listed in `inert`.
@@ -436,14 +523,26 @@ class Cluster:
     def patch(self, ref: str, patch: Any, *, namespace: str = "", patch_type: str = "merge") -> Any:
         """Patch the object identified by ``kind/name``."""
         resource, where, name = self.locate(ref, namespace)
-        return self.server.patch(resource.type, where, name, patch, patch_type=patch_type)
+        with namespace_hint(self.server, resource, where, name):
+            return self.server.patch(resource.type, where, name, patch, patch_type=patch_type)
 
     def scale(self, ref: str, replicas: int, *, namespace: str = "") -> str:
         """Set the desired replica count of ``kind/name`` and return kubectl's output."""
-        return scale(self.server, self.locate(ref, namespace), replicas)
+        target = self.locate(ref, namespace)
+        with namespace_hint(self.server, *target):
+            return scale(self.server, target, replicas)
 
-    def set_image(self, ref: str, images: Mapping[str, str], *, namespace: str = "") -> str:
-        """Set images by container name (``*`` for all) and return kubectl's output."""
+    def set_image(self, ref: str, images: str | Mapping[str, str], *, namespace: str = "") -> str:
+        """Set images, and return kubectl's output.
+
+        Pass ``"nginx:2"`` if the pod has one container. Otherwise, pass ``"web=nginx:2"``, or the
+        images by container name (``*`` for all).
+        """
+        obj = self.object(ref, namespace=namespace)
+        if isinstance(images, str):
+            from kcm_lite.sim._library.sources import read_image
+
+            images = read_image(obj, images)
         return set_image(self.server, self.locate(ref, namespace), images)
 
     def delete(
@@ -459,7 +558,8 @@ class Cluster:
         options = DeleteOptions(
             propagation_policy=propagation, grace_period_seconds=grace_period_seconds
         )
-        self.server.delete(resource.type, where, name, options)
+        with namespace_hint(self.server, resource, where, name):
+            self.server.delete(resource.type, where, name, options)
 
     def ensure_namespace(self, name: str) -> None:
         """Create a namespace if it does not exist."""
@@ -495,7 +595,8 @@ class Cluster:
             NotFound: The object does not exist.
         """
         resource, where, name = self.locate(ref, namespace)
-        return self.server.get(resource.type, where, name)
+        with namespace_hint(self.server, resource, where, name):
+            return self.server.get(resource.type, where, name)
 
     def objects(self, kind: type[T], *, namespace: str | None = None) -> tuple[T, ...]:
         """Return all objects of a type in a namespace.
@@ -506,16 +607,54 @@ class Cluster:
         where = self.namespace if namespace is None else namespace
         return self.server.list(kind, where if resource_of(kind).namespaced else "").items
 
+    def read(self, ref: str, *, namespace: str = "") -> dict[str, Any]:
+        """Return the object ``kind/name`` as a dictionary."""
+        return encode(self.object(ref, namespace=namespace))
+
+    def read_all(self, kind: str, *, namespace: str | None = None) -> list[dict[str, Any]]:
+        """Return the objects of a kind, such as ``pods``, as dictionaries.
+
+        If you omit the namespace, the default one is used. An empty string selects all namespaces.
+        """
+        resource = resource_named(kind, self.server.kinds)
+        return [encode(obj) for obj in self.objects(resource.type, namespace=namespace)]
+
+    def created(self, kind: str) -> int:
+        """Return how many objects of a kind have been created, including those that are gone."""
+        return sum(write.old is None for write in self._writes(kind))
+
+    def history(
+        self, kind: str, value: Callable[[dict[str, Any]], float]
+    ) -> list[tuple[float, float]]:
+        """Return the sum of ``value`` over the objects of a kind, as it changed until now."""
+        values: dict[tuple[str, str], float] = {}
+        totals, total = {0.0: 0.0}, 0.0
+        for write in self._writes(kind):
+            key = write.namespace, write.name
+            before, values[key] = values.get(key, 0), value(encode(write.new)) if write.new else 0
+            if values[key] != before:
+                totals[write.t] = total = total + values[key] - before
+        return list((totals | {self.now: total}).items())
+
+    def _writes(self, kind: str) -> list[ApiWrite]:
+        resource = resource_named(kind, self.server.kinds).name
+        return [write for write in self.trace.of(ApiWrite, resource=resource) if write.code < 300]
+
     def get(self, kind: str, *, namespace: str | None = None, wide: bool = False) -> Table:
         """Return a table of the objects of one kind, as ``kubectl get`` prints it."""
         resource = resource_named(kind, self.server.kinds)
         objects = self.objects(resource.type, namespace=namespace)
         return table(resource, objects, self.clock.now(), wide=wide)
 
-    def timeline(self, *, start: float = 0.0) -> Timeline:
+    def timeline(self, *, start: Duration = 0.0) -> Timeline:
         """Return a human-readable timeline of the events since time ``start``."""
-        return timeline(self.trace, start=start)
+        return timeline(self.trace, start=seconds_of(start, "start"))
 
     def explain(self, ref: str, *, namespace: str = "") -> Explanation:
         """Explain the controllers' decisions about an object, including retries and delays."""
-        return explain(self.trace, *self.locate(ref, namespace))
+        from kcm_lite.sim._library.durations import unknown_durations
+
+        target = self.locate(ref, namespace)
+        found = explain(self.trace, *target)
+        notes = [(self.now, note) for note in unknown_durations(self, target)]
+        return replace(found, reasons=(*found.reasons, *notes))

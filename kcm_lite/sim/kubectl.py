@@ -29,6 +29,7 @@ from kcm_lite.controllers.deployment.revisions import revision as number_of
 from kcm_lite.controllers.deployment.status import PROGRESSING, TIMED_OUT, find_condition
 from kcm_lite.controllers.deployment.templates import HASH_LABEL, equal_ignore_hash
 from kcm_lite.reconcile.revisions import in_order, template_data, template_of
+from kcm_lite.sim._arguments import namespace_hint
 from kcm_lite.sim.report._common.history import owner_uid
 
 RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
@@ -164,7 +165,8 @@ class Rollout:
     def _get(self, ref: str, namespace: str) -> tuple[Target, Any]:
         target = self._locate(ref, namespace)
         resource, where, name = target
-        return target, self._server.get(resource.type, where, name)
+        with namespace_hint(self._server, *target):
+            return target, self._server.get(resource.type, where, name)
 
     def _patch(self, target: Target, patch: Any, *, patch_type: str = "strategic") -> None:
         resource, namespace, name = target

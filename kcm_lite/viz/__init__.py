@@ -1,8 +1,8 @@
 """Figures, tables and the interactive Explorer. Only this subpackage needs the ``viz`` extra.
 
-The book's chapters and ``kcm-lite simulate --html`` use it.
+Start with `plot` and `to_pandas`. The book's chapters and ``kcm-lite simulate --html`` use it.
 """
 
 from kcm_lite._exports import lazy_exports
 
-__all__, __getattr__, __dir__ = lazy_exports(__name__)
+__all__, __getattr__, __dir__ = lazy_exports(__name__, "frames", "plots", "sweep")

@@ -84,7 +84,7 @@ def test_a_new_public_name_method_or_argument_is_noticed(monkeypatch):
 
 
 def test_the_documented_api_is_small():
-    assert 150 < len(set(DOCUMENTED)) == len(DOCUMENTED) < 230
+    assert 150 < len(set(DOCUMENTED)) == len(DOCUMENTED) < 235
 
 
 def test_every_exported_name_is_in_the_reference():

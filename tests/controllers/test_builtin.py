@@ -11,7 +11,7 @@ import pytest
 
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS, ALL_REGISTERED
 from kcm_lite.controllers._setup.standalone import standalone_context
-from kcm_lite.manager._runtime.report import _RecordedSettings
+from kcm_lite.manager._runtime.report import RecordedSettings
 from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.reconcile.loop import ControlLoop
 from kcm_lite.sim.cluster import Cluster
@@ -43,7 +43,7 @@ def test_a_cluster_with_three_controllers_loads_less_than_half_of_the_package():
     loaded = {name for name, build in ALL_BUILDS.items() if build.__module__ in lines}
     # Simulated nodes need the TTL controller's table.
     assert loaded == {f"{name}-controller" for name in ("deployment", "replicaset", "job", "ttl")}
-    assert sum(lines.values()) < 48_000
+    assert sum(lines.values()) < 49_000
 
 
 @pytest.mark.parametrize("name", ALL_REGISTERED)
@@ -61,7 +61,7 @@ def test_the_table_has_the_agent_queue_and_flags_of_a_controller(name, monkeypat
     for flag in ALL_REGISTERED[name].flags:
         if flag.endswith("-file") and flag != "cluster-signing-key-file":  # it overrides the others
             values[flag] = str(tmp_path / flag.split("-")[-2])
-    settings, cluster = _RecordedSettings(values), Cluster(controllers=[])
+    settings, cluster = RecordedSettings(values), Cluster(controllers=[])
     context = replace(
         standalone_context(None, cluster.informers, cluster.clock, kinds=cluster.server.kinds),
         client_for=lambda agent: agents.add(agent) or cluster.client_for(agent),

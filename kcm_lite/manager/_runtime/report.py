@@ -28,7 +28,7 @@ MANAGER_FLAGS = frozenset(
 """The flags that the manager itself implements. Any other has effect if a controller reads it."""
 
 
-class _RecordedSettings(Mapping[str, Any]):
+class RecordedSettings(Mapping[str, Any]):
     """Flag values that remember which of them were read."""
 
     def __init__(self, values: Mapping[str, Any]) -> None:
@@ -52,7 +52,7 @@ def effective_flags(context: ManagerContext) -> frozenset[str]:
     Raises:
         InvalidOptions: A controller cannot be built.
     """
-    settings = _RecordedSettings(context.controllers.settings)
+    settings = RecordedSettings(context.controllers.settings)
     recording = replace(context, controllers=replace(context.controllers, settings=settings))
     built = [
         ALL_REGISTERED[name] for name in build_controllers(recording) if name in ALL_REGISTERED

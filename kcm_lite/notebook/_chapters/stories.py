@@ -18,6 +18,9 @@ LAG = 0.2
 MAX_WRITES = 1500
 """No story needs a fifth of this, so a manager that exceeds it is in a loop."""
 
+MAX_RATE = 10_000
+"""The highest QPS and burst of the small manager, whose rate limit cannot be turned off."""
+
 FULL = ("replicaset", "deployment", "job", "garbage-collector")
 
 
@@ -156,13 +159,23 @@ def both_managers(**options: Any) -> dict[str, Sandbox]:
     have a garbage collector, and neither uses leader election.
 
     Args:
-        options: The arguments of `kcm_lite.sim.Sandbox`, apart from ``controllers``.
+        options: The arguments of `kcm_lite.sim.Sandbox`, apart from ``controllers``. The rate
+            limit and the numbers of workers apply to both managers.
     """
     # Imported here, so that the first part still opens after a broken edit has been exported.
     from kcm_lite.mini.manager import run
     from kcm_lite.mini.options import new_config
 
-    small = Sandbox(**options).start(run, new_config("--leader-elect=false"))
+    shared = dict(options)
+    settings = dict(shared.pop("settings", {}))
+    workers = [f"concurrent-{name}-syncs" for name in FULL[:-1]]
+    flags = [f"--{name}={settings.pop(name)}" for name in workers if name in settings]
+    for name in ("qps", "burst"):
+        if name in shared:
+            limit = shared.pop(name)
+            flags.append(f"--kube-api-{name}={limit if 0 < limit < MAX_RATE else MAX_RATE}")
+    config = new_config("--leader-elect=false", *flags)
+    small = Sandbox(settings=settings, **shared).start(run, config)
     return {"small manager": small, "full manager": full_controllers(**options)}
 
 

@@ -133,7 +133,7 @@ def _unavailable(final: FinalState, owner: Object) -> list[Pod]:
 
 def blockers_of(scene: FinalState, obj: Object) -> list[str]:
     """Return the reasons that a workload is blocked, most important first."""
-    if not scene.cluster.manager.alive:
+    if scene.cluster.manager.lives and not scene.cluster.manager.alive:
         return ["the controller manager is no longer running"]
     if isinstance(obj, Deployment):
         return _deployment_blockers(scene, obj)

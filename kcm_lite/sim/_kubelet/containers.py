@@ -100,6 +100,11 @@ def is_scripted(container: Container, behaviour: Behaviour) -> bool:
     return behaviour.exit is not None or container.name in behaviour.exits
 
 
+def has_version_1_settings(behaviour: Behaviour, version: int) -> bool:
+    """Return whether ``exit`` and ``terminationGrace`` mean what they do in format version 1."""
+    return version == 1 or behaviour._unversioned
+
+
 def runs_own_command(container: Container, behaviour: Behaviour, spec: PodSpec) -> bool:
     """Return whether a container's command decides how it ends, because the profile does not."""
     if container in spec.init_containers:
@@ -111,7 +116,9 @@ def exit_of(container: Container, behaviour: Behaviour, spec: PodSpec, version: 
     """Return how a regular container exits, or None if it keeps running."""
     if is_scripted(container, behaviour):
         return behaviour.exits.get(container.name, behaviour.exit)
-    return _exit_of_command(container, behaviour, spec, version, behaviour.default_exit)
+    is_endless = behaviour._endless_helpers and container.name in helpers(spec)
+    default = None if is_endless else behaviour.default_exit
+    return _exit_of_command(container, behaviour, spec, version, default)
 
 
 def init_exit_of(
@@ -148,7 +155,7 @@ def stop_of(
     of the scenario format, ``terminationGrace`` can exceed the grace period.
     """
     hook = min(max(map(_pre_stop_seconds, containers), default=0.0), grace)
-    if version > 1 and behaviour.termination_grace > grace:
+    if behaviour.termination_grace > grace and not has_version_1_settings(behaviour, version):
         return Exit(after=grace, code=KILLED)
     return Exit(after=max(hook, behaviour.termination_grace), code=behaviour.termination_exit_code)
 

@@ -25,7 +25,7 @@ from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_ready, is_pod_terminal
 from kcm_lite.sim._kubelet.config import ConfigSources
-from kcm_lite.sim._kubelet.containers import KILLED, stop_of, with_job_index
+from kcm_lite.sim._kubelet.containers import KILLED, has_version_1_settings, stop_of, with_job_index
 from kcm_lite.sim._kubelet.nodefit import depends_on_other_pods, misfit, port_conflict
 from kcm_lite.sim._kubelet.podevents import PodEvents
 from kcm_lite.sim._kubelet.podstatus import (
@@ -433,7 +433,8 @@ class Kubelets:
         runtime.pod = state.pod
         runtime.advance(due)
         if (code := runtime.exit_code) is not None:
-            if state.pod.spec.restart_policy == "Always" and self.profile.version == 1:
+            is_old = has_version_1_settings(state.behaviour, self.profile.version)
+            if state.pod.spec.restart_policy == "Always" and is_old:
                 self.hints[_ENDS_POD] = None
             runtime.stop(0)  # only sidecars can still be running
             self.finish(state, code, conditions=runtime.conditions)

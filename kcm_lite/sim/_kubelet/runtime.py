@@ -32,6 +32,7 @@ from kcm_lite.sim._kubelet.config import ConfigSources, env_references, volume_r
 from kcm_lite.sim._kubelet.containers import (
     cannot_pull,
     exit_of,
+    has_version_1_settings,
     init_exit_of,
     is_scripted,
     is_sidecar,
@@ -271,6 +272,20 @@ class PodRuntime:
     def looping(self) -> bool:
         """Whether a container is in a crash loop that has reached the maximum backoff."""
         return any(self._loops(run, run.failures) for run in self.runs)
+
+    @property
+    def coming_crash(self) -> str:
+        """Why a running container is going to be in a crash loop, or an empty string."""
+        for run in self.runs if self.behaviour.restarts <= 0 else ():
+            if not run.state.running or self._exit_policy(run) != "Always":
+                continue
+            if kill := self._startup_kill(run):
+                return f"container {run.spec.name} fails its {kill.probe} probe"
+            if (end := run.exit) and end.after <= BACKOFF_RESET:
+                return (
+                    f"container {run.spec.name} exits with status {end.code} after {end.after:g} s"
+                )
+        return ""
 
     @property
     def recovered(self) -> bool:
@@ -586,7 +601,8 @@ class PodRuntime:
 
     def _is_version_1(self, run: ContainerRun) -> bool:
         """Return whether a container's exit has the meaning that it had in format version 1."""
-        return self.env.version == 1 and not run.init and is_scripted(run.spec, self.behaviour)
+        is_old = has_version_1_settings(self.behaviour, self.env.version)
+        return is_old and not run.init and is_scripted(run.spec, self.behaviour)
 
     def _wait(self, run: ContainerRun, reason: str, message: str) -> None:
         if run.state.terminated:

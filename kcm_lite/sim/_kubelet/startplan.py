@@ -8,7 +8,12 @@ from typing import NamedTuple
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.sim._kubelet import probes
 from kcm_lite.sim._kubelet.config import Reference, references
-from kcm_lite.sim._kubelet.containers import exit_of, is_scripted, post_start_result
+from kcm_lite.sim._kubelet.containers import (
+    exit_of,
+    has_version_1_settings,
+    is_scripted,
+    post_start_result,
+)
 from kcm_lite.sim._kubelet.startchecks import defect_of, start_error, unsafe_sysctls
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
@@ -87,7 +92,7 @@ def _is_simple(container: Container, spec: PodSpec, behaviour: Behaviour, versio
     end = exit_of(container, behaviour, spec, version)
     if end is None or policy == "Never" or (policy == "OnFailure" and not end.code):
         return True
-    if version > 1 or not is_scripted(container, behaviour):
+    if not has_version_1_settings(behaviour, version) or not is_scripted(container, behaviour):
         return False
     # A restart in place does not cancel the transition to ready that the previous run planned.
     restarts = policy == "OnFailure" and behaviour.restarts

@@ -103,6 +103,11 @@ class TransitionQueue:
         self._held: list[tuple[int, int, int, float, str, PodState]] = []  # waiting for the gap
         self._last = -math.inf  # when the last aligned transition ran
 
+    @property
+    def is_empty(self) -> bool:
+        """Whether no transition is pending."""
+        return self._armed == math.inf
+
     def add(self, due: float, kind: str, state: PodState, second: int = 0, rank: int = 0) -> None:
         """Schedule a transition."""
         due = _to_nanoseconds(due)

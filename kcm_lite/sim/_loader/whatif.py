@@ -237,7 +237,7 @@ def apply_what_if(
     )
     if ends:
         return scenario
-    limit, last = _time_limit(objects, questions), max((step.at for step in steps), default=0.0)
+    limit, last = time_limit(objects, questions), max((step.at for step in steps), default=0.0)
     if cron_jobs:  # a cluster with CronJobs never becomes idle
         # Other workloads can keep the cluster busy for weeks, such as with a crash loop or an HPA.
         alone = not any(isinstance(obj, (*LONG_RUNNING, Job, Pod)) for obj in objects)
@@ -255,7 +255,7 @@ def apply_what_if(
     return with_fields(scenario, _limit=limit)
 
 
-def _time_limit(objects: Sequence[Object], what_if: WhatIf) -> float:
+def time_limit(objects: Sequence[Object], what_if: WhatIf) -> float:
     """Return the run's time limit, extended for long durations in options or manifests."""
     spans = (what_if.start, what_if.ready, what_if.duration, what_if.crash)
     waits = [0]
@@ -435,7 +435,8 @@ def _parse_action(text: str) -> dict[str, Any]:
 
 def new_images(target: Any, texts: Sequence[str], problems: list[Problem]) -> dict[str, str]:
     """Map container names to images, given strings such as ``web=app:2`` or ``app:2``."""
-    pod, errors = template_of(target).spec, []
+    pod = target.spec if isinstance(target, Pod) else template_of(target).spec
+    errors = []
     containers = {c.name: c for c in (*pod.init_containers, *pod.containers)}
     out: dict[str, str] = {}
     for text in texts:

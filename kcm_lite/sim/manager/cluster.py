@@ -75,7 +75,7 @@ class ManagedCluster(Cluster):
         self._completed, self._metrics = completed, metrics
         self._on_exit, self._on_built = on_exit, on_built
         scenario = replace(scenario, release=text_of(completed.config.feature_gates.release))
-        super().__init__(**cluster_arguments(scenario), controllers=())
+        super().__init__(**cluster_arguments(replace(scenario, settings={})), controllers=())
 
     def _build(self, process: Process, trace: Trace, lives: int) -> None:
         """Start a manager in a process."""

@@ -14,6 +14,7 @@ from typing import Any
 from kcm_lite.api.errors import StatusError
 from kcm_lite.manager._runtime.process import ManagerRunner, Pacer
 from kcm_lite.manager.config import CompletedConfig
+from kcm_lite.sim._arguments import Duration, seconds_of
 from kcm_lite.sim.manager.cluster import ManagedCluster
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import play
@@ -39,12 +40,13 @@ class LiveCluster(ManagedCluster):
         self.lock, self.stop = lock, stop
         self._pacer = Pacer()
 
-    def run_until(self, when: float) -> None:
+    def run_until(self, when: Duration) -> None:
         """Run until simulated time ``when``, in seconds.
 
         Raises:
             Stopped: A shutdown was requested.
         """
+        when = seconds_of(when, "when")
         while self.now < when:
             if self.stop.is_set():
                 raise Stopped
@@ -53,8 +55,9 @@ class LiveCluster(ManagedCluster):
             # Not stop.wait(), which takes a lock that the signal handler needs to set the event.
             time.sleep(min(TICK, max(0.0, when - self.now)))
 
-    def settle(self, *, until: float) -> float:
+    def settle(self, *, until: Duration) -> float:
         """Run until the given time without skipping idle periods."""
+        until = seconds_of(until, "until")
         self.run_until(until)
         return self.now
 

@@ -74,6 +74,8 @@ class Behaviour(Struct, frozen=True, kw_only=True):
     default_exit: Exit | None = None
     implicit_probe: bool = True
     _job_index: str = ""
+    _unversioned: bool = False  # exit and terminationGrace mean what they do in version 1
+    _endless_helpers: bool = False  # default_exit spares the containers that look like sidecars
 
     @property
     def bare_ready_after(self) -> float:

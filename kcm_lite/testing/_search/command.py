@@ -17,8 +17,8 @@ from typing import Any
 from kcm_lite._extras import install_hint
 from kcm_lite._progress import ProgressLine
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.sim._arguments import profile_of
 from kcm_lite.sim.input.durations import START
-from kcm_lite.sim.nodes.profile import parse_profile
 from kcm_lite.testing._search import report
 from kcm_lite.testing._search.faults import Fault, alternate
 from kcm_lite.testing._search.fields import Ignored
@@ -113,7 +113,7 @@ def assert_fault_tolerant(
             " operator as an async function, or check the service in a step"
         )
     new_run = _run_factory(
-        operator, outside or {}, controllers=controllers, profile=parse_profile(profile)
+        operator, outside or {}, controllers=controllers, profile=profile_of(profile)
     )
     steps = _steps("setup", setup), _steps("workload", workload)
     ignored = Ignored([ignore] if isinstance(ignore, str) else ignore)

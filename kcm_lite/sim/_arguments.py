@@ -1,0 +1,94 @@
+"""Convert the arguments of `Cluster` and its methods, and explain those that are wrong."""
+
+from __future__ import annotations
+
+import sys
+import warnings
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from datetime import timedelta
+from typing import Any, SupportsFloat
+
+from kcm_lite.api.errors import NotFound
+from kcm_lite.api.meta import replace
+from kcm_lite.api.scheme import Resource
+from kcm_lite.apiserver.server import APIServer
+from kcm_lite.sim._manifests.reading import SCENARIO_VERSION
+from kcm_lite.sim.input.check import BadInput, Check, Problem
+from kcm_lite.sim.input.durations import duration
+from kcm_lite.sim.nodes.profile import Exit, Match, Override, Profile, parse_profile
+from kcm_lite.sim.nodes.shape import NodeShape, check_shape
+
+Duration = float | str | timedelta
+
+
+def checked(check: Check, value: object, argument: str) -> Any:
+    """Parse an argument as a scenario file would, or raise `BadInput`."""
+    problems: list[Problem] = []
+    parsed = check(value, argument, problems)
+    if problems:
+        raise BadInput(problems)
+    return parsed
+
+
+def seconds_of(value: Duration, argument: str) -> float:
+    """Convert a duration to seconds. The range of a number is for the caller to check."""
+    if isinstance(value, int | float):
+        return value
+    if isinstance(value, timedelta):
+        return value.total_seconds()
+    is_number = isinstance(value, SupportsFloat) and not isinstance(value, str)  # such as NumPy's
+    return float(value if is_number else checked(duration, value, argument))
+
+
+def node_shape(node: NodeShape | Mapping[str, Any]) -> NodeShape:
+    """Return the settings that a scenario's ``node`` section would give."""
+    return node if isinstance(node, NodeShape) else checked(check_shape, node, "node")
+
+
+def profile_of(settings: Mapping[str, Any] | None) -> Profile:
+    """Parse a profile. Without a version, only its own settings mean what they do in version 1."""
+    profile = parse_profile(settings)
+    if settings and "version" in settings:
+        return profile
+    default = replace(profile.default, _unversioned=bool(settings))
+    return replace(profile, default=default, version=SCENARIO_VERSION)
+
+
+def with_job_duration(profile: Profile, seconds: float) -> Profile:
+    """Return a profile in which the unknown commands of Jobs succeed after some time."""
+    if profile.default.exit is not None:
+        warn("job_duration has no effect, because the profile sets exit; remove one of them")
+    end = Exit(after=checked(duration, seconds, "job_duration"))
+    changes = {"default_exit": end, "_endless_helpers": True}
+    override = Override(match=Match(owner="Job"), changes=changes)
+    # It comes last, because the position of an override seeds its random choices.
+    return replace(profile, overrides=(*profile.overrides, override))
+
+
+def warn(message: str) -> None:
+    """Issue a warning that points to the line from which the package was called."""
+    frame = sys._getframe()
+    level = 1
+    while frame.f_back and frame.f_globals.get("__name__", "").startswith("kcm_lite."):
+        frame = frame.f_back
+        level += 1
+    warnings.warn(message, stacklevel=level)
+
+
+@contextmanager
+def namespace_hint(
+    server: APIServer, resource: Resource, namespace: str, name: str
+) -> Iterator[None]:
+    """Add a note to a `NotFound` error if the object is in another namespace."""
+    try:
+        yield
+    except NotFound as error:
+        objects = server.store.tables[resource.type].objects.values()
+        found = [obj.metadata.namespace for obj in objects if obj.metadata.name == name]
+        if found and namespace not in found:
+            error.add_note(
+                f'It is in another namespace. Pass namespace="{found[0]}" to this method, '
+                "or to the cluster when you create it."
+            )
+        raise

@@ -1,0 +1,1 @@
+"""Connects the methods of `Cluster` to the loader and the analysis of ``kcm-lite simulate``."""

@@ -1,0 +1,86 @@
+"""Say why an object is in its state, in the words of ``kcm-lite simulate``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.core import Event, Namespace, Pod
+from kcm_lite.sim._analysis.blockers import (
+    FinalState,
+    blockers_of,
+    describe_pods,
+    terminating_namespaces,
+    unschedulable_pods,
+)
+from kcm_lite.sim._analysis.workloads import workload_outcomes
+from kcm_lite.sim._library.durations import unknown_durations
+from kcm_lite.sim._library.goals import conditions_of, has_finished, is_observed
+from kcm_lite.sim._library.lookup import stored
+from kcm_lite.sim._loader.whatif import LONG_RUNNING, WORKLOADS
+from kcm_lite.sim._sandbox import Sandbox
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.kubectl import Target
+from kcm_lite.sim.report.verdicts import verdict_of
+
+
+def causes(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list[str]:
+    """Return the lines that describe an object, given its last state."""
+    resource, namespace, name = target
+    outcomes = workload_outcomes(cluster, cluster.now, settled=settled)
+    own = [outcome for outcome in outcomes if outcome.ref == (resource.kind, namespace, name)]
+    lines = [line.rstrip(": ") for line in own[-1].lines()] if own else []
+    if stored(cluster, target) is None:
+        return lines or ["it has been deleted"]
+    lines = lines or list(_without_outcome(cluster, obj))
+    if obj.metadata.deletion_timestamp is not None:
+        lines += [f"held by the finalizer {finalizer}" for finalizer in obj.metadata.finalizers]
+    has_ttl = isinstance(obj, Job) and obj.spec.ttl_seconds_after_finished is not None
+    if (
+        has_ttl
+        and has_finished(obj)
+        and "ttl-after-finished-controller" not in cluster._controllers
+    ):
+        lines.append('its TTL needs controllers=["garbage-collector", "ttl-after-finished"]')
+    reported = "\n".join(lines)
+    hints = [
+        h for group in unschedulable_pods(cluster) if group.why in reported for h in group.hints
+    ]
+    if hints:
+        hints.append('in Python, pass nodes= or node={"labels": {...}, "allocatable": {...}}')
+    return [*lines, *hints, *_unattended(cluster, obj), *unknown_durations(cluster, target)]
+
+
+def _without_outcome(cluster: Cluster, obj: Any) -> Iterator[str]:
+    """Describe an object that has no line of its own in the command's report."""
+    final = FinalState(cluster)
+    if isinstance(obj, Pod) and verdict_of(obj) != "complete":
+        yield from describe_pods(final, [obj])
+    elif isinstance(obj, WORKLOADS):
+        yield from blockers_of(final, obj)
+    elif isinstance(obj, Namespace) and obj.metadata.deletion_timestamp is not None:
+        yield terminating_namespaces(cluster)[obj.metadata.name]
+    found = ", ".join(f"{name}={status}" for name, status in conditions_of(obj).items())
+    yield f"its status has {found or 'no current conditions'}"
+
+
+def _unattended(cluster: Cluster, obj: Any) -> Iterator[str]:
+    """Explain a status that no controller keeps up to date."""
+    status: Any = getattr(obj, "status", None)
+    is_blank = isinstance(obj, (*LONG_RUNNING, Job)) and status == type(status)()
+    if isinstance(obj, CronJob):  # its status stays empty until it is due
+        is_blank = (
+            "cronjob-controller" not in cluster._controllers and not obj.status.last_schedule_time
+        )
+    if is_observed(obj) and not is_blank:
+        return
+    yield "no controller has written a status for its current spec"
+    events = cluster.objects(Event, namespace=obj.metadata.namespace)
+    own = [e for e in events if e.involved_object.uid == obj.metadata.uid and e.type == "Warning"]
+    if own:
+        yield f"{own[-1].reason}: {own[-1].message}"
+    elif not cluster.manager.lives:
+        yield "this Sandbox has no manager; call start(run, new_config()), or use Cluster"
+    elif is_blank and isinstance(cluster, Sandbox):
+        yield f"if your manager has no {obj.KIND} controller, use Cluster"

@@ -1,0 +1,58 @@
+"""Find the Jobs that run forever only because the simulator does not know their commands."""
+
+from __future__ import annotations
+
+from kcm_lite.api.batch import Job
+from kcm_lite.api.meta import controller_of
+from kcm_lite.reconcile.podutil import is_pod_active
+from kcm_lite.sim._kubelet.containers import command_verdict, exit_of, is_scripted
+from kcm_lite.sim._kubelet.podstatus import PodState
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.kubectl import Target
+from kcm_lite.sim.report._common.history import owner_uid
+
+
+def unknown_durations(cluster: Cluster, target: Target | None = None) -> list[str]:
+    """Return a note for each such Job that has a running pod, or only for a Job, CronJob or pod."""
+    jobs = {job.metadata.uid: job for job in cluster.objects(Job, namespace="")}
+    notes: dict[tuple[str, str, str], str] = {}
+    for state in cluster.kubelets.pods.values() if jobs else ():
+        pod = state.pod
+        job = jobs.get(owner_uid(pod))
+        if job is None or pod.status.phase != "Running" or not is_pod_active(pod):
+            continue
+        namespace = pod.metadata.namespace
+        family = [
+            (pod.KIND, namespace, pod.metadata.name),
+            (job.KIND, namespace, job.metadata.name),
+        ]
+        if owner := controller_of(job):
+            family.append((owner.kind, namespace, owner.name))
+        is_selected = target is None or (target[0].kind, *target[1:]) in family
+        if is_selected and family[-1] not in notes and (text := _assumption(cluster, state)):
+            kind, _, name = family[-1]
+            notes[family[-1]] = text if target else f"{kind}/{name}: {text}"
+    return list(notes.values())
+
+
+def _assumption(cluster: Cluster, state: PodState) -> str:
+    spec = state.pod.spec
+    behaviour = state.behaviour
+    version = cluster.kubelets.profile.version
+    for container in spec.containers:
+        if (
+            is_scripted(container, behaviour)
+            or exit_of(container, behaviour, spec, version)
+            or command_verdict(container, spec, version, behaviour._job_index)
+        ):
+            continue
+        if behaviour.default_exit:
+            return (
+                f"container {container.name} looks like a sidecar, so it is assumed to run "
+                "forever; to change this, set exits in the profile"
+            )
+        return (
+            f"the duration of the command of container {container.name} is unknown, so it runs "
+            f"forever; to let it succeed, use {type(cluster).__name__}(job_duration=10)"
+        )
+    return ""

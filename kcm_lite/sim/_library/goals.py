@@ -1,0 +1,170 @@
+"""What `Cluster.wait` can wait for, and whether a status is recent enough to show it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from inspect import iscoroutinefunction
+from typing import Any
+
+from kcm_lite.api._codec.serial import encode, to_wire
+from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet
+from kcm_lite.api.batch import CronJob, Job, is_job_finished
+from kcm_lite.api.core import Pod
+from kcm_lite.api.scheme import Resource
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
+from kcm_lite.sim._kubelet.containers import exit_of
+from kcm_lite.sim._loader.whatif import LONG_RUNNING, WORKLOADS
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.check import nearest
+from kcm_lite.sim.report._common.history import owner_uid
+from kcm_lite.sim.report.verdicts import verdict_of
+
+Condition = str | Callable[[dict[str, Any]], Any] | None
+
+CONDITIONS = {
+    "Deployment": "Available Progressing ReplicaFailure",
+    "ReplicaSet": "ReplicaFailure",
+    "ReplicationController": "ReplicaFailure",
+    "Job": "Complete Failed Suspended FailureTarget SuccessCriteriaMet",
+    "Pod": "Ready ContainersReady Initialized PodScheduled PodReadyToStartContainers "
+    "DisruptionTarget Pending Running Succeeded Failed",
+}
+"""The condition types and phases of pods and workloads. The other workloads have none."""
+
+
+class Goal:
+    """The outcome to wait for. ``obj`` is the object at the start, if it has existed.
+
+    Attributes:
+        text: Completes the words "waiting for the object to".
+        missing_key: The error of the last call of a function, if it read a missing key.
+    """
+
+    def __init__(
+        self, cluster: Cluster, resource: Resource, obj: Any, condition: Condition
+    ) -> None:
+        self.cluster = cluster
+        self.condition = condition
+        self.is_deletion = isinstance(condition, str) and condition.lower() == "delete"
+        self.missing_key: KeyError | None = None
+        self._last_success = obj.status.last_successful_time if isinstance(obj, CronJob) else None
+        is_workload = resource.type in (*WORKLOADS, Pod)
+        if condition is None:
+            if not is_workload:
+                raise ValueError(
+                    f"a {resource.kind} neither rolls out nor completes; "
+                    'pass a condition\'s type, "delete" or a function'
+                )
+            self.text = "roll out" if resource.type in LONG_RUNNING else "complete"
+            self.text += " or become ready" if resource.type is Pod else ""
+        elif self.is_deletion:
+            self.text = "be deleted"
+        elif isinstance(condition, str):
+            self.text = f"be {condition}"
+            name, _, status = condition.removeprefix("condition=").partition("=")
+            self._type = name.lower()
+            self._status = status.capitalize() or "True"
+            if self._status not in ("True", "False", "Unknown"):
+                raise ValueError(f'got "{condition}", want TYPE, TYPE=False or TYPE=Unknown')
+            if is_workload:
+                _check_type(resource.kind, obj, name)
+        elif callable(condition) and not iscoroutinefunction(condition):
+            self.text = "satisfy the function"
+        else:
+            raise TypeError(
+                f"the condition must be a string or an ordinary function, not {condition!r}; "
+                "for a time limit, pass timeout="
+            )
+
+    def is_met(self, obj: Any) -> bool:
+        """Return whether a version of the object shows the outcome."""
+        if self.is_deletion or not is_observed(obj):
+            return False
+        if self.condition is None:
+            return self._is_complete(obj)
+        if isinstance(self.condition, str):
+            found = {name.lower(): status for name, status in conditions_of(obj).items()}
+            return found.get(self._type) == self._status
+        self.missing_key = None
+        try:
+            return bool(self.condition(encode(obj)))
+        except KeyError as error:
+            self.missing_key = error
+            return False
+
+    def _is_complete(self, obj: Any) -> bool:
+        if isinstance(obj, CronJob):
+            return obj.status.last_successful_time != self._last_success
+        if verdict_of(obj) != "complete":
+            return False
+        if has_finished(obj):
+            return True
+        if obj.metadata.deletion_timestamp is not None:
+            return False
+        kubelets = self.cluster.kubelets
+        if (state := kubelets.pods.get(obj.metadata.uid)) and obj.spec.restart_policy != "Always":
+            version = kubelets.profile.version
+            exits = (exit_of(c, state.behaviour, obj.spec, version) for c in obj.spec.containers)
+            return not all(exits)  # a pod that is going to finish can still fail
+        return matches_pods(self.cluster, obj)
+
+
+def _check_type(kind: str, obj: Any, name: str) -> None:
+    known = dict.fromkeys([*CONDITIONS.get(kind, "").split(), *conditions_of(obj), "delete"])
+    if name.lower() not in map(str.lower, known):
+        raise ValueError(
+            f'a {kind} has no condition "{name}"{nearest(name, known)}; use {", ".join(known)} '
+            "or a function, or omit the condition to wait until it has rolled out or completed"
+        )
+
+
+def conditions_of(obj: Any) -> dict[str, str]:
+    """Return the status of each condition that is up to date. The phase counts as one."""
+    status = to_wire(getattr(obj, "status", None)) or {}
+    found = {str(status["phase"]): "True"} if status.get("phase") else {}
+    for condition in status.get("conditions") or ():
+        observed = condition.get("observedGeneration")
+        if not observed or observed >= obj.metadata.generation or has_finished(obj):
+            found[str(condition.get("type"))] = str(condition.get("status"))
+    return found
+
+
+def has_finished(obj: Any) -> bool:
+    """Return whether an object is a Job or a pod whose status is final."""
+    if isinstance(obj, Pod):
+        return is_pod_terminal(obj)
+    return isinstance(obj, Job) and is_job_finished(obj)
+
+
+def is_observed(obj: Any) -> bool:
+    """Return False if an object's status is known to describe an earlier spec."""
+    observed = value_at(obj, "status.observedGeneration") or 0
+    reports_it = observed or isinstance(obj, LONG_RUNNING)
+    return not reports_it or observed >= obj.metadata.generation or has_finished(obj)
+
+
+def active_pods(cluster: Cluster, obj: Any) -> list[Pod]:
+    """Return the pods of a workload that are neither terminating nor finished."""
+    owners = {obj.metadata.uid}
+    if isinstance(obj, Deployment):
+        replica_sets = cluster.objects(ReplicaSet, namespace=obj.metadata.namespace)
+        owners = {rs.metadata.uid for rs in replica_sets if owner_uid(rs) in owners}
+    pods = cluster.server.store.tables[Pod].objects.values()
+    return [
+        pod
+        for pod in pods
+        if isinstance(pod, Pod) and owner_uid(pod) in owners and is_pod_active(pod)
+    ]
+
+
+def matches_pods(cluster: Cluster, obj: Any) -> bool:
+    """Compare a workload's status with its pods, whose changes leave its generation as it is."""
+    if type(obj) not in (*LONG_RUNNING, Job) or has_finished(obj):
+        return True
+    active = active_pods(cluster, obj)
+    if isinstance(obj, Job):
+        return obj.status.active == len(active)
+    ready = obj.status.number_ready if isinstance(obj, DaemonSet) else obj.status.ready_replicas
+    return ready == sum(map(is_ready, active))

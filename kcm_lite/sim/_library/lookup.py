@@ -1,0 +1,51 @@
+"""Find the object that a reference means, even if it has been deleted."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from kcm_lite.api.errors import NotFound
+from kcm_lite.apiserver.registry import key_of
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.check import nearest
+from kcm_lite.sim.kubectl import Target
+from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.report._common.wording import first_names
+
+
+def stored(cluster: Cluster, target: Target) -> Any:
+    """Return an object if it exists now, or else None."""
+    resource, namespace, name = target
+    return cluster.server.store.tables[resource.type].objects.get(key_of(namespace, name))
+
+
+def look_up(cluster: Cluster, ref: str, namespace: str) -> tuple[Target, Any]:
+    """Return an object's place and its last state, which is None if it has never existed.
+
+    As with ``--target``, the namespace can be omitted if the name is unambiguous.
+    """
+    if not isinstance(ref, str):
+        raise TypeError(f'got a {type(ref).__name__}, want kind/name, such as "deployment/web"')
+    target = resource, where, name = cluster.locate(ref, namespace)
+    if (obj := stored(cluster, target)) is not None:
+        return target, obj
+    writes = accepted_writes(cluster.trace, resource=resource.name, name=name)
+    found = {write.namespace: obj for write, obj in writes}
+    if len(found) == 1 and not namespace:
+        (where,) = found
+    return (resource, where, name), found.get(where)
+
+
+def not_found(cluster: Cluster, target: Target) -> NotFound:
+    """Return the error for an object that has never existed, with the likely alternatives."""
+    resource, namespace, name = target
+    ref = f"{resource.kind.lower()}/{name}"
+    known: dict[str, dict[str, None]] = {}
+    for write, obj in accepted_writes(cluster.trace):
+        if write.resource == resource.name or write.agent == "user":
+            known.setdefault(f"{obj.KIND.lower()}/{obj.metadata.name}", {})[write.namespace] = None
+    if ref in known:
+        choices = " or ".join(f'namespace="{other}"' for other in known[ref])
+        return NotFound(f"{ref} was not found in namespace {namespace}; pass {choices}")
+    others = f"; the cluster has {first_names([*known])}" if known else "; apply its manifest first"
+    return NotFound(f"{ref} was not found{nearest(ref, known) or others}")

@@ -1,0 +1,271 @@
+"""Advance a cluster to the moment at which an object reaches a goal.
+
+Suppose that a Deployment gets a new image at 10 s. Its status still says that it is complete, but
+that status is for an earlier generation, so the clock runs. A watch checks each new version of the
+Deployment, and stops the clock at the one that is complete, say at 14.07 s. Between stretches of
+time, the wait also checks whether anything can still happen.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from kcm_lite.api._objects.conditions import has_condition
+from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.apps import DaemonSet, Deployment, StatefulSet
+from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
+from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.meta import Object
+from kcm_lite.api.request import WatchEvent
+from kcm_lite.sim._analysis.workloads import next_runs
+from kcm_lite.sim._arguments import Duration, checked, seconds_of, warn
+from kcm_lite.sim._kubelet.runtime import MAX_BACKOFF
+from kcm_lite.sim._library.causes import causes
+from kcm_lite.sim._library.durations import unknown_durations
+from kcm_lite.sim._library.goals import Condition, Goal, active_pods, has_finished, matches_pods
+from kcm_lite.sim._library.lookup import look_up, not_found, stored
+from kcm_lite.sim._loader.whatif import DAY, WhatIf, time_limit
+from kcm_lite.sim._sandbox import Sandbox
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.durations import duration
+from kcm_lite.sim.kubectl import Target
+from kcm_lite.sim.report._common.history import is_owned_by
+from kcm_lite.trace import ApiWrite
+
+REACTION = 2.0
+"""Seconds, besides the watch lag, in which a controller is assumed to update a status."""
+
+STRETCH = 60.0
+"""Seconds between the checks for a dead end. Periodic loops, such as pod GC, run within it."""
+
+CREATORS: dict[str, type[Object]] = {
+    "Pod": StatefulSet,
+    "PersistentVolumeClaim": StatefulSet,
+    "Job": CronJob,
+}
+"""The kinds whose children have predictable names, by the kind of the child."""
+
+
+class WaitError(RuntimeError):
+    """`Cluster.wait` ran out of time, or its outcome can no longer come.
+
+    The message has the cause. You can still inspect, change and run the cluster.
+    """
+
+
+class _Reached(BaseException):
+    """Stops the clock."""
+
+
+def wait(
+    cluster: Cluster, ref: str, condition: Condition, timeout: Duration | None, namespace: str
+) -> float:
+    """Implement `Cluster.wait`."""
+    target, obj = look_up(cluster, ref, namespace)
+    goal = Goal(cluster, target[0], obj, condition)
+    if obj is None and (goal.is_deletion or not _may_be_created(cluster, target)):
+        raise not_found(cluster, target)
+    limit = (
+        None if timeout is None else checked(duration, seconds_of(timeout, "timeout"), "timeout")
+    )
+    waiter = _Waiter(cluster, target, obj, goal)
+    version = cluster.server.list(target[0].type, target[1]).resource_version
+    unsubscribe = cluster.server.subscribe(
+        target[0].type, waiter.on_event, namespace=target[1], resource_version=version
+    )
+    try:
+        waiter.run(limit)
+    except _Reached:
+        pass
+    except WaitError as error:
+        raise error.with_traceback(None) from None  # the event loop's frames explain nothing
+    finally:
+        waiter.is_over = True
+        unsubscribe()
+    if condition is None:
+        _warn_about_crash_loop(cluster, waiter.obj)
+    return round(cluster.now - waiter.start, 9)
+
+
+def _warn_about_crash_loop(cluster: Cluster, obj: Any) -> None:
+    """Report what the command would find, because it runs on after a rollout."""
+    crashes = {r.pod.metadata.uid: r.coming_crash for r in cluster.kubelets._runtimes()}
+    for pod in (obj, *active_pods(cluster, obj)) if any(crashes.values()) else ():
+        if why := crashes.get(pod.metadata.uid):
+            warn(f"{obj.KIND}/{obj.metadata.name} is ready now, but will be in a crash loop: {why}")
+            return
+
+
+class _Waiter:
+    def __init__(self, cluster: Cluster, target: Target, obj: Any, goal: Goal) -> None:
+        self.cluster = cluster
+        self.target = target
+        self.obj = obj
+        self.goal = goal
+        self.start = self.changed = cluster.now
+        self.is_over = False
+        # A deadline that passed before the wait says nothing about the user's latest remedy.
+        self.was_on_time = not _is_overdue(obj)
+
+    def run(self, timeout: float | None) -> None:
+        """Advance the clock until `_Reached` or `WaitError` is raised."""
+        cluster = self.cluster
+        patience = _default_timeout(cluster, self.obj) if timeout is None else timeout
+        end = self.start + patience
+        trusted = _trusted_from(cluster, self.target)
+        if trusted > self.start:
+            cluster.run_until(min(trusted, end))
+        was_idle = False
+        while True:
+            exists = stored(cluster, self.target) is not None
+            is_current = cluster.now >= trusted and matches_pods(cluster, self.obj)
+            if self.obj is not None and (is_current or not exists):
+                self.check(self.obj, exists)
+            if timeout is None and isinstance(self.obj, Job):
+                end = min(self.changed, self.start + DAY) + patience
+            if cluster.now >= round(end, 9):
+                raise self.error(timed_out=True)
+            until = round(min(cluster.now + STRETCH, end), 9)
+            before = self.obj
+            is_idle = cluster.settle(until=until) < until and not self.has_background_work()
+            is_idle = is_idle or self.is_parked()
+            if (is_idle and was_idle and self.obj is before) or self.is_stuck():
+                raise self.error()
+            was_idle = is_idle
+            cluster.run_until(until)
+
+    def on_event(self, event: WatchEvent) -> None:
+        if event.object.metadata.name == self.target[2]:
+            # The API server is in the middle of a write, which an exception must not interrupt.
+            self.cluster.clock.call_soon(self.on_change, event.object, event.type != "DELETED")
+
+    def on_change(self, obj: Any, exists: bool) -> None:
+        if self.is_over:
+            return
+        has_new_status = getattr(obj, "status", None) != getattr(self.obj, "status", None)
+        self.obj = obj
+        self.changed = self.cluster.now
+        self.was_on_time |= not _is_overdue(obj)
+        if has_new_status or not exists or _trusted_from(self.cluster, self.target) <= self.changed:
+            self.check(obj, exists)
+        if self.is_stuck():
+            raise self.error()
+
+    def check(self, obj: Any, exists: bool) -> None:
+        """End the wait if this version of the object decides it."""
+        if self.goal.is_deletion:
+            if not exists:
+                raise _Reached
+        elif (exists or has_finished(obj)) and self.goal.is_met(obj):
+            raise _Reached
+        elif not exists or has_finished(obj):
+            # An owner can replace the object with another of the same name.
+            is_replaced = obj.metadata.owner_references and _may_be_created(
+                self.cluster, self.target
+            )
+            if not is_replaced or (exists and not is_owned_by(obj, StatefulSet)):
+                raise self.error()
+
+    def has_background_work(self) -> bool:
+        """Return whether a loop that leaves the cluster idle could still bring the outcome."""
+        if self.goal.condition is None:
+            return False
+        autoscalers = self.cluster.objects(HorizontalPodAutoscaler, namespace="")
+        return bool(autoscalers or self.cluster.kubelets._runtimes())
+
+    def is_parked(self) -> bool:
+        """Return whether only the user could move a workload on, and has scheduled nothing.
+
+        A sandbox needs this check, because its manager's timers never let it become idle.
+        """
+        cluster = self.cluster
+        if self.goal.condition is not None or cluster.server.kinds.own or cluster.faults.busy:
+            return False
+        if not isinstance(cluster, Sandbox) or not cluster._has_only_manager_timers():
+            return False
+        if isinstance(self.obj, Job) and not self.obj.spec.suspend:
+            has_deadline = self.obj.spec.active_deadline_seconds is not None
+            return not has_deadline and bool(unknown_durations(cluster, self.target))
+        is_paused = value_at(self.obj, "spec.paused") and not self.obj.status.updated_replicas
+        return bool(is_paused or value_at(self.obj, "spec.suspend"))
+
+    def is_stuck(self) -> bool:
+        """Return whether a rollout has missed its progress deadline, and is not merely slow."""
+        return (
+            self.goal.condition is None
+            and self.was_on_time
+            and _is_overdue(self.obj)
+            and self.obj.status.ready_replicas == self.obj.status.available_replicas
+            and not self.cluster.faults.busy
+            and self.cluster.kubelets._transitions.is_empty
+            and matches_pods(self.cluster, self.obj)
+        )
+
+    def error(self, *, timed_out: bool = False) -> Exception:
+        """Return the error that says why the wait has failed."""
+        if self.obj is None:
+            return not_found(self.cluster, self.target)
+        subject = f"{self.obj.KIND}/{self.obj.metadata.name}"
+        heading = f"{subject} is not going to {self.goal.text}"
+        if timed_out:
+            waited = self.cluster.now - self.start
+            heading = f"timeout after {waited:g} s of waiting for {subject} to {self.goal.text}"
+        lines = causes(self.cluster, self.target, self.obj, settled=not timed_out)
+        if self.goal.missing_key:
+            lines.append(f"the function raised {self.goal.missing_key!r}")
+        is_healthy = has_finished(self.obj) or unknown_durations(self.cluster, self.target)
+        if str(self.goal.condition).lower() == "failed" and is_healthy:
+            lines.append(
+                'to make pods fail, pass profile={"version": 2, "exit": {"after": 5, "code": 1}}'
+            )
+        return WaitError("\n  ".join([f"{heading}:", *lines]))
+
+
+def _is_overdue(obj: Any) -> bool:
+    return isinstance(obj, Deployment) and has_condition(obj, "Progressing", "False")
+
+
+def _may_be_created(cluster: Cluster, target: Target) -> bool:
+    """Return whether a controller might create an object with this name, which is then no typo."""
+    resource, namespace, name = target
+    if cluster.server.kinds.own:  # an operator can create anything
+        return True
+    creator = CREATORS.get(resource.kind)
+    owners = cluster.objects(creator, namespace=namespace) if creator else ()
+    return any(f"{owner.metadata.name}-" in name for owner in owners)
+
+
+def _default_timeout(cluster: Cluster, obj: Any) -> float:
+    """Return the command's time limit, which for a CronJob starts at its next run."""
+    end = cluster.kubelets.profile.default.exit
+    limit = time_limit([obj], WhatIf(duration=end.after if end else cluster._job_duration))
+    if isinstance(obj, Job) and obj.spec.template.spec.restart_policy == "OnFailure":
+        restarts = obj.spec.backoff_limit or 0  # they need not change the Job's status
+        limit = max(limit, min(restarts * MAX_BACKOFF, DAY))
+    now = cluster.clock.now()
+    is_scheduled = isinstance(obj, CronJob) and "cronjob-controller" in cluster._controllers
+    runs = next_runs(obj, now, 1) if is_scheduled else []
+    return limit + sum((run - now).total_seconds() for run in runs)
+
+
+def _trusted_from(cluster: Cluster, target: Target) -> float:
+    """Return the time from which an unchanged status counts as the response to the last change.
+
+    Not every status has an ``observedGeneration``, and a DaemonSet's also depends on the nodes.
+    """
+    obj = stored(cluster, target)
+    if obj is None or not target[0].has_status or has_finished(obj):
+        return 0.0
+    reaction = REACTION + cluster.transport.latency.watch
+    for write in reversed(cluster.trace.records):
+        if write.t + reaction <= cluster.now:
+            break
+        if not isinstance(write, ApiWrite) or write.code >= 300 or write.old is write.new:
+            continue
+        is_own = write.new is not None and write.new.metadata.uid == obj.metadata.uid
+        if is_own and (write.subresource == "status" or write.old is None):
+            break
+        is_edit = is_own and value_at(write.old, "spec") != value_at(write.new, "spec")
+        if is_edit or (isinstance(obj, DaemonSet) and write.resource == "nodes"):
+            return round(write.t + reaction, 9)
+    return 0.0

@@ -1,0 +1,104 @@
+"""`plot` and `to_pandas`, which import their libraries only when they are called."""
+
+from __future__ import annotations
+
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
+from kcm_lite._extras import install_hint
+from kcm_lite.sim._library.durations import unknown_durations
+from kcm_lite.sim._library.lookup import look_up, not_found
+from kcm_lite.sim._loader.whatif import BATCH, WORKLOADS
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.check import nearest
+from kcm_lite.sim.kubectl import Target
+from kcm_lite.viz._workloads.figures import attempts_figure, counts_figure
+
+if TYPE_CHECKING:
+    import pandas as pd
+    import plotly.graph_objects as go
+
+
+def plot(cluster: Cluster, ref: str, *, namespace: str = "") -> go.Figure:
+    """Return a Plotly figure of a workload's history. Call its ``show`` or ``write_html``.
+
+    A Job or a CronJob shows each attempt, and the backoff or other wait before it. Other workloads
+    show their desired, existing and ready pods, and a Deployment also its revisions and limits.
+
+    Args:
+        cluster: A `Cluster` or a `Sandbox` that has run.
+        ref: ``kind/name``, such as ``job/report``. The workload may have been deleted.
+        namespace: Defaults to the cluster's, or else to the only one that has this name.
+
+    Raises:
+        ImportError: The ``viz`` extra is missing. The message has the command that installs it.
+        NotFound: The workload has never existed.
+    """
+    _require("plot", "plotly", cluster)
+    import plotly.graph_objects as go
+
+    target, obj = _workload(cluster, ref, namespace)
+    if isinstance(obj, BATCH):
+        return go.Figure(attempts_figure(cluster, obj, unknown_durations(cluster, target)))
+    return go.Figure(counts_figure(cluster, obj))
+
+
+def to_pandas(cluster: Cluster, what: str, *, namespace: str = "") -> pd.DataFrame:
+    """Return a run's history as a DataFrame. Times are seconds since the cluster's start.
+
+    ``what`` is one of these:
+
+    - A workload, such as ``"deployment/web"``: a row for each change of its pod counts, with
+      ``time``, ``desired``, ``existing``, ``ready`` and ``terminating``. Existing pods are neither
+      terminating nor finished. Kinds with rolling updates add ``available``, ``min_available`` and
+      ``max_pods``. A Job or a CronJob has ``time``, ``active``, ``ready``, ``terminating``,
+      ``succeeded`` and ``failed``.
+    - ``"pods"``: a row for every pod that has existed, with ``name``, ``namespace``, ``owner``,
+      ``node``, ``phase``, ``restarts``, and the times ``created``, ``started``, ``ready``,
+      ``finished`` and ``deleted``. A time is NaN if the pod has not reached it.
+    - ``"events"``: a row for each time that an Event was recorded, with ``time``, ``namespace``,
+      ``object``, ``type``, ``reason``, ``message`` and its ``count`` so far.
+    - ``"writes"``: a row for each write request, with ``time``, ``agent``, ``verb``, ``resource``,
+      ``subresource``, ``namespace``, ``name`` and ``code``.
+
+    A workload is found as in `plot`. The other tables cover all namespaces, unless you name one.
+
+    Raises:
+        ImportError: The ``viz`` extra is missing. The message has the command that installs it.
+        NotFound: The workload has never existed.
+    """
+    _require("to_pandas", "pandas", cluster)
+    from kcm_lite.viz._workloads.tables import TABLES, counts_table
+
+    if not isinstance(what, str) or "/" in what:
+        return counts_table(cluster, _workload(cluster, what, namespace)[1])
+    if what not in TABLES:
+        raise ValueError(
+            f'unknown table "{what}"{nearest(what, TABLES)}; '
+            f'use {", ".join(TABLES)} or a workload, such as "deployment/web"'
+        )
+    table = TABLES[what](cluster.trace)
+    return table[table["namespace"] == namespace].reset_index(drop=True) if namespace else table
+
+
+def _require(function: str, library: str, cluster: object) -> None:
+    if not isinstance(cluster, Cluster):
+        got = type(cluster).__name__
+        raise TypeError(
+            f"the first argument of {function} must be a Cluster or a Sandbox, not {got}"
+        )
+    try:
+        import_module(library)
+    except ImportError as error:
+        text = f"{function} needs {library}; to install it, run: {install_hint('viz')}"
+        raise ModuleNotFoundError(text, name=library) from error
+
+
+def _workload(cluster: Cluster, ref: str, namespace: str) -> tuple[Target, Any]:
+    target, obj = look_up(cluster, ref, namespace)
+    if target[0].type not in WORKLOADS:
+        kinds = ", ".join(kind.KIND for kind in WORKLOADS)
+        raise ValueError(f"{ref} is not a workload; name one of these kinds: {kinds}")
+    if obj is None:
+        raise not_found(cluster, target)
+    return target, obj

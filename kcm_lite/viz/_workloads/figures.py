@@ -1,0 +1,220 @@
+"""The figures of `plot`, as plotly.js JSON."""
+
+from __future__ import annotations
+
+import textwrap
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from html import escape
+from itertools import cycle
+from math import inf
+from typing import Any
+
+from kcm_lite.api.apps import DaemonSet, Deployment
+from kcm_lite.api.batch import Job
+from kcm_lite.controllers.cronjob.jobs import finished_condition
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.report._common.wording import counted
+from kcm_lite.sim.report.timeline import name_of
+from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.viz._plotting.parts import Json, annotation, bars, step_line, until
+from kcm_lite.viz._workloads.attempts import SYNC_TIME, Attempt, Span, attempts_of
+from kcm_lite.viz._workloads.counts import Counts, Steps
+from kcm_lite.viz.figures import COLOURS, SETS, Figure, time_axis
+
+STATES = {
+    "backoff": "rgba(141, 153, 168, 0.6)",
+    "waiting": "rgba(141, 153, 168, 0.2)",
+    "suspended": "rgba(155, 107, 209, 0.3)",
+    "creation rejected": "rgba(209, 73, 91, 0.25)",
+    **{state: COLOURS[state] for state in ("pending", "running", "succeeded", "failed")},
+    "deleted": COLOURS["terminating"],
+}
+LINES = {
+    "existing": ("existing", COLOURS["running"], 5, "solid"),
+    "ready": ("ready", COLOURS["ready"], 2.5, "solid"),
+    "available": ("available", COLOURS["succeeded"], 1.5, "dashdot"),
+    "desired": ("desired", SETS[0], 2, "dash"),
+    "max_pods": ("max pods", SETS[1], 1.5, "dot"),
+    "min_available": ("min available", COLOURS["failed"], 1.5, "dot"),
+}
+"""Each column's label, color, width and dash. Wide lines come first, so overlaps stay visible."""
+
+MAX_ROWS = 24
+"""With more attempts than this, the rows get thinner, and only some of them have a label."""
+MAX_LABELS = 12
+NOT_RUN = "nothing has happened yet; call wait or run_for first"
+GRID = "rgba(128, 128, 128, 0.2)"
+
+
+def attempts_figure(cluster: Cluster, workload: Any, notes: Sequence[str]) -> Figure:
+    """Draw one row for each attempt of a Job or a CronJob."""
+    attempts = attempts_of(cluster, workload)
+    by_state: dict[str, list[tuple[int, Span]]] = defaultdict(list)
+    for row, attempt in enumerate(attempts, 1):
+        for span in _spans(attempt, cluster.now):
+            by_state[span.state].append((row, span))
+    spans = [span for found in by_state.values() for _, span in found]
+    start = int(min((span.start for span in spans), default=0.0))
+    end = max((span.end for span in spans), default=cluster.now)
+    is_crowded = len(attempts) > MAX_ROWS
+    data = []
+    for state, color in STATES.items():
+        if found := by_state[state]:
+            extents = [(row, round(s.start, 3), round(s.end - s.start, 3)) for row, s in found]
+            trace = bars(extents, color, name=state, width=1 if is_crowded else 0.7)
+            trace["hovertemplate"] = "attempt %{y}: %{base:.1f} s to %{x:.1f} s"
+            if not is_crowded:
+                trace["customdata"] = [attempts[row - 1].name for row, _ in found]
+                trace["hovertemplate"] += "<br>%{customdata}"
+            if state in ("succeeded", "failed", "deleted"):  # even an instant exit stays visible
+                trace["marker"]["line"] = {"color": color, "width": 1 if is_crowded else 2}
+            data.append(trace)
+    summary = counted(sum(bool(attempt.name) for attempt in attempts), "attempt")
+    if isinstance(workload, Job):
+        summary = f"{finished_condition(workload) or 'unfinished'} after {summary}"
+    height = 80 + 18 * min(len(attempts), MAX_ROWS)
+    layout = _layout(workload, summary, notes if cluster.now else [NOT_RUN], start, end, height)
+    layout["yaxis"] |= {"title": {"text": "attempt"}, "showgrid": False, "zeroline": False}
+    layout["yaxis"] |= {
+        "range": [max(len(attempts), 1) + 0.6, 0.4],
+        "dtick": None if is_crowded else 1,
+    }
+    layout |= {"barmode": "overlay", "annotations": list(_wait_labels(attempts, start, end))}
+    return {"data": data, "layout": layout}
+
+
+def _spans(attempt: Attempt, now: float) -> Iterator[Span]:
+    yield from _visible_waits(attempt)
+    if not attempt.name:
+        return
+    end = min(attempt.ended, now)
+    if attempt.started > attempt.created:
+        yield Span("pending", attempt.created, min(attempt.started, end))
+    if min(attempt.started, attempt.ended) < inf:
+        yield Span(attempt.state, min(attempt.started, end), end)
+
+
+def _visible_waits(attempt: Attempt) -> list[Span]:
+    return [wait for wait in attempt.waits if wait.end - wait.start > 0.5]
+
+
+def _is_routine(wait: Span) -> bool:
+    return wait.state == "waiting" and wait.end - wait.start <= SYNC_TIME
+
+
+def _wait_labels(attempts: Sequence[Attempt], start: float, end: float) -> Iterator[Json]:
+    """Label the waits in their rows. Where labels would overlap, the longest wait gets one."""
+    rows = [(row, _visible_waits(attempt)) for row, attempt in enumerate(attempts, 1)]
+    rows = [(row, waits) for row, waits in rows if not all(map(_is_routine, waits))]
+    is_crowded = len(attempts) > MAX_ROWS
+    spacing = len(attempts) / MAX_LABELS if is_crowded else 0
+    rows.sort(key=lambda entry: sum(round(wait.start - wait.end) for wait in entry[1]))
+    labeled: dict[int, Json] = {}
+    for row, waits in rows:
+        if any(abs(row - other) < spacing for other in labeled):
+            continue
+        attempt = attempts[row - 1]
+        text = ", ".join(f"{wait.end - wait.start:.0f} s {wait.state}" for wait in waits)
+        text += "" if attempt.name else " so far"
+        left, right = waits[0].start, waits[-1].end
+        last = min(attempt.ended, end)
+        # A label goes on its wait if that is long, and otherwise where the row has the most room.
+        _, x, anchor = max(
+            (2 * (right - left), (left + right) / 2, "center"),
+            (left - start, left, "right"),
+            (end - last, last, "left"),
+        )
+        labeled[row] = annotation(
+            text, x=x, y=row, xanchor=anchor, borderpad=12 if is_crowded else 4
+        )
+    return (labeled[row] for row in sorted(labeled))
+
+
+def counts_figure(cluster: Cluster, workload: Any) -> Figure:
+    """Draw a workload's pod counts, over an area for each revision of a Deployment."""
+    counts = Counts(cluster, workload)
+    columns = {name: _corners(steps) for name, steps in counts.columns.items()}
+    start = counts.created
+    desired, ready = (columns[name][-1][1] for name in ("desired", "ready"))
+    last_change = max(points[-1][0] for points in columns.values())
+    end = min(cluster.now, 2 * last_change - start + 10)  # a long rest would squeeze the changes
+    notes = [f"no change from {last_change:.0f} s to {cluster.now:.0f} s"] * (end < cluster.now)
+    summary = f"{ready} of {counted(desired)} ready"
+    if desired and verdict_of(workload) != "complete":
+        summary += ", not rolled out"
+    elif isinstance(workload, DaemonSet) and not workload.status.desired_number_scheduled:
+        summary += ", because no node is eligible" * bool(workload.status.observed_generation)
+    layout = _layout(
+        workload, summary, notes if cluster.now > start else [NOT_RUN], start, end, 280
+    )
+    edge = max(cluster.now, layout["xaxis"]["range"][1])  # so that the last step is visible
+    shown = {"existing", "ready", "desired"}
+    if isinstance(workload, Deployment):
+        shown |= {"max_pods", "min_available"}
+    if "available" in columns and workload.spec.min_ready_seconds:
+        shown.add("available")
+    data = list(_revisions(counts, edge))
+    for name, (label, color, width, dash) in LINES.items():
+        if name in shown:
+            style = {"color": color, "width": width, "dash": dash}
+            data.append(step_line(until(columns[name], edge), label, style))
+    top = max(1, *(count for name in shown for _, count in columns[name]))
+    layout["yaxis"] |= {"title": {"text": "pods"}, "range": [-0.03 * top, 1.08 * top]}
+    layout["yaxis"]["dtick"] = 1 if top < 8 else None
+    return {"data": data, "layout": layout}
+
+
+def _corners(steps: Steps) -> list[tuple[float, int]]:
+    corners: list[tuple[float, int]] = []
+    for t, count in steps.items():
+        if not corners or count != corners[-1][1]:
+            corners.append((t, count))
+    return corners
+
+
+def _revisions(counts: Counts, end: float) -> Iterator[Json]:
+    """Yield an area for each ReplicaSet. Stacking requires that they share their x values."""
+    times = sorted({t for uid in counts.revisions for t, _ in _corners(counts.existing[uid])})
+    for (uid, numbers), color in zip(counts.revisions.items(), cycle(SETS)):
+        steps = counts.existing[uid]
+        count = 0
+        points = [(t, count := steps.get(t, count)) for t in times]
+        label = f"revision {', '.join(str(number) for number in numbers if number) or 'unknown'}"
+        red, green, blue = bytes.fromhex(color[1:])
+        fill = {"stackgroup": "revisions", "fillcolor": f"rgba({red}, {green}, {blue}, 0.3)"}
+        yield step_line(until(points, end), label, {"width": 0, "color": color}, **fill)
+
+
+def _layout(
+    workload: Any, summary: str, notes: Sequence[str], start: float, end: float, height: int
+) -> Json:
+    """Return a layout whose title fits a phone. ``height`` is that of the axes, in pixels."""
+    details = [line for text in (summary, *notes) for line in textwrap.wrap(text, 48)]
+    top = 50 + 17 * len(details)
+    subtitle = {
+        "text": "<br>".join(escape(line, quote=False) for line in details),
+        "font": {"size": 13},
+    }
+    title = {"text": name_of(workload), "subtitle": subtitle, "font": {"size": 16}}
+    axis = {"gridcolor": GRID, "zerolinecolor": GRID, "automargin": True}
+    edge = end + (0.04 * (end - start) or 1)
+    return {
+        "template": "none",
+        "title": title | {"x": 0.02, "y": 1, "yanchor": "top", "pad": {"t": 10}},
+        "meta": {"alt": "; ".join([f"{name_of(workload)}: {summary}", *notes])},
+        "height": top + height + 100,
+        "margin": {"l": 56, "r": 16, "t": top, "b": 48},
+        "font": {"size": 13},
+        "showlegend": True,
+        "legend": {
+            "orientation": "h",
+            "font": {"size": 12},
+            "traceorder": "normal",
+            "yref": "container",
+            "y": 0,
+            "yanchor": "bottom",
+        },
+        "xaxis": axis | time_axis(end, start) | {"range": [start, edge]},
+        "yaxis": dict(axis),
+    }

@@ -1,0 +1,301 @@
+"""A user's own manifests in `Cluster` and `Sandbox`: paths, arguments and `wait`."""
+
+import json
+from datetime import timedelta
+
+import pytest
+
+from kcm_lite import Cluster, Sandbox, WaitError, workload
+from kcm_lite.api.errors import NotFound
+from kcm_lite.controllers._setup.builtin import CONTROLLERS
+from kcm_lite.mini.manager import run
+from kcm_lite.mini.options import new_config
+from kcm_lite.notebook import both_managers
+from kcm_lite.sim import BadInput, CommandError
+from tests.support.library import JOB, WEB, cron_job, job, new_cluster, web, with_pod_spec
+
+both = pytest.mark.parametrize("manager", ["full", "small"])
+
+
+def test_apply_reads_files_and_folders(tmp_path):
+    (tmp_path / "batch").mkdir()
+    files = [tmp_path / "web.yaml", tmp_path / "batch/job.json"]
+    for path, manifest in zip(files, (web(), job()), strict=True):
+        path.write_text(json.dumps(manifest))
+    (tmp_path / "values.yaml").write_text("replicas: 3")
+    for what in (iter(files), [str(files[0]), job()], str(tmp_path), tmp_path):
+        applied = Cluster().apply(what)
+        assert [obj.KIND for obj in applied] == ["Deployment", "Job"]
+    assert "values.yaml: values for a Helm chart" in str(applied)
+    with files[0].open() as file:
+        assert len(Cluster().apply(file)) == 1
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        (None, "app.yaml: No such file"),
+        ("", "app.yaml: no manifests found"),
+        ("until: 5", "this is a scenario"),
+        (f"{json.dumps(job())}\n---\n{json.dumps(web(replica=1))}", "app.yaml: document 2, line 3"),
+    ],
+    ids=["missing", "empty", "scenario", "invalid"],
+)
+def test_a_bad_file_applies_nothing(tmp_path, text, message):
+    path = tmp_path / "app.yaml"
+    if text is not None:
+        path.write_text(text)
+    cluster = Cluster()
+    with pytest.raises(ValueError, match=message):
+        cluster.apply(str(path))
+    assert cluster.created("jobs") == 0
+
+
+def test_an_exported_job_outlives_its_missing_owner(tmp_path):
+    exported = job("true")
+    owner = {"apiVersion": "batch/v1", "kind": "CronJob", "name": "nightly", "uid": "2"}
+    exported["metadata"] |= {"uid": "1", "ownerReferences": [owner]}
+    (tmp_path / "job.json").write_text(json.dumps(exported))
+    cluster = Cluster()
+    assert "its owner CronJob/nightly is not simulated" in str(cluster.apply(tmp_path))
+    assert cluster.wait(JOB) > 1
+
+
+def test_durations_repr_and_with():
+    with Cluster(node={"labels": {"disk": "ssd"}}) as cluster:
+        cluster.apply(with_pod_spec(web(), nodeSelector={"disk": "ssd"}))
+        cluster.run_until("1m")
+        cluster.run_for("2m")
+        cluster.run_for(timedelta(seconds=1))
+        assert cluster.read(WEB)["status"]["readyReplicas"] == 3
+        with pytest.raises(BadInput, match=r'run_for: got "soon", want .* 5m'):
+            cluster.run_for("soon")
+    assert (
+        repr(cluster) == "<Cluster closed at 181.0 s: 3 Nodes, 1 Deployment, 1 ReplicaSet, 3 Pods>"
+    )
+
+
+def test_set_image_lists_the_containers():
+    containers = [{"name": name, "image": "app:1"} for name in ("app", "logs")]
+    cluster = new_cluster(with_pod_spec(web(), containers=containers))
+    with pytest.raises(CommandError, match=r"several containers \(app, logs\)"):
+        cluster.set_image(WEB, "app:2")
+    cluster.set_image(WEB, "logs=app:2")
+    assert [c.image for c in cluster.object(WEB).spec.template.spec.containers] == [
+        "app:1",
+        "app:2",
+    ]
+
+
+@both
+def test_wait_stops_at_the_status_that_follows_each_change(manager):
+    with new_cluster(web(), manager) as cluster:
+        assert cluster.wait(WEB) == cluster.now == pytest.approx(2.1, abs=0.1)
+        assert cluster.wait(WEB) == 0
+        cluster.set_image(WEB, "app:2")
+        assert cluster.wait(WEB) == pytest.approx(6.2, abs=0.2)
+        cluster.run_for(5)
+        cluster.delete("pod/" + cluster.read_all("pods")[0]["metadata"]["name"])
+        assert cluster.wait(WEB, "available") > 2
+        cluster.scale(WEB, 20)
+        assert cluster.wait(WEB, "Available") > 2
+        cluster.scale(WEB, 0)
+        assert cluster.wait(WEB) > 0
+        cluster.scale(WEB, 1)
+        assert cluster.wait(WEB, lambda obj: obj["status"]["readyReplicas"] == 1) > 2
+        cluster.delete(WEB, propagation="Foreground")
+        assert cluster.wait(WEB, "delete") > 1
+        with pytest.raises(WaitError, match="deleted"):
+            cluster.wait(WEB)
+
+
+def test_a_rollout_that_ends_in_a_crash_loop_warns():
+    assert new_cluster(web(command="sleep 3600")).wait(WEB) > 0
+    with pytest.warns(UserWarning, match="crash loop: container app exits with status 1 after 5 s"):
+        new_cluster(web(command="sleep 5; exit 1")).wait(WEB)
+
+
+def test_wait_does_not_change_the_run():
+    waited, ran = new_cluster(web()), new_cluster(web())
+    waited.wait(WEB)
+    waited.run_until(10)
+    ran.run_until(10)
+    assert waited.trace.records == ran.trace.records
+
+
+def test_a_status_without_a_generation_is_not_trusted_after_a_change():
+    cluster = new_cluster([job("sleep 5", suspend=True), workload("DaemonSet", "agent")])
+    cluster.wait("ds/agent")
+    cluster.apply("{apiVersion: v1, kind: Node, metadata: {name: extra}}")
+    cluster.wait("ds/agent")
+    assert cluster.read("ds/agent")["status"]["numberReady"] == 4
+    assert cluster.wait(JOB, "Suspended") == 0
+    cluster.patch(JOB, {"spec": {"suspend": False}})
+    with pytest.raises(WaitError, match="is Complete"):
+        cluster.wait(JOB, "Suspended")
+
+
+@both
+@pytest.mark.parametrize(
+    ("manifest", "ref", "cause"),
+    [
+        (web(image="app:", progressDeadlineSeconds=30), WEB, "InvalidImageName"),
+        (web(paused=True), WEB, "is paused"),
+        (job("exit 1", backoffLimit=1), JOB, "BackoffLimitExceeded"),
+        (job(suspend=True), JOB, "is suspended"),
+        (job(), JOB, "is unknown.*job_duration"),
+    ],
+)
+def test_a_dead_end_raises_early_with_its_cause(manager, manifest, ref, cause):
+    with new_cluster(manifest, manager, detail=False) as cluster:
+        with pytest.raises(WaitError, match=f"(?s)is not going to.*{cause}"):
+            cluster.wait(ref)
+        assert cluster.now <= 180
+
+
+@both
+def test_a_scheduled_remedy_or_a_slow_rollout_is_no_dead_end(manager):
+    manifest = web(paused=True, progressDeadlineSeconds=30)
+    with new_cluster(manifest, manager, profile={"readyAfter": 100}) as cluster:
+        cluster.clock.call_at(200, cluster.rollout.resume, WEB)
+        assert cluster.wait(WEB) == pytest.approx(301, abs=1)
+
+
+@both
+def test_a_rollout_can_be_undone_after_its_deadline(manager):
+    with new_cluster(web(progressDeadlineSeconds=30), manager) as cluster:
+        cluster.wait(WEB)
+        cluster.set_image(WEB, "app:")
+        with pytest.raises(WaitError, match="ProgressDeadlineExceeded"):
+            cluster.wait(WEB)
+        cluster.rollout.undo(WEB)
+        assert 0 < cluster.wait(WEB) < 1
+
+
+@pytest.mark.parametrize("policy", ["Never", "OnFailure"])
+def test_the_default_timeout_allows_for_a_long_backoff(policy):
+    cluster = new_cluster(with_pod_spec(job("exit 1", backoffLimit=20), restartPolicy=policy))
+    assert cluster.wait(JOB, "Failed") > 3600
+
+
+def test_a_timeout_or_a_broken_function_leaves_the_cluster_usable():
+    cluster = new_cluster(job("sleep 100", ttlSecondsAfterFinished=0))
+    with pytest.raises(ZeroDivisionError):
+        cluster.wait(JOB, lambda obj: obj["status"]["active"] / 0)
+    with pytest.raises(WaitError, match=r"(?s)timeout after 60 s.*KeyError\('done'\)"):
+        cluster.wait(JOB, lambda obj: obj["status"]["done"], timeout="1m")
+    assert cluster.wait(JOB, "delete") == pytest.approx(42, abs=1)
+    assert cluster.wait(JOB) == 0
+
+
+def test_wait_follows_what_controllers_create():
+    cluster = new_cluster([workload("StatefulSet", "db", replicas=2), cron_job("sleep 5")])
+    assert cluster.wait("pod/db-1") > 4
+    cluster.delete("pod/db-1")
+    assert cluster.wait("pod/db-1", "Ready") > 3
+    cluster.wait("cronjob/nightly")
+    assert cluster.wait("cronjob/nightly") == pytest.approx(86400)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "error", "message"),
+    [
+        (["job/reprot"], NotFound, 'did you mean "job/report"'),
+        (["job/reprot", "delete"], NotFound, "was not found"),
+        ([JOB, "Completed"], ValueError, 'did you mean "Complete"'),
+        ([JOB, 60], TypeError, "timeout="),
+        ([JOB, None, -1], BadInput, "timeout: got -1"),
+        (["node/node-1"], ValueError, "neither rolls out nor completes"),
+    ],
+)
+def test_a_wrong_argument_takes_no_time(arguments, error, message):
+    cluster = new_cluster(job())
+    with pytest.raises(error, match=message):
+        cluster.wait(*arguments)
+    assert cluster.now == 0
+
+
+def test_another_namespace_is_found_or_named():
+    cluster = new_cluster(web() | {"metadata": {"name": "web", "namespace": "shop"}})
+    assert cluster.wait(WEB) > 2
+    with pytest.raises(NotFound, match='namespace="shop"'):
+        cluster.scale(WEB, 1)
+    cluster.apply(web() | {"metadata": {"name": "web", "namespace": "blog"}})
+    with pytest.raises(NotFound, match='namespace="shop" or namespace="blog"'):
+        cluster.wait(WEB)
+
+
+def test_a_sandbox_says_what_its_manager_lacks():
+    with Sandbox() as sandbox:
+        sandbox.apply(job(completions=2, completionMode="Indexed"))
+        with pytest.raises(WaitError, match="has no manager"):
+            sandbox.wait(JOB)
+        with pytest.raises(WaitError, match=r"does not support spec\.completionMode"):
+            sandbox.start(run, new_config()).wait(JOB, timeout=5)
+
+
+def test_job_duration_ends_only_unknown_commands():
+    assert new_cluster(job(), job_duration="1m").wait(JOB) == pytest.approx(62, abs=1)
+    assert new_cluster(job("sleep 5"), job_duration="1m").wait(JOB) < 10
+    containers = [{"name": name, "image": "app:1"} for name in ("app", "proxy")]
+    with pytest.raises(WaitError, match="proxy looks like a sidecar"):
+        new_cluster(with_pod_spec(job(), containers=containers), job_duration=1).wait(JOB)
+    for command, is_unknown in (("", True), ("sleep 100", False)):
+        cluster = new_cluster(job(command))
+        cluster.run_for(10)
+        assert ("job_duration" in str(cluster.explain(JOB))) == is_unknown
+
+
+def test_only_version_1_starts_a_broken_pod():
+    assert new_cluster(web(image="app:"), profile={"version": 1}).wait(WEB) > 0
+    with pytest.raises(WaitError, match="InvalidImageName"):
+        new_cluster(web(image="app:"), profile={"readyAfter": 2}).wait(WEB)
+
+
+def test_an_unversioned_profile_keeps_the_meaning_of_its_settings():
+    def records(**version):
+        profile = {"exit": {"after": 5, "code": 1}, "terminationGrace": 50, **version}
+        cluster = new_cluster(web(), profile=profile, detail=False)
+        cluster.run_for(8)
+        cluster.delete(WEB)
+        cluster.run_for(60)
+        return cluster.trace.records
+
+    assert records() == records(version=1) != records(version=2)
+
+
+@pytest.mark.parametrize(
+    ("kind", "options", "message"),
+    [
+        (Cluster, {"settings": {"kube-api-qps": 1}}, r"Cluster\(qps="),
+        (Cluster, {"settings": {"nonsense": 2}}, "no controller has this flag"),
+        (Cluster, {"settings": {"--concurrent-job-syncs": 1}}, 'write "concurrent-job-syncs"'),
+        (Cluster, {"job_duration": 1, "profile": {"exit": {"after": 1}}}, "sets exit"),
+        (Sandbox, {"settings": {"concurrent-job-syncs": 1}}, "new_config"),
+        (Sandbox, {"qps": 1}, "--kube-api-qps"),
+    ],
+)
+def test_an_argument_without_effect_warns(kind, options, message):
+    with pytest.warns(UserWarning, match=message) as warnings:
+        kind(**options)
+    assert [warning.filename for warning in warnings] == [__file__]
+
+
+def test_a_controller_gets_its_settings_without_a_warning(monkeypatch):
+    values = []
+
+    def build(context):
+        values.extend(context.setting(flag, 0) for flag in ("size", "node-monitor-period"))
+        return CONTROLLERS["job-controller"](context)
+
+    monkeypatch.setitem(CONTROLLERS, "own-controller", build)
+    Cluster(controllers=["own"], settings={"size": "2", "node-monitor-period": "1m"})
+    assert values == ["2", 60]
+
+
+def test_the_rate_limit_applies_to_both_managers():
+    for cluster in both_managers(qps=1, burst=1, settings={"concurrent-job-syncs": 1}).values():
+        with cluster:
+            cluster.apply(workload("ReplicaSet", "web", replicas=100))
+            cluster.run_for(10)
+            assert 5 <= cluster.created("pods") <= 11

@@ -1,0 +1,143 @@
+"""`plot` and `to_pandas`."""
+
+import sys
+
+import pytest
+
+import kcm_lite.viz
+from kcm_lite import plot, to_pandas, workload
+from tests.support.library import JOB, WEB, cron_job, job, new_cluster, web, with_pod_spec
+from tests.support.manifests import manifest
+
+both = pytest.mark.parametrize("manager", ["full", "small"])
+FAIL = "sleep 5; exit 1"
+
+
+def labels(cluster, seconds):
+    with cluster:
+        cluster.run_for(seconds)
+    return [label.text for label in plot(cluster, JOB).layout.annotations]
+
+
+def backoffs(*seconds):
+    return [f"{each} s backoff" for each in seconds]
+
+
+@both
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        (job(FAIL, backoffLimit=3, ttlSecondsAfterFinished=0), backoffs(10, 20, 40)),
+        (job(FAIL, backoffLimit=3, parallelism=2), backoffs(20, 20)),
+        (job(FAIL), [*backoffs(10, 20, 40), "6 s backoff so far"]),
+        (
+            with_pod_spec(job(FAIL, backoffLimit=3), restartPolicy="OnFailure"),
+            backoffs(10, 20),
+        ),
+    ],
+)
+def test_each_backoff_is_labeled(manager, given, expected):
+    assert labels(new_cluster(given, manager, detail=False), 100) == expected
+
+
+def test_each_index_has_its_own_backoff():
+    given = job(
+        FAIL, completions=2, parallelism=2, completionMode="Indexed", backoffLimitPerIndex=2
+    )
+    assert labels(new_cluster(given), 100) == backoffs(10, 10, 20, 20)
+
+
+@pytest.mark.parametrize("base", [3, 30])
+def test_a_readers_own_backoff_is_measured(monkeypatch, base):
+    monkeypatch.setattr("kcm_lite.mini.job.BACKOFF_BASE", base)
+    assert labels(new_cluster(job(FAIL, backoffLimit=2), "small"), 120) == backoffs(base, 2 * base)
+
+
+@both
+def test_a_crash_or_a_quota_is_not_called_backoff(manager):
+    crash = {"fault": "crashManager", "at": 8, "restartAfter": 50}
+    (label,) = labels(new_cluster(job(FAIL, backoffLimit=1), manager, faults=[crash]), 100)
+    assert label.startswith("10 s backoff, ") and label.endswith(" s waiting")
+    quota = manifest("v1", "ResourceQuota", "one", spec={"hard": {"count/pods": 1}})
+    found = labels(new_cluster([quota, job(FAIL)], manager), 46)
+    assert found == ["10 s backoff, 30 s creation rejected so far"]
+
+
+def test_a_success_or_a_suspension_is_followed_by_no_backoff():
+    cluster = new_cluster(job("sleep 5", completions=2))
+    cluster.clock.call_at(10, cluster.patch, JOB, {"spec": {"suspend": True}})
+    cluster.clock.call_at(40, cluster.patch, JOB, {"spec": {"suspend": False}})
+    assert labels(cluster, 60) == ["30 s suspended"]
+
+
+def test_a_plot_names_job_duration():
+    cluster = new_cluster(job())
+    cluster.run_for(5)
+    assert "job_duration" in plot(cluster, JOB).layout.title.subtitle.text
+
+
+def test_many_attempts_get_few_labels():
+    cluster = new_cluster(job(FAIL, parallelism=50, backoffLimit=60), qps=0, detail=False)
+    found = labels(cluster, 700)
+    assert set(found) == {"600 s backoff"} and len(found) <= 12
+    assert plot(cluster, JOB).layout.height < 700
+
+
+@both
+def test_a_rollout_has_its_revisions_limits_and_counts(manager):
+    namesake = web(9) | {"metadata": {"name": "web", "namespace": "other"}}
+    with new_cluster([web(4), namesake], manager) as cluster:
+        start = cluster.wait(WEB)
+        cluster.set_image(WEB, "app:2")
+        cluster.wait(WEB)
+    last = {trace.name: trace.y[-1] for trace in plot(cluster, WEB).data}
+    limits = {"max pods": 5, "min available": 3}
+    assert (
+        last == {"revision 1": 0, "revision 2": 4, "existing": 4, "ready": 4, "desired": 4} | limits
+    )
+    table = to_pandas(cluster, WEB).set_index("time")
+    assert (table.dtypes == "int64").all() and table.diff().ne(0).any(axis=1).all()
+    assert (table.existing.max(), table.available.loc[start:].min()) == (5, 3)
+    pods = to_pandas(cluster, "pods", namespace="default")
+    assert (len(pods), pods.owner.nunique()) == (8, 2)
+    assert list((pods.ready - pods.created).round()) == [2] * 8
+    assert pods.finished[:4].notna().any() and pods.finished[4:].isna().all()
+
+
+@pytest.mark.parametrize("kind", ["ReplicaSet", "StatefulSet", "DaemonSet"])
+def test_a_deleted_workload_keeps_its_history(kind):
+    cluster = new_cluster(workload(kind, "app"), nodes=1)
+    ref = f"{kind}/app"
+    assert "call wait" in plot(cluster, ref).layout.title.subtitle.text
+    cluster.wait(ref)
+    cluster.delete(ref)
+    cluster.run_for(5)
+    table = to_pandas(cluster, ref)[["desired", "existing", "ready"]]
+    assert (list(table.max()), list(table.iloc[-1])) == ([1, 1, 1], [0, 0, 0])
+
+
+def test_the_tables_of_a_cron_job():
+    cluster = new_cluster(cron_job("sleep 5", "* * * * *"))
+    assert to_pandas(cluster, "pods").finished.dtype == float
+    cluster.run_for("5m30s")
+    assert to_pandas(cluster, "cronjob/nightly").succeeded.iloc[-1] == 5
+    assert plot(cluster, "cronjob/nightly").layout.title.subtitle.text == "5 attempts"
+    events = to_pandas(cluster, "events").query("reason == 'Completed'")
+    writes = to_pandas(cluster, "writes").query("resource == 'jobs' and verb == 'create'")
+    assert list(events.time // 60) == list((writes.time / 60).round()) == [1, 2, 3, 4, 5]
+
+
+def test_errors_give_the_remedy(monkeypatch):
+    cluster = new_cluster(web())
+    with pytest.raises(ValueError, match='did you mean "pods"'):
+        to_pandas(cluster, "pod")
+    with pytest.raises(ValueError, match="not a workload"):
+        plot(cluster, "node/node-1")
+    monkeypatch.setitem(sys.modules, "plotly", None)
+    with pytest.raises(ImportError, match=r"install .*\[viz\]"):
+        plot(cluster, WEB)
+
+
+def test_viz_lists_its_documented_modules():
+    assert {"frames", "plots", "sweep"} <= set(dir(kcm_lite.viz))
+    assert kcm_lite.viz.__getattr__("sweep").__name__ == "kcm_lite.viz.sweep"
