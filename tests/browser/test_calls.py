@@ -70,6 +70,10 @@ def test_an_edited_story_draws_a_new_tree_whose_text_stays_text(page):
     expect(tree).to_contain_text("slowStartBatch(7)")
     expect(tree).to_contain_text("The recording has no call of deletePod.")
     expect(tree.get_by_role("region")).to_contain_text("async def slow_start_batch(")
+    expect(tree).to_contain_text("×4 in batch 3")
+    expect(tree.locator(".kcm-calls-skipped")).to_have_text(["return successes, errors[0]"])
+    tree.get_by_role("treeitem").filter(has_text="processNextWorkItem").first.click()
+    expect(tree.locator(".kcm-calls-skipped").first).to_have_text("except ShutDown:")
 
     cell = Cell(page, {"id": "startup"})
     cell.run(cell.code.input_value().replace('job")', 'job", "--cluster-name=<img src=x>")'))

@@ -250,7 +250,7 @@ def test_a_script_prints_the_tree_with_its_arguments_and_results(capsys):
         "             manageReplicas(4 active, 7 desired)",
         "               slowStartBatch(3) -> 3",
         "                 CreatePods() in batch 1",
-        " 10.012 s        CreatePods() ×2 in batch 2",
+        " 10.012 s        CreatePods() [create Pod] ×2 in batch 2 ...",
         "                     createPods() [create Pod]",
     ):
         assert line in text.splitlines()

@@ -120,9 +120,10 @@ def _signature(call: Call, *, arguments: bool) -> Hashable:
 
 
 def unfold_all(lines: list[Line]) -> None:
-    """Unfold every line, except those that merge similar calls."""
+    """Unfold every line, except those that merge similar calls or repeat the first batch."""
     for line in lines:
-        line.unfolded = not line.similar
+        repeats_first_batch = line.calls[0].batch > 1 and not line.result
+        line.unfolded = not line.similar and not repeats_first_batch
         unfold_all(line.children)
 
 
