@@ -380,6 +380,15 @@ def test_the_ttl_controller_is_shown_on_request():
     assert "[get Job, delete Job]" in str(calls) and calls.notes == []
 
 
+def test_a_job_whose_command_has_an_unknown_duration_names_the_remedy():
+    job = apply("Job", command="compute-pi --digits 2000")
+    (note,) = record(running(), job).notes
+    assert re.fullmatch(r"Job/new: the duration .* is unknown, .*\(job_duration=10\)\.", note)
+    calls = record(running(job_duration=10), job)
+    assert calls.notes == [] and named(calls, "recordJobFinished")
+    assert record(running(job_duration=10), job, 5).notes == []
+
+
 def test_a_debugger_ends_the_recording_with_a_note():
     def debug(cluster):
         cluster.scale("rs/web", 5)

@@ -15,6 +15,7 @@ from kcm_lite.notebook._calls.call import Call
 from kcm_lite.notebook._calls.data import describe
 from kcm_lite.notebook._calls.names import TTL_STEPS, WORKER_STEPS, go_functions
 from kcm_lite.notebook._calls.recorder import MAX_CALLS, Recorder
+from kcm_lite.sim._library.durations import unknown_durations
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite
 
@@ -109,6 +110,8 @@ class Calls:
                 f"Recording stopped at {recorder.stopped_at:.3f} s, at the limit of {MAX_CALLS:,} "
                 "calls. The run continued. Use fewer pods or a shorter block."
             )
+        for sentence in unknown_durations(self._cluster):
+            yield f"{sentence}."
         if resumed := [root.function.name for root in self._roots if root.resumed]:
             names = ", ".join(dict.fromkeys(resumed))
             yield f"{names} began before the block, so its earlier calls are missing."
