@@ -30,6 +30,7 @@ from kcm_lite.notebook._live.modules import (
     shipped_statements,
 )
 from kcm_lite.notebook._live.source import Statement, parse, undefined_globals
+from kcm_lite.notebook._live.superseded import SUPERSEDED, cell_digest
 from kcm_lite.reconcile._incremental.digests import canonical
 from kcm_lite.viz.show import WIDTH
 
@@ -75,6 +76,8 @@ class Session:
         module, messages = self.apply(source, filename)
         for statement in parse(source, filename):
             namespace.update({n: vars(module)[n] for n in statement.names if n in vars(module)})
+        if cell_digest(source) in SUPERSEDED:
+            return []
         return [textwrap.fill(message, WIDTH, break_long_words=False) for message in messages]
 
     def apply(self, source: str, filename: str) -> tuple[ModuleType, list[str]]:
