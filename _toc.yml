@@ -67,6 +67,7 @@ parts:
     chapters:
       - file: book/guides/index
         sections:
+          - file: book/guides/use_the_python_library
           - file: book/guides/edit_and_export_the_code
           - file: book/guides/use_the_sandbox
           - file: book/guides/build_and_publish_the_book
@@ -80,7 +81,6 @@ parts:
           - file: book/guides/the_operator_toolkit
           - file: book/guides/serve_a_cluster
           - file: book/guides/test_with_pytest
-          - file: book/guides/use_the_python_library
           - file: book/guides/run_on_a_real_api_server
           - file: book/guides/upgrade
       - file: book/reference/index

@@ -11,10 +11,11 @@ from playwright.sync_api import sync_playwright
 
 ROOT = Path(__file__).resolve().parent.parent
 PICTURES = {
-    "backoff.png": ("4_job", "job-lab-plot"),
-    "scaling.png": ("3_replicaset", "replicaset-lab-plot"),
+    "backoff.png": ("4_job", "cell-job-lab-plot"),
+    "attempts.png": ("guides/use_the_python_library", "plot-a-job-s-backoff"),
+    "scaling.png": ("3_replicaset", "cell-replicaset-lab-plot"),
 }
-"""The page and the cell of each picture in book/images."""
+"""The page and the anchor of each picture in book/images."""
 BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 
 
@@ -26,10 +27,10 @@ def main() -> int:
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which(program))
         page = browser.new_page(viewport={"width": 560, "height": 800}, device_scale_factor=2)
-        for name, (chapter, cell) in PICTURES.items():
+        for name, (chapter, anchor) in PICTURES.items():
             page.goto((ROOT / f"_build/html/book/{chapter}.html").as_uri())
-            page.locator(f"#cell-{cell} .kcm-plot").scroll_into_view_if_needed()
-            plot = page.locator(f"#cell-{cell} .kcm-plot[data-drawn]")
+            page.locator(f"#{anchor} .kcm-plot").scroll_into_view_if_needed()
+            plot = page.locator(f"#{anchor} .kcm-plot[data-drawn]")
             plot.screenshot(path=ROOT / "book/images" / name)
             print(f"wrote book/images/{name}")
     return 0

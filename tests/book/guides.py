@@ -17,6 +17,7 @@ Each command gets its own shell. For a server or an ``export``, loop over `steps
 command in the test.
 """
 
+import json
 import os
 import re
 import subprocess
@@ -86,6 +87,8 @@ def matches(shown, output):
 def blocks(page):
     """Return the language and text of each fenced block. A relative path starts at book/."""
     markdown = (BOOK / page).read_text(encoding="utf-8")
+    if str(page).endswith(".ipynb"):  # the book's build runs the code cells
+        markdown = "\n".join("".join(cell["source"]) for cell in json.loads(markdown)["cells"])
     return [(language, textwrap.dedent(text)) for _, language, text in FENCE.findall(markdown)]
 
 

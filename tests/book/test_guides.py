@@ -132,10 +132,10 @@ def test_the_controller_manager_guide_works_with_a_real_api_server(tmp_path):
 
 
 def test_the_library_guide_works(tmp_path):
-    guides.follow("guides/use_the_python_library.md", tmp_path)
-    source = "\n".join(block for _, block in guides.blocks("guides/use_the_python_library.md"))
+    guides.follow("guides/use_the_python_library.ipynb", tmp_path)
+    source = "\n".join(block for _, block in guides.blocks("guides/use_the_python_library.ipynb"))
     examples = doctest.DocTestParser().get_doctest(
-        source, {}, "guides/use_the_python_library.md", None, 0
+        source, {}, "guides/use_the_python_library.ipynb", None, 0
     )
     result = doctest.DocTestRunner().run(examples)
     assert result.attempted and not result.failed
@@ -155,10 +155,15 @@ def test_the_publish_guide_works_on_a_small_book(tmp_path):
     guides.follow("guides/build_and_publish_the_book.md", tmp_path, {"MAKEFLAGS": ""})
 
 
-def test_the_readmes_script_prints_what_is_shown(tmp_path):
-    script, command = guides.steps(README)
-    script.run(tmp_path)
-    command.run(tmp_path)
+def test_the_readmes_script_plots_what_is_shown(tmp_path, monkeypatch):
+    script, manifest = guides.steps(README)
+    manifest.run(tmp_path)
+    monkeypatch.chdir(tmp_path)
+    shown = []
+    monkeypatch.setattr("plotly.io.show", shown.append)
+    exec(script.text, {})
+    labels = [label.text for label in shown[0].layout.annotations]
+    assert labels == [f"{seconds} s backoff" for seconds in (10, 20, 40, 80)]
 
 
 def test_ci_runs_the_quick_start():

@@ -53,9 +53,13 @@ def folder(installed):
 
 
 def test_the_script_in_the_books_readme_runs_the_readers_package(folder, tmp_path):
-    script, command = guides.steps(ROOT / "README.md")
-    (tmp_path / script.name).write_text(script.text.replace("kcm_lite.mini", "my_manager"))
-    assert command.shown in shell(f"{folder}/.venv/bin/{command.line}", tmp_path)
+    script, manifest = guides.steps(ROOT / "README.md")
+    (own,) = (text for _, text in guides.blocks(ROOT / "README.md") if "my_manager" in text)
+    manifest.run(tmp_path)
+    # The project's environment has no Plotly.
+    text = script.text.replace("cluster = Cluster()", own).partition("plot(cluster")[0]
+    (tmp_path / script.name).write_text(text + "print(cluster)")
+    assert "1 Job, 5 Pods" in shell(f"{folder}/.venv/bin/python {script.name}", tmp_path)
 
 
 def test_the_readme_installs_kcm_lite_from_the_download_and_passes_the_tests(installed):
