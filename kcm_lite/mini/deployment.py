@@ -7,11 +7,11 @@ import json
 from .client import Client
 from .controller import Controller
 from .informer import Informers
-from .objects import Object, annotation, changed, condition, is_terminating, owner_key
+from .objects import Object, annotation, changed, is_terminating, owner_key
 from .ownership import claim, owner_reference, watch_children
 from .pods import has_finished
 from .progress import count_replicas, report_deployment
-from .rollout import roll_out, scale_only, size
+from .rollout import DESIRED_REPLICAS, roll_out, scale_only, size, stop_old_pods
 
 HASH_LABEL = "pod-template-hash"
 
@@ -45,7 +45,8 @@ def new_replica_set(deployment: Object) -> Object:
 
 async def prune_history(client: Client, deployment: Object, old: list[Object]) -> None:
     """Delete the oldest ReplicaSets, beyond those that are kept for rollbacks."""
-    for rs in old[: max(len(old) - deployment["spec"]["revisionHistoryLimit"], 0)]:
+    surplus = max(len(old) - deployment["spec"]["revisionHistoryLimit"], 0)
+    for rs in sorted(old, key=revision)[:surplus]:
         if not size(rs):
             await client.delete(rs)
 
@@ -55,10 +56,13 @@ async def sync_deployment(controller: Controller, key: str) -> None:
     client, deployment = controller.client, controller.cache.get(key)
     if deployment is None or is_terminating(deployment):
         return
-    sets = sorted(await claim(controller, deployment, "ReplicaSet"), key=revision)
+    sets = sorted(await claim(controller, deployment, "ReplicaSet"), key=creation_order)
     new = [rs for rs in sets if template_of(rs) == template_of(deployment)][-1:]
     old = [rs for rs in sets if rs not in new]
-    if not await scale_only(client, deployment, old + new):
+    must_wait = await scale_only(client, deployment, old + new)
+    if not must_wait and not new:
+        must_wait = not await stop_old_pods(controller, deployment, old)
+    if not must_wait:
         new = new or [await client.create("ReplicaSet", new_replica_set(deployment))]
         new = [await promote(client, deployment, old + new)]
         if revision(deployment) != revision(new[0]):
@@ -68,8 +72,9 @@ async def sync_deployment(controller: Controller, key: str) -> None:
         await roll_out(controller, deployment, old + new)
     status = count_replicas(deployment, old, new)
     deployment = await report_deployment(controller, deployment, status)
-    reason = condition(deployment, "Progressing")["reason"]
-    if reason in ("NewReplicaSetAvailable", "DeploymentPaused"):
+    counters = ("replicas", "updatedReplicas", "availableReplicas")
+    is_complete = all(status[name] == size(deployment) for name in counters)
+    if deployment["spec"].get("paused") or (is_complete and not must_wait):
         await prune_history(client, deployment, old)
 
 
@@ -102,9 +107,15 @@ async def promote(client: Client, deployment: Object, sets: list[Object]) -> Obj
     before = new["metadata"].get("annotations", {})
     after = before | deployment["metadata"].get("annotations", {})
     after[REVISION] = str(number)
+    after[DESIRED_REPLICAS] = str(size(deployment))
     after.pop("kubectl.kubernetes.io/last-applied-configuration", None)
     delay = deployment["spec"].get("minReadySeconds", 0)
     if after == before and delay == new["spec"].get("minReadySeconds", 0):
         return new
     new = changed(new, "metadata", annotations=after)
     return await client.update(changed(new, "spec", minReadySeconds=delay))
+
+
+def creation_order(rs: Object) -> tuple[str, int]:
+    """Return a sort key. Timestamps have whole seconds, so the revision breaks ties."""
+    return rs["metadata"]["creationTimestamp"], revision(rs)

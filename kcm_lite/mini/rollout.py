@@ -22,14 +22,27 @@ def has_stopped(controller: Controller, rs: Object) -> bool:
     return size(rs) == 0 and is_current and all(map(has_finished, pods))
 
 
+async def stop_old_pods(
+    controller: Controller, deployment: Object, old: list[Object]
+) -> bool:
+    """Under Recreate, stop the old pods. Return whether new ones may start."""
+    if deployment["spec"]["strategy"]["type"] != "Recreate":
+        return True
+    for rs in old:
+        if size(rs) > 0:
+            await controller.client.update(changed(rs, "spec", replicas=0))
+    return all(has_stopped(controller, rs) for rs in old)
+
+
 async def roll_out(
     controller: Controller, deployment: Object, sets: list[Object]
 ) -> None:
     """Take one step toward the last of the ReplicaSets."""
     *old, new = sets
+    if not await stop_old_pods(controller, deployment, old):
+        return
     if deployment["spec"]["strategy"]["type"] == "Recreate":
-        stopped = all(has_stopped(controller, rs) for rs in old)
-        sizes = [0] * len(old) + [size(deployment) if stopped else 0]
+        sizes = [0] * len(old) + [size(deployment)]
     else:
         sizes = rolling_update(deployment, old, new)
     for rs, replicas in zip(sets, sizes, strict=True):
@@ -76,17 +89,39 @@ def rolling_update(deployment: Object, old: list[Object], new: Object) -> list[i
     return [*sizes, target]
 
 
+DESIRED_REPLICAS = "deployment.kubernetes.io/desired-replicas"
+
+
+def is_rescaled(deployment: Object, rs: Object) -> bool:
+    """Return whether `replicas` has changed since the ReplicaSet recorded it."""
+    recorded = rs["metadata"].get("annotations", {}).get(DESIRED_REPLICAS)
+    return recorded is not None and recorded != str(size(deployment))
+
+
+async def resize(client: Client, deployment: Object, rs: Object, replicas: int) -> None:
+    """Set the size of a ReplicaSet, and record the Deployment's replica count."""
+    if replicas != size(rs) or is_rescaled(deployment, rs):
+        count = {DESIRED_REPLICAS: str(size(deployment))}
+        rs = rs | {"metadata": changed(rs["metadata"], "annotations", **count)}
+        await client.update(changed(rs, "spec", replicas=replicas))
+
+
 async def scale_only(client: Client, deployment: Object, sets: list[Object]) -> bool:
     """Follow a new replica count, and return whether the rollout must wait."""
     paused = deployment["spec"].get("paused")
-    minimum, maximum = limits(deployment)
-    active = [rs for rs in sets if size(rs)] or (sets[-1:] if paused else [])
-    total = sum(map(size, active))
-    rescaled = not minimum <= total <= maximum
-    if len(active) == 1 and (paused or rescaled) and total != size(deployment):
-        await client.update(changed(active[0], "spec", replicas=size(deployment)))
+    active = [rs for rs in sets if size(rs)]
+    rescaled = any(is_rescaled(deployment, rs) for rs in active)
+    if not paused and not rescaled:
+        return False
+    if len(active) <= 1:
+        for rs in active or sets[-1:]:
+            await resize(client, deployment, rs, size(deployment))
         return True
-    if len(active) > 1 and rescaled:
+    _, maximum = limits(deployment)
+    is_complete = available(sets[-1]) == size(deployment)
+    if rescaled or is_complete or sum(map(size, active)) != maximum:
         message = "Not scaling proportionally; only the rollout changes the pod count"
         await report_unsupported(client, deployment, message)
-    return bool(paused)
+    for rs in active:
+        await resize(client, deployment, rs, size(rs))  # only record the count
+    return True
