@@ -63,7 +63,8 @@ def path_of(kind: str, key: str = "") -> str:
     version = API_VERSIONS[kind]
     namespace, _, name = key.partition("/")
     if kind in CLUSTER_SCOPED:
-        namespace, name = "", name or namespace
+        name = name or namespace
+        namespace = ""
     for part in filter(None, (namespace, name)):
         check_name(part)
     if name and not namespace and kind in NAMESPACED:

@@ -51,7 +51,8 @@ def to_json(body: Object | None) -> str:
     return re.sub(special, lambda match: f"\\u{ord(match[0]):04x}", text)
 
 
-_shared_string, _shared_json = lru_cache(1000)(str), lru_cache(100)(json.loads)
+_shared_string = lru_cache(1000)(str)
+_shared_json = lru_cache(100)(json.loads)
 
 
 def with_shared_parts(obj: Object) -> Object:
@@ -82,7 +83,8 @@ class HTTPConnection:
 
     async def request(self, method: str, path: str, body: Object | None) -> Object:
         """Send a request and return the response, even if it reports an error."""
-        url, limit = self.server + path, aiohttp.ClientTimeout(60)
+        url = self.server + path
+        limit = aiohttp.ClientTimeout(60)
         media_type = content_type(method, path)
         payload = aiohttp.StringPayload(to_json(body), content_type=media_type)
         data = None if body is None else payload
@@ -101,7 +103,8 @@ class HTTPConnection:
 
     async def stream(self, path: str) -> AsyncIterator[Object]:
         """Send a GET request and yield each line of the response as it arrives."""
-        url, limit = self.server + path, aiohttp.ClientTimeout(660)
+        url = self.server + path
+        limit = aiohttp.ClientTimeout(660)
         try:
             async with self.session.get(url, timeout=limit) as response:
                 if response.status >= 400:
@@ -170,7 +173,8 @@ def authenticator(settings: Object, folder: Path) -> aiohttp.ClientMiddlewareTyp
             elif login:
                 token = await login.get_token()
                 request.headers["Authorization"] = f"Bearer {token}"
-                if (response := await send(request)).status != 401:
+                response = await send(request)
+                if response.status != 401:
                     return response
                 response.release()
                 token = await login.get_token(rejected=token)
@@ -193,7 +197,8 @@ def new_tls_context(settings: Object, folder: Path) -> ssl.SSLContext:
     tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Go accepts what Python 3.13 rejects
     tls.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # it need not be a root authority
     if settings.get("insecure-skip-tls-verify") is True:
-        tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+        tls.check_hostname = False
+        tls.verify_mode = ssl.CERT_NONE
     if certificate := read("client-certificate"):
         with tempfile.TemporaryDirectory() as private:  # ssl reads keys only from files
             Path(private, "pair").write_bytes(certificate + b"\n" + read("client-key"))
@@ -209,7 +214,8 @@ def connect(path: Path | None) -> HTTPConnection:
     if not server.startswith(("https://", "http://")):
         raise ValueError(f"server is {server}; use a URL such as https://host:6443")
     read_token(settings, folder)  # to report a missing file now
-    url, proxy = urllib.parse.urlsplit(server), str(settings.get("proxy-url", ""))
+    url = urllib.parse.urlsplit(server)
+    proxy = str(settings.get("proxy-url", ""))
     if proxy and not proxy.startswith(("https://", "http://")):
         # The message omits the URL, because it can have a password.
         raise ValueError("proxy-url must be an http:// or https:// URL, and not SOCKS")

@@ -26,7 +26,8 @@ def template_of(obj: Object) -> Object:
 
 def new_replica_set(deployment: Object) -> Object:
     """Return an empty ReplicaSet for the Deployment's current template."""
-    owner, template = deployment["metadata"], template_of(deployment)
+    owner = deployment["metadata"]
+    template = template_of(deployment)
     text = json.dumps([owner["uid"], template], sort_keys=True)
     digest = hashlib.sha256(text.encode()).hexdigest()[:10]
     label = {HASH_LABEL: digest}
@@ -53,7 +54,8 @@ async def prune_history(client: Client, deployment: Object, old: list[Object]) -
 
 async def sync_deployment(controller: Controller, key: str) -> None:
     """Move one Deployment toward its desired state."""
-    client, deployment = controller.client, controller.cache.get(key)
+    client = controller.client
+    deployment = controller.cache.get(key)
     if deployment is None or is_terminating(deployment):
         return
     sets = sorted(await claim(controller, deployment, "ReplicaSet"), key=creation_order)
@@ -63,7 +65,8 @@ async def sync_deployment(controller: Controller, key: str) -> None:
     if not must_wait and not new:
         must_wait = not await stop_old_pods(controller, deployment, old)
     if not must_wait:
-        new = new or [await client.create("ReplicaSet", new_replica_set(deployment))]
+        if not new:
+            new = [await client.create("ReplicaSet", new_replica_set(deployment))]
         new = [await promote(client, deployment, old + new)]
         if revision(deployment) != revision(new[0]):
             number = {REVISION: str(revision(new[0]))}
@@ -84,7 +87,9 @@ def new_deployment_controller(client: Client, informers: Informers) -> Controlle
     watch_children(controller, "ReplicaSet")
 
     def enqueue_stopped(old: Object | None, new: Object | None) -> None:
-        rs = old and informers["ReplicaSet"].cache.get(owner_key(old))
+        if old is None:
+            return
+        rs = informers["ReplicaSet"].cache.get(owner_key(old))
         if rs and (new is None or has_finished(new)):  # Recreate waits for this
             controller.queue.add(owner_key(rs))
 
@@ -103,7 +108,8 @@ def revision(obj: Object) -> int:
 async def promote(client: Client, deployment: Object, sets: list[Object]) -> Object:
     """Give the last ReplicaSet the highest revision and the Deployment's settings."""
     *old, new = sets
-    number = max(revision(new), max(map(revision, old), default=0) + 1)
+    highest = max(map(revision, old), default=0)
+    number = max(revision(new), highest + 1)
     before = new["metadata"].get("annotations", {})
     after = before | deployment["metadata"].get("annotations", {})
     after[REVISION] = str(number)

@@ -81,11 +81,14 @@ class InformerConnection:
     """Adds a label selector, bookmarks and backoff to the requests of one informer."""
 
     def __init__(self, inner: Connection, labels: dict[str, str]) -> None:
-        self.inner, self.identity, self.now = inner, inner.identity, inner.now
+        self.inner = inner
+        self.identity = inner.identity
+        self.now = inner.now
         selector = ",".join(f"{name}={value}" for name, value in labels.items())
         self.query = {"labelSelector": selector} if labels else {}
         self.bookmark = ""  # its resourceVersion, if it was the last event
-        self.delay, self.listed_at = 0, 0.0
+        self.delay = 0
+        self.listed_at = 0.0
 
     async def request(self, method: str, path: str, body: Object | None) -> Object:
         """Send a list request. Each one but the first follows a failure."""

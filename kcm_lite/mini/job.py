@@ -35,9 +35,11 @@ from .tracking import (
 
 def desired_pods(job: Object, active: int) -> int:
     """Return how many pods should be active."""
-    spec, succeeded = job["spec"], job["status"].get("succeeded", 0)
+    spec = job["spec"]
+    succeeded = job["status"].get("succeeded", 0)
     if "completions" in spec:
-        return int(max(0, min(spec["parallelism"], spec["completions"] - succeeded)))
+        remaining = max(spec["completions"] - succeeded, 0)
+        return int(min(spec["parallelism"], remaining))
     return active if succeeded else int(spec["parallelism"])
 
 
@@ -83,10 +85,12 @@ def unsupported_fields(job: Object) -> list[str]:
 async def sync_job(controller: Controller, key: str) -> None:
     """Move one Job toward its desired state."""
     job = controller.cache.get(key)
-    if not job or is_terminating(job) or any(condition(job, n) for n in FINAL.values()):
+    is_finished = job and any(condition(job, name) for name in FINAL.values())
+    if not job or is_terminating(job) or is_finished:
         return await release_pods(controller, key, None)
     await release_pods(controller, key, job)
-    if fields := ", ".join(unsupported_fields(job)):
+    fields = ", ".join(unsupported_fields(job))
+    if fields:
         message = f"Ignoring this Job, because this manager does not support {fields}"
         return await report_unsupported(controller.client, job, message)
     start = job["status"].get("startTime") or timestamp(controller.client.now())
@@ -132,10 +136,15 @@ def finished_at(pod: Object) -> float:
 
 def retry_at(pods: list[Object]) -> float:
     """Return the earliest time for a new pod. A success resets the backoff."""
-    failures, earliest = 0, 0.0
+    failures = 0
+    earliest = 0.0
     for pod in sorted(filter(has_finished, pods), key=finished_at):
-        failures = failures + 1 if pod["status"]["phase"] == "Failed" else 0
-        earliest = finished_at(pod) + job_backoff(failures) if failures else 0
+        if pod["status"]["phase"] == "Failed":
+            failures += 1
+            earliest = finished_at(pod) + job_backoff(failures)
+        else:
+            failures = 0
+            earliest = 0.0
     return earliest
 
 
@@ -150,12 +159,15 @@ def exceeds_backoff_limit(job: Object, active: list[Object]) -> bool:
         if pod["spec"]["restartPolicy"] == "OnFailure":
             for kind in ("initContainerStatuses", "containerStatuses"):
                 restarts += sum(c["restartCount"] for c in pod["status"].get(kind, []))
-    return bool(job["status"].get("failed", 0) > limit or restarts >= max(limit, 1))
+    failed = job["status"].get("failed", 0)
+    return bool(failed > limit or restarts >= max(limit, 1))
 
 
 def verdict(controller: Controller, job: Object, active: list[Object]) -> Object:
     """Return the condition that ends the Job, which is empty if the Job continues."""
-    spec, status, now = job["spec"], job["status"], controller.client.now()
+    spec = job["spec"]
+    status = job["status"]
+    now = controller.client.now()
     for name in FINAL:
         if earlier := condition(job, name):
             return earlier

@@ -33,7 +33,8 @@ class Elector:
         if holder != self.observed.get("holderIdentity"):
             log.info("Standing by, because %s holds the Lease", holder)
         if spec != self.observed:
-            self.observed, self.observed_at = spec, now
+            self.observed = spec
+            self.observed_at = now
         return bool(now > self.observed_at + spec.get("leaseDurationSeconds", 0))
 
     async def try_acquire(self) -> bool:
@@ -99,7 +100,8 @@ async def step_down(elector: Elector, threads: ThreadPoolExecutor) -> None:
     """Hold the Lease until the controllers' threads have finished, and then free it."""
     loop = asyncio.get_running_loop()
     loop.set_default_executor(ThreadPoolExecutor())  # our requests need one for DNS
-    finished, deadline = loop.run_in_executor(None, threads.shutdown), loop.time() + 60
+    finished = loop.run_in_executor(None, threads.shutdown)
+    deadline = loop.time() + 60
     while loop.time() < deadline:
         await asyncio.wait([finished], timeout=RETRY_PERIOD)
         if finished.done():

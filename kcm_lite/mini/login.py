@@ -33,9 +33,12 @@ class Login:
     """Runs the program when a token is needed, and keeps that until it expires."""
 
     def __init__(self, settings: Object, folder: Path) -> None:
-        self.token, self.expiry, self.lock = "", 0.0, asyncio.Lock()
+        self.token = ""
+        self.expiry = 0.0
+        self.lock = asyncio.Lock()
         try:
-            self.program, self.variables = settings["exec"], login_environment(settings)
+            self.program = settings["exec"]
+            self.variables = login_environment(settings)
             name = self.program["command"]
             self.command = name if Path(name).name == name else str(folder / name)
         except (KeyError, TypeError, AttributeError):
@@ -51,7 +54,8 @@ class Login:
                     if "clientCertificateData" in status and not status.get("token"):
                         problem = "printed a certificate, which is not supported"
                         raise OSError(f"{self.command} {problem}; use a token")
-                    self.token, end = status["token"], status.get("expirationTimestamp")
+                    self.token = status["token"]
+                    end = status.get("expirationTimestamp")
                     self.expiry = parse_time(str(end)) if end else math.inf
                 except (yaml.YAMLError, ValueError, KeyError, TypeError):
                     raise OSError(f"{self.command} printed no valid token") from None
@@ -59,7 +63,8 @@ class Login:
 
     async def run_program(self) -> bytes:
         """Return the program's output."""
-        env, args = os.environ | self.variables, self.program.get("args") or []
+        env = os.environ | self.variables
+        args = self.program.get("args") or []
         if not (path := shutil.which(self.command)):
             hint = self.program.get("installHint") or "Install it, or correct exec."
             raise OSError(f"the login program {self.command} was not found. {hint}")

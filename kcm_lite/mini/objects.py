@@ -9,7 +9,8 @@ Object = dict[str, Any]
 
 def key_of(obj: Object) -> str:
     """Return a key such as `default/web`, or `node-1` for a cluster-scoped object."""
-    namespace, name = obj["metadata"].get("namespace"), obj["metadata"]["name"]
+    namespace = obj["metadata"].get("namespace")
+    name = obj["metadata"]["name"]
     return f"{namespace}/{name}" if namespace else str(name)
 
 

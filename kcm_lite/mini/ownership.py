@@ -46,14 +46,16 @@ def children(controller: Controller, kind: str, key: str) -> list[Object]:
 
 async def claim(controller: Controller, owner: Object, kind: str) -> list[Object]:
     """Return the owner's children, after adopting and releasing by its selector."""
-    client, uid = controller.client, owner["metadata"]["uid"]
+    client = controller.client
+    uid = owner["metadata"]["uid"]
     named = children(controller, kind, key_of(owner))
     if not has_selector(owner):
         return [child for child in named if is_owned_by(child, owner)]
     orphan_key = key_of(changed(owner, "metadata", name=""))
     claimed = []
     for child in named + children(controller, kind, orphan_key):
-        owned, selected = is_owned_by(child, owner), selects(owner, child)
+        owned = is_owned_by(child, owner)
+        selected = selects(owner, child)
         references = child["metadata"].get("ownerReferences", [])
         others = [reference for reference in references if reference["uid"] != uid]
         if owned and selected:
@@ -79,7 +81,8 @@ def watch_children(controller: Controller, kind: str) -> None:
                 controller.queue.add(key)
                 if old is None:
                     controller.expectations.lower_creations(key)
-        if (last := new or old) and not controller_of(last):
+        last = new or old
+        if last and not controller_of(last):
             namespace = owner_key(last)
             for key, owner in controller.cache.items():
                 may_own = key.startswith(namespace) or "/" not in key
@@ -104,7 +107,8 @@ def selects(owner: Object, child: Object) -> bool:
     selector = owner["spec"]["selector"]
     labels = child["metadata"].get("labels", {})
     for rule in selector.get("matchExpressions", []):
-        value, allowed = labels.get(rule["key"]), rule.get("values")
+        value = labels.get(rule["key"])
+        allowed = rule.get("values")
         found = value in allowed if allowed else value is not None
         if found != (rule["operator"] in ("In", "Exists")):
             return False

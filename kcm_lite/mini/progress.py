@@ -27,7 +27,8 @@ def has_progressed(before: Object, after: Object) -> bool:
 
 def progressing(controller: Controller, deployment: Object, status: Object) -> Object:
     """Return the fields of the Progressing condition."""
-    previous, now = condition(deployment, "Progressing"), controller.client.now()
+    previous = condition(deployment, "Progressing")
+    now = controller.client.now()
     if deployment["spec"].get("paused"):
         return {"status": "Unknown", "reason": "DeploymentPaused"}
     complete = status["replicas"] == status["availableReplicas"] == size(deployment)
@@ -50,8 +51,10 @@ async def report_deployment(
     """Write the counters, with the Available and Progressing conditions."""
     enough = status["availableReplicas"] >= limits(deployment)[0]
     reason = "MinimumReplicasAvailable" if enough else "MinimumReplicasUnavailable"
-    updates = {"Available": {"status": str(enough), "reason": reason}}
-    updates["Progressing"] = progressing(controller, deployment, status)
+    updates = {
+        "Available": {"status": str(enough), "reason": reason},
+        "Progressing": progressing(controller, deployment, status),
+    }
     existing = deployment["status"].get("conditions", [])
     conditions = {each["type"]: each for each in existing}
     for name, fields in updates.items():

@@ -34,14 +34,19 @@ async def report_replicas(
 ) -> None:
     """Write the status. A pod is available once it has been ready for long enough."""
     ready = [condition(pod, "Ready") for pod in pods if is_ready(pod)]
-    delay, now = rs["spec"].get("minReadySeconds", 0), controller.client.now()
+    delay = rs["spec"].get("minReadySeconds", 0)
+    now = controller.client.now()
     times = [parse_time(each["lastTransitionTime"]) + delay for each in ready if delay]
-    if waiting := [time for time in times if time > now]:
+    waiting = [time for time in times if time > now]
+    if waiting:
         controller.queue.add_after(key_of(rs), min(waiting) - now)
-    status = {"replicas": len(pods), "fullyLabeledReplicas": len(pods)}
-    status["readyReplicas"] = len(ready)
-    status["availableReplicas"] = len(ready) - len(waiting)
-    status["observedGeneration"] = rs["metadata"]["generation"]
+    status = {
+        "replicas": len(pods),
+        "fullyLabeledReplicas": len(pods),
+        "readyReplicas": len(ready),
+        "availableReplicas": len(ready) - len(waiting),
+        "observedGeneration": rs["metadata"]["generation"],
+    }
     await update_status(controller, rs, **status)
 
 

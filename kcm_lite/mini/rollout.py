@@ -52,13 +52,16 @@ async def roll_out(
 
 def limits(deployment: Object) -> tuple[int, int]:
     """Return the minimum number of available pods, and the maximum number of pods."""
-    desired, strategy = size(deployment), deployment["spec"]["strategy"]
+    desired = size(deployment)
+    strategy = deployment["spec"]["strategy"]
     if strategy["type"] == "Recreate":
         return desired, desired
 
     def pods(name: str) -> float:
         value: int | str = strategy["rollingUpdate"][name]
-        return desired * int(value[:-1]) / 100 if isinstance(value, str) else value
+        if isinstance(value, str):
+            return desired * int(value.removesuffix("%")) / 100
+        return value
 
     surge = math.ceil(pods("maxSurge"))
     unavailable = math.floor(pods("maxUnavailable"))
@@ -76,7 +79,8 @@ def rolling_update(deployment: Object, old: list[Object], new: Object) -> list[i
     """Return the next sizes of the old ReplicaSets, followed by that of the new one."""
     minimum, maximum = limits(deployment)
     sizes = [size(rs) for rs in old]
-    target = min(size(deployment), max(size(new), maximum - sum(sizes)))
+    allowed = max(size(new), maximum - sum(sizes))
+    target = min(size(deployment), allowed)
     if target != size(new):
         return [*sizes, target]
     spare = max(sum(sizes) + available(new) - minimum, 0)
