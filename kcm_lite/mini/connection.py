@@ -119,15 +119,28 @@ class HTTPConnection:
 def read_context(path: Path) -> Object:
     """Return the settings of the current context's cluster and user, merged."""
 
-    def find(section: str, name: str) -> Object:
-        return dict({each["name"]: each[section] for each in file[f"{section}s"]}[name])
+    def find(section: str, parent: Object, field: str) -> Object:
+        name = parent[field]
+        listed = file.get(f"{section}s") or []
+        entries = {each["name"]: each[section] for each in listed}
+        if name in entries:
+            return dict(entries[name])
+        if not name:
+            raise LookupError(f"{field} is empty; set it to the name of a {section}")
+        raise LookupError(f"{field} {name!r} is missing from {section}s; add it")
 
     try:
         file = yaml.safe_load(path.read_bytes())
-        context = find("context", file["current-context"])
-        settings = find("cluster", context["cluster"]) | find("user", context["user"])
+        context = find("context", file, "current-context")
+        settings = find("cluster", context, "cluster") | find("user", context, "user")
     except KeyError as error:
         raise ValueError(f"{error} is missing; check the current context") from None
+    except LookupError as error:
+        raise ValueError(str(error)) from None
+    except yaml.MarkedYAMLError as error:
+        marks = filter(None, [error.context_mark, error.problem_mark])
+        lines = " to ".join(dict.fromkeys(f"line {mark.line + 1}" for mark in marks))
+        raise ValueError(f"it is invalid YAML; check {lines}") from None
     except (yaml.YAMLError, TypeError, ValueError):  # the message could quote a token
         raise ValueError("it is invalid YAML or has the wrong structure") from None
     for name in ("auth-provider", "username", "as"):

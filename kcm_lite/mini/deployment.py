@@ -48,7 +48,9 @@ async def prune_history(client: Client, deployment: Object, old: list[Object]) -
     """Delete the oldest ReplicaSets, beyond those that are kept for rollbacks."""
     surplus = max(len(old) - deployment["spec"]["revisionHistoryLimit"], 0)
     for rs in sorted(old, key=revision)[:surplus]:
-        if not size(rs):
+        observed = rs["status"].get("observedGeneration")
+        is_empty = size(rs) == 0 and rs["status"]["replicas"] == 0
+        if is_empty and observed == rs["metadata"]["generation"]:
             await client.delete(rs)
 
 

@@ -96,6 +96,14 @@ async def release_lease(elector: Elector, may_retry: bool = True) -> None:
         log_failure("Releasing the Lease", error)  # it will expire instead
 
 
+async def renew_if_held(elector: Elector) -> None:
+    """Renew the Lease, but never take it, because our controllers have stopped."""
+    lease = await elector.client.get("Lease", key_of({"metadata": elector.lease}))
+    if lease["spec"].get("holderIdentity") == elector.identity:
+        now = timestamp(elector.client.now(), "microseconds")
+        await elector.client.update(changed(lease, "spec", renewTime=now))
+
+
 async def step_down(elector: Elector, threads: ThreadPoolExecutor) -> None:
     """Hold the Lease until the controllers' threads have finished, and then free it."""
     loop = asyncio.get_running_loop()
@@ -108,7 +116,7 @@ async def step_down(elector: Elector, threads: ThreadPoolExecutor) -> None:
             return await release_lease(elector)
         log.info("Waiting for a call in a thread to finish")
         try:
-            await elector.try_acquire()
+            await renew_if_held(elector)
         except Exception as error:
             log_failure("Renewing the Lease", error)
     log.warning("A thread is still running, so the Lease is left to expire")

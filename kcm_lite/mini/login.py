@@ -2,6 +2,7 @@
 """Get tokens from the login program that a kubeconfig names under `exec`."""
 
 import asyncio
+import base64
 import json
 import math
 import os
@@ -15,15 +16,31 @@ import yaml
 from .objects import Object, parse_time
 
 
-def login_environment(settings: Object) -> dict[str, str]:
+def cluster_info(settings: Object, folder: Path) -> Object:
+    """Return what a program needs to reach the cluster, without our credentials."""
+    names = (
+        "server",
+        "tls-server-name",
+        "insecure-skip-tls-verify",
+        "certificate-authority-data",
+        "proxy-url",
+        "disable-compression",
+    )
+    cluster = {name: settings[name] for name in names if settings.get(name)}
+    if settings.get("certificate-authority"):
+        authority = Path(folder, settings["certificate-authority"]).read_bytes()
+        cluster["certificate-authority-data"] = base64.b64encode(authority).decode()
+    extensions = {e["name"]: e["extension"] for e in settings.get("extensions", [])}
+    cluster["config"] = extensions.get("client.authentication.k8s.io/exec")
+    return cluster
+
+
+def login_environment(settings: Object, folder: Path = Path()) -> dict[str, str]:
     """Return the variables that the program gets in addition to ours."""
     program = settings["exec"]
     spec: Object = {"interactive": False}
     if program.get("provideClusterInfo"):
-        names = "server", "tls-server-name", "certificate-authority-data", "proxy-url"
-        extensions = {e["name"]: e["extension"] for e in settings.get("extensions", [])}
-        cluster = {"config": extensions.get("client.authentication.k8s.io/exec")}
-        spec["cluster"] = cluster | {n: settings[n] for n in names if n in settings}
+        spec["cluster"] = cluster_info(settings, folder)
     info = {"apiVersion": program["apiVersion"], "kind": "ExecCredential", "spec": spec}
     variables = {each["name"]: each["value"] for each in program.get("env") or []}
     return variables | {"KUBERNETES_EXEC_INFO": json.dumps(info)}
@@ -38,7 +55,7 @@ class Login:
         self.lock = asyncio.Lock()
         try:
             self.program = settings["exec"]
-            self.variables = login_environment(settings)
+            self.variables = login_environment(settings, folder)
             name = self.program["command"]
             self.command = name if Path(name).name == name else str(folder / name)
         except (KeyError, TypeError, AttributeError):

@@ -46,7 +46,7 @@ def parse_flags(
             **more,
         )
 
-    flag("--controllers", ",".join(known), "the controllers to run")
+    flag("--controllers", ",".join(known), "the controllers to run", action="append")
     flag("--leader-elect", "true", "wait for the Lease", nargs="?", const="true")
     flag("--leader-elect-resource-name", lease["name"], "the name of the Lease")
     flag("--leader-elect-resource-namespace", lease["namespace"], "its namespace")
@@ -56,7 +56,11 @@ def parse_flags(
     flag("--log-level", "info", f"verbosity: {', '.join(levels)}", choices=levels)
     for name in known:
         flag(f"--concurrent-{name}-syncs", 5, "the number of workers")
-    return vars(parser.parse_args(flags))
+    # Each --controllers appends to a list, which must not start with the default.
+    initial = argparse.Namespace(**{"--controllers": []})
+    options = vars(parser.parse_args(flags, initial))
+    names = options["--controllers"] or [parser.get_default("--controllers")]
+    return options | {"--controllers": ",".join(names)}
 
 
 VALID_NAME = re.compile(r"[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?")

@@ -32,7 +32,7 @@ from kcm_lite.mini.connection import (
     to_json,
     with_shared_parts,
 )
-from kcm_lite.mini.login import login_environment
+from kcm_lite.mini.login import Login, login_environment
 from kcm_lite.mini.objects import changed
 from kcm_lite.notebook import workload
 from tests.mini.workloads import crd
@@ -257,6 +257,22 @@ def test_a_new_token_that_is_rejected_too_is_an_error(against, login, tmp_path):
     with pytest.raises(APIError, match="HTTP 401"):
         against(handler, get, login())
     assert len((tmp_path / "calls").read_text().splitlines()) == 2
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ({"certificate-authority": "ca.crt"}, {"certificate-authority-data": "Yw=="}),
+        ({"insecure-skip-tls-verify": True}, {"insecure-skip-tls-verify": True}),
+        ({"disable-compression": True}, {"disable-compression": True}),
+    ],
+)
+def test_a_login_program_learns_how_to_connect(tmp_path, settings, expected):
+    (tmp_path / "ca.crt").write_text("c")
+    program = {"apiVersion": "v1", "command": "login", "provideClusterInfo": True}
+    variables = Login(settings | {"exec": program}, tmp_path).variables
+    info = json.loads(variables["KUBERNETES_EXEC_INFO"])
+    assert info["spec"]["cluster"] == expected | {"config": None}
 
 
 def test_a_login_program_gets_the_cluster_only_if_it_asks():

@@ -275,3 +275,20 @@ def test_the_conditions_of_others_are_kept(deploy):
     sandbox.call(add_condition)
     roll_out(sandbox, "app:2")
     assert conditions(sandbox, WEB)["Audited"] == ("True", None)
+
+
+def test_a_replica_set_that_still_has_pods_is_not_pruned(deploy):
+    sandbox = deploy(2, revisionHistoryLimit=0)
+    sandbox.rollout.pause(WEB)
+    roll_out(sandbox, "app:2")
+    sandbox.scale("rs/" + by_image(sandbox)["app:1"]["metadata"]["name"], 0)
+    sandbox.run_for(10)
+    assert sizes(sandbox) == {"app:1": 2}
+
+
+def test_pausing_a_rolling_update_records_no_event(deploy):
+    sandbox = deploy(10)
+    roll_out(sandbox, "app:broken")
+    sandbox.rollout.pause(WEB)
+    sandbox.run_for(10)
+    assert sandbox.read_all("events") == []

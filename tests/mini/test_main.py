@@ -82,11 +82,35 @@ def test_the_lease_is_renewed_and_not_released_while_a_thread_runs(
     events, may_finish = [], threading.Event()
     release = AsyncMock(side_effect=lambda _: events.append("released"))
     monkeypatch.setattr(leaderelection, "RETRY_PERIOD", 0.01)
-    monkeypatch.setattr(leaderelection.Elector, "try_acquire", renew)
+    monkeypatch.setattr(leaderelection, "renew_if_held", renew)
     monkeypatch.setattr(leaderelection, "release_lease", release)
     assert main(run=lambda *_: asyncio.to_thread(call_sdk)) == 0
     expected = ["renewed", "finished", "released"]
     assert list(dict.fromkeys(events)) == (expected if signals == 1 else expected[:2])
+
+
+@pytest.mark.parametrize("holder", ["me", "other", ""])
+def test_an_exiting_manager_renews_the_lease_only_as_its_holder(connection, monkeypatch, holder):
+    def respond(method, path, body):
+        requests.append(body)
+        if len(requests) > 3:
+            may_finish.set()
+        spec = {"holderIdentity": holder}
+        return {"kind": "Lease", "metadata": leaderelection.LEASE, "spec": spec}
+
+    def call_sdk():
+        signal.raise_signal(signal.SIGTERM)
+        may_finish.wait(60)
+
+    requests = []
+    may_finish = threading.Event()
+    connection.request.side_effect = respond
+    connection.now = lambda: 0
+    monkeypatch.setattr(leaderelection, "RETRY_PERIOD", 0.01)
+    assert main(run=lambda *_: asyncio.to_thread(call_sdk)) == 0
+    written = [body["spec"] for body in requests if body]
+    renewal = {"holderIdentity": "me", "renewTime": "1970-01-01T00:00:00.000000Z"}
+    assert written[:1] == ([renewal] if holder == "me" else [])
 
 
 def test_ctrl_c_exits_with_status_130(connection):

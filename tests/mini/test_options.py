@@ -40,6 +40,14 @@ def test_a_caller_can_replace_the_defaults_but_a_flag_wins():
     assert (config.lease, config.qps, config.burst) == (lease, 1, 3)
 
 
+def test_repeated_controllers_flags_add_up_and_replace_the_default():
+    flags = "--controllers=replicaset", "--controllers=deployment"
+    defaults = {"--controllers": "job"}
+    expected = new_config("--controllers=replicaset,deployment")
+    assert new_config(*flags, defaults=defaults) == expected
+    assert new_config(defaults=defaults) == new_config("--controllers=job")
+
+
 def test_all_problems_are_reported_together():
     with pytest.raises(ConfigError) as error:
         new_config("--controllers=pod", "--kube-api-burst=10001")
