@@ -7,6 +7,7 @@
 #                (SLOWEST=20 prints the 20 slowest tests, for both)
 # make differential
 #                compare kcm-lite with kube-controller-manager and the kubelet, on real clusters
+#                (SEED=7 chooses other random stories)
 # make coverage  report the branch coverage of kcm_lite.mini and the toolkit, after make test COVERAGE=1
 # make mutants   measure how many small changes to those two the tests catch (SAMPLE=200 SEED=1)
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
@@ -82,6 +83,7 @@ mutants: $(VENV)/mutants-ready
 differential: $(VENV)/dev-ready
 	$(BIN)/python -m tests.differential
 	$(BIN)/python -m tests.differential.mini
+	$(BIN)/python -m tests.differential.random_stories $(SEED)
 	$(BIN)/python -m tests.kubelet
 	$(BIN)/pytest -q tests/kubelet/small_manager.py
 

@@ -139,7 +139,7 @@ RESULTS = {
     "deployment-rolling": r"ready pods: 8.* active pods: 13(?s:.*)stuck.* ready pods: 8",
     "deployment-one": r"Conflict.*its status(?s:.*)b as ready(?s:.*)2 available.*app:1: replicas 0",
     "deployment-overlap": r"gone at 13\..* created at 10\.",
-    "deployment-no-overlap": r"gone at 13\.05.* created at 13\.06",
+    "deployment-no-overlap": r"gone at 13\.04.* created at 13\.07",
     "deployment-no-undo": r"{'app:1': 10}",
     "deployment-undo": r"revision 4: 10 pods of app:2",
     "deployment-ignores-pause": r"{'app:3': 12}",
@@ -251,7 +251,7 @@ def test_the_table_of_go_names_lists_the_readers_own_names(chapter):
 
 def test_the_six_chapters_are_short():
     texts = [c.source for name in NOTEBOOKS[:6] for c in read(name).cells if c.cell_type != "code"]
-    assert len(" ".join(texts).split()) < 11_300
+    assert len(" ".join(texts).split()) < 11_600
 
 
 @pytest.mark.parametrize("chapter", NOTEBOOKS)

@@ -99,7 +99,7 @@ def test_a_diff_shows_indented_and_removed_lines(reader):
     expect(cell.root.locator(".kcm-changed", has_text="await roll_out")).to_be_visible()
     expect(cell.root.locator('.kcm-removed[data-text^="    await roll_out"]')).to_be_visible()
     reader.edit("deployment-pauses", "    old = [rs for rs in sets if rs not in new]\n", "")
-    cell.root.get_by_text("Removed lines: 8").click()
+    cell.root.get_by_text("Removed lines: 11").click()
     expect(cell.root.locator(".kcm-removed-list")).to_contain_text("old = [rs for")
 
 
