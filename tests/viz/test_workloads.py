@@ -6,6 +6,8 @@ import pytest
 
 import kcm_lite.viz
 from kcm_lite import plot, to_pandas, workload
+from kcm_lite.trace import Decision
+from kcm_lite.viz._workloads.attempts import SYNC_TIME, attempts_of
 from tests.support.library import JOB, WEB, cron_job, job, new_cluster, web, with_pod_spec
 from tests.support.manifests import manifest
 
@@ -38,6 +40,22 @@ def backoffs(*seconds):
 )
 def test_each_backoff_is_labeled(manager, given, expected):
     assert labels(new_cluster(given, manager, detail=False), 100) == expected
+
+
+@pytest.mark.parametrize("seed", range(4, 8))
+def test_the_waits_agree_with_the_controllers_decisions(seed):
+    failures = {"match": {"share": "50%"}, "exit": {"after": "2..30", "code": 1}}
+    profile = {"exit": {"after": "2..30"}, "overrides": [failures]}
+    mode = "Indexed" if seed % 2 else "NonIndexed"
+    given = job(completions=8, parallelism=3 + seed, backoffLimit=20, completionMode=mode)
+    cluster = new_cluster(given, seed=seed, profile=profile, controllers=["job"])
+    cluster.wait(JOB)
+    decided = [decision.t for decision in cluster.trace.of(Decision, what="back-off")]
+    waits = [wait for each in attempts_of(cluster, cluster.object(JOB)) for wait in each.waits]
+    long = [wait for wait in waits if wait.end - wait.start > SYNC_TIME]
+    assert {wait.state for wait in long} == {"backoff"}
+    assert all(any(wait.start <= t <= wait.end for t in decided) for wait in long)
+    assert all(any(wait.start <= t <= wait.end for wait in waits) for t in decided)
 
 
 def test_each_index_has_its_own_backoff():

@@ -281,7 +281,7 @@ class PodRuntime:
                 continue
             if kill := self._startup_kill(run):
                 return f"container {run.spec.name} fails its {kill.probe} probe"
-            if (end := run.exit) and end.after <= BACKOFF_RESET:
+            if (end := self._exit_of(run)) and end.after <= BACKOFF_RESET:
                 return (
                     f"container {run.spec.name} exits with status {end.code} after {end.after:g} s"
                 )

@@ -36,6 +36,8 @@ def causes(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list
     lines = lines or list(_without_outcome(cluster, obj))
     if obj.metadata.deletion_timestamp is not None:
         lines += [f"held by the finalizer {finalizer}" for finalizer in obj.metadata.finalizers]
+    if isinstance(obj, CronJob) and obj.spec.suspend:
+        lines.append("it is suspended")
     has_ttl = isinstance(obj, Job) and obj.spec.ttl_seconds_after_finished is not None
     if (
         has_ttl
@@ -57,6 +59,8 @@ def _without_outcome(cluster: Cluster, obj: Any) -> Iterator[str]:
     final = FinalState(cluster)
     if isinstance(obj, Pod) and verdict_of(obj) != "complete":
         yield from describe_pods(final, [obj])
+    elif isinstance(obj, Pod) and not has_finished(obj) and not obj.metadata.owner_references:
+        yield "a standalone pod runs forever, unless its command is simple or the profile sets exit"
     elif isinstance(obj, WORKLOADS):
         yield from blockers_of(final, obj)
     elif isinstance(obj, Namespace) and obj.metadata.deletion_timestamp is not None:

@@ -110,6 +110,7 @@ class _JobHistory:
         self.manager = ""
         self.pods: dict[str, _PodHistory] = {}
         self.active = 0
+        self.succeeded = 0
         self.vacancies: dict[str, tuple[float, Pod]] = {}  # by the index to retry, or else by UID
         self.record = backoff.BackoffRecord()
         self.unanswered: float | None = None  # the last failure, until a pod is requested
@@ -189,6 +190,10 @@ class _JobHistory:
             self.record = backoff.next_record(self.record, [pod], [])
             self.unanswered = None
             self.stop("backoff", t)
+            self.succeeded += 1
+            covered = self.succeeded + self.active + len(self.vacancies)
+            if covered >= (self.job.spec.completions or 0):
+                return  # no further pod is needed
         elif not is_stopped:
             key = pod.metadata.annotations.get(COMPLETION_INDEX, key)
             if self.job.spec.backoff_limit_per_index is None:
@@ -207,7 +212,8 @@ class _JobHistory:
             return self.waits(
                 since, t, [Span("backoff", since, since + delay)] if per_index else []
             )
-        if self.active + len(self.vacancies) < (self.job.spec.parallelism or 0):
+        remaining = (self.job.spec.completions or inf) - self.succeeded
+        if self.active + len(self.vacancies) < min(self.job.spec.parallelism or 0, remaining):
             # It replaces no pod, so the failures of the others do not explain its wait.
             waits = self.waits(self.edited if self.pods else self.created, t, [])
             return [span for span in waits if span.state not in ("backoff", "waiting")]
@@ -235,7 +241,7 @@ class _JobHistory:
                 spans[-1] = spans[-1]._replace(end=right)
             elif right - left > tolerance:
                 spans.append(Span(state, left if spans else start, right))
-        return spans
+        return spans or [Span(causes[0].state, start, end)]  # a short cause, and the reaction
 
     def attempts(self, now: float) -> list[Attempt]:
         """Return the attempts, followed by those that were still being waited for at the end."""
@@ -248,7 +254,7 @@ class _JobHistory:
         ]
         if not self.pods:
             pending.append(self.waits(self.created, end, []))
-        elif self.vacancies and (self.job.spec.completions or not self.job.status.succeeded):
+        elif self.vacancies and (self.job.spec.completions or not self.succeeded):
             pending.append(self.waits(max(t for t, _ in self.vacancies.values()), end, []))
         for waits in pending:
             if any(s.state != "waiting" and s.end - s.start > SYNC_TIME for s in waits):

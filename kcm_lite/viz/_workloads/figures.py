@@ -211,6 +211,8 @@ def _layout(
             "orientation": "h",
             "font": {"size": 12},
             "traceorder": "normal",
+            "xref": "container",
+            "x": 0.02,
             "yref": "container",
             "y": 0,
             "yanchor": "bottom",
