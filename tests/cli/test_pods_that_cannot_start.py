@@ -84,7 +84,7 @@ def test_the_rollout_is_stuck_and_the_report_names_the_cause(fields, spec, cause
 
 @pytest.mark.parametrize(("fields", "spec", "cause"), DEFECTS)
 def test_version_1_starts_these_pods(fields, spec, cause):
-    cluster = Cluster()
+    cluster = Cluster(profile={"version": 1})
     cluster.run_for(1)
     cluster.apply(pod_with(fields, **spec))
     cluster.run_for(30)
