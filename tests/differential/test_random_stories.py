@@ -19,6 +19,7 @@ RECORDED = Recording.load(REPLAYED)
 MINI_ENDINGS = {
     "paused-until-complete": EVENT,
     "scaled-while-stuck": EVENT,
+    "scaled-to-its-size": STALL,
     "failed-old-pod": STALL,
     "s6": EVENT,
     "s31": EVENT,

@@ -69,6 +69,13 @@ def replayed_stories():
         "oldest-first": _update(
             4, _rolling(1, 0), ALL_READY, ALL_READY, ["image", "v1"], ["image", "v3"], ALL_READY
         ),
+        "scaled-to-its-size": _update(
+            3,
+            _rolling(0, 1),
+            ["spec", {"strategy": RECREATE}],
+            ["spec", {"replicas": 1}],
+            ["image", "v3"],
+        ),
         "failed-old-pod": _update(1, RECREATE, REAP, ["exit", 0, 137], ["image", "v3"], REAP),
     }
     return written | generate(9, [0, 2, 4, 6, 8, 11, 21, 31, 43, 53, 71])

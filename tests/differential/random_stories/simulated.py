@@ -23,7 +23,7 @@ def play_simulated(stories, manager):
     controllers = ["garbage-collector"]
     if manager != MINI:
         controllers += ["replicaset", "deployment", "job"]
-    sandbox = _ControlPlane(nodes=0, controllers=controllers, release=RELEASE, qps=0, detail=False)
+    sandbox = _ControlPlane(nodes=0, controllers=controllers, release=RELEASE, detail=False)
     lists = LISTS | {"events": "/api/v1/events"} if manager == MINI else LISTS
 
     def send(method, path, body):
