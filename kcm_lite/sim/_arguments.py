@@ -80,15 +80,13 @@ def warn(message: str) -> None:
 def namespace_hint(
     server: APIServer, resource: Resource, namespace: str, name: str
 ) -> Iterator[None]:
-    """Add a note to a `NotFound` error if the object is in another namespace."""
+    """Let a `NotFound` error print the object's namespace. Its ``message`` stays the server's."""
     try:
         yield
     except NotFound as error:
         objects = server.store.tables[resource.type].objects.values()
         found = [obj.metadata.namespace for obj in objects if obj.metadata.name == name]
         if found and namespace not in found:
-            error.add_note(
-                f'It is in another namespace. Pass namespace="{found[0]}" to this method, '
-                "or to the cluster when you create it."
-            )
+            hint = f'pass namespace="{found[0]}" to this method, or to the cluster'
+            error.args = (f"{error.message} in namespace {namespace}; {hint}",)
         raise

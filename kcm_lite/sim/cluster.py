@@ -59,7 +59,7 @@ from kcm_lite.sim._arguments import (
 )
 from kcm_lite.sim._kubelet.kubelet import Kubelets
 from kcm_lite.sim._kubelet.startchecks import allowable_sysctls
-from kcm_lite.sim._manifests.kinds import controllers_named, resource_named
+from kcm_lite.sim._manifests.kinds import Unknown, controllers_named, resource_named
 from kcm_lite.sim._manifests.reading import (
     Inert,
     after_their_crds,
@@ -117,7 +117,7 @@ class Cluster:
             starts after one second and is ready a second later. ``{"readyAfter": 20}`` delays
             that, and ``{"version": 2, "exit": {"after": 5, "code": 1}}`` makes containers fail.
             ``{"overrides": [{"match": {"image": "app:2"}, "neverReady": True}]}`` affects only
-            some pods.
+            the pods with exactly this image.
         job_duration: The time after which a Job's pods succeed, unless their command is as simple
             as ``sleep 5; exit 1``. By default, they run forever. ``kcm-lite simulate`` uses 10.
         qps: The maximum requests per second for each controller, or 0 for no limit.
@@ -255,6 +255,7 @@ class Cluster:
         self.rollout = Rollout(self.server, self.locate, self.clock.now)
         self.inert: list[Inert] = []
         self.draining: set[str] = set()
+        self._warnings: set[str] = set()
         self._upgrading = False
         self._upgrade_due = -math.inf  # when the node that is being upgraded is back at the latest
         if wanted and "resourcequota-controller" not in wanted:
@@ -401,7 +402,9 @@ class Cluster:
         """Advance to the moment at which a workload has rolled out or completed.
 
         For a CronJob, that is when its next Job has completed. A status from before the last
-        change does not count. Pods that are ready, but are going to crash, cause a warning.
+        change does not count. You get a warning if ready pods are going to crash, or need an
+        object that you have not applied, such as a Secret. Such an object is assumed to exist,
+        unless you have deleted it. Likewise, without a StorageClass, a Pending PVC counts as bound.
 
         Args:
             ref: ``kind/name``, such as ``deployment/web``.
@@ -521,7 +524,11 @@ class Cluster:
         return self.server.kinds.find(inert.api_version, inert.kind) is not None
 
     def patch(self, ref: str, patch: Any, *, namespace: str = "", patch_type: str = "merge") -> Any:
-        """Patch the object identified by ``kind/name``."""
+        """Patch the object identified by ``kind/name``.
+
+        The default is a JSON merge patch, which replaces whole lists. To change one container, as
+        ``kubectl patch`` does, pass ``patch_type="strategic"``. The third type is ``"json"``.
+        """
         resource, where, name = self.locate(ref, namespace)
         with namespace_hint(self.server, resource, where, name):
             return self.server.patch(resource.type, where, name, patch, patch_type=patch_type)
@@ -604,6 +611,8 @@ class Cluster:
         If you omit the namespace, the cluster's default namespace is used. Pass an empty string to
         list the objects in all namespaces.
         """
+        if isinstance(kind, str):
+            raise TypeError(f'objects takes a class from kcm_lite.api; use read_all("{kind}")')
         where = self.namespace if namespace is None else namespace
         return self.server.list(kind, where if resource_of(kind).namespaced else "").items
 
@@ -642,6 +651,8 @@ class Cluster:
 
     def get(self, kind: str, *, namespace: str | None = None, wide: bool = False) -> Table:
         """Return a table of the objects of one kind, as ``kubectl get`` prints it."""
+        if "/" in kind:
+            raise Unknown(f'get takes a kind, such as "pods"; for one object, use read("{kind}")')
         resource = resource_named(kind, self.server.kinds)
         objects = self.objects(resource.type, namespace=namespace)
         return table(resource, objects, self.clock.now(), wide=wide)

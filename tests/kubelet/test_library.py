@@ -25,6 +25,7 @@ def workload_of(name):
     )
 
 
+@pytest.mark.filterwarnings("ignore:.*assumed to exist")
 def test_every_pod_gets_the_same_verdict(tmp_path, capsys):
     path = tmp_path / "pods.yaml"
     path.write_text("\n---\n".join(map(json.dumps, [*dependencies(), *map(workload_of, PODS)])))

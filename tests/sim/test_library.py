@@ -115,6 +115,35 @@ def test_a_rollout_that_ends_in_a_crash_loop_warns():
         new_cluster(web(command="sleep 5; exit 1")).wait(WEB)
 
 
+def test_an_assumed_secret_warns_once_and_a_deleted_one_blocks():
+    container = {"name": "app", "image": "app:1", "envFrom": [{"secretRef": {"name": "db"}}]}
+    cluster = new_cluster([with_pod_spec(web(), containers=[container]), job("true")])
+    cluster.wait(JOB)
+    with pytest.warns(UserWarning, match="needs Secret/db, which the simulator assumed"):
+        cluster.wait(WEB)
+    cluster.wait(WEB)
+    cluster.apply("{apiVersion: v1, kind: Secret, metadata: {name: db}}")
+    cluster.delete("secret/db")
+    cluster.rollout.restart(WEB)
+    with pytest.raises(WaitError, match="CreateContainerConfigError"):
+        cluster.wait(WEB)
+
+
+@pytest.mark.parametrize("image", ["app", "app:*"])
+def test_an_override_that_almost_matches_warns(image):
+    overrides = [{"match": {"image": each}, "neverReady": True} for each in (image, "app:2")]
+    with pytest.warns(UserWarning, match='write the whole image, "app:1"') as warnings:
+        new_cluster(web(), profile={"overrides": overrides}).wait(WEB)
+    assert len(warnings) == 1
+
+
+def test_the_reading_methods_point_to_each_other():
+    with pytest.raises(TypeError, match="read_all"):
+        Cluster().objects("pods")
+    with pytest.raises(ValueError, match="use read"):
+        Cluster().get(WEB)
+
+
 def test_wait_does_not_change_the_run():
     waited, ran = new_cluster(web()), new_cluster(web())
     waited.wait(WEB)

@@ -72,7 +72,7 @@ def values_at(value: Any, path: str) -> Iterator[Any]:
             yield item
 
 
-def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
+def assumptions_of(cluster: Cluster, *, _pods: list[Pod] | None = None) -> dict[str, list[str]]:
     """Return the run's assumptions under the keys ``granted``, ``missing`` and ``ignored``."""
     kinds = (kind for kind, _ in ADMISSION_REFERENCES.values())
     known = cluster.kubelets.config.absent | {  # such as the objects that Helm has deleted
@@ -89,7 +89,7 @@ def assumptions_of(cluster: Cluster) -> dict[str, list[str]]:
     }
     storage = cluster._storage
     products = {} if upgrade_time(cluster) is None else products_of(cluster.inert)
-    pods = cluster.objects(Pod, namespace="")
+    pods = cluster.objects(Pod, namespace="") if _pods is None else _pods
     for pod, *_ in grouped(pods, lambda pod: owner_uid(pod) or pod.metadata.uid).values():
         namespace, spec = pod.metadata.namespace, to_wire(pod.spec)
         granted |= dict.fromkeys(t for path, t in ASSUMED.items() if any(values_at(spec, path)))

@@ -12,6 +12,7 @@ from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet
 from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.core import Pod
+from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import Resource
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
 from kcm_lite.sim._kubelet.containers import exit_of
@@ -67,7 +68,10 @@ class Goal:
             self._type = name.lower()
             self._status = status.capitalize() or "True"
             if self._status not in ("True", "False", "Unknown"):
-                raise ValueError(f'got "{condition}", want TYPE, TYPE=False or TYPE=Unknown')
+                raise ValueError(
+                    f'got "{condition}", want TYPE, TYPE=False, TYPE=Unknown or a function, '
+                    'such as lambda obj: obj["status"]["readyReplicas"] == 4'
+                )
             if is_workload:
                 _check_type(resource.kind, obj, name)
         elif callable(condition) and not iscoroutinefunction(condition):
@@ -145,25 +149,22 @@ def is_observed(obj: Any) -> bool:
     return not reports_it or observed >= obj.metadata.generation or has_finished(obj)
 
 
-def active_pods(cluster: Cluster, obj: Any) -> list[Pod]:
-    """Return the pods of a workload that are neither terminating nor finished."""
+def pods_of(cluster: Cluster, obj: Any) -> list[Pod]:
+    """Return the pods of a workload."""
     owners = {obj.metadata.uid}
-    if isinstance(obj, Deployment):
-        replica_sets = cluster.objects(ReplicaSet, namespace=obj.metadata.namespace)
-        owners = {rs.metadata.uid for rs in replica_sets if owner_uid(rs) in owners}
+    if isinstance(obj, Deployment | CronJob):
+        kind: type[Object] = ReplicaSet if isinstance(obj, Deployment) else Job
+        children = cluster.objects(kind, namespace=obj.metadata.namespace)
+        owners = {child.metadata.uid for child in children if owner_uid(child) in owners}
     pods = cluster.server.store.tables[Pod].objects.values()
-    return [
-        pod
-        for pod in pods
-        if isinstance(pod, Pod) and owner_uid(pod) in owners and is_pod_active(pod)
-    ]
+    return [pod for pod in pods if isinstance(pod, Pod) and owner_uid(pod) in owners]
 
 
 def matches_pods(cluster: Cluster, obj: Any) -> bool:
     """Compare a workload's status with its pods, whose changes leave its generation as it is."""
     if type(obj) not in (*LONG_RUNNING, Job) or has_finished(obj):
         return True
-    active = active_pods(cluster, obj)
+    active = list(filter(is_pod_active, pods_of(cluster, obj)))
     if isinstance(obj, Job):
         return obj.status.active == len(active)
     ready = obj.status.number_ready if isinstance(obj, DaemonSet) else obj.status.ready_replicas

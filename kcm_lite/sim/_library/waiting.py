@@ -18,11 +18,12 @@ from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.sim._analysis.workloads import next_runs
-from kcm_lite.sim._arguments import Duration, checked, seconds_of, warn
+from kcm_lite.sim._arguments import Duration, checked, seconds_of
 from kcm_lite.sim._kubelet.runtime import MAX_BACKOFF
 from kcm_lite.sim._library.causes import causes
+from kcm_lite.sim._library.caveats import warn_about_caveats
 from kcm_lite.sim._library.durations import unknown_durations
-from kcm_lite.sim._library.goals import Condition, Goal, active_pods, has_finished, matches_pods
+from kcm_lite.sim._library.goals import Condition, Goal, has_finished, matches_pods
 from kcm_lite.sim._library.lookup import look_up, not_found, stored
 from kcm_lite.sim._loader.whatif import DAY, WhatIf, time_limit
 from kcm_lite.sim._sandbox import Sandbox
@@ -83,17 +84,8 @@ def wait(
         waiter.is_over = True
         unsubscribe()
     if condition is None:
-        _warn_about_crash_loop(cluster, waiter.obj)
+        warn_about_caveats(cluster, waiter.obj)
     return round(cluster.now - waiter.start, 9)
-
-
-def _warn_about_crash_loop(cluster: Cluster, obj: Any) -> None:
-    """Report what the command would find, because it runs on after a rollout."""
-    crashes = {r.pod.metadata.uid: r.coming_crash for r in cluster.kubelets._runtimes()}
-    for pod in (obj, *active_pods(cluster, obj)) if any(crashes.values()) else ():
-        if why := crashes.get(pod.metadata.uid):
-            warn(f"{obj.KIND}/{obj.metadata.name} is ready now, but will be in a crash loop: {why}")
-            return
 
 
 class _Waiter:
