@@ -16,21 +16,19 @@ import msgspec
 
 from kcm_book import in_cell
 from kcm_book.drafts import Drafts
+from kcm_book.experiments import SiteNotices, changes_in_other_cells
 from kcm_lite._workbook.cells import Cell, CellError, read_cells
 from kcm_lite._workbook.edits import edited_cells, reverted_definitions
 from kcm_lite._workbook.examples import prerequisites
 from kcm_lite._workbook.modules import answer_in, defined_names, names_in, split_blank
 from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import bindings, blanks, download, figures, package
+from kcm_lite.notebook._chapters import bindings, blanks, download, figures, package, uses
+from kcm_lite.notebook._chapters.notices import Notices
 from kcm_lite.notebook._chapters.workspace import Workspace
 from kcm_lite.notebook._steps import show as steps
 from kcm_lite.sim._sandbox import closing_sandboxes
 
 book = cache(read_cells)
-DURATION = (
-    "in the rest of its cell. A top-level `def`, `class` or `=` also reaches the cells below it on "
-    "this page, until you reset the cell."
-)
 
 
 async def run(request: str, send: Callable[[str], None]) -> bool:
@@ -54,10 +52,11 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
 
     async def work(namespace: dict[str, Any]) -> None:
         nonlocal reached
-        workspace = Workspace(namespace, DURATION)
+        workspace = Workspace(namespace, SiteNotices())
         workbook = _workbook(drafts, book()[_position(book(), asked["cells"][0])], output)
         cells.extend(workbook.cells)
-        with _on_site(output, drafts, asked.get("settings", {})), closing_sandboxes():
+        settings = asked.get("settings", {})
+        with _on_site(output, drafts, settings, workspace.notices), closing_sandboxes():
             for cell_id in asked["cells"]:
                 reached = _position(cells, cell_id)
                 if not cells[reached].module:
@@ -112,8 +111,28 @@ async def _run_cell(
         redefinable = {n for c in (*exported, *book()) if c.id in ids for n in names_in(c)}
     if not tree.body:
         return
-    workspace.start_cell(cell)
+    names_read = uses.names_read(tree)
+    try:
+        with workspace.notices.collected():  # this cell does not start those experiments
+            _run_prerequisites(workbook, position, redefinable, workspace, namespace)
+        elsewhere = changes_in_other_cells(book(), cells, cell)
+        workspace.start_cell(cell, is_example=True, elsewhere=elsewhere)
+        code = bindings.rewritten(tree, workspace)
+        await in_cell.execute(cell.source, cell.filename, namespace, code)
+    finally:
+        workspace.finish_cell(names_read)
+
+
+def _run_prerequisites(
+    workbook: Workbook,
+    position: int,
+    redefinable: set[str],
+    workspace: Workspace,
+    namespace: dict[str, Any],
+) -> None:
+    cells = workbook.cells
     for index, node in prerequisites(book(), cells, position, redefinable):
+        workspace.start_cell(cells[index], is_example=True)
         names, above = defined_names(node) & redefinable, workbook.exported(index)
         is_replaced = not all(workspace.is_from(name, above) for name in names)
         code = ast.Module([node], [])
@@ -123,20 +142,19 @@ async def _run_cell(
         exec(compile(code, cells[index].filename, "exec", dont_inherit=True), namespace)
         if is_replaced:
             workspace.rebind(names)  # a later exported cell has taken them back
-    await in_cell.execute(
-        cell.source, cell.filename, namespace, bindings.rewritten(tree, workspace)
-    )
 
 
 @contextmanager
-def _on_site(output: in_cell.Output, drafts: Drafts, settings: Mapping[str, str]) -> Iterator[None]:
+def _on_site(
+    output: in_cell.Output, drafts: Drafts, settings: Mapping[str, str], notices: Notices
+) -> Iterator[None]:
     """Send widgets, steps and downloads to the page."""
 
     def offer(path: Path) -> None:
         output.emit(file=path.name, content=base64.b64encode(path.read_bytes()).decode())
 
     before = figures.renderer, steps.renderer, download.reader_workbook, download.offer
-    figures.renderer = partial(_show_widget, output, settings)
+    figures.renderer = partial(_show_widget, output, settings, notices)
     steps.renderer = lambda run: output.emit(steps=msgspec.to_builtins(run))
     download.reader_workbook, download.offer = drafts.for_download, offer
     try:
@@ -146,7 +164,7 @@ def _on_site(output: in_cell.Output, drafts: Drafts, settings: Mapping[str, str]
 
 
 def _show_widget(
-    output: in_cell.Output, settings: Mapping[str, str], widget: figures.Widget
+    output: in_cell.Output, settings: Mapping[str, str], notices: Notices, widget: figures.Widget
 ) -> None:
     """Compute one plot. It comes with the controls, because the reader may have edited them."""
     arguments, controls = {}, []
@@ -159,7 +177,7 @@ def _show_widget(
         arguments[name] = values[start]
         kind = "slider" if control.slides else "select"
         controls.append({"label": label, "kind": kind, "options": options, "start": start})
-    plot = widget.experiment(**arguments)
+    plot = widget.plot(arguments, notices)
     output.plot(plot.figure, plot.caption, question=widget.question, controls=controls)
 
 

@@ -75,7 +75,14 @@ TIMEOUT = 300  # seconds
 REQUIRED = "KCM_LITE_REQUIRE_LIVE_CELLS"
 """A build that is to be published sets this variable to 1."""
 
-IN_BROWSER = ("drafts.py", "in_cell.py", "in_chapter.py", "on_demand.py", "warm_up.py")
+IN_BROWSER = (
+    "drafts.py",
+    "experiments.py",
+    "in_cell.py",
+    "in_chapter.py",
+    "on_demand.py",
+    "warm_up.py",
+)
 RARE_IN_PACKAGE = re.compile(
     r"""kcm_lite/(
         cli/ | remote/ | serve/ | _compat/(?!__init__) | apiserver/_auth/(?!__init__|users)

@@ -92,7 +92,7 @@ def notebook(page, home, request):
 def test_a_pasted_definition_takes_effect(notebook):
     source = notebook.sources["slow-start"].partition("\n")[2].replace(*EDIT)
     new = notebook.tab.evaluate(ADD, [notebook.example, source])
-    assert "replaces the one in <chapter 3, cell slow-start>" in notebook.run(new)
+    assert "replaces the one in pods.py" in notebook.run(new)
     assert "7 in the first sync" in notebook.run(notebook.example)
     assert "has ended" in notebook.run("slow-start")
     assert notebook.run(notebook.example) == notebook.before

@@ -31,8 +31,13 @@ class Kernel:
         self.manager.restart_kernel(now=True)
         self.__init__(self.manager)
 
-    def send(self, kind, content, metadata=None):
+    def new_subshell(self):
+        self.client.control_channel.send(self.client.session.msg("create_subshell_request", {}))
+        return self.client.get_control_msg(timeout=120)["content"]["subshell_id"]
+
+    def send(self, kind, content, metadata=None, subshell=None):
         request = self.client.session.msg(kind, content, metadata=metadata or {})
+        request["header"]["subshell_id"] = subshell
         self.client.shell_channel.send(request)
         return request
 

@@ -22,6 +22,7 @@ async def batches():
 print(await batches())"""
 """Takes the place of the example below ``slow-start``, because a simulation takes much longer."""
 DOUBLED, EDITED = "[1, 2, 4]\n", "[1, 6]\n"
+IN_EFFECT = "Experiment in effect: your create_pods. To end it, run `del create_pods`.\n"
 
 
 @pytest.fixture(params=KINDS)
@@ -56,17 +57,16 @@ def edited_function(page):
 @pytest.mark.parametrize("ending", ["slow-start", "replicaset-setup", "del"])
 def test_a_pasted_definition_is_a_temporary_experiment(page, ending):
     output = page.evaluate(edited_function(page))
-    assert "replaces the one in <chapter 3, cell slow-start>\nuntil" in output
-    assert "To keep it" in output
+    assert output.endswith("create_pods replaces the one in pods.py until `del create_pods`.\n")
     page.save()
-    assert page.run(page.example) == EDITED
+    assert page.run(page.example) == EDITED + IN_EFFECT
     used = "import my_manager.replicaset as rs\nprint(rs.create_pods is create_pods)"
-    assert page.evaluate(used) == "True\n"
+    assert page.evaluate(used) == "True\n" + IN_EFFECT
     output, source = page.download("pods")
     assert "experiment with create_pods is not in the download" in output and EDIT[0] in source
     page.run("pod-requests")
     assert page.kernel.quietly("print(create_pods.__module__)") == "my_manager.pods\n"
-    assert page.run(page.example) == EDITED
+    assert page.run(page.example) == EDITED + IN_EFFECT
     if ending == "del":
         assert page.evaluate("del create_pods") == "The experiment with create_pods has ended.\n"
     else:
@@ -82,7 +82,7 @@ def test_the_lower_half_of_a_split_cell_is_an_experiment(page):
     page.run("pod-requests")
     assert "Experiment: this delete_pod" in page.run(half)
     assert "create_pods has ended" in page.run("slow-start")
-    assert page.run(page.example) == DOUBLED
+    assert page.run(page.example).startswith(f"{DOUBLED}Experiment in effect: your concurrently.")
 
 
 def test_an_experiment_can_wrap_a_function_and_acts_within_its_cell(page):
@@ -100,7 +100,7 @@ print(calls, original.__globals__ is vars(my_manager.pods))"""
 @pytest.mark.parametrize("kind", ["JupyterLab"])
 def test_a_definition_below_a_cell_magic_is_an_experiment_too(page):
     assert "Experiment" in page.evaluate(f"%%time\n{edited_function(page)}")
-    assert page.run(page.example) == EDITED
+    assert page.run(page.example) == EDITED + IN_EFFECT
 
 
 @pytest.mark.parametrize("kind", ["JupyterLab"])

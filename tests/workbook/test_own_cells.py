@@ -157,7 +157,7 @@ def test_a_change_lasts_whatever_happens_to_its_cell(job):
     job.delete(cell)
     job.save()
     job.run("job-works")
-    assert job.evaluate(DELAY) == "delay 80\n"
+    assert delays(job.evaluate(DELAY)) == [80]
     assert "has ended" in job.run("job-backoff-settings")
     assert job.evaluate(DELAY) == "delay 20\n"
 
@@ -177,7 +177,7 @@ print(sandbox.created("pods"), RateLimitedClient.__base__ is Client)"""
     assert delays(output) == [3, 3] and "new_job_controller" in output and "5 True" in output
     job.evaluate("import my_manager.job\nmy_manager.job.BACKOFF_CAP = 1")
     job.run("job-works")
-    assert job.evaluate(DELAY) == "delay 1\n"
+    assert delays(job.evaluate(DELAY)) == [1]
 
 
 def test_a_patch_reaches_the_readers_version_of_a_function(job):
@@ -207,7 +207,7 @@ def test_a_name_of_the_toolkit_can_be_changed_too(kernel, tmp_path):
     page = opened(kernel, tmp_path, 9, "JupyterLab", "pod-fingerprint")
     use = "print(pod_metadata({'metadata': {'name': 'a'}, 'spec': {'pages': {}}})['annotations'])"
     output = page.evaluate(f"def fingerprint(value): return 'mine'\n{use}")
-    assert "one in the toolkit" in output and "'mine'}" in output
+    assert "one in fields.py" in output and "'mine'}" in output
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -273,6 +273,152 @@ def show(base):
     assert job.evaluate("print(seen[0], seen[-1])") == "8 14\n"
 
 
+RUN = "_ = keep_failing(backoffLimit=20)"
+IN_EFFECT = "Experiment in effect: BACKOFF_BASE = 1. To end it, run `del BACKOFF_BASE`."
+
+
+def test_a_cell_that_uses_an_earlier_experiment_names_it_once(job):
+    job.run("job-backs-off")
+    cell = job.add("BACKOFF_BASE = 1")
+    assert job.run(cell).count("\n") == 1
+    assert "runs without your experiment" in job.evaluate("sandbox.run_for(60)")
+    line, *results = job.run(job.rewrite(cell, f"{RUN}\n{RUN}")).splitlines()
+    assert (line, results) == (IN_EFFECT, ["created=9 succeeded=0 failed=9"] * 2)
+    job.delete(cell)
+    assert job.run("job-backs-off").startswith(f"{IN_EFFECT}\ncreated=9")
+    assert job.evaluate("sandbox.run_for(300)") == f"{IN_EFFECT}\n"
+    assert job.evaluate(DELAY) == f"delay 2\n{IN_EFFECT}\n"
+    assert job.evaluate("def later(): keep_failing()\nprint(retry_delay(1) > 0)") == "True\n"
+    early = job.run(job.rewrite("job-works", "start_job('exit 1').run_for(1)"))
+    assert early == "This example runs without your experiment with BACKOFF_BASE.\n"
+    assert job.evaluate(f"del BACKOFF_BASE\n{RUN}").splitlines()[1].startswith("created=5")
+
+
+@pytest.mark.parametrize(
+    ("change", "target", "remedy"),
+    [
+        ("my_manager.job.BACKOFF_CAP = 1", "my_manager.job.BACKOFF_CAP", "set it to 600"),
+        ("WorkQueue.add = lambda *_: None", "WorkQueue.add", "run the chapter again"),
+        ("del CONTROLLERS['replicaset']", "CONTROLLERS", "run the chapter again"),
+    ],
+)
+def test_a_change_inside_an_object_is_named_too(job, change, target, remedy):
+    use = "start_job('exit 1').run_for(1)"
+    assert job.evaluate(f"import my_manager\n{change}\n{use}") == ""
+    without = f"This example runs without your experiment with {target}.\n"
+    assert job.run(job.rewrite("job-backs-off", use)) == without
+    assert re.fullmatch(f"Experiment in effect: .*{target}.*, {remedy}.\n", job.evaluate(use))
+    if remedy.startswith("set"):
+        job.evaluate(f"{target} = 600")
+    else:
+        job.run("job-setup")
+        job.run("job-unsupported")
+    assert job.evaluate(use) == ""
+
+
+def test_what_the_package_changes_by_itself_is_no_experiment(job):
+    code = "CALLS = 0\ndef learn():\n    global CALLS\n    CALLS += 1\n    FINAL['a'] = 'b'"
+    job.run(job.add(f"#| export mini.job\n{code}"))
+    job.evaluate("learn()")
+    assert job.evaluate("learn()\nprint(len(FINAL))") == "3\n"
+
+
+def test_a_helper_with_a_name_of_the_package_is_named_after_it_is_renamed(job):
+    cell = job.add(f"def finished_at(sandbox): return sandbox.now\n{RUN}")
+    assert "AttributeError" in job.run(cell)
+    output = job.run(job.edit(cell, "finished_at", "mine"))
+    assert "AttributeError" in output and "`del finished_at`" in output.splitlines()[0]
+    assert "`del run`" in job.evaluate(f"del finished_at\nfor run in range(3): {RUN}")
+    assert job.evaluate(f"del run\n{RUN}").startswith("created=5")
+
+
+def widgets(editor, cell_id, model):
+    """Run a cell, and return the IDs of its widgets of one kind."""
+    messages = editor.kernel.messages(editor.start(cell_id))
+    return [m["comm_id"] for m in messages if f"'_model_name': '{model}Model'" in str(m)]
+
+
+def update(widget, **state):
+    return {"comm_id": widget, "data": {"method": "update", "state": state}}
+
+
+def in_subshell(kernel, *widgets):
+    """Return a new subshell. ipykernel uses it for a widget only after the widget's first reply."""
+    subshell = kernel.new_subshell()
+    for widget in widgets:
+        kernel.output(kernel.send("comm_msg", update(widget, tooltip="moved"), subshell=subshell))
+    return subshell
+
+
+BASE_SLIDER = """
+import ipywidgets
+@ipywidgets.interact(base=(1, 19))
+def show(base):
+    global BACKOFF_BASE
+    BACKOFF_BASE = base"""
+
+
+def test_a_widgets_change_belongs_to_the_cell_that_made_the_widget(job, kernel):
+    (slider,) = widgets(job, job.add(BASE_SLIDER), "IntSlider")
+    assert "created=5" in job.run("job-backs-off")
+    assert "`del BACKOFF_BASE`" in kernel.output(kernel.send("comm_msg", update(slider, value=1)))
+    assert job.run("job-backs-off").startswith(f"{IN_EFFECT}\ncreated=9")
+
+
+def test_the_books_widget_names_experiments_in_its_caption(job, kernel):
+    limit, *_ = widgets(job, "job-widget", "SelectionSlider")
+    job.evaluate("BACKOFF_BASE, RETRY_CAP = 2, 5")
+    messages = kernel.messages(kernel.send("comm_msg", update(limit, index=0)))
+    (caption,) = (str(m) for m in messages if "The last pod failed" in str(m))
+    assert (
+        "effect: RETRY_CAP = 5" in caption and "without your experiment with BACKOFF_B" in caption
+    )
+
+
+STOP_BUTTON = """
+import asyncio, time
+clicks, button = [], ipywidgets.Button()
+button.on_click(lambda _: clicks.append(1))"""
+
+
+@pytest.mark.parametrize("pause", ["time.sleep(0.01)", "await asyncio.sleep(0.01)"])
+def test_a_callback_waits_for_a_cell_unless_it_leaves_the_package_alone(job, kernel, pause):
+    (slider,) = widgets(job, job.add(BASE_SLIDER), "IntSlider")
+    (button,) = widgets(job, job.add(STOP_BUTTON), "Button")
+    subshell = None if "await" in pause else in_subshell(kernel, slider, button)
+    cell = job.start(job.add(f"print('go', flush=True)\nwhile not clicks: {pause}\n{DELAY}"))
+    next(m for m in kernel.messages(cell) if "text" in m)
+    for value in (3, 1):
+        kernel.send("comm_msg", update(slider, value=value), subshell=subshell)
+    click = {"comm_id": button, "data": {"method": "custom", "content": {"event": "click"}}}
+    kernel.send("comm_msg", click, subshell=subshell)
+    assert delays(kernel.output(cell)) == [20]
+    # A cell that does not use the package can wait for any of the reader's widgets.
+    job.evaluate(f"slider = ipywidgets.widgets.widget._instances[{slider!r}]")
+    cell = job.start(job.add(f"print('go', flush=True)\nwhile slider.value != 7: {pause}"))
+    next(m for m in kernel.messages(cell) if "text" in m)
+    kernel.send("comm_msg", update(slider, value=7), subshell=subshell)
+    kernel.output(cell)
+    assert delays(job.evaluate(DELAY)) == [14]
+
+
+def test_a_cell_waits_for_a_callback_that_has_started(job, kernel):
+    code = """
+import ipywidgets, time, unittest.mock
+from kcm_lite.notebook._chapters.hooks import Hooks
+@ipywidgets.interact(base=(1, 19))
+def show(base):
+    with unittest.mock.patch("my_manager.job.BACKOFF_BASE", base):
+        print("patched", flush=True)
+        while not Hooks.of(get_ipython()).is_running:
+            time.sleep(0.01)
+        time.sleep(0.3)  # gives the cell a chance to go wrong"""
+    (slider,) = widgets(job, job.add(code), "IntSlider")
+    move = kernel.send("comm_msg", update(slider, value=1), subshell=in_subshell(kernel, slider))
+    next(m for m in kernel.messages(move) if "text" in m)
+    assert job.evaluate(DELAY) == "delay 20\n"
+
+
 @pytest.mark.parametrize("name", ["3_replicaset-Copy1.ipynb", "3_replicaset (1).ipynb"])
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_copy_says_which_file_later_chapters_read(kernel, tmp_path, kind, name):
@@ -307,6 +453,7 @@ def test_one_line_loads_the_package_into_any_notebook_or_script(job, kernel, tmp
     write(job.path, [])
     job.connect(tmp_path)
     assert (job.evaluate(LOAD), job.evaluate(use)) == ("", "8 4\n")
+    assert "Repeat your imports" in job.evaluate(LOAD)
 
 
 def test_loading_says_what_it_does_not_find(job, tmp_path):

@@ -23,6 +23,7 @@ sys.path.append(str(ROOT / "_ext"))
 from kcm_book import folding, in_chapter, part_one
 
 PLOT_OR_PLAYER = re.compile(r"^\[Plot\]|\n +\d+\.\d{3} s  ")
+WITHOUT = "This example runs without your experiment with"
 
 
 def run(*cells, settings=None, old=None, **drafts):
@@ -90,14 +91,14 @@ class TestDrafts:
     def test_a_definition_in_an_example_takes_effect_from_there_on(self):
         code = "print(total())\nFACTOR = 7\ndef batch(): return FACTOR\nprint(total())"
         first, notice, *_, last = run("sum", sum=code)["text"].splitlines()
-        assert (first, last) == ("20", "70") and "<chapter 1, cell better>" in notice
+        assert (first, last) == ("20", "70") and "pods.py until you reset" in notice
         assert run("widget", sum=code)["caption"] == "140"
         assert run("widget")["caption"] == "40"
 
     def test_an_experiment_ends_where_the_book_replaces_its_definition(self):
         code = "def batch(): return 9\nprint(batch())"
         assert run("early", early=code)["text"].endswith("\n9\n")
-        assert run("late", early=code)["text"] == "late 2\n"
+        assert run("late", early=code)["text"] == f"late 2\n{WITHOUT} batch.\n"
 
     def test_a_second_directive_is_rejected(self):
         assert "one module" in run("sum", better="#| export mini.job\nA = 1")["traceback"]
@@ -124,6 +125,25 @@ def test_a_change_to_a_constant_takes_effect_at_once(code):
         "text"
     ]
     assert text.endswith("\n2\n20\n60\n") and text.count("Experiment") == 1
+
+
+@pytest.mark.parametrize(
+    ("cell", "code", "is_in_effect"),
+    [
+        ("job-backs-off", "BACKOFF_BASE = 1", True),
+        ("job-backs-off", "for BACKOFF_BASE in (30, 1): pass", False),
+        ("job-backs-off", "import my_manager\nmy_manager.job.BACKOFF_BASE = 1", False),
+        ("job-scratch", "BACKOFF_BASE = 1", False),
+    ],
+)
+def test_an_example_says_whether_it_has_the_experiment_of_another_cell(cell, code, is_in_effect):
+    drafts = {cell: code, "job-remembers": "_ = keep_failing()"}
+    line, result = run("job-remembers", **drafts)["text"].splitlines()
+    if is_in_effect:
+        assert line.endswith(f"BACKOFF_BASE = 1. To end it, reset <chapter 4, cell {cell}>.")
+    else:
+        assert line == f"{WITHOUT} BACKOFF_BASE."
+    assert result.startswith("created=9" if is_in_effect else "created=5")
 
 
 def test_a_function_of_an_earlier_cell_can_change_a_constant():

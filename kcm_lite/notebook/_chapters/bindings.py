@@ -8,7 +8,8 @@ Python has no hook for an assignment to a global variable, so the cell is rewrit
 
 Code that reaches the variables as a dictionary, such as ``globals()[name] = 1``, does not spell out
 the name. From the first such cell on, every call and every assignment to an item reports too. That
-costs a few microseconds each, which is why other notebooks do without it.
+costs a few microseconds each, which is why other notebooks do without it. A form that cannot change
+the variables, such as ``vars(sandbox)`` or ``table.eval(...)``, does not count.
 
 Some code cannot be rewritten, such as a file under ``%run -i``. A name that has changed without a
 report is therefore an error, at the end of the cell's statement that ran that code.
@@ -22,13 +23,14 @@ import sys
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any, Protocol, TypeVar
 
+from kcm_lite.notebook._chapters import uses
 from kcm_lite.notebook._live.kernel import call_of
 
-DYNAMIC = {
-    *("globals", "locals", "vars", "exec", "eval"),
-    *("__main__", "__globals__", "f_globals", "user_ns", "push"),
-}
-"""The ways to reach a notebook's variables as a dictionary. ``push`` is a method of IPython."""
+FUNCTIONS = {"globals", "locals", "vars", "exec", "eval"}
+ATTRIBUTES = {"__main__", "__globals__", "f_globals", "user_ns"}
+"""With `FUNCTIONS` and IPython's ``push``, the ways to reach the variables as a dictionary."""
+HARMLESS = set(dir(builtins)) - {"exec", "eval", "setattr", "delattr"}
+"""A call of one of these binds no variable, except through a function that reports it."""
 MAGICS = ("run_line_magic", "run_cell_magic")
 
 _T = TypeVar("_T")
@@ -38,6 +40,7 @@ class Listener(Protocol):
     """The part of `workspace.Workspace` that rewritten code calls."""
 
     known_names: set[str]
+    modified_tables: set[str]
     is_dynamic: bool
 
     def apply_changes(self, names: Iterable[str] | None = None) -> None: ...
@@ -53,7 +56,8 @@ def rewritten(tree: ast.Module, workspace: Listener) -> ast.Module:
     """Return a plain cell's code with the reports. A last expression keeps its value."""
     global listener
     listener = workspace
-    workspace.is_dynamic = workspace.is_dynamic or any(map(_is_dynamic, ast.walk(tree)))
+    workspace.modified_tables |= uses.tables_modified(tree)
+    workspace.is_dynamic = workspace.is_dynamic or _is_dynamic(tree)
     reporter, body = _Reporter(workspace.known_names, workspace.is_dynamic), []
     for node in tree.body:
         has_call = any(isinstance(part, ast.Call) for part in ast.walk(node))
@@ -185,20 +189,46 @@ def _reporting_call(node: ast.Call) -> ast.expr:
     name = getattr(node.func, "id", "") or getattr(node.func, "attr", "")
     if name in MAGICS:  # it could run the package after a change, which has to be an error
         return node
+    if name in HARMLESS and isinstance(node.func, ast.Name):
+        return node
     if name == "exec" and isinstance(node.func, ast.Name) and node.args:
         node.args[0] = _call("for_exec()", node, node.args[0])
     return _call("after_binding(None)", node, node)
 
 
-def _is_dynamic(node: ast.AST) -> bool:
+def _is_dynamic(node: ast.AST, is_local: bool = False) -> bool:
+    """Return whether code can get hold of the notebook's variables, other than to read them."""
+    parts: Iterable[ast.AST] = ast.iter_child_nodes(node)
     match node:
-        case ast.Name(name) | ast.Attribute(attr=name) | ast.alias(name):
-            return name in DYNAMIC
+        case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.Lambda():
+            is_local = True
+        case ast.Call(ast.Name("vars" | "locals"), arguments) if arguments or is_local:
+            parts = arguments
+        case ast.Call(ast.Name("exec" | "eval"), [_, ast.Dict(), *_] as arguments):
+            parts = arguments
+        case ast.Call(ast.Name("eval"), [ast.Constant(str(text))]):
+            return any(word in text for word in (":=", *FUNCTIONS, *ATTRIBUTES))
+        case ast.Subscript(ast.Call(ast.Name("globals" | "locals" | "vars"), []), key, ast.Load()):
+            parts = [key]
+        case ast.Compare(key, [ast.In() | ast.NotIn()], [ast.Call(ast.Name(), [], [])]):
+            parts = [key]  # "table" in globals()
+        case ast.Compare(ast.Name("__name__")):
+            return False
+        case ast.Attribute(ast.Call(ast.Name("get_ipython")), name):  # as in every magic
+            return name in ("push", "user_ns")
+        case ast.Attribute(ast.Name("builtins"), name):
+            return name in FUNCTIONS
+        case ast.Attribute(attr=name) if name in {*ATTRIBUTES, "get_ipython"}:
+            return True
+        case ast.Name(name, ast.Load()):
+            return name in {*FUNCTIONS, "__main__", "get_ipython"}
+        case ast.alias(name):
+            return name in {*FUNCTIONS, "__main__"}
         case ast.Constant(str(text)):
             return text.partition(".")[0] == "__main__"
         case ast.Subscript(slice=ast.Name("__name__")):  # sys.modules[__name__]
             return True
-    return False
+    return any(_is_dynamic(part, is_local) for part in parts)
 
 
 def _call(text: str, place: ast.stmt | ast.expr | ast.pattern, first: ast.expr) -> ast.Call:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from kcm_lite.notebook._chapters import kernel
+from kcm_lite.notebook._chapters.notices import Notices
 from kcm_lite.notebook._plots import Plot
 from kcm_lite.sim._sandbox import closing_sandboxes
 from kcm_lite.viz.explorer import Control, Explorer
@@ -21,6 +22,12 @@ class Widget:
     controls: Mapping[str, Control]
     start: Mapping[str, Any]
     question: str
+
+    def plot(self, settings: Mapping[str, Any], notices: Notices) -> Plot:
+        """Run the experiment. The caption also names the reader's changes to the package."""
+        with notices.collected() as lines:
+            plot = self.experiment(**settings)
+        return Plot(plot.figure, " ".join([plot.caption, *lines]))
 
 
 def explore(
@@ -55,7 +62,7 @@ def _show_in_jupyter(widget: Widget) -> None:
                 chapter.go_to(place)
                 if not place.is_own:
                     stack.enter_context(chapter.workspace.without_variables())
-            plot = widget.experiment(**settings)
+            plot = widget.plot(settings, chapter.workspace.notices if chapter else Notices())
         captions[repr(settings)] = plot.caption
         return go.Figure(plot.figure)
 

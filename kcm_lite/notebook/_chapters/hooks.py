@@ -6,16 +6,17 @@ import ast
 import os
 import re
 import sys
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from types import TracebackType
 from typing import Any, NamedTuple, Protocol
 
 from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.modules import split_blank
-from kcm_lite.notebook._chapters import bindings
-from kcm_lite.notebook._chapters.workspace import Workspace
+from kcm_lite._workbook.modules import answer_in, split_blank
+from kcm_lite.notebook._chapters import bindings, uses
+from kcm_lite.notebook._chapters.callbacks import Callbacks
+from kcm_lite.notebook._chapters.workspace import NO_CELL, Workspace
 from kcm_lite.notebook._live.kernel import call_of
 
 
@@ -32,6 +33,7 @@ class Place(NamedTuple):
 
     cell_id: str
     is_own: bool = False
+    cell: Cell = NO_CELL
 
 
 class Listener(Protocol):
@@ -41,8 +43,8 @@ class Listener(Protocol):
     place: Place
 
     def enter(self, request: Request) -> None: ...
-    def leave(self) -> None: ...
-    def go_to(self, place: Place) -> None: ...
+    def enter_callback(self, place: Place) -> None: ...
+    def leave(self, names_read: Iterable[str] = ()) -> None: ...
 
 
 class Hooks(ast.NodeTransformer):
@@ -56,8 +58,13 @@ class Hooks(ast.NodeTransformer):
         self._shell = shell
         self._message: object = None
         self._inner_cells = 0
-        self._is_pending = self._is_running = False
+        self._is_pending = self.is_running = False
         self._widgets: dict[str, Place] = {}
+        self._names_read: set[str] = set()
+        self._has_turn = False
+        self.has_entered = False
+        kernel = getattr(shell, "kernel", None)
+        self._callbacks = Callbacks(kernel, self) if hasattr(kernel, "shell_handlers") else None
 
     @classmethod
     def of(cls, shell: Any) -> Hooks:
@@ -68,8 +75,6 @@ class Hooks(ast.NodeTransformer):
         shell.ast_transformers.append(hooks := cls(shell))
         shell.events.register("pre_run_cell", hooks._before_cell)
         shell.events.register("post_run_cell", hooks._after_cell)
-        shell.events.register("pre_execute", hooks._before_callback)
-        shell.events.register("post_execute", hooks._after_callback)
         return hooks
 
     def metadata(self) -> dict[str, Any]:
@@ -81,21 +86,58 @@ class Hooks(ast.NodeTransformer):
         name = self._shell.user_ns.get("__vsc_ipynb_file__") or os.environ.get("JPY_SESSION_NAME")
         return Path(name).resolve() if name and name.endswith(".ipynb") else None
 
+    def take_turn(self) -> None:
+        """Let the running cell wait for a callback that started before it."""
+        if self._callbacks:
+            self._callbacks.wait()
+        self._has_turn = True
+
+    def conflicts_with(self, widget_id: str) -> bool:
+        """Return whether a widget's callbacks and the running cell could disturb each other."""
+        place = self._widgets.get(widget_id)
+        if not (self.chapter and self._callbacks and place):
+            return False  # the running cell has made the widget, and may be waiting for its input
+        namespace = self._shell.user_ns
+        if not self._callbacks.can_use_package(widget_id, namespace):
+            return False
+        if not (self.has_entered and place.is_own and self.chapter.place.is_own):
+            return True  # they can need different versions of the package
+        return uses.can_use_package(self._names_read, namespace)
+
+    @contextmanager
+    def callback_of(self, widget_id: str) -> Iterator[None]:
+        """Run a block with the package of the cell that made a widget."""
+        place = self._widgets.get(widget_id)
+        if not (self.chapter and place):
+            yield
+            return
+        with suppress(Exception):  # a widget has no place for the error; the next cell shows it
+            self.chapter.enter_callback(place)
+        try:
+            yield
+        finally:
+            self.chapter.leave()
+            self._register_widgets(place)
+
     def visit_Module(self, node: ast.Module) -> ast.Module:
         is_pending, self._is_pending = self._is_pending, False
-        if not self.chapter or not self._is_running:
+        if not self.chapter or not self.is_running:
             return node
         if re.search(r"^open_chapter\(", self.request.source, re.MULTILINE):
             return node
         if not is_pending:  # a magic such as %%time runs part of the cell
+            self._names_read |= uses.names_read(node)
             return bindings.rewritten(node, self.chapter.workspace)
         cell, body = Cell(0, "", self.request.source), []
         if cell.target:
             with suppress(SyntaxError):  # enter_cell reports it
                 lines = {statement.node.lineno for statement in split_blank(cell)[1]}
                 body = [statement for statement in node.body if statement.lineno in lines]
+                if answer_in(cell):  # the check calls it
+                    self._names_read.add(cell.target.partition(".")[0])
         elif not cell.module:
             body = node.body
+        self._names_read |= uses.names_read(ast.Module(body, []))
         body = bindings.rewritten(ast.Module(body, []), self.chapter.workspace).body
         return ast.Module(call_of(__name__, "enter_cell(get_ipython())").body + body, [])
 
@@ -111,43 +153,35 @@ class Hooks(ast.NodeTransformer):
         self.request = Request(
             sent.get("cellId") or "", info.raw_cell, sent.get("deletedCells", ())
         )
-        self._message, self._is_pending, self._is_running = message, True, True
+        self._names_read = set()
+        self._message, self._is_pending, self.is_running = message, True, True
         self._inner_cells = 0
 
     def _after_cell(self, _result: object) -> None:
         if self._inner_cells:
             self._inner_cells -= 1
             return
-        self._is_pending = self._is_running = False
-        if not self.chapter:
-            return
-        self.chapter.leave()
+        try:
+            if self.chapter and self._has_turn:  # otherwise, a callback may still be running
+                self.chapter.leave(self._names_read if self.has_entered else ())
+                self._register_widgets(self.chapter.place)
+        finally:
+            self._has_turn = self.has_entered = self._is_pending = self.is_running = False
+
+    def _register_widgets(self, place: Place) -> None:
         if comm := sys.modules.get("comm"):  # each widget talks to the front end through a comm
             comms = list(comm.get_comm_manager().comms)
-            self._widgets = {each: self._widgets.get(each, self.chapter.place) for each in comms}
-
-    def _before_callback(self) -> None:
-        content = self._current_message().get("content", {})
-        place, data = self._widgets.get(content.get("comm_id")), content.get("data", {})
-        # Front ends also send updates by themselves, such as the text of an output area.
-        is_input = data.get("method") == "custom" or {"value", "index"} & set(data.get("state", ()))
-        if self.chapter and place and is_input and not self._is_running:
-            with suppress(Exception):  # a widget has no place for the error; the next cell shows it
-                self.chapter.go_to(place)
-                if not place.is_own:
-                    self.chapter.workspace.put_variables_aside()
-
-    def _after_callback(self) -> None:
-        if self.chapter and not self._is_running:
-            self.chapter.workspace.restore_variables()
+            self._widgets = {each: self._widgets.get(each, place) for each in comms}
 
 
 def enter_cell(shell: Any) -> None:
     __tracebackhide__ = "__ipython_bottom__"  # hides this frame in IPython
     hooks = Hooks.of(shell)
     assert hooks.chapter
+    hooks.take_turn()
     try:
         hooks.chapter.enter(hooks.request)
+        hooks.has_entered = True
     except Exception as error:
         error.__traceback__ = _readers_frames(error.__traceback__)
         raise

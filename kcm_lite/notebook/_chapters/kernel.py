@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import difflib
 import os
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -37,6 +37,7 @@ from kcm_lite._workbook.workbook import Workbook, check_directives
 from kcm_lite.notebook._chapters import blanks, package
 from kcm_lite.notebook._chapters.folder import Folder, locate
 from kcm_lite.notebook._chapters.hooks import Hooks, Place, Request
+from kcm_lite.notebook._chapters.notices import Notices
 from kcm_lite.notebook._chapters.workspace import Workspace
 from kcm_lite.notebook._live import NOT_APPLIED
 from kcm_lite.viz._plotting.jupyter import current_shell
@@ -44,7 +45,6 @@ from kcm_lite.viz.show import is_static
 
 SCRATCH = "scratch"
 """The tag of the empty cell at the end of a chapter."""
-DURATION = "until you run `del {name}`, the cell that defines it, or this chapter's first cell."
 
 
 class Chapter:
@@ -114,7 +114,7 @@ class Chapter:
             ended = [] if is_own else self.workspace.end(lambda each: _is_ended_by(each, cell))
             # The book's empty cell is the reader's, but it stands at the end of the chapter.
             is_placed = not is_own or SCRATCH in cell.tags
-            place = Place(self.page.position if is_placed else self._furthest(), is_own)
+            place = Place(self.page.position if is_placed else self._furthest(), is_own, cell)
             workbook, index = self._load(place)
         except BaseException as error:
             self.page.cells, self.page.position, self.workspace.experiments = before
@@ -123,7 +123,7 @@ class Chapter:
             raise
         self.place = place
         self._reached.add(place.cell_id)
-        self.workspace.start_cell(cell)
+        self.workspace.start_cell(cell, is_example=not is_own)
         if cell.module:
             self.workspace.rebind(names_in(cell))
         if not is_own:
@@ -135,8 +135,16 @@ class Chapter:
             for warning in blanks.failed_answers(workbook.cells[:index]):
                 print(f"Warning: {warning}")
 
-    def leave(self) -> None:
-        """Give the reader their variables back, after a cell has finished."""
+    def enter_callback(self, place: Place) -> None:
+        """Prepare for a widget's callback, which runs as a part of the cell that made it."""
+        self.go_to(place)
+        self.workspace.start_cell(place.cell, is_example=not place.is_own)
+        if not place.is_own:
+            self.workspace.put_variables_aside()
+
+    def leave(self, names_read: Iterable[str] = ()) -> None:
+        """Give the reader their variables back, after a cell or a callback has finished."""
+        self.workspace.finish_cell(names_read)
         self.workspace.restore_variables()
 
     def _is_own(self, cell: Cell) -> bool:
@@ -277,13 +285,14 @@ def open_chapter(number: int) -> None:
     if number not in CHAPTERS:
         raise ValueError(f"there is no chapter {number!r}; use 1 to {len(NOTEBOOKS)}")
     hooks = Hooks.of(shell)
+    hooks.take_turn()
     folder = locate(number, hooks.notebook_path(), opened.folder if opened else None)
     if opened and (opened.folder.path, opened.page.chapter) == (folder.path, number):
         page = opened.page  # the cells that have run since the last save still count
     else:
         page = Page(number, folder.read(number))
     page.notice(hooks.metadata().get("cellId", ""))
-    workspace = opened.workspace if opened else Workspace(shell.user_ns, DURATION)
+    workspace = opened.workspace if opened else Workspace(shell.user_ns, Notices())
     workspace.forget_packages()
     blanks.folder = folder.path
     hooks.chapter = opened = Chapter(folder, page, workspace, shell)

@@ -28,6 +28,7 @@ from kcm_lite._workbook.modules import (
     replaced_by_answer,
 )
 from kcm_lite.notebook._chapters import toolkit
+from kcm_lite.notebook._chapters.patches import Patch, Snapshot, is_simple
 from kcm_lite.notebook._live.patching import MISSING
 from kcm_lite.notebook._live.source import undefined_globals
 
@@ -52,6 +53,11 @@ class Experiment:
     original: object
     origin: Cell | None
     cell: Cell
+
+    @property
+    def target(self) -> str:
+        """What has changed, as in a `Patch`."""
+        return self.name
 
     @property
     def place(self) -> str:
@@ -125,10 +131,30 @@ class Package:
                 return f"{NAME}.{short_name}".removesuffix(".__init__")
         return f"{NAME}.{toolkit.module_of(name)}"
 
-    def patched_names(self) -> list[str]:
-        """Return the full names of the variables that the reader has set in the modules."""
-        patches = self._loader.patches() if self._loader else []
-        return [f"{module.__name__}.{name}" for module, name, _ in patches]
+    @property
+    def is_active(self) -> bool:
+        """Whether imports find this package. A download loads another one for its checks."""
+        return _loader_of(sys.modules.get(NAME)) is self._loader
+
+    def patches(self) -> list[Patch]:
+        """Return what the reader has changed inside the modules, the classes and the tables."""
+        if not self._loader:
+            return []
+        found = []
+        for module, name, value in self._loader.patches():
+            original = self._loader.variables[module][name]
+            if isinstance(module, _Module) and name not in self._loader.assigned:
+                continue  # the package's own code keeps state in a global variable
+            if not (is_simple(value) and is_simple(original) and value == original):
+                found.append(Patch(name, f"{module.__name__}.{name}", value, original))
+        replaced = {each.name for each in self.experiments}
+        return found + [p for p in self._loader.snapshot.patches() if p.name not in replaced]
+
+    def has(self, change: Experiment | Patch) -> bool:
+        """Return whether a change is in effect. A patch can hide an experiment."""
+        if isinstance(change, Experiment):
+            return change in self.experiments and self.names.get(change.name) is change.value
+        return any(p.target == change.target and p.value is change.value for p in self.patches())
 
     def _follow_patch(self, module: str, name: str, value: object) -> None:
         if name in self.names and module == self.module_of(name):
@@ -139,6 +165,10 @@ class Package:
     def _run_cells(self, loader: _Loader) -> None:
         self.names, self._loader = _import_all(loader), loader
         loader.on_assignment = self._follow_patch
+        loader.snapshot = Snapshot(self.names, NAME)
+        for full_name, module in list(sys.modules.items()):
+            if has_module(full_name):  # the loader has not seen the toolkit's modules
+                loader.variables.setdefault(module, dict(vars(module)))
         for each in self.experiments:
             if not each.origin and each.name in self.names:
                 self._assign(each.name, each.value)
@@ -224,6 +254,7 @@ class _Module(ModuleType):
     def __setattr__(self, name: str, value: object) -> None:
         super().__setattr__(name, value)
         if (loader := _loader_of(self)) and loader.on_assignment:
+            loader.assigned.add(name)
             loader.on_assignment(self.__name__, name, value)
 
 
@@ -239,6 +270,8 @@ class _Loader(importlib.abc.Loader):
         self.reused: dict[str, ModuleType] = {}
         self.imported: dict[str, ModuleType] = {}  # with the toolkit's, as of the last `_unload`
         self.variables: dict[ModuleType, dict[str, Any]] = {}  # as the cells left them
+        self.assigned: set[str] = set()  # from outside a module
+        self.snapshot = Snapshot({}, NAME)
 
     @cached_property
     def needed_at_load(self) -> set[str]:

@@ -52,5 +52,8 @@ def load_package(folder: str | os.PathLike[str] | None = None) -> ModuleType:
     toolkit.check_module_names(cells, files)
     for warning in [*workbook.warnings, *blanks.check_answers(cells, files)]:
         print(f"Warning: {warning}")
+    was_loaded = package.NAME in sys.modules
     package.load(cells, files)
+    if was_loaded:
+        print("Loaded my_manager again. Repeat your imports from it, or they keep the old code.")
     return sys.modules[package.NAME]

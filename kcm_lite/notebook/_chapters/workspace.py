@@ -14,19 +14,23 @@ from __future__ import annotations
 
 import importlib
 import sys
-import textwrap
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from types import FunctionType, ModuleType
 from typing import Any
+from weakref import WeakKeyDictionary, WeakSet
 
 from kcm_lite._workbook.cells import Cell, CellError
 from kcm_lite._workbook.modules import names_in, split_blank
 from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import package, toolkit
+from kcm_lite.notebook._chapters import package, toolkit, uses
+from kcm_lite.notebook._chapters.notices import Change, Notices
 from kcm_lite.notebook._chapters.package import Experiment, Package
+from kcm_lite.notebook._chapters.patches import Patch
 from kcm_lite.notebook._live.patching import MISSING, store
-from kcm_lite.viz.show import WIDTH
+from kcm_lite.sim import _sandbox
+
+NO_CELL = Cell(0, "", "")
 
 
 class Workspace:
@@ -35,26 +39,31 @@ class Workspace:
     Attributes:
         experiments: The changes from plain cells, by name.
         known_names: The names that the package has at any point of the book.
+        modified_tables: The collections whose entries a plain cell changes.
         is_dynamic: Whether a cell has used the variables as a dictionary; see `bindings`.
 
     Args:
         namespace: The variables.
-        duration: Tells the reader how long an experiment with ``{name}`` lasts.
+        notices: Tells the reader about their experiments.
     """
 
-    def __init__(self, namespace: dict[str, Any], duration: str) -> None:
+    def __init__(self, namespace: dict[str, Any], notices: Notices) -> None:
         self.experiments: dict[str, Experiment] = {}
         self.known_names: set[str] = set()
+        self.modified_tables: set[str] = set()
         self.is_dynamic = False
-        self._namespace, self._duration = namespace, duration
+        self.notices = notices
+        self._namespace = namespace
         self._book: dict[str, Cell] = {}
         self._package = self._kept = Package((), (), toolkit.FOLDER)
         self._bound: dict[str, Any] = {}
         self._seen: dict[str, Any] = {}  # the variables with those names, at the last look
         self._aside: dict[str, Any] = {}
         self._imported: set[str] = set()
-        self._running = Cell(0, "", "")
-        self._announced: set[str] = set()
+        self._running = NO_CELL
+        self._packages: WeakKeyDictionary[_sandbox.Connection, Package] = WeakKeyDictionary()
+        self._observed: WeakSet[_sandbox.Connection] = WeakSet()  # during the running cell
+        self._elsewhere: list[Patch] = []
         self._warned: set[str] = set()
 
     def load(self, workbook: Workbook, cells: tuple[Cell, ...], is_kept: bool = False) -> None:
@@ -73,8 +82,7 @@ class Workspace:
         wanted.activate()
         self._package = wanted
         if is_kept and wanted is not self._kept:
-            for name in self._kept.patched_names():
-                print(f"Your change to {name} has ended, because the package has loaded again.")
+            _report_end(self._patches(self._kept))
             self._kept = wanted
         self._bind()
         self.known_names.update(self._bound, *map(names_in, self._book.values()))
@@ -84,9 +92,52 @@ class Workspace:
         self.experiments.clear()
         self._package = self._kept = Package((), (), toolkit.FOLDER)
 
-    def start_cell(self, cell: Cell) -> None:
-        """Attribute the changes from now on to a cell."""
-        self._running, self._announced, self._warned = cell, set(), set()
+    def start_cell(self, cell: Cell, is_example: bool, elsewhere: Iterable[Patch] = ()) -> None:
+        """Attribute the changes from now on to a cell, and remind the reader of earlier ones.
+
+        Args:
+            cell: The cell that is about to run, or whose widget is.
+            is_example: Whether it is one of the book's, and therefore pinned to its place.
+            elsewhere: Changes in other cells that this workspace has never had.
+        """
+        self._running = cell
+        self._warned = set()
+        self._observed.clear()
+        self._elsewhere = list(elsewhere)
+        found = self._patches(self._kept) + self._patches(self._package)
+        patches = {each.target: each for each in found}
+        self.notices.start([*self.experiments.values(), *patches.values()], is_example)
+        _sandbox.observer = self._observe
+
+    def finish_cell(self, names_read: Iterable[str] = ()) -> None:
+        """Name the earlier changes that the cell has used outside a sandbox."""
+        if earlier := self._earlier_changes():
+            names = uses.reachable(names_read, self._namespace)
+            self.notices.remind(self.notices.unmentioned(earlier, names), self._package)
+        self._running = NO_CELL  # a thread's later change does not belong to this cell
+        _sandbox.observer = None
+
+    def _observe(self, process: _sandbox.Connection) -> None:
+        if process not in self._observed and self._package.is_active:
+            self._observed.add(process)
+            # A manager from an earlier cell still runs the package with which it started.
+            running = self._packages.setdefault(process, self._package)
+            self.notices.remind(self._earlier_changes(), running)
+
+    def _patches(self, loaded: Package) -> list[Patch]:
+        """The package adds to some tables by itself, for example when it discovers a kind."""
+        return [p for p in loaded.patches() if not p.is_table or p.name in self.modified_tables]
+
+    def _earlier_changes(self) -> list[Change]:
+        """Return the changes from before the running cell, unless it has ended or replaced them."""
+        remaining = [
+            change
+            for change in self.notices.earlier
+            if change in self.experiments.values()
+            or self._package.has(change)
+            or (isinstance(change, Patch) and self._kept.has(change))
+        ]
+        return remaining + [each for each in self._elsewhere if each.name not in self.experiments]
 
     def rebind(self, names: Iterable[str] | None = None) -> None:
         """Bind some or all of the package's names again, even if the reader has used them."""
@@ -226,19 +277,14 @@ class Workspace:
                 f"Your package does not load with this {name}, so it keeps its own.\n"
                 f"{package.describe(error)}Correct the definition, or choose another name."
             ) from None
-        if name not in self._announced:
-            self._announced.add(name)
-            print(
-                f"Experiment: this {name} replaces the one in {experiment.place}",
-                textwrap.fill(self._duration.format(name=name), WIDTH),
-                "Later chapters and downloads do not have it. To keep it, edit the original.",
-                sep="\n",
-            )
+        self.notices.announce(experiment, self._package.module_of(name).rpartition(".")[2])
 
     def _update_package(self, name: str, value: object) -> None:
         # One statement can bind several names, and each of them still has to be applied.
         pending = {n: self._namespace.get(n, MISSING) for n in self._changed(self._seen)}
+        patches = [each for each in self._patches(self._package) if each.name != name]
         self._package.change(name, value, self._in_effect(self._package.cells))
+        _report_end(each for each in patches if not self._package.has(each))
         self._bind()
         self.rebind([name])
         for other in pending.keys() - {name}:
@@ -285,6 +331,11 @@ class Workspace:
             elif name not in self._bound and _is_from_package(name, value):
                 with suppress(ImportError, AttributeError):
                     self._namespace[name] = getattr(importlib.import_module(value.__module__), name)
+
+
+def _report_end(patches: Iterable[Patch]) -> None:
+    for patch in patches:
+        print(f"Your change to {patch.target} has ended, because the package has loaded again.")
 
 
 def _is_from_package(name: str, value: object) -> bool:
