@@ -72,6 +72,23 @@ def test_on_a_phone(phone: Watched, page_path: str) -> None:
     phone.check()
 
 
+SLIDER_GAPS = """
+(panel) => {
+  const text = document.createRange();
+  text.selectNodeContents(panel.querySelector(".kcm-value"));
+  const [track, value, label] = [panel.querySelector("input"), text, panel.children[1]]
+    .map((part) => part.getBoundingClientRect());
+  return [value.left - track.right, label.left - value.right];
+}
+"""
+
+
+def test_a_value_is_much_nearer_to_its_slider_than_to_the_next_label(watched: Watched) -> None:
+    watched.open("book/2_options_to_config.html")
+    to_track, to_label = watched.page.locator(".kcm-controls").first.evaluate(SLIDER_GAPS)
+    assert 0 < 3 * to_track < to_label
+
+
 def test_sources_on_a_phone(phone: Watched, site: Path) -> None:
     """The highlighted source of each module, which a reference links to."""
     paths = [path for path in built_pages(site) if path.startswith("_modules/")]
