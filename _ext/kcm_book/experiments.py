@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Sequence
-from dataclasses import replace
 
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.modules import Definition, names_in
@@ -42,8 +41,7 @@ def changes_in_other_cells(
         if cell.chapter > running.chapter:
             break
         if cell.module:
-            # The reader's version of a later cell may not parse.
-            in_package |= names_in(replace(cell, source=original))
+            in_package |= names_in(cell)
         elif cell.chapter == running.chapter and cell.source != original:
             changed |= in_package & (_changed_names(cell.source) - _changed_names(original))
     changed -= _changed_names(running.source)

@@ -316,11 +316,12 @@ def test_a_change_inside_an_object_is_named_too(job, change, target, remedy):
     assert job.evaluate(use) == ""
 
 
-def test_what_the_package_changes_by_itself_is_no_experiment(job):
+def test_what_the_package_or_an_example_adds_is_no_experiment(job):
     code = "CALLS = 0\ndef learn():\n    global CALLS\n    CALLS += 1\n    FINAL['a'] = 'b'"
-    job.run(job.add(f"#| export mini.job\n{code}"))
+    job.run(job.add(f"#| export mini.job\n{code}", below="job-unsupported"))
+    job.run(job.rewrite("job-left-alone", "ONLY_VALUE['a'] = 1"))
     job.evaluate("learn()")
-    assert job.evaluate("learn()\nprint(len(FINAL))") == "3\n"
+    assert job.evaluate("learn()\nprint(FINAL['a'], ONLY_VALUE['a'])") == "b 1\n"
 
 
 def test_a_helper_with_a_name_of_the_package_is_named_after_it_is_renamed(job):

@@ -23,7 +23,6 @@ import sys
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any, Protocol, TypeVar
 
-from kcm_lite.notebook._chapters import uses
 from kcm_lite.notebook._live.kernel import call_of
 
 FUNCTIONS = {"globals", "locals", "vars", "exec", "eval"}
@@ -40,7 +39,6 @@ class Listener(Protocol):
     """The part of `workspace.Workspace` that rewritten code calls."""
 
     known_names: set[str]
-    modified_tables: set[str]
     is_dynamic: bool
 
     def apply_changes(self, names: Iterable[str] | None = None) -> None: ...
@@ -56,7 +54,6 @@ def rewritten(tree: ast.Module, workspace: Listener) -> ast.Module:
     """Return a plain cell's code with the reports. A last expression keeps its value."""
     global listener
     listener = workspace
-    workspace.modified_tables |= uses.tables_modified(tree)
     workspace.is_dynamic = workspace.is_dynamic or _is_dynamic(tree)
     reporter, body = _Reporter(workspace.known_names, workspace.is_dynamic), []
     for node in tree.body:

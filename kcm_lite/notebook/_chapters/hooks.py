@@ -61,6 +61,7 @@ class Hooks(ast.NodeTransformer):
         self._is_pending = self.is_running = False
         self._widgets: dict[str, Place] = {}
         self._names_read: set[str] = set()
+        self._tables_modified: set[str] = set()
         self._has_turn = False
         self.has_entered = False
         kernel = getattr(shell, "kernel", None)
@@ -125,6 +126,7 @@ class Hooks(ast.NodeTransformer):
             return node
         if re.search(r"^open_chapter\(", self.request.source, re.MULTILINE):
             return node
+        self._tables_modified |= uses.tables_modified(node)
         if not is_pending:  # a magic such as %%time runs part of the cell
             self._names_read |= uses.names_read(node)
             return bindings.rewritten(node, self.chapter.workspace)
@@ -154,6 +156,7 @@ class Hooks(ast.NodeTransformer):
             sent.get("cellId") or "", info.raw_cell, sent.get("deletedCells", ())
         )
         self._names_read = set()
+        self._tables_modified = set()
         self._message, self._is_pending, self.is_running = message, True, True
         self._inner_cells = 0
 
@@ -165,6 +168,8 @@ class Hooks(ast.NodeTransformer):
             if self.chapter and self._has_turn:  # otherwise, a callback may still be running
                 self.chapter.leave(self._names_read if self.has_entered else ())
                 self._register_widgets(self.chapter.place)
+                if self.has_entered and self.chapter.place.is_own:
+                    self.chapter.workspace.modified_tables |= self._tables_modified
         finally:
             self._has_turn = self.has_entered = self._is_pending = self.is_running = False
 

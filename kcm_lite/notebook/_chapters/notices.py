@@ -46,7 +46,8 @@ class Notices:
     @contextmanager
     def collected(self) -> Iterator[list[str]]:
         """Put a block's lines into a list, for a widget that has no place for printed text."""
-        self._collected = lines = []
+        lines: list[str] = []
+        self._collected = lines
         try:
             yield lines
         finally:

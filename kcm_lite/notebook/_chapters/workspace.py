@@ -39,7 +39,7 @@ class Workspace:
     Attributes:
         experiments: The changes from plain cells, by name.
         known_names: The names that the package has at any point of the book.
-        modified_tables: The collections whose entries a plain cell changes.
+        modified_tables: The collections whose entries the reader's own cells change.
         is_dynamic: Whether a cell has used the variables as a dictionary; see `bindings`.
 
     Args:
@@ -125,7 +125,7 @@ class Workspace:
             self.notices.remind(self._earlier_changes(), running)
 
     def _patches(self, loaded: Package) -> list[Patch]:
-        """The package adds to some tables by itself, for example when it discovers a kind."""
+        """The package and the book's examples add to tables too, which is not an experiment."""
         return [p for p in loaded.patches() if not p.is_table or p.name in self.modified_tables]
 
     def _earlier_changes(self) -> list[Change]:
