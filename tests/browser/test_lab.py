@@ -277,6 +277,7 @@ def test_an_answer_is_used_until_one_click_selects_the_books_version(page, run_a
 USUAL = [
     *(name for name in NOTEBOOKS if name[0] in "123456"),
     "8_write_an_operator.ipynb",  # a download
+    "guides/use_the_python_library.ipynb",  # files, plain figures and a slider
     "index.ipynb",  # an animation
     "kubernetes/07_informers.ipynb",  # an Explorer, a tree of calls, a diagram and a solution
     "kubernetes/11_job_in_depth.ipynb",  # an exercise, an experiment and a lab

@@ -9,7 +9,7 @@ from tests.book import guides
 from tests.support.controlplane import control_plane
 from tests.support.operator import install, running
 from tests.support.project import unpack
-from tests.workbook.support import edition
+from tests.workbook.support import edition, tried_operators
 
 pytestmark = pytest.mark.slow
 
@@ -20,7 +20,7 @@ RECORD = "/api/v1/namespaces/my-operator/configmaps/default.blog"
 MERGE = {"Content-Type": "application/merge-patch+json"}
 
 
-@pytest.mark.parametrize("release", ["937e4b2", "ad94f52", "762398e2"])
+@pytest.mark.parametrize("release", tried_operators())
 def test_no_pod_restarts_and_every_object_is_ours(release, tmp_path, monkeypatch):
     monkeypatch.setattr(library, "build", bytes)
     new, old = unpack(project.build(read_cells(), tmp_path), tmp_path), tmp_path / "old"

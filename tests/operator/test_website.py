@@ -16,7 +16,7 @@ from kcm_lite.sim import Sandbox
 from tests.book import guides
 from tests.mini.workloads import crd
 from tests.operator.rig import loaded_names
-from tests.workbook.support import edition
+from tests.workbook.support import edition, tried_operators
 
 POLICY = {
     "podSelector": {},
@@ -339,7 +339,7 @@ def test_the_lease_and_the_records_follow_the_pods_namespace(sandbox, monkeypatc
     assert sandbox.read("configmap/default.blog", namespace="moved")
 
 
-@pytest.mark.parametrize("release", ["937e4b2", "ad94f52", "762398e2"])
+@pytest.mark.parametrize("release", tried_operators())
 def test_a_released_controller_works_on_the_toolkit(sandbox, release):
     """The upgrade guide tells readers to copy theirs. The first one calls `is_up_to_date`."""
     cells = [cell for cell in read_cells() if cell.module != "website"]

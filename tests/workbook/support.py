@@ -52,6 +52,12 @@ def tried_editions():
     return evenly_spaced(editions.released(), usual=2)
 
 
+def tried_operators():
+    """The same, for the releases whose operator the upgrade guide covers."""
+    releases = [each.release for each in editions.released()]
+    return evenly_spaced(releases[releases.index("937e4b2") :], usual=2)
+
+
 def released_notebooks(folder, *names, release="6816c2e"):
     """Write some or all of a release's notebooks into a folder, and return it."""
     with zipfile.ZipFile(ROOT / f"tests/data/released/first_part-{release}.zip") as archive:

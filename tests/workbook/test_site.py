@@ -219,7 +219,11 @@ def downloaded(output, name):
 
 @pytest.mark.parametrize(
     ("release", "stamp"),
-    [(e.release, e.stamp if e.stamp not in "123" else None) for e in tried_editions()]
+    [
+        (e.release, e.stamp if e.stamp not in "123" else None)
+        for e in tried_editions()
+        if e != editions.current()
+    ]
     + [("762398e2", 4), ("ad94f52", "unknown")],
 )
 def test_a_draft_of_any_edition_becomes_a_current_one(release, stamp):
