@@ -8,6 +8,7 @@
 # make differential
 #                compare kcm-lite with kube-controller-manager and the kubelet, on real clusters
 #                (SEED=7 chooses other random stories)
+# make fidelity  measure those comparisons and convergence, and update book/data (it can resume)
 # make coverage  report the branch coverage of kcm_lite.mini and the toolkit, after make test COVERAGE=1
 # make mutants   measure how many small changes to those two the tests catch (SAMPLE=200 SEED=1)
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
@@ -36,7 +37,7 @@ AS_ROOT = $(if $(filter 0,$(shell id -u)),--allow-root)
 # Without cached bytecode, every kernel and subprocess would compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: book serve lab test test-all coverage mutants differential style lint-js lint export pins pictures clean clean-all
+.PHONY: book serve lab test test-all coverage mutants differential fidelity style lint-js lint export pins pictures clean clean-all
 .DELETE_ON_ERROR:
 
 # Sphinx warns only about pages that it reads, so after a failure it must read all of them again.
@@ -86,6 +87,9 @@ differential: $(VENV)/dev-ready
 	$(BIN)/python -m tests.differential.random_stories $(SEED)
 	$(BIN)/python -m tests.kubelet
 	$(BIN)/pytest -q tests/kubelet/small_manager.py
+
+fidelity: $(VENV)/dev-ready
+	$(BIN)/python -m tests.fidelity
 
 STRIP := $(BIN)/nbstripout --keep-id --extra-keys metadata.language_info
 WITH_OUTPUTS := $(wildcard book/[1-9]_*.ipynb) book/kubernetes/00a_follow_the_calls.ipynb

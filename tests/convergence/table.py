@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from kcm_lite import __version__
 from kcm_lite.sim.checks.endstate import LEFT_OUT
 from kcm_lite.sim.checks.invariants import RULES
 from tests.convergence.explained import EXPLAINED
@@ -77,6 +78,7 @@ def table_document(rows: Sequence[Row], kinds: Sequence[str], before: str = "") 
     for row in rows:
         scenarios[row.id] = {
             "id": row.id,
+            "kcm_lite": __version__,
             "title": row.title,
             "source": row.source,
             "controller": row.controller,

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from kcm_lite import __version__
 from tests.kubelet.outcomes import KNOWN_DIFFERENCES
 from tests.kubelet.pods import PODS
 from tests.kubelet.real import record
@@ -20,7 +21,7 @@ def report_of(version, real):
     pods = {name: {"agree": real[name] == ours[name], "real": real[name]} for name in real}
     for name in (name for name in real if not pods[name]["agree"]):
         pods[name] |= {"simulated": ours[name], "why": KNOWN_DIFFERENCES.get(name, "")}
-    return {"kubernetes": version, "pods": pods}
+    return {"kubernetes": version, "kcm_lite": __version__, "pods": pods}
 
 
 def main():
