@@ -63,10 +63,10 @@ async def sync_deployment(controller: Controller, key: str) -> None:
     sets = sorted(await claim(controller, deployment, "ReplicaSet"), key=creation_order)
     new = [rs for rs in sets if template_of(rs) == template_of(deployment)][-1:]
     old = [rs for rs in sets if rs not in new]
-    must_wait = await scale_only(client, deployment, old + new)
-    if not must_wait and not new:
-        must_wait = not await stop_old_pods(controller, deployment, old)
-    if not must_wait:
+    may_roll_out = not await scale_only(client, deployment, old + new)
+    if may_roll_out and not new:
+        may_roll_out = await stop_old_pods(controller, deployment, old)
+    if may_roll_out:
         if not new:
             new = [await client.create("ReplicaSet", new_replica_set(deployment))]
         new = [await promote(client, deployment, old + new)]
@@ -79,7 +79,7 @@ async def sync_deployment(controller: Controller, key: str) -> None:
     deployment = await report_deployment(controller, deployment, status)
     counters = ("replicas", "updatedReplicas", "availableReplicas")
     is_complete = all(status[name] == size(deployment) for name in counters)
-    if deployment["spec"].get("paused") or (is_complete and not must_wait):
+    if deployment["spec"].get("paused") or (is_complete and may_roll_out):
         await prune_history(client, deployment, old)
 
 

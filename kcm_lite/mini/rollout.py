@@ -83,6 +83,7 @@ def rolling_update(deployment: Object, old: list[Object], new: Object) -> list[i
     target = min(size(deployment), allowed)
     if target != size(new):
         return [*sizes, target]
+    # This many old pods can be removed. The first pass takes the unavailable ones.
     spare = max(sum(sizes) + available(new) - minimum, 0)
     for unavailable_only in (True, False):
         for index, rs in enumerate(old):
@@ -122,8 +123,8 @@ async def scale_only(client: Client, deployment: Object, sets: list[Object]) -> 
             await resize(client, deployment, rs, size(deployment))
         return True
     _, maximum = limits(deployment)
-    is_complete = available(sets[-1]) == size(deployment)
-    if rescaled or is_complete or sum(map(size, active)) != maximum:
+    is_saturated = available(sets[-1]) == size(deployment)
+    if rescaled or is_saturated or sum(map(size, active)) != maximum:
         message = "Not scaling proportionally; only the rollout changes the pod count"
         await report_unsupported(client, deployment, message)
     for rs in active:
