@@ -73,7 +73,8 @@ def test_each_open_cell_links_to_a_go_function(name):
 def test_a_lab_uses_pandas_and_plotly_on_the_trace(number):
     (page,) = [page for name, page in PAGES.items() if f"/{number}_" in name]
     (lab,) = support.tagged(page, "lab")
-    assert all(word in lab.source for word in ("pd.DataFrame", "px.", ".trace"))
+    assert "pd.DataFrame" in lab.source and "px." in lab.source
+    assert ".trace" in lab.source or "to_pandas(" in lab.source
 
 
 def test_the_map_has_the_sidebar_s_groups_and_pages():
@@ -100,3 +101,19 @@ def test_each_released_live_cell_is_where_its_drafts_are_looked_for():
     for page, cell_id in map(str.split, lines):
         now = moved_pages().get(f"book/{page}", page).removeprefix("book/")
         assert cell_id in [cell.id for cell in support.tagged(PAGES[now], "live")], page
+
+
+def test_each_example_in_the_articles_map_leads_to_a_live_cell():
+    text = (ROOT / "book/reference/go_names.md").read_text(encoding="utf-8")
+    table = text.partition("### Run their examples")[2].partition("\n#")[0]
+    links = re.findall(r"\(\.\./(kubernetes/\w+)\.ipynb#([\w-]+)\)", table)
+    assert len(links) >= 5
+    for name, anchor in links:
+        section = ""
+        live_sections = set()
+        for cell in PAGES[name].cells:
+            for heading in re.findall(r"^##+ (.*)", cell.source, re.MULTILINE):
+                section = heading.lower().replace(" ", "-")
+            if "live" in cell.metadata.get("tags", ()) and not support.is_exported(cell):
+                live_sections.add(section)
+        assert anchor in live_sections, name

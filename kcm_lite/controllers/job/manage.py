@@ -85,6 +85,7 @@ async def manage_job(jc: JobController, view: SyncState) -> Exception | None:
     return await create_missing(jc, view, missing) if missing > 0 else None
 
 
+# %% book/kubernetes/12_job_policies.ipynb#note-action
 def note_action(jc: JobController, view: SyncState, action: str) -> None:
     """Record this sync's action, which becomes a metric label."""
     if jc.metrics is not None:
