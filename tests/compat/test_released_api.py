@@ -54,6 +54,13 @@ def changed(old_signature: str, new_signature: str) -> list[str]:
     ]
 
 
+def inherited(module, name):
+    """Return the entry of a method that has moved to a base class, if there is one."""
+    owner, _, method = name.partition(".")
+    function = getattr(getattr(module, owner, None), method, None)
+    return Entry(name, "method", signature_of(function)) if callable(function) else None
+
+
 def incompatibilities(path: str) -> list[str]:
     """Return what has changed for the programs that use a module."""
     module = import_module(path)
@@ -65,7 +72,8 @@ def incompatibilities(path: str) -> list[str]:
     }
     found = set()
     for then in API[path] - {*current.values()}:
-        if (now := current.get(then.name)) is None:
+        now = current.get(then.name) or inherited(module, then.name)
+        if now is None:
             found.add(f"{then.name} is gone")
         elif then.kind == now.kind != "value":
             found |= {f"{then.name}: {text}" for text in changed(then.signature, now.signature)}
