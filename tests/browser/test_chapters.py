@@ -92,7 +92,11 @@ def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader,
     reader.edit("website-children", '"server"', '"apache"')
     assert reader.cell("your-sync").run(MY_SYNC).startswith("Passed")
     reader.open(9)
-    assert "No fault changed the outcome" in reader.cell("reliable-survives").run()
+    # The build has made the whole search. One fault shows that it also works in a browser.
+    reader.edit(
+        "reliable-search", "controllers=BUILT_IN,", 'controllers=BUILT_IN, replay="crash:2",'
+    )
+    assert "No fault changed the outcome (crashes: 1," in reader.cell("reliable-survives").run()
     project, output = download_project(reader, "reliable-download", tmp_path)
     assert MY_SYNC in (project / "my_manager/website.py").read_text()
     assert (project / "my_manager/desired.py").read_text() == toolkit.sources()["desired"]
