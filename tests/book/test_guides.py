@@ -183,29 +183,48 @@ def test_links_point_to_existing_files(name):
     assert paths and [path for path in paths if not ((ROOT / name).parent / path).exists()] == []
 
 
+def recorded(name):
+    return json.loads((guides.BOOK / f"data/{name}.json").read_bytes())
+
+
 def test_the_readme_reports_the_recorded_results():
-    small, differential, conformance, faults = (
-        json.loads((guides.BOOK / f"data/{name}.json").read_bytes())
-        for name in ("conformance_mini", "differential", "conformance", "convergence")
-    )
-    stories, small_results = differential["stories"], list(small["tests"].values())
-    results = [result for tests in conformance["groups"].values() for result in tests.values()]
+    results = [recorded(f"differential{kind}") for kind in ("_random", "", "_mini", "_kubelet")]
+    generated, full, small, kubelet = results
+
+    def total(manager, ending):
+        return sum(run[ending] for run in generated["runs"] if run["manager"] == manager)
+
+    def score(rows, separator="of"):
+        return f"{sum(row['agree'] for row in rows)} {separator} {len(rows)}"
+
     readme = " ".join(README.read_text(encoding="utf-8").split())
     for claim in (
-        f"passes {small_results.count('passed')} of the {len(small_results)} Kubernetes",
-        f"{sum(story['agree'] for story in stories)} of {len(stories)} test scenarios",
-        f"passes {results.count('passed')} of {len(results)} Kubernetes conformance tests",
-        f"none of {faults['points']:,} simulated runs",
-        f" {sum(cause['points'] for cause in faults['explained']):,} ended in a different state",
+        *(f"compare kcm-lite {result['kcm_lite']} with" for result in results),
+        f"every step in {total('kcm-lite', 'agrees')} of {total('kcm-lite', 'stories')}, "
+        f"and {total('kcm-lite', 'race')} end at a race",
+        f"Job counts in {total('mini', 'agrees')}. In {total('mini', 'event')}, it records",
+        f"that it lacks, and {total('mini', 'race')} end at a race",
+        f"outcome in {score(full['stories'])},",
+        f"the small one in {score(small['stories'], 'of the')} within",
+        f"for {score(kubelet['pods'].values())} test pods",
     ):
         assert claim in readme
-    assert faults["failed"] == 0, "the README says that all anomalies have known causes"
+    other_endings = [run["stall"] + run["differs"] for run in generated["runs"]]
+    assert not any(other_endings), "the README must account for every story"
 
 
-def test_fidelity_names_the_version_that_ran_the_stories():
-    version = json.loads((guides.BOOK / "data/differential.json").read_bytes())["kcm_lite"]
+@pytest.mark.parametrize(
+    ("heading", "name"),
+    [
+        ("## Stories", "differential"),
+        ("## Pods on a real kubelet", "differential_kubelet"),
+        ("## The small manager", "differential_mini"),
+    ],
+)
+def test_fidelity_names_the_version_of_a_result(heading, name):
+    version = recorded(name)["kcm_lite"]
     cells = json.loads((guides.BOOK / "reference/fidelity.ipynb").read_bytes())["cells"]
-    (section,) = ("".join(c["source"]) for c in cells if c["source"][0].startswith("## Stories"))
+    (section,) = ("".join(c["source"]) for c in cells if c["source"][0].startswith(heading))
     assert f"from kcm-lite {version.rpartition('.')[0]}." in section
 
 
