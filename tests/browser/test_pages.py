@@ -47,12 +47,14 @@ def test_on_a_desktop(context: BrowserContext, site: Path, chosen_page: str) -> 
     watched.check()
 
 
-def test_on_a_phone(phone: Watched, page_path: str) -> None:
+def test_on_a_phone(phone: Watched, site: Path, page_path: str) -> None:
     """From a server: light; no error; no sideways scroll; text that stands out."""
     phone.page.emulate_media(color_scheme="light")
     phone.open(page_path)
     assert phone.page.evaluate(MISLABELLED) == []
-    assert 0 < phone.page.evaluate(LOADED) <= SHARED_BUDGET
+    # The browser can report a size of 0 for a file that an earlier page has put in its cache.
+    sizes = [(site / path).stat().st_size for path in phone.page.evaluate(LOADED)]
+    assert 0 < sum(sizes) <= SHARED_BUDGET
     assert phone.page.evaluate(WIDTH) <= 380
     assert phone.page.evaluate(SCROLLING_CODE) == []
     for slider in phone.page.locator(".kcm-controls input[type=range]").all():
@@ -110,7 +112,7 @@ def phone(browser: Browser, address: str) -> Iterator[Watched]:
 
 LOADED = """
 performance.getEntriesByType("resource")
-  .reduce((sum, {encodedBodySize}) => sum + encodedBodySize, 0)
+  .map(({name}) => decodeURIComponent(new URL(name).pathname).slice(1))
 """
 WIDTH = "Math.max(document.documentElement.scrollWidth, document.body.scrollWidth)"
 SCROLLING_CODE = """
