@@ -43,7 +43,7 @@ MINIMUM_VERSIONS = {
 
 def require(name: str) -> Path:
     """Return the path of a program on PATH, or skip the test if it is missing or too old."""
-    hint = f"install the conda-forge package {CONDA_PACKAGES[name]} (see CONTRIBUTING.md)"
+    hint = f"install the conda-forge package {CONDA_PACKAGES[name]} (see tests/README.md)"
     path = shutil.which(name)
     if path is None:
         unavailable(f"{name} is not on PATH; {hint}")
