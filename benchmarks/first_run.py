@@ -14,13 +14,14 @@ import os
 import re
 import threading
 from functools import partial
-from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from http.server import SimpleHTTPRequestHandler
 from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
 from playwright.sync_api import Browser, sync_playwright
 
+from tests.support.browser import FLAGS, FileServer
 from tests.support.programs import chromium
 
 ROOT = Path(__file__).parent.parent
@@ -39,6 +40,11 @@ RUN = """(root) => new Promise((resolve) => {
   button.click();
   new MutationObserver(() => button.dataset.runs || resolve((performance.now() - begun) / 1000))
     .observe(button, { attributes: true });
+})"""
+# The site draws each plot that comes within 400 px of the window, which would compete with the run.
+NEARBY_PLOTS_ARE_DRAWN = """() => [...document.querySelectorAll(".kcm-plot")].every((plot) => {
+  const { top, bottom } = plot.getBoundingClientRect();
+  return plot.dataset.drawn || !plot.checkVisibility() || bottom < -400 || top > innerHeight + 400;
 })"""
 
 sent: list[int] = []
@@ -70,7 +76,7 @@ def visit(browser: Browser, url: str, selector: str, pause: float | None) -> Vis
             button.click()
         root = page.locator(selector).first
         root.scroll_into_view_if_needed()
-        page.wait_for_load_state("networkidle")
+        page.wait_for_function(NEARBY_PLOTS_ARE_DRAWN)
         if pause is not None:
             root.locator("textarea").first.press("Control+End")
             page.keyboard.type(" ")
@@ -103,9 +109,9 @@ def main() -> None:
     lines = [HEADER, "| --- " * (len(PAUSES) + 2) + "|"]
     print(*lines, sep="\n")
     handler = partial(Handler, directory=arguments.site)
-    with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server, sync_playwright() as playwright:
+    with FileServer(("127.0.0.1", 0), handler) as server, sync_playwright() as playwright:
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        browser = playwright.chromium.launch(executable_path=chromium())
+        browser = playwright.chromium.launch(executable_path=chromium(), args=FLAGS)
         for name, (path, selector) in PAGES.items():
             url = f"http://127.0.0.1:{server.server_port}/book/{path}.html"
             lines.append(

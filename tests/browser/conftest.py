@@ -10,22 +10,13 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, BrowserContext, Page, expect, sync_playwright
 
-from tests.support.browser import TIMEOUT, new_context
+from tests.support.browser import FLAGS, TIMEOUT, FileServer, new_context
 from tests.support.programs import chromium, unavailable
 from tests.support.tools import ROOT
 from tests.support.trials import chosen, trials
 
-FLAGS = [
-    "--headless",
-    "--disable-gpu",
-    "--disable-quic",
-    "--no-first-run",
-    "--disable-background-networking",
-    "--disable-component-update",
-    "--disable-sync",
-]
 # V8 optimizes Pyodide in the background at every start, which costs more than a short test gains.
-FLAGS += trials(["--js-flags=--liftoff-only"], full=[])
+V8_FLAGS = trials(["--js-flags=--liftoff-only"], full=[])
 KINDS_OF_PAGE = [
     "book/index.html",
     "book/4_job.html",
@@ -77,12 +68,6 @@ def built_with_python(site: Path) -> None:
         unavailable("the site was built without Python for the browser: no package registry")
 
 
-class FileServer(http.server.ThreadingHTTPServer):
-    # Chromium opens six connections per context, and the default backlog is five. A connection
-    # that does not fit is retried with exponential backoff.
-    request_queue_size = 128
-
-
 class QuietHandler(http.server.SimpleHTTPRequestHandler):
     """A file server that does not log."""
 
@@ -104,7 +89,7 @@ def address(site: Path) -> Iterator[str]:
 def browser() -> Iterator[Browser]:
     expect.set_options(timeout=TIMEOUT)  # assertions do not use the timeout of their context
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=chromium(), args=FLAGS)
+        browser = playwright.chromium.launch(executable_path=chromium(), args=FLAGS + V8_FLAGS)
         yield browser
         browser.close()
 

@@ -1,5 +1,7 @@
 """Read and operate the book's widgets in a browser."""
 
+import http.server
+
 import yaml
 from playwright.sync_api import Browser, BrowserContext, Locator, Page
 
@@ -7,6 +9,21 @@ from tests.support.tools import ROOT
 
 # In milliseconds. A busy machine can take longer to load a page than Playwright waits by default.
 TIMEOUT = 120_000
+FLAGS = [
+    "--headless",
+    "--disable-gpu",
+    "--disable-quic",
+    "--no-first-run",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+]
+
+
+class FileServer(http.server.ThreadingHTTPServer):
+    # Chromium opens six connections per context, and the default backlog is five. A connection
+    # that does not fit is retried with exponential backoff.
+    request_queue_size = 128
 
 
 def new_context(browser: Browser, **options) -> BrowserContext:
