@@ -1,4 +1,7 @@
-"""Import every module of the installed package, each as if it were the first; say what is wrong.
+"""Import every module of the installed package, and say what is wrong.
+
+To find circular imports, each folder is imported as if it were the first. With
+``KCM_LITE_ALL_TRIALS=1``, so is each module.
 
 Run by itself it needs nothing but the package: ``python tests/import_all.py``. Exit code 1 if an
 import prints, seeds the global generator, starts a thread, or needs what only ``viz`` may need.
@@ -7,6 +10,7 @@ import prints, seeds the global generator, starts a thread, or needs what only `
 import contextlib
 import importlib
 import io
+import os
 import pkgutil
 import random
 import sys
@@ -32,10 +36,13 @@ EXTRAS = {
 """The optional dependencies of subpackages and modules, which may be missing."""
 
 
-def complaints(name: str) -> list[str]:
-    """What is wrong with importing the module ``name``."""
+def forget_modules() -> None:
     for loaded in [module for module in sys.modules if module.startswith("kcm_lite.")]:
         del sys.modules[loaded]
+
+
+def complaints(name: str) -> list[str]:
+    """What is wrong with importing the module ``name``."""
     drawing = name.startswith("kcm_lite.viz")
     state = random.getstate()
     said = io.StringIO()
@@ -60,9 +67,13 @@ def complaints(name: str) -> list[str]:
 def main() -> int:
     """Try all modules, the drawing ones last: what they load stays loaded."""
     warnings.simplefilter("error")
-    found = [module.name for module in pkgutil.walk_packages(kcm_lite.__path__, "kcm_lite.")]
+    found = {m.name: m for m in pkgutil.walk_packages(kcm_lite.__path__, "kcm_lite.")}
     names = sorted(found, key=lambda n: (n.startswith("kcm_lite.viz"), n in READS_YAML, n))
-    wrong = [f"{name} {complaint}" for name in names for complaint in complaints(name)]
+    wrong = []
+    for name in names:
+        if found[name].ispkg or os.environ.get("KCM_LITE_ALL_TRIALS") == "1":
+            forget_modules()
+        wrong += [f"{name} {complaint}" for complaint in complaints(name)]
     print("\n".join([*wrong, f"{len(names)} modules, {len(wrong)} complaints"]))
     return int(bool(wrong))
 
