@@ -292,3 +292,11 @@ def test_pausing_a_rolling_update_records_no_event(deploy):
     sandbox.rollout.pause(WEB)
     sandbox.run_for(10)
     assert sandbox.read_all("events") == []
+
+
+def test_another_clients_annotation_stays_on_the_replica_set(deploy):
+    sandbox = deploy(1)
+    ref = f"rs/{by_image(sandbox)['app:1']['metadata']['name']}"
+    sandbox.patch(ref, {"metadata": {"annotations": {"team": "shop"}}})
+    sandbox.run_for(10)
+    assert sandbox.read(ref)["metadata"]["annotations"]["team"] == "shop"

@@ -166,3 +166,11 @@ def test_a_cluster_scoped_owner_has_children_in_any_namespace_or_none():
         metadata = {"namespace": namespace, "ownerReferences": references}
         informer.store(f"{namespace}/child", {"metadata": metadata})
     assert len(by_index(informer, "acme")) == 3
+
+
+def test_a_selector_with_only_expressions_adopts_an_orphan(start):
+    selector = {"matchExpressions": [{"key": "app", "operator": "Exists"}]}
+    sandbox = start(pod(labels=LABELS))
+    sandbox.apply(WEB | {"spec": WEB["spec"] | {"selector": selector}})
+    sandbox.run_for(10)
+    assert (owners(sandbox, nth_pod(sandbox, 1)), sandbox.created("pods")) == (["web"], 1)

@@ -282,3 +282,19 @@ async def test_no_owner_ever_changes_or_deletes_what_is_not_its_own(rig, seed):
             await sync(owner, names)
             assert (await split(owner))[0] == set(names) - others.keys()
         assert (await split(owner))[1] == others
+
+
+@in_sandbox
+@with_rig
+async def test_a_child_in_another_namespace_keeps_its_labels(rig):
+    child = await rig.sync(child_of(rig, await new_owner(rig, "a"), labels={"tier": "gold"}))
+    assert child["metadata"]["labels"]["tier"] == "gold"
+
+
+@in_sandbox
+@with_rig
+async def test_each_child_has_its_own_history(rig):
+    informer = rig.reader.Informer()
+    rig.reader.history_of(informer, "default/contested").count_repair(0)
+    assert rig.reader.history_of(informer, "default/contested").repairs == 1
+    assert rig.reader.history_of(informer, "default/other").repairs == 0
