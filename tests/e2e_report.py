@@ -9,7 +9,11 @@ import re
 import sys
 from pathlib import Path
 
+from kcm_lite import __version__
+
 RESULTS = Path(__file__).parents[1] / "book/data/conformance.json"
+THREE_CONTROLLERS = RESULTS.with_name("conformance_mini.json")
+TESTS_OF = {"small": "tests", "full": "tests_of_full_manager"}
 
 
 def outcomes(report):
@@ -34,16 +38,37 @@ def update(results, reports):
     return unexplained
 
 
+def update_manager(results, manager, reports):
+    """Replace one manager's outcomes in the results of the three controllers."""
+    tests = results[TESTS_OF[manager]]
+    ran = {name for report in reports for _, name, _ in outcomes(report)}
+    if ran != set(tests):
+        names = "\n".join(sorted(ran ^ set(tests)))
+        sys.exit(f"Run exactly the tests in {THREE_CONTROLLERS.name}. These differ:\n{names}")
+    results["kcm_lite"][manager] = __version__
+    return update({"groups": {"sig-apps": tests}, "reasons": results["reasons"]}, reports)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("reports", nargs="+", type=Path, help="files from --ginkgo.json-report")
-    parser.add_argument("--commit", required=True, help="the kcm-lite commit that was tested")
+    scope = parser.add_mutually_exclusive_group(required=True)
+    scope.add_argument("--commit", help="for the whole suite: the kcm-lite commit that was tested")
+    scope.add_argument(
+        "--manager", choices=TESTS_OF, help="for the three controllers: the manager that was tested"
+    )
     args = parser.parse_args()
-    results = json.loads(RESULTS.read_bytes()) | {"kcm_lite": args.commit}
-    unexplained = update(results, (json.loads(path.read_bytes()) for path in args.reports))
-    RESULTS.write_text(json.dumps(results, indent=1, sort_keys=True) + "\n", encoding="utf-8")
+    reports = [json.loads(path.read_bytes()) for path in args.reports]
+    file = THREE_CONTROLLERS if args.manager else RESULTS
+    results = json.loads(file.read_bytes())
+    if args.manager:
+        unexplained = update_manager(results, args.manager, reports)
+    else:
+        results["kcm_lite"] = args.commit
+        unexplained = update(results, reports)
+    file.write_text(json.dumps(results, indent=1, sort_keys=True) + "\n", encoding="utf-8")
     for name in unexplained:
-        print(f'{RESULTS.name}: replace "failed" with a key of "reasons" for {name}')
+        print(f'{file.name}: replace "failed" with a key of "reasons" for {name}')
     return 1 if unexplained else 0
 
 

@@ -16,6 +16,7 @@ import pytest
 
 from kcm_lite import cli
 from tests.book import guides
+from tests.e2e_report import TESTS_OF
 from tests.support.controlplane import control_plane
 from tests.support.programs import require, unavailable
 from tests.support.sim import Screen
@@ -197,6 +198,8 @@ def test_the_readme_reports_the_recorded_results():
     def score(rows, separator="of"):
         return f"{sum(row['agree'] for row in rows)} {separator} {len(rows)}"
 
+    conformance = recorded("conformance_mini")
+    passed = {name: [*conformance[key].values()].count("passed") for name, key in TESTS_OF.items()}
     readme = " ".join(README.read_text(encoding="utf-8").split())
     for claim in (
         *(f"compare kcm-lite {result['kcm_lite']} with" for result in results),
@@ -206,6 +209,9 @@ def test_the_readme_reports_the_recorded_results():
         f"that it lacks, and {total('mini', 'race')} end at a race",
         f"outcome in {score(full['stories'])},",
         f"the small one in {score(small['stories'], 'of the')} within",
+        *(f"compare kcm-lite {version} with" for version in conformance["kcm_lite"].values()),
+        f"passes {passed['full']} of {len(conformance['tests'])}, "
+        f"and the small one {passed['small']}.",
         f"for {score(kubelet['pods'].values())} test pods",
     ):
         assert claim in readme
@@ -219,10 +225,12 @@ def test_the_readme_reports_the_recorded_results():
         ("## Stories", "differential"),
         ("## Pods on a real kubelet", "differential_kubelet"),
         ("## The small manager", "differential_mini"),
+        ("## Faults after each write", "convergence"),
     ],
 )
 def test_fidelity_names_the_version_of_a_result(heading, name):
-    version = recorded(name)["kcm_lite"]
+    result = recorded(name)
+    (version,) = {row["kcm_lite"] for row in result.get("scenarios", [result])}
     cells = json.loads((guides.BOOK / "reference/fidelity.ipynb").read_bytes())["cells"]
     (section,) = ("".join(c["source"]) for c in cells if c["source"][0].startswith(heading))
     assert f"from kcm-lite {version.rpartition('.')[0]}." in section
