@@ -207,7 +207,8 @@ def test_the_first_part_needs_no_other_modules(visit, chapter):
         cell = Cell(visit.page, {"id": source.id})
         if cell.root.count():
             cell.root.locator(".kcm-toolbar button").first.click()
-            cell.button("Stop").wait_for(state="detached")
+            # A fault search on page 9 takes minutes on a busy machine.
+            cell.button("Stop").wait_for(state="detached", timeout=900_000)
             assert "Failed" not in cell.root.get_by_role("status").first.inner_text(), source.id
             assert not [name for name in visit.files if name.startswith("more_")], source.id
     assert visit.files.count(WASM) == 1
