@@ -33,6 +33,7 @@ from tests.convergence.library import find_samples
 from tests.convergence.points import (
     DEFAULT_KINDS,
     KINDS,
+    MOST_POINTS,
     Failure,
     Point,
     check_point,
@@ -378,7 +379,7 @@ def test_the_table_of_the_book_has_every_scenario_and_point_and_no_failure() -> 
     stale = f"stale: python -m tests.convergence --table {TABLE} --only ..."
     assert list(rows) == list(SAMPLES), stale
     for name, row in rows.items():
-        assert row["points"] == dict.fromkeys(DEFAULT_KINDS, row["writes"]), name
+        assert row["points"] == dict.fromkeys(DEFAULT_KINDS, min(row["writes"], MOST_POINTS)), name
         assert row["failed"] == 0, name
         if "release" in SAMPLES[name].raw:
             assert not row["explained"], f"{name}: the book counts only anomalies of 1.36"

@@ -7,6 +7,8 @@ fault-free run, stay in it, and preserve the invariants, unless ``explained.py``
 in its trace. A failure leaves a small scenario file. The exit status is 1 if a run failed, and 2 if
 an argument is invalid.
 
+In a scenario with more writes than ``--points``, the faults are evenly spaced.
+
 ``--kind stale`` restarts the manager with a stale list, which a default 1.36 cluster prevents. The
 controllers do not guard against it, so many of its runs fail.
 """
@@ -23,7 +25,15 @@ from multiprocessing import get_context
 from pathlib import Path
 
 from tests.convergence.library import Sample, find_samples
-from tests.convergence.points import DEFAULT_KINDS, KINDS, Point, check_points, problems, spread
+from tests.convergence.points import (
+    DEFAULT_KINDS,
+    KINDS,
+    MOST_POINTS,
+    Point,
+    check_points,
+    problems,
+    spread,
+)
 from tests.convergence.repro import write_smallest
 from tests.convergence.runs import run_to_end
 from tests.convergence.table import Row, table_document
@@ -67,7 +77,12 @@ def parser() -> argparse.ArgumentParser:
     out.add_argument("--only", nargs="+", metavar="ID", default=["*"], help="which scenarios")
     out.add_argument("--kind", nargs="+", choices=KINDS, default=DEFAULT_KINDS, help="which faults")
     out.add_argument("--jobs", type=positive, default=os.cpu_count(), help="how many processes")
-    out.add_argument("--points", type=positive, help="at most so many a scenario and fault")
+    out.add_argument(
+        "--points",
+        type=positive,
+        default=MOST_POINTS,
+        help="the most writes to try for each scenario and fault (default: %(default)s)",
+    )
     out.add_argument(
         "--table", type=Path, metavar="FILE", help="put the results into a table (JSON)"
     )

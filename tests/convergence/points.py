@@ -41,6 +41,9 @@ streaming list without a ``resourceVersion``, which waits until the watch cache 
 etcd. A lagging replica then only delays the restart.
 """
 
+MOST_POINTS = 400
+"""The default limit for a scenario and a fault, because the cost is quadratic in its writes."""
+
 
 def faults_after(kind: str, k: int) -> list[dict[str, Any]]:
     """Return the entries of ``faults`` for a fault after the k-th write."""
