@@ -13,11 +13,18 @@ from hypothesis import HealthCheck, is_hypothesis_test, settings
 from kcm_lite import Cluster
 from tests.support.ports import reserved_port
 from tests.support.tools import ROOT
+from tests.support.trials import trials
 
 settings.register_profile(
-    "same", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow]
+    "same",
+    deadline=None,
+    derandomize=True,
+    suppress_health_check=[HealthCheck.too_slow],
+    max_examples=trials(40, full=100),
 )
-settings.register_profile("search", settings.get_profile("same"), derandomize=False)
+settings.register_profile(
+    "search", settings.get_profile("same"), derandomize=False, max_examples=100
+)
 settings.load_profile("same")
 
 # Frequent garbage collections are expensive in a process that has imported every test.

@@ -4,6 +4,7 @@ python -m tests.trackers
 """
 
 import json
+import os
 import sys
 
 import pytest
@@ -47,6 +48,7 @@ def write_record():
 
 
 if __name__ == "__main__":
+    os.environ["KCM_LITE_ALL_TRIALS"] = "1"
     tests = ["-q", str(ROOT / "tests/controllers/test_trackers.py"), "-k", "do_not_change"]
     if status := pytest.main(tests):
         sys.exit(status)

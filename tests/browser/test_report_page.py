@@ -1,5 +1,6 @@
 """The page of a run, as ``kcm-lite simulate --html`` writes it, in headless Chromium."""
 
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,7 @@ from kcm_lite.viz.report import page
 from tests.support.browser import new_context
 from tests.support.manifests import deployment, job, pod, replica_set
 from tests.support.sim import run
+from tests.support.trials import evenly_spaced
 
 pytestmark = pytest.mark.book
 
@@ -36,8 +38,9 @@ def report(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-@pytest.mark.parametrize("width", [1280, 380])
-@pytest.mark.parametrize("scheme", ["light", "dark"])
+@pytest.mark.parametrize(
+    ("width", "scheme"), evenly_spaced(product([1280, 380], ["light", "dark"]), usual=2)
+)
 def test_the_page_draws_fits_and_asks_for_nothing(
     browser: Browser, report: Path, width: int, scheme: str
 ) -> None:

@@ -301,7 +301,7 @@ VERSIONS = st.tuples(*(st.sampled_from([*part, None]) for part in PARTS)).map(
 )
 TOOLS = st.sampled_from([(), HELM, HELM3])
 FEW = settings(
-    max_examples=trials(8, full=20),
+    max_examples=trials(4, full=20),
     deadline=None,
     derandomize=True,
     database=None,

@@ -47,11 +47,11 @@ def code_of(source):
 
 
 def chosen_cells(edition):
-    """Usually, try five of the cells that the book has changed since, and two of the others."""
+    """Usually, try three of the cells that the book has changed since, and two of the others."""
     current = {(cell.chapter, cell.id, cell.source) for cell in editions.current().cells}
     same = [cell for cell in edition.cells if (cell.chapter, cell.id, cell.source) in current]
     changed = [cell for cell in edition.cells if cell not in same]
-    return [*evenly_spaced(changed, usual=5), *evenly_spaced(same, usual=2)]
+    return [*evenly_spaced(changed, usual=3), *evenly_spaced(same, usual=2)]
 
 
 @pytest.fixture(scope="module")

@@ -31,8 +31,8 @@ CHANGED = {
     ("ad94f52", "operator-search"): "AssertionError: 2 of",
     ("762398e2", "reliable-search"): "AssertionError: 2 of",
 }
-PAGES = chosen(range(1, 10), usual=[1, 5, 7, 8])
-"""The first chapter, one that builds on others, the finished manager and the operator."""
+PAGES = chosen(range(1, 10), usual=[1, 7, 8])
+"""The first chapter, the finished manager, which builds on the others, and the operator."""
 
 
 def recorded(edition):

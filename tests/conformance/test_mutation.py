@@ -34,7 +34,7 @@ def check(changed, write):
     assert simulate(changed) in (0, 2)
 
 
-@pytest.mark.parametrize("seed", range(trials(50, full=200)))
+@pytest.mark.parametrize("seed", range(trials(20, full=200)))
 def test_seeded_mutants(seed):
     check(mutant(seed), WRITES[seed % len(WRITES)])
 

@@ -47,6 +47,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report.deployments import measure
 from kcm_lite.trace import ApiWrite, Decision, SyncEnd, Trace
 from tests.support.rollout import MANIFEST, START, deployment, replica_set, set_image, template
+from tests.support.trials import trials
 
 KEY = "ns/web"
 TERMINATING = Forbidden("going", causes=(Cause(reason="NamespaceTerminating"),))
@@ -921,7 +922,7 @@ def edit(cluster: Cluster, what: str, value: Any) -> None:
                     cluster.kubelets.set_ready(seen, False)
 
 
-@settings(max_examples=60)
+@settings(max_examples=trials(20, full=60))
 @given(
     st.integers(0, 8), LIMITS, LIMITS, STEPS, st.sampled_from([0.001, 0.02, 0.2]),
     st.sampled_from([0.0, 0.4]), st.integers(0, 3),
@@ -948,7 +949,7 @@ def test_rollouts_keep_their_promises(
     check_end(cluster)
 
 
-@settings(max_examples=40)
+@settings(max_examples=trials(15, full=40))
 @given(
     st.integers(1, 12), LIMITS, LIMITS, st.sampled_from([0.001, 0.02, 0.2]),
     st.sampled_from(["0%", "20%"]), st.integers(0, 5),

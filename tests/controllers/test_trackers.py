@@ -28,6 +28,7 @@ from kcm_lite.sim.faults import types as faults
 from tests.notebook.support import exported_cell, read
 from tests.support.releases import release
 from tests.support.storage import volume
+from tests.support.trials import chosen
 from tests.support.volumes import MANUAL, database
 
 LABELS = {"app": "web"}
@@ -307,7 +308,7 @@ def trace_of(history, seed, min_tracked):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", chosen(range(6), usual=[0, 3]))
 @pytest.mark.parametrize("history", HISTORIES)
 def test_trackers_do_not_change_the_trace(history, seed):
     # With the higher threshold, a controller switches between the two computations as it runs.

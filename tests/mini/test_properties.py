@@ -15,7 +15,7 @@ CRASHED = [("ReplicaSet", 2), ("Job", 9), ("Deployment", 0), ("Deployment", 8)]
 """Adoption and release, a Job with retries, Recreate, and a rolling update."""
 
 
-@pytest.mark.parametrize("seed", range(trials(4, full=10)))
+@pytest.mark.parametrize("seed", range(trials(2, full=10)))
 @pytest.mark.parametrize("kind", GENERATORS)
 def test_outcomes_agree_with_lag_dropped_watches_and_errors(kind, seed):
     with_faults(kind, seed)

@@ -18,6 +18,7 @@ from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._exercises import evaluate
 from kcm_lite.notebook._exercises.mini import values
 from kcm_lite.sim import Sandbox, _sandbox
+from tests.support.trials import evenly_spaced
 from tests.workbook.support import edition
 
 MODULES = "objects client controller leaderelection ownership pods job deployment options manager"
@@ -529,7 +530,7 @@ def test_the_solution_passes(grade, name):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "old", "new", "diagnosis"),
-    [(name, *variant) for name in SOLUTIONS for variant in VARIANTS[name]],
+    [(name, *variant) for name in SOLUTIONS for variant in evenly_spaced(VARIANTS[name], usual=4)],
 )
 def test_a_variant_passes_or_gets_its_diagnosis(grade, name, old, new, diagnosis):
     assert old in SOLUTIONS[name]
@@ -544,7 +545,7 @@ def with_body(name, body):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", SOLUTIONS)
+@pytest.mark.parametrize("name", evenly_spaced(SOLUTIONS, usual=4))
 def test_starters_errors_and_constants_fail(grade, name):
     assert grade(name, with_body(name, "raise NotImplementedError")).message.startswith("replace")
     feedback = grade(name, with_body(name, "int('many')"))

@@ -8,6 +8,7 @@ import pytest
 
 from tests.support.manifests import manifest
 from tests.support.serve import MERGE, collection_of
+from tests.support.trials import evenly_spaced
 
 pytestmark = pytest.mark.slow
 
@@ -126,7 +127,9 @@ def random_pod(rng):
     )
 
 
-@pytest.mark.parametrize("version", [f"v1.{minor}" for minor in (19, 21, 22, 23, 25, 30, 33, 34)])
+@pytest.mark.parametrize(
+    "version", [f"v1.{minor}" for minor in evenly_spaced([19, 21, 22, 23, 25, 30, 33, 34], usual=3)]
+)
 @pytest.mark.parametrize("level", ["baseline", "restricted"])
 def test_random_pods(both, namespace, level, version):
     label(both, namespace, enforce=level, enforce_version=version)

@@ -30,6 +30,7 @@ from tests.support.placement import (
     term,
 )
 from tests.support.storage import claim, storage_class, volume
+from tests.support.trials import trials
 from tests.support.volumes import DELAYED, NO_PROVISIONER, only, topologies, user
 
 pytestmark = pytest.mark.slow
@@ -95,7 +96,7 @@ def conditions(raw, kind):
     return [(c["status"], c.get("reason"), c.get("message")) for c in found]
 
 
-@pytest.mark.parametrize("seed", range(16))
+@pytest.mark.parametrize("seed", range(trials(6, full=16)))
 def test_kube_scheduler_chooses_one_of_our_best_nodes(decide, seed):
     rng = random.Random(seed)
     names = [f"n{seed}-{i}" for i in range(6)]

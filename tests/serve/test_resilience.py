@@ -18,6 +18,7 @@ from kcm_lite.testing.served import served
 from tests.parity.client import Client
 from tests.support.manifests import CONTAINER, bound_pod, config_map, manifest, workload
 from tests.support.serve import MERGE, collection_of, served_cluster
+from tests.support.trials import chosen
 
 pytestmark = pytest.mark.slow
 
@@ -131,7 +132,7 @@ def test_the_number_of_pods_is_limited(monkeypatch):
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="sends SIGINT")
-@pytest.mark.parametrize("speed", [1000, "max"])
+@pytest.mark.parametrize("speed", chosen([1000, "max"], usual=["max"]))
 def test_huge_workloads_block_neither_requests_nor_ctrl_c(speed):
     template = {"spec": {"restartPolicy": "Never", "containers": [CONTAINER]}}
     with served(speed=speed) as cluster:

@@ -230,7 +230,7 @@ def scenarios(draw: st.DrawFn) -> Raw:
 
 
 @given(scenarios())
-@settings(max_examples=trials(70, full=200))
+@settings(max_examples=trials(30, full=200))
 def test_controllers_keep_their_promises_whatever_a_user_does(raw: Raw) -> None:
     parsed = scenario(**raw)
     cluster = cluster_of(parsed, detail=False)

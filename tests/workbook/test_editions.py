@@ -18,11 +18,11 @@ from kcm_lite.notebook import download_manager, download_project
 from kcm_lite.notebook._chapters import library, package, toolkit, wheel
 from kcm_lite.notebook._chapters.folder import Folder
 from tests.released import RECORD
+from tests.support.trials import evenly_spaced
 from tests.workbook.support import edition, exported, released_notebooks
 from tools import stamp
 
 RELEASES = [each.release for each in editions.released()]
-every_release = pytest.mark.parametrize("release", RELEASES)
 SIGNATURE = "def parse_flags("
 
 
@@ -164,7 +164,7 @@ def test_current_notebooks_need_no_released_edition(monkeypatch, tmp_path):
     assert opened(tmp_path, 9)[0].cells == read_cells()
 
 
-@every_release
+@pytest.mark.parametrize("release", evenly_spaced(RELEASES, usual=2))
 def test_unedited_notebooks_run_on_their_edition_and_download_the_current_one(tmp_path, release):
     folder = Folder(released_notebooks(tmp_path, release=release))
     workbook = opened(tmp_path, 7)[0]
