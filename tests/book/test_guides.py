@@ -240,3 +240,10 @@ def test_the_performance_page_lists_every_benchmark():
     page = (guides.BOOK / "reference/performance.md").read_text(encoding="utf-8")
     scripts = {path.stem for path in (ROOT / "benchmarks").glob("*.py")} - {"runs"}
     assert set(re.findall(r"benchmarks[/.](\w+)", page)) == scripts
+
+
+def test_the_performance_page_gives_each_result_one_version():
+    page = (guides.BOOK / "reference/performance.md").read_text(encoding="utf-8")
+    measured = set(re.findall(r"benchmarks[/.](\w+)", page.partition("## Other benchmarks")[0]))
+    versions = page.partition("| Version | Machine |")[2].partition("\n\n")[0]
+    assert sorted(re.findall(r"`(\w+)`", versions)) == sorted(measured)
