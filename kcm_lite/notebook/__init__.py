@@ -26,14 +26,19 @@ from kcm_lite.notebook._chapters.workloads import workload
 from kcm_lite.notebook._live import modules as _modules
 from kcm_lite.notebook._live.kernel import enable_live_cells
 from kcm_lite.notebook._plots import Plot, plot_steps
+from kcm_lite.notebook._rules.check import check_manager, manager_rules
+from kcm_lite.notebook._rules.result import CheckResult, RuleResult
 from kcm_lite.notebook._steps.show import step_through
 from kcm_lite.viz.explorer import Control  # noqa: F401 (the chapters import it from here)
 
 __all__ = [
     "PALETTE",
+    "CheckResult",
     "Plot",
+    "RuleResult",
     "both_managers",
     "check",
+    "check_manager",
     "compare_edit",
     "compare_stories",
     "download_manager",
@@ -43,6 +48,7 @@ __all__ = [
     "export_package",
     "follow_calls",
     "load_package",
+    "manager_rules",
     "open_chapter",
     "plot_steps",
     "restore",

@@ -234,6 +234,12 @@ def namespace_of(module: str) -> dict[str, Any]:
     return dict(getattr(sys.modules.get(f"{NAME}.{module}"), "__dict__", {}))
 
 
+def cells_of(function: object) -> tuple[Cell, ...]:
+    """Return the cells of the package that defines a function, unless that comes from files."""
+    loader = getattr(function, "__globals__", {}).get("__loader__")
+    return loader.cells if isinstance(loader, _Loader) else ()
+
+
 def has_module(name: str) -> bool:
     """Return whether a module's full name is within the package."""
     return name.partition(".")[0] == NAME

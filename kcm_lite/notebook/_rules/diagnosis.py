@@ -1,0 +1,82 @@
+"""Explain why a rule has failed."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterable, Iterator
+
+from kcm_lite.notebook._rules.expected import Broken, in_words
+from kcm_lite.notebook._rules.lines import Line, raising_lines, waiting_lines
+from kcm_lite.notebook._rules.rule import Rule
+from kcm_lite.notebook._rules.show import fill
+from kcm_lite.notebook._rules.story import Exited, Story
+from kcm_lite.notebook._rules.timeline import last_steps
+from kcm_lite.notebook._rules.watchdog import Endless
+
+MAX_LINES = 5
+"""How many of the reader's calls, and of the lines that they have printed, are shown."""
+
+
+def explain(rule: Rule, story: Story | None, error: BaseException, printed: str) -> str:
+    """Return the rule, its story, what has gone wrong, and where to look."""
+    lines = [fill(rule.sentence, "Not yet: "), "", fill(rule.story, "Story: ")]
+    if story and story.case:
+        lines.append(fill(story.case, "Case:  "))
+    lines += ["", *_finding(story, error)]
+    if story:
+        lines += _history(story, error)
+    if printed.strip():
+        last = printed.strip().splitlines()[-MAX_LINES:]
+        lines += ["", "Your code has last printed:", *(fill(line[:400], "  ") for line in last)]
+    if isinstance(error, Broken | Endless) and rule.functions:
+        hint = f"In the book, this is the work of {', '.join(rule.functions)}."
+        lines += ["", fill(hint)]
+    return "\n".join(lines)
+
+
+def _time(story: Story, error: BaseException) -> float:
+    if isinstance(error, Broken) and error.time is not None:
+        return error.time
+    return story.now
+
+
+def _finding(story: Story | None, error: BaseException) -> Iterator[str]:
+    when = f"At {_time(story, error):.1f} s" if story else "Before the start"
+    if isinstance(error, Broken):
+        yield fill(f"{when}, {error.subject}:")
+        yield fill(textwrap.shorten(in_words(error.expected), 400), "  Expected: ")
+        yield fill(textwrap.shorten(in_words(error.actual), 400), "  Actual:   ")
+    elif isinstance(error, Endless):
+        yield fill(f"{when}, your manager {error}.")
+        yield from _quoted(error.lines)
+    elif isinstance(error, Exited):
+        yield fill(f"{when}, your manager has exited. It should run until it loses the Lease.")
+        yield from _quoted(error.lines)
+    else:
+        lines = raising_lines(error)
+        problem = "your manager has raised" if lines else "the story could not continue because of"
+        yield fill(f"{when}, {problem} {type(error).__name__}: {str(error)[:400]}".rstrip(": "))
+        yield from _quoted(lines)
+
+
+def _quoted(lines: Iterable[Line]) -> list[str]:
+    return [textwrap.indent(str(line), "  ") for line in list(lines)[-MAX_LINES:]]
+
+
+def _history(story: Story, error: BaseException) -> Iterator[str]:
+    subject = error.subject if isinstance(error, Broken) else "status"
+    # A Job's status is its controller's memory, so it matters to all that the controller does.
+    with_status = "status" in subject or "condition" in subject or story.created("jobs") > 0
+    if steps := last_steps(story, _time(story, error), with_status):
+        yield "\nThe last steps until then:"
+        for time, text in steps:
+            yield fill(text, f"{time:7.1f} s  ")
+    has_acted = any(each.is_write and each.resource != "leases" for each in story.traffic.sent)
+    if isinstance(error, Broken) and not has_acted:
+        yield "\nNo controller has written anything."
+        if story.log:
+            yield fill(story.log[-1][2], "The last log message: ")
+        stacks = filter(None, map(waiting_lines, story.clock._tasks))
+        if waiting := list(dict.fromkeys(stack[-1] for stack in stacks)):
+            yield "Your manager's tasks are waiting here:"
+            yield from _quoted(waiting[:MAX_LINES])

@@ -1,0 +1,1 @@
+"""The rules of the features that readers add on page 7, with a module for each."""

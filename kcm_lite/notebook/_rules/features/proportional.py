@@ -1,0 +1,136 @@
+"""Scaling during a rollout keeps the proportions of the ReplicaSets."""
+
+from __future__ import annotations
+
+import math
+from typing import Any
+
+from kcm_lite.notebook._rules.chapters.deployment import deploy
+from kcm_lite.notebook._rules.expected import (
+    Range,
+    between,
+    in_words,
+)
+from kcm_lite.notebook._rules.objects import (
+    DEPLOYMENT,
+    crash,
+    deployment,
+    lag,
+)
+from kcm_lite.notebook._rules.rule import Group
+from kcm_lite.notebook._rules.story import Start, Story
+
+SECTION = "Scale proportionally"
+
+
+def stuck(start: Start, replicas: int, **options: Any) -> Story:
+    """Return a story at 80 s, in which a rollout with the default limits is stuck."""
+    story = deploy(start, deployment(replicas), **options)
+    story.roll_out("app:broken", seconds=20)
+    old = replicas - replicas // 4
+    story.expect_sizes({"app:1": old, "app:broken": maximum(replicas) - old})
+    return story
+
+
+def maximum(replicas: int) -> int:
+    return replicas + math.ceil(replicas / 4)
+
+
+def is_started(start: Start) -> bool:
+    story = stuck(start, 4)
+    story.scale(DEPLOYMENT, 8)
+    story.run_for(5)
+    return story.sizes().get("app:1") != 3 or not story.events(DEPLOYMENT, "Warning")
+
+
+GROUP = Group(
+    "proportional",
+    "Proportional scaling",
+    7,
+    is_started,
+    "When a rollout is scaled, your manager records a warning and leaves the old ReplicaSet alone.",
+)
+rule = GROUP.rule
+
+
+def scale_and_expect_shares(story: Story, replicas: int) -> None:
+    """Each ReplicaSet may round its share either way, as long as the sum is right."""
+    before = story.sizes()
+    story.scale(DEPLOYMENT, replicas)
+    story.run_for(20)
+    expected: dict[str, int | Range] = {}
+    for image, size in before.items():
+        share, remainder = divmod(size * maximum(replicas), sum(before.values()))
+        expected[image] = between(share, share + 1) if remainder else share
+    story.expect_sizes(expected)
+    story.expect("the replicas in all", sum(story.sizes().values()), maximum(replicas))
+
+
+@rule(SECTION)
+def scales_up(start: Start) -> None:
+    """The ReplicaSets keep their shares of the replicas plus the surge.
+
+    A rollout of 10 replicas is stuck at 8 old and 5 new pods. It is scaled to 20, which allows 25.
+    """
+    story = stuck(start, 10)
+    scale_and_expect_shares(story, 20)
+    story.expect("the number of warning Events", len(story.events(DEPLOYMENT, "Warning")), 0)
+
+
+@rule(SECTION)
+def scales_during_a_pause(start: Start) -> None:
+    """The shares add up exactly, in a pause and when scaling down too.
+
+    A stuck rollout with a maxSurge of 25% is paused, and is then scaled several times.
+    """
+    for first, *others in (1, 4, 2, 0), (4, 9, 5):
+        story = stuck(start, first, case=f"The replicas are {in_words([first, *others])}.")
+        story.rollout.pause(DEPLOYMENT)
+        for replicas in others:
+            scale_and_expect_shares(story, replicas)
+
+
+@rule(SECTION)
+def lets_the_rollout_continue(start: Start) -> None:
+    """After scaling, the rollout continues.
+
+    A stuck rollout of four pods is scaled, and then gets a good image. Each ReplicaSet must record
+    the new replica count, even if its own size stays.
+    """
+    for replicas in 3, 5:
+        story = stuck(start, 4, case=f"The new replica count is {replicas}.")
+        story.scale(DEPLOYMENT, replicas)
+        story.run_for(10)
+        story.roll_out("app:3")
+        story.expect_sizes({"app:1": 0, "app:3": replicas, "app:broken": 0})
+
+
+@rule(SECTION)
+def drops_old_pods_when_saturated(start: Start) -> None:
+    """If the new ReplicaSet has all desired pods available, the old ones get none.
+
+    A rollout of one pod is paused just before its new pod becomes ready.
+    """
+    story = deploy(start, deployment(1))
+    story.roll_out("app:2", seconds=3)
+    story.rollout.pause(DEPLOYMENT)
+    story.run_for(20)
+    story.expect_sizes({"app:1": 0, "app:2": 1})
+
+
+@rule(SECTION)
+def survives_a_crash(start: Start) -> None:
+    """The shares are right even if the manager is interrupted between two updates.
+
+    A paused rollout has 3 old and 2 new pods, and is scaled from 4 to 12, which allows 15.
+    """
+    for is_crash in True, False:
+        case = "The manager crashes after its first update."
+        if not is_crash:
+            case = "The watch of ReplicaSets lags by two seconds."
+        story = stuck(start, 4, case=case)
+        story.rollout.pause(DEPLOYMENT)
+        story.run_for(5)
+        next_write = story.transport.writes + 1
+        story.inject(crash(afterWrite=next_write) if is_crash else lag("replicasets", 2))
+        scale_and_expect_shares(story, 12)

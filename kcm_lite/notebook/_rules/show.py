@@ -1,0 +1,120 @@
+"""Show the progress and the result of a check, in a terminal, in Jupyter or on the site."""
+
+from __future__ import annotations
+
+import asyncio
+import textwrap
+from collections.abc import Callable, Sequence
+from html import escape
+
+from kcm_lite._workbook.cells import SHIPPED_CHAPTERS
+from kcm_lite._workbook.modules import answer_in
+from kcm_lite.notebook import _exercises
+from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook._rules.result import (
+    NOT_RUN,
+    NOT_STARTED,
+    NOT_YET,
+    PASSED,
+    CheckResult,
+    RuleResult,
+)
+from kcm_lite.notebook._rules.rule import Group, Rule
+from kcm_lite.sim import Sandbox, _sandbox
+from kcm_lite.viz._plotting.jupyter import current_shell
+from kcm_lite.viz.show import WIDTH
+
+MAX_LISTED = 10
+"""One bug can break most rules, and a long list would push its explanation out of sight."""
+
+
+def fill(text: str, first: str = "") -> str:
+    """Wrap text, and align its further lines with the end of a prefix."""
+    rest = " " * len(first)
+    return textwrap.fill(
+        text, WIDTH, initial_indent=first, subsequent_indent=rest, break_on_hyphens=False
+    )
+
+
+def announce_experiments() -> None:
+    """Let a chapter name the reader's experiments now, because a story's output is hidden."""
+    if _sandbox.observer:
+        with Sandbox(controllers=[], nodes=0) as sandbox:
+            sandbox.call(lambda connection: asyncio.sleep(0))
+
+
+def rule_line(result: RuleResult) -> None:
+    if result.status in (PASSED, NOT_YET):
+        print(fill(result.sentence, "ok    " if result.status == PASSED else "FAIL  "), flush=True)
+
+
+def group_line(group: Group, results: Sequence[RuleResult], status: str) -> None:
+    if group.is_started:
+        print(f"+ {group.title:<21} {status}", flush=True)
+        return
+    count = sum(result.status == PASSED for result in results)
+    summary = NOT_RUN if status == NOT_RUN and not count else f"{count} of {len(results)}"
+    print(f"{group.chapter} {group.title:<21} {summary}", flush=True)
+
+
+def blanks(run: object) -> None:
+    """Say which blanks the reader has written, if the manager comes from their cells."""
+    found = [c for c in package.cells_of(run) if c.target and c.chapter < SHIPPED_CHAPTERS]
+    if not found:
+        return
+    written = [cell.target for cell in found if answer_in(cell)]
+    names = f": {', '.join(written)}" if written else ""
+    print("\n" + fill(f"You wrote {len(written)} of {len(found)} blanks{names}."))
+    if unanswered := [cell for cell in found if not answer_in(cell)]:
+        print("These have the book's version:")
+        for cell in unanswered:
+            print(f"  {cell.target} (chapter {cell.chapter})")
+
+
+def verdict(result: CheckResult, rules: Sequence[Rule]) -> None:
+    """Explain the earliest failure, and only list the others."""
+    statuses = [each.status for each in result.rules.values()]
+    if set(statuses) == {NOT_STARTED}:
+        print(result.rules[rules[0].name].explanation)
+        return
+    if not result.failures:
+        count = statuses.count(PASSED)
+        print(
+            f"\nPassed: your manager keeps {'this rule' if count == 1 else f'all {count} rules'}."
+        )
+        return
+    if result.passed:
+        print("\nThe six chapters pass, but a feature is unfinished.")
+    print()
+    _exercises.show_verdict(False)
+    first, *others = result.failures
+    print(first.explanation)
+    section = next(rule.section for rule in rules if rule.name == first.name)
+    renderer(first, section)
+    if others:
+        print("\nThese rules also fail, perhaps for the same reason:")
+        for other in others[:MAX_LISTED]:
+            print(fill(f"{other.sentence} ({other.name})", "- "))
+    if len(others) > MAX_LISTED:
+        print(f"- and {len(others) - MAX_LISTED} more")
+    if NOT_RUN in statuses:
+        print(f"\n{statuses.count(NOT_RUN)} rules have not run, because they would fail likewise.")
+    print(f'\nTo check only this rule, pass rule="{first.name}".')
+    if first.sandbox:
+        print("The result's `sandbox` is the cluster in which it has failed.")
+
+
+def _show_in_jupyter(failure: RuleResult, section: str) -> None:
+    if current_shell() is None:
+        print(f"See book/{failure.link}")
+        return
+    from IPython.display import display
+
+    html = f'See <a href="{escape(failure.link)}">{escape(section)}</a>.'
+    display({"text/html": html, "text/plain": f"See book/{failure.link}"}, raw=True)
+    if failure.plot:
+        failure.plot.show()
+
+
+renderer: Callable[[RuleResult, str], None] = _show_in_jupyter
+"""Shows a failure's plot, and the link to its section. The static site replaces it."""
