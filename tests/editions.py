@@ -4,6 +4,7 @@ python -m tests.editions COMMIT  # reads that commit from git, whatever is check
 
 The edition goes into ``kcm_lite/_editions/``. The notebooks, and what they print with that
 release's own package, go into ``tests/data/released/``, where ``tests/compat/`` finds them.
+Of the second part's exported cells, only the digests are kept, in ``released_cells.py``.
 """
 
 import argparse
@@ -12,6 +13,7 @@ import json
 import os
 import subprocess
 import tempfile
+import textwrap
 import zipfile
 from pathlib import Path
 
@@ -20,6 +22,8 @@ import nbformat
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import CHAPTERS, find_notebook, read_notebook
 from kcm_lite.notebook._chapters import archives, project
+from kcm_lite.notebook._live import DIRECTIVE, released_cells
+from kcm_lite.notebook._live.superseded import cell_digest
 from tests.notebook.support import ROOT, execute, printed, solve_exercises
 from tools.stamp import encode
 
@@ -67,6 +71,19 @@ def store_edition(commit, checkout):
     path.write_text(encode(edition, *earlier[-1:]), encoding="utf-8", newline="\n")
 
 
+def store_digests(checkout, target=Path(released_cells.__file__)):
+    """Add the second part's exported cells to the digests of the earlier releases."""
+    heading, _, earlier = target.read_text(encoding="utf-8").partition("DIGESTS = ")
+    digests = set(earlier.replace('"', "").split())
+    for path in checkout.glob("book/**/*.ipynb"):
+        for cell in nbformat.read(path, as_version=4).cells:
+            directive = DIRECTIVE.match(cell.source)
+            if directive and not directive["module"].startswith("mini."):
+                digests.add(cell_digest(cell.source))
+    lines = textwrap.fill(" ".join(sorted(digests)), 100)
+    target.write_text(f'{heading}DIGESTS = """\n{lines}\n"""\n', encoding="utf-8", newline="\n")
+
+
 def record_notebooks(commit, checkout):
     paths = sorted(checkout.glob("book/[1-9]_*.ipynb"))
     os.environ["PYTHONPATH"] = str(checkout)  # the kernels import that release's package
@@ -96,6 +113,8 @@ def main():
         zipfile.ZipFile(io.BytesIO(archive.stdout)).extractall(checkout)
         record_notebooks(commit, Path(checkout))
         store_edition(commit, Path(checkout))
+        store_digests(Path(checkout))
+    print("Now run make export, which gives the notebooks the stamp of the next release.")
 
 
 if __name__ == "__main__":

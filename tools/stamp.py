@@ -1,6 +1,7 @@
 """Stamp the first part's notebooks with their edition, and write it to ``current.json``.
 
-It also adds the IDs of their plain cells to ``examples.json``.
+The stamp changes once for each release; see ``kcm_lite/_workbook/editions.py``.
+This script also adds the IDs of their plain cells to ``examples.json``.
 
 python tools/stamp.py          # part of make export
 python tools/stamp.py --check  # part of make lint
@@ -29,12 +30,14 @@ def encode(edition: Edition, previous: Edition | None = None) -> str:
         json.dumps([c.chapter, c.id, c.tags, None if sources.get(c.id) == c.source else c.source])
         for c in edition.cells
     ]
-    parts = ['"cells": [\n' + ",\n".join(cells) + "\n]"]
+    # Git reports a conflict between changes to adjacent lines. A release never changes.
+    separator = ",\n" if edition.release else ",\n\n"
+    parts = [f'"stamp": {json.dumps(edition.stamp)}', f'"cells": [\n{separator.join(cells)}\n]']
     if edition.release:
         texts = previous.files if previous else {}
         files = {path: None if texts.get(path) == t else t for path, t in edition.files.items()}
-        about = [f'"{key}": {json.dumps(getattr(edition, key))}' for key in ("release", "stamp")]
-        parts = [*about, '"warning": ""', *parts, f'"files": {json.dumps(files, indent=0)}']
+        about = [f'"release": {json.dumps(edition.release)}', '"warning": ""']
+        parts = [*about, *parts, f'"files": {json.dumps(files, indent=0)}']
     return "{\n" + ",\n".join(parts) + "\n}\n"
 
 
@@ -47,14 +50,18 @@ def outdated_files(folder: Path, current: Path) -> dict[Path, str]:
     notebooks = [read_notebook(find_notebook(folder, chapter), chapter) for chapter in CHAPTERS]
     stamps = [notebook.stamp for notebook in notebooks]
     usual = max(stamps, key=stamps.count)
+    released_ids = {cell.id for edition in editions.released() for cell in edition.cells}
     for notebook in notebooks:
-        if notebook.stamp != usual:  # a new stamp would hide which of its lines are edits
+        is_new = released_ids.isdisjoint(cell.id for cell in notebook.cells)
+        # Another stamp would hide which lines of an old notebook are the reader's edits.
+        if notebook.stamp != usual and not is_new:
             raise CellError(
                 f"{notebook.path} has the edition {notebook.stamp!r}, but the other notebooks have "
                 f"{usual!r}. Move it to another folder, and restore the book's version with git."
             )
     cells = [cell for notebook in notebooks for cell in notebook.cells if cell.module]
-    edition = Edition(editions.edition_id(cells), cells)
+    stamp = f"after-{editions.released()[-1].release}"
+    edition = Edition(editions.edition_id(cells), cells, stamp=stamp)
     files = {}
     if not current.exists() or current.read_text(encoding="utf-8") != encode(edition):
         files[current] = encode(edition)
@@ -63,9 +70,9 @@ def outdated_files(folder: Path, current: Path) -> dict[Path, str]:
     plain = {cell.id for notebook in notebooks for cell in notebook.cells if not cell.module}
     if new := {cell_id for cell_id in plain - listed if not GENERATED_ID.fullmatch(cell_id)}:
         files[examples] = f"{json.dumps(sorted(listed | new), indent=0)}\n"
-    for notebook in notebooks if usual != edition.id else ():
+    for notebook in (each for each in notebooks if each.stamp != stamp):
         content = json.loads(notebook.path.read_bytes())
-        content["metadata"]["kcm_lite"] = {"edition": edition.id}
+        content["metadata"]["kcm_lite"] = {"edition": stamp}
         text = json.dumps(content, indent=1, sort_keys=True, ensure_ascii=False)  # as Jupyter does
         files[notebook.path] = f"{text}\n"
     return files

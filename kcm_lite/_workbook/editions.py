@@ -2,7 +2,11 @@
 
 ``make export`` writes ``_editions/current.json``, because in a clone the notebooks are the reader's
 to edit. Each release has a numbered file there, in which null stands for the text in the previous
-one. A notebook's stamp names its edition.
+one.
+
+A notebook's stamp names its edition. It changes only when a release is recorded. For example, all
+commits after the release a7e47658 have ``after-a7e47658``, up to and including the next release.
+That stamp means the current edition until the next release is recorded, and that release afterward.
 """
 
 from __future__ import annotations
@@ -32,7 +36,7 @@ class Edition:
         id: The result of `edition_id`.
         cells: The cells, in reading order.
         release: The commit that released it. The current edition has none.
-        stamp: What that release's notebooks have. The first releases had a format number.
+        stamp: What its notebooks have. Up to 0.5.0, that was a format number or the ID.
         files: The toolkit and the other files of that release's project, by path.
         warning: What a reader must know before they use its operator.
     """

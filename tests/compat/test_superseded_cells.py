@@ -1,9 +1,13 @@
 """An exported cell of a stored notebook, whose code the package has changed since."""
 
 import inspect
+import runpy
 
 from kcm_lite.manager import leading
-from kcm_lite.notebook._live import SESSION
+from kcm_lite.notebook._live import SESSION, superseded
+from tests.editions import store_digests
+from tests.notebook.support import read
+from tests.support.tools import code, write_notebook
 
 RELEASED = '''#| export manager.leading
 async def _migrate(manager: Manager, lease: str, descriptors: Descriptors) -> None:
@@ -24,3 +28,25 @@ def test_it_takes_effect_but_is_reported_only_if_the_reader_has_edited_it():
         assert "your version of _migrate" in SESSION.run_cell(edited, "<cell>", {})[0]
     finally:
         SESSION.restore()
+
+
+def test_going_back_to_a_released_cell_that_is_still_current_is_reported(monkeypatch):
+    cells = read("kubernetes/02_leader_election").cells
+    (source,) = (cell.source for cell in cells if "async def _migrate(" in cell.source)
+    monkeypatch.setattr(superseded, "DIGESTS", superseded.cell_digest(source))
+    try:
+        SESSION.run_cell(RELEASED, "<cell>", {})
+        assert "uses the shipped _migrate again" in SESSION.run_cell(source, "<cell>", {})[0]
+    finally:
+        SESSION.restore()
+
+
+def test_recording_a_release_adds_its_exported_cells(tmp_path):
+    (tmp_path / "book").mkdir()
+    cells = [code("a", RELEASED), code("b", "#| export mini.job\nB = 1"), code("c", "C = 1")]
+    write_notebook(tmp_path / "book/page.ipynb", cells)
+    target = tmp_path / "released_cells.py"
+    target.write_text('DIGESTS = "earlier"')
+    store_digests(tmp_path, target)
+    digests = runpy.run_path(str(target))["DIGESTS"].split()
+    assert set(digests) == {"earlier", superseded.cell_digest(RELEASED)}

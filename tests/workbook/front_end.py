@@ -87,7 +87,7 @@ def write(path, cells):
         {"cell_type": "code", "id": c.id, "source": c.source, "metadata": {"tags": c.tags}}
         for c in cells
     ]
-    metadata = {"kcm_lite": {"edition": editions.current().id}}
+    metadata = {"kcm_lite": {"edition": editions.current().stamp}}
     path.write_text(json.dumps({"cells": content, "metadata": metadata}))
 
 

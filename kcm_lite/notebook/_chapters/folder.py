@@ -130,14 +130,14 @@ def _stand_in(chapter: int) -> Notebook:
     """Return a chapter's exported cells without a file, as in a clone that has lost the book's."""
     current = editions.current()
     cells = tuple(cell for cell in current.cells if cell.chapter == chapter)
-    return Notebook(book_notebook(chapter), 0, current.id, cells)
+    return Notebook(book_notebook(chapter), 0, current.stamp, cells)
 
 
 @lru_cache(maxsize=10)
 def _identify(saved: Sequence[Notebook], current: Edition) -> tuple[dict[int, Edition], list[str]]:
     """Return the edition of each chapter, and a warning for each one that is an assumption."""
     found, warnings = dict.fromkeys(CHAPTERS, current), []
-    for stamp in sorted({notebook.stamp for notebook in saved} - {current.id}):
+    for stamp in sorted({notebook.stamp for notebook in saved} - {current.stamp}):
         chapters = [n for n in CHAPTERS if saved[n - 1].stamp == stamp]
         cells = [cell for n in chapters for cell in saved[n - 1].cells if cell.module]
         candidates = editions.with_stamp(stamp)

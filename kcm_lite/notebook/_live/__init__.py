@@ -12,7 +12,7 @@ import re
 import sys
 import textwrap
 from bisect import bisect
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
@@ -30,7 +30,7 @@ from kcm_lite.notebook._live.modules import (
     shipped_statements,
 )
 from kcm_lite.notebook._live.source import Statement, parse, undefined_globals
-from kcm_lite.notebook._live.superseded import SUPERSEDED, cell_digest
+from kcm_lite.notebook._live.superseded import is_released
 from kcm_lite.reconcile._incremental.digests import canonical
 from kcm_lite.viz.show import WIDTH
 
@@ -74,9 +74,10 @@ class Session:
         """
         self._package.notebook = namespace
         module, messages = self.apply(source, filename)
-        for statement in parse(source, filename):
+        statements = parse(source, filename)
+        for statement in statements:
             namespace.update({n: vars(module)[n] for n in statement.names if n in vars(module)})
-        if cell_digest(source) in SUPERSEDED:
+        if is_released(source) and _differs_from_shipped(module, statements):
             return []
         return [textwrap.fill(message, WIDTH, break_long_words=False) for message in messages]
 
@@ -252,6 +253,12 @@ def _imports_from(statement: Statement, module: ModuleType) -> bool:
         and node.module == module.__name__
         and node.names[0].name in statement.names
     )
+
+
+def _differs_from_shipped(module: ModuleType, cell: Sequence[Statement]) -> bool:
+    shipped = {statement.fingerprint for statement in shipped_statements(module)}
+    own = [statement for statement in cell if not _imports_from(statement, module)]
+    return any(s.fingerprint not in shipped for s in own) or bool(_removed_names(module, own))
 
 
 def _removed_names(module: ModuleType, cell: list[Statement]) -> list[str]:

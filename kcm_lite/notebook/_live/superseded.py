@@ -1,4 +1,4 @@
-"""The exported cells of the second part that have changed since release 0.4.0.
+"""Recognize a released cell of the second part, even if the book has changed it since.
 
 A stored notebook still runs its own cells, because they call each other. But its reader has not
 edited them, so they must not be reported as edits.
@@ -8,16 +8,12 @@ from __future__ import annotations
 
 from hashlib import sha256
 
-SUPERSEDED = {
-    "7183e7e26c561bef",  # 02_leader_election, cell 89411fa8
-    "2e4eb9c5588f764d",  # 02_leader_election, cell a083d5e9
-    "bb0d472981eaf65b",  # 02_leader_election, cell c2061546
-    "ecedff7252056347",  # 02_leader_election, cell ad261e3e
-    "6e4d20895a3797ee",  # 02_leader_election, cell 79b52b4e
-    "bf2c1f7542c57093",  # 14_deployment_status, cell 5b8fff99
-    "82a236239eaceca6",  # 15_revisions_and_scaling, cell da8319fd
-}
-"""The `cell_digest` of each, as it was released."""
+from kcm_lite.notebook._live.released_cells import DIGESTS
+
+
+def is_released(source: str) -> bool:
+    """Return whether some release has exactly this exported cell."""
+    return cell_digest(source) in DIGESTS.split()
 
 
 def cell_digest(source: str) -> str:
