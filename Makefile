@@ -49,7 +49,7 @@ serve: book
 	@echo "Serving on http://127.0.0.1:$(or $(PORT),8000)/ (stop with Ctrl-C)"
 	@$(BIN)/python -m http.server $(or $(PORT),8000) --bind 127.0.0.1 --directory _build/html
 
-lab: $(VENV)/dev-ready
+lab: $(VENV)/book-ready
 	$(BIN)/jupyter lab --notebook-dir="$(or $(NOTEBOOKS),book)" --port=$(or $(PORT),8888) $(AS_ROOT) \
 	  --LabApp.app_settings_dir=binder
 
@@ -151,7 +151,6 @@ $(VENV)/pyvenv.cfg:
 
 $(VENV)/book-ready: requirements.txt pyproject.toml setup.py | $(VENV)/pyvenv.cfg
 	$(BIN)/python tools/install.py requirements.txt
-	$(BIN)/python -m pip install -q --disable-pip-version-check --no-deps -e .
 	@touch $@
 
 # Most modules of the development tools are never imported, so pip need not compile them.

@@ -8,7 +8,14 @@ import gc
 import os
 
 import pytest
-from hypothesis import HealthCheck, is_hypothesis_test, settings
+
+try:
+    from hypothesis import HealthCheck, is_hypothesis_test, settings
+except ModuleNotFoundError:  # requirements.txt has pytest, but not what the tests import
+    raise SystemExit(
+        "The tests need the development requirements. Run make test, or install them with:\n"
+        "  pip install -r requirements-dev.txt"
+    ) from None
 
 from kcm_lite import Cluster
 from tests.support.ports import reserved_port

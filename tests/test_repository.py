@@ -3,6 +3,7 @@
 import json
 import re
 import runpy
+import subprocess
 import sys
 import tomllib
 from importlib import metadata
@@ -96,9 +97,18 @@ def test_the_dev_extra_includes_the_other_extras():
     assert {requirement for extra in extras.values() for requirement in extra} == {*extras["dev"]}
 
 
+def test_pytest_without_the_development_requirements_says_what_to_install():
+    script = "import pytest, sys; sys.modules['hypothesis'] = None; sys.exit(pytest.main())"
+    command = [sys.executable, "-c", script, "--disable-plugin-autoload", "--collect-only"]
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
+    assert result.returncode and "pip install -r requirements-dev.txt" in result.stderr
+    assert "Traceback" not in result.stderr
+
+
 def pins(name):
     entries = filter(None, (line.partition("#")[0].strip() for line in lines(ROOT / name)))
-    return {canonicalize_name(pin.name): pin.specifier for pin in map(Requirement, entries)}
+    pinned = (Requirement(entry) for entry in entries if entry != "-e .")
+    return {canonicalize_name(pin.name): pin.specifier for pin in pinned}
 
 
 @pytest.mark.slow

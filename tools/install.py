@@ -29,9 +29,15 @@ To use only the package, which supports this version, run: pip install ."""
 
 def for_newer_python(path: Path) -> list[str]:
     """Return a file's own requirements, without the versions that are held back."""
-    lines = (line.partition("#")[0].strip() for line in path.read_text("utf-8").splitlines())
-    pins = [line for line in lines if "==" in line]
-    return [name if (name := pin.partition("==")[0]) in HELD_BACK else pin for pin in pins]
+    arguments = []
+    for line in path.read_text("utf-8").splitlines():
+        requirement = line.partition("#")[0].strip()
+        name, _, version = requirement.partition("==")
+        if requirement.startswith("-e "):
+            arguments += requirement.split()
+        elif version:
+            arguments.append(name if name in HELD_BACK else requirement)
+    return arguments
 
 
 def main(file: str, *options: str) -> int:

@@ -7,6 +7,7 @@ import shlex
 import shutil
 import signal
 import subprocess
+import subprocess
 import sys
 import time
 from contextlib import ExitStack, contextmanager, redirect_stdout
@@ -170,9 +171,15 @@ def test_the_readmes_script_plots_what_is_shown(tmp_path, monkeypatch):
 def test_ci_runs_the_quick_start():
     script = (ROOT / ".ci/run").read_text(encoding="utf-8")
     _, quick_start = guides.blocks(README)[0]
-    for line in quick_start.splitlines():
-        command = re.escape(line.partition("#")[0].strip())
-        assert re.search(rf"^ *(\w+=\S+ )*timed {command}$", script, re.MULTILINE), line
+    install, build, lab = (line.partition("#")[0].strip() for line in quick_start.splitlines())
+    assert re.search(r"^ *(\w+=\S+ )*timed make book$", script, re.MULTILINE)
+    if not shutil.which("make"):
+        unavailable("make is not on PATH")
+    command = ["make", "--dry-run", "--always-make", "--assume-old=.venv/pyvenv.cfg", "book", "lab"]
+    steps = subprocess.check_output(command, cwd=ROOT, text=True)
+    steps = steps.replace("python tools/install.py", "pip install -r")
+    assert re.findall(r"pip install.*", steps) == [install]
+    assert f"/{build} " in steps and f"/{lab} " in steps
 
 
 @pytest.mark.parametrize(

@@ -33,8 +33,8 @@ def test_the_pins_satisfy_the_lists_from_which_they_are_made(wanted, files):
 
 def test_a_rewritten_file_keeps_its_heading_and_explains_a_limit():
     new = {"jupyter-book": "jupyter-book==1.1", "b": "B==2"}
-    assert pins.rewritten("# Why\n-r other.txt\na==1\n", new).splitlines() == [
-        *("# Why", "-r other.txt", "B==2"),
+    assert pins.rewritten("# Why\n-r other.txt\n-e .\na==1\n", new).splitlines() == [
+        *("# Why", "-r other.txt", "-e .", "B==2"),
         "jupyter-book==1.1  # version 2 is another program",
     ]
 
@@ -47,4 +47,5 @@ def test_a_newer_python_gets_wheels_or_else_advice(status, monkeypatch, capsys):
         patch.setattr(sys, "version_info", (3, 15, 1))
         assert install.main(str(ROOT / "requirements.txt")) == status
     assert {"--only-binary=:all:", "numpy", pinned("requirements.txt")["pandas"]} <= {*commands[0]}
+    assert " -e . " in " ".join(commands[0])
     assert ("make book PYTHON=python3.14" in capsys.readouterr().err) == bool(status)
