@@ -7,7 +7,7 @@ repos:
         entry: nbstripout --keep-id --extra-keys metadata.language_info
         language: system
         types: [jupyter]
-        exclude: '^book/([1-9]_|kubernetes/00a_)' # make export saves their outputs
+        exclude: '^book/([1-9]|kubernetes/00a_|guides/use_the_python_library)' # make export saves their outputs
       - id: collapse
         name: collapsed cells match their tags
         entry: python tools/collapse.py

@@ -14,8 +14,8 @@
 # make lint      check style, types, imports and that kcm_lite/ matches the notebooks
 #                (make style runs the checks that take seconds, and make lint-js those of JavaScript)
 # make export    write kcm_lite/ from the notebooks, set which cells collapse, refresh the saved
-#                outputs of the first part and "Follow the calls", and remove all others;
-#                it also stamps the first part with its edition
+#                outputs and images of the first part, "Follow the calls" and the library guide,
+#                and remove all others; after a release, it also changes the first part's stamp
 # make pins      pin the newest versions in the three files of requirements
 # make pictures  save the README's plots from the built book
 # make clean     remove what was built; make clean-all removes the environment too
@@ -92,7 +92,9 @@ fidelity: $(VENV)/dev-ready
 	$(BIN)/python -m tests.fidelity
 
 STRIP := $(BIN)/nbstripout --keep-id --extra-keys metadata.language_info
-WITH_OUTPUTS := $(wildcard book/[1-9]_*.ipynb) book/kubernetes/00a_follow_the_calls.ipynb
+FIRST_PART := $(filter-out book/index.ipynb,$(wildcard book/*.ipynb))
+WITH_OUTPUTS := $(FIRST_PART) book/kubernetes/00a_follow_the_calls.ipynb
+WITH_OUTPUTS += book/guides/use_the_python_library.ipynb
 WITHOUT_OUTPUTS := $(filter-out $(WITH_OUTPUTS),$(wildcard book/*.ipynb book/*/*.ipynb))
 
 # These checks need only the book's requirements, so CI can run them before it builds the book.
@@ -133,7 +135,7 @@ pins: $(VENV)/pyvenv.cfg
 	$(BIN)/python tools/pins.py
 
 pictures: book $(VENV)/dev-ready
-	$(BIN)/python tools/pictures.py
+	$(BIN)/python -m tools.pictures
 
 clean:
 	rm -rf _build build dist *.egg-info .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis

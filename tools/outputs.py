@@ -1,47 +1,72 @@
-"""Run the first part's notebooks and *Follow the calls*, and save their text and tables in them.
+"""Run the notebooks that keep their outputs, and save their text, tables and figures in them.
 
-Someone who reads a notebook in the repository then sees its results. Plots become their captions,
-and a player or a tree becomes text, so the files stay small and their diffs readable.
+python tools/outputs.py           # part of make export; skips those that no change can affect
+python tools/outputs.py --all     # skips none
+python tools/outputs.py --redraw  # also draws every image again, after a change to their style
+
+Someone who reads a notebook in the repository then sees its results. A player or a tree becomes
+text, and a plot or a widget becomes a PNG image. Pixels differ between machines, so each image has
+the digest of its figure's data, and is drawn again only when that changes.
 """
 
 from __future__ import annotations
 
+import argparse
+import json
 import os
+import subprocess
 import sys
+from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 import nbformat
-from jupyter_client.manager import AsyncKernelManager
-from nbclient.exceptions import CellExecutionError
+from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernelError
+from nbformat import NotebookNode
 
 from kcm_lite._workbook.cells import NOTEBOOKS
+from kcm_lite.reconcile._incremental.digests import file_digest
+from kcm_lite.viz.sweep import cores
 
 ROOT = Path(__file__).resolve().parent.parent
-sys.path.append(str(ROOT / "_ext"))
+sys.path += [str(ROOT), str(ROOT / "_ext")]
 
-from kcm_book.cells import PLOTLY, join_streams  # noqa: E402
-from kcm_book.execute import Execution  # noqa: E402
+from kcm_book import KERNEL_ENVIRONMENT  # noqa: E402
+from kcm_book.cells import EXPLORER, PLOTLY, join_streams, starting_point  # noqa: E402
+from kcm_book.execute import MAX_KERNELS, Execution  # noqa: E402
+from kcm_book.kernels import kernel_managers  # noqa: E402
 
-WITH_OUTPUTS = (*NOTEBOOKS, "kubernetes/00a_follow_the_calls")
-WITHOUT_OUTPUT = {"widget", "interact", "skip-execution"}
-"""The tags of cells that have only controls or a download."""
+from tools import figure_images  # noqa: E402
+from tools.fresh_outputs import FreshOutputs, inputs_of  # noqa: E402
+
+WITH_OUTPUTS = (*NOTEBOOKS, "kubernetes/00a_follow_the_calls", "guides/use_the_python_library")
 TIMEOUT = 600  # seconds for a cell
+PNG = "image/png"
+DIGEST = "kcm_figure"
+"""The key in an image's metadata that identifies its figure."""
+
+Json = dict[str, Any]
 
 
-def kept_outputs(cell: Any) -> list[dict[str, Any]]:
-    """Return the outputs to save for a cell that has run."""
-    if WITHOUT_OUTPUT.intersection(cell.metadata.get("tags", ())):
+def kept_outputs(cell: NotebookNode, images: Mapping[str, str]) -> list[Json]:
+    """Return the outputs to save for a cell that has run, given the images by digest."""
+    tags = cell.metadata.get("tags", ())
+    if "skip-execution" in tags:
         return []
-    kept: list[dict[str, Any]] = []
+    kept: list[Json] = []
     for output in join_streams(cell.outputs):
         data = output.get("data", {})
         if output.output_type == "stream":
             kept.append(dict(output))
-        elif PLOTLY in data:
-            caption = data[PLOTLY]["layout"].get("meta", {}).get("caption", "")
-            kept.append(_shown({"text/plain": f"[Plot] {caption}"}))
+        elif EXPLORER in data:
+            kept += _widget_outputs(data, images, is_lab="interact" in tags)
+        elif figure := _figure_in(data):
+            meta = figure["layout"].get("meta", {})
+            kept.append(_image(figure, meta.get("alt", ""), images))
+            if caption := meta.get("caption"):
+                kept.append(_shown({"text/markdown": caption}))
         elif 'class="dataframe"' in data.get("text/html", ""):
             kept.append(_shown({name: data[name] for name in ("text/html", "text/plain")}))
         elif "text/plain" in data:
@@ -49,37 +74,146 @@ def kept_outputs(cell: Any) -> list[dict[str, Any]]:
     return kept
 
 
-def _shown(data: dict[str, str]) -> dict[str, Any]:
+def _widget_outputs(data: Json, images: Mapping[str, str], is_lab: bool) -> list[Json]:
+    spec = data[EXPLORER]
+    values = ", ".join(f"{c['label']} = {c['options'][c['start']]}" for c in spec["controls"])
+    heading = f"Run the notebook to move the controls. They start at: {values}."
+    if spec["question"]:
+        heading = f"**{spec['question']}**\n\n{heading}"
+    outputs = [_shown({"text/markdown": heading})]
+    if figure := _figure_in(data):
+        outputs.append(_image(figure, spec["alt"], images))
+    if readout := starting_point(spec).get("readout"):
+        outputs.append(_shown({"text/plain": readout}))
+    if spec["caption"] and not is_lab:  # a lab's caption describes the site's controls
+        outputs.append(_shown({"text/markdown": spec["caption"]}))
+    return outputs
+
+
+def _figure_in(data: Json) -> Json | None:
+    """Return an output's figure, which for a widget is the one at its starting values."""
+    if PLOTLY in data:
+        return {"data": data[PLOTLY]["data"], "layout": data[PLOTLY]["layout"]}
+    if (spec := data.get(EXPLORER)) and "layout" in (point := starting_point(spec)):
+        layout = {**spec["layouts"][point["layout"]], "template": spec["template"]}
+        return {"data": [spec["traces"][index] for index in point["data"]], "layout": layout}
+    return None
+
+
+def _digest(figure: Json) -> str:
+    """The template changes with plotly's version, and the caption in ``meta`` is not drawn."""
+    layout = {k: v for k, v in figure["layout"].items() if k not in ("template", "meta")}
+    return file_digest(json.dumps([figure["data"], layout], sort_keys=True).encode())
+
+
+def _image(figure: Json, alt: str, images: Mapping[str, str]) -> Json:
+    alt = alt or figure["layout"].get("title", {}).get("text", "Figure")
+    output = _shown({"text/plain": f"[Plot] {alt}"})
+    if (digest := _digest(figure)) in images:
+        output["data"][PNG] = images[digest]
+        output["metadata"] = {DIGEST: digest, PNG: {"alt": alt, "width": figure_images.WIDTH}}
+    return output
+
+
+def _shown(data: dict[str, str]) -> Json:
     return {"output_type": "display_data", "data": data, "metadata": {}}
 
 
-def refreshed(path: Path) -> str:
-    """Run a notebook, and return its new text."""
-    execution, saved = Execution(path, TIMEOUT), nbformat.read(path, as_version=4)
-    for cell in execution.notebook.cells:
-        if WITHOUT_OUTPUT.intersection(cell.metadata.get("tags", ())):
-            cell.metadata.tags.append("skip-execution")
-    execution.run(AsyncKernelManager())
-    for cell, executed in zip(saved.cells, execution.notebook.cells, strict=True):
+def figures_in(cells: Sequence[NotebookNode]) -> dict[str, Json]:
+    """Return the figures of cells that have run, by digest."""
+    outputs = (output for cell in cells for output in cell.get("outputs", ()))
+    figures = (_figure_in(output.get("data", {})) for output in outputs)
+    return {_digest(figure): figure for figure in figures if figure}
+
+
+def images_in(cells: Sequence[NotebookNode]) -> dict[str, str]:
+    """Return the images that are saved in some cells, by the digest of their figure."""
+    return {
+        output.metadata[DIGEST]: output.data[PNG]
+        for cell in cells
+        for output in cell.get("outputs", ())
+        if DIGEST in output.get("metadata", ()) and PNG in output.data
+    }
+
+
+def _earlier_images(path: Path) -> dict[str, str]:
+    """Running a notebook in JupyterLab replaces its images, but the last commit still has them."""
+    committed = {}
+    with suppress(OSError, subprocess.CalledProcessError, ValueError):
+        command = ["git", "show", f"HEAD:./{path.name}"]
+        content = subprocess.check_output(command, cwd=path.parent, stderr=subprocess.DEVNULL)
+        committed = images_in(nbformat.reads(content.decode(), as_version=4).cells)
+    return committed | images_in(nbformat.read(path, as_version=4).cells)
+
+
+def save(path: Path, executed: Sequence[NotebookNode], redraw: bool = False) -> bool:
+    """Save the outputs of a run in its notebook, and return whether they are complete."""
+    images = _earlier_images(path)
+    missing = {k: figure for k, figure in figures_in(executed).items() if redraw or k not in images}
+    is_complete = True
+    if missing and (browser := figure_images.find_browser()):
+        images |= figure_images.draw(missing, browser)
+    elif missing:
+        # This is no error, because readers run make export only to get their edits in the package.
+        _warn(path, f"its changed figures were not drawn. {figure_images.NO_BROWSER}")
+        is_complete = False
+    saved = nbformat.read(path, as_version=4)
+    if [cell.source for cell in saved.cells] != [cell.source for cell in executed]:
+        _warn(path, "it was edited while it ran, so its outputs were not saved")
+        return False
+    saved.metadata.pop("widgets", None)
+    for cell, result in zip(saved.cells, executed, strict=True):
         if cell.cell_type == "code":
-            cell.outputs = [nbformat.from_dict(output) for output in kept_outputs(executed)]
-    return f"{nbformat.writes(saved)}\n"
+            cell.outputs = [nbformat.from_dict(output) for output in kept_outputs(result, images)]
+    text = f"{nbformat.writes(saved)}\n"
+    if path.read_text(encoding="utf-8") != text:
+        path.write_text(text, encoding="utf-8", newline="\n")
+        print(f"updated the outputs of {path}", flush=True)
+    return is_complete
+
+
+def _warn(path: Path, problem: str) -> None:
+    print(f"Warning: {path}: {problem}. Run make export again before you commit.", file=sys.stderr)
+
+
+def refresh(paths: Sequence[Path], fresh: FreshOutputs, redraw: bool) -> int:
+    """Run and save some notebooks, and return the exit status. One that fails stays unchanged."""
+    os.environ.update(KERNEL_ENVIRONMENT)  # the same outputs as on the site, which a test compares
+    os.environ["KCM_STARTING_VALUES_ONLY"] = "1"
+    executions = [Execution(path, TIMEOUT) for path in paths]
+    with kernel_managers() as new_manager, ThreadPoolExecutor(min(cores(), MAX_KERNELS)) as pool:
+        try:
+            runs = [pool.submit(execution.run, new_manager()) for execution in executions]
+            errors = [run.exception() for run in runs]
+        finally:  # Ctrl-C does not reach the kernels
+            pool.shutdown(wait=False, cancel_futures=True)
+            for execution in executions:
+                execution.cancel()
+    # Later chapters read the files of earlier ones, so nothing is saved until all have run.
+    for execution, error in zip(executions, errors, strict=True):
+        path = execution.path
+        if isinstance(error, CellExecutionError | CellTimeoutError | DeadKernelError):
+            print(f"{path}: a cell fails, so its outputs were not saved.\n{error}", file=sys.stderr)
+        elif error:
+            raise error
+        elif save(path, execution.notebook.cells, redraw):
+            fresh.add(path)
+    return int(any(errors))
 
 
 def main() -> int:
-    """Refresh all notebooks. If one fails, change none of them."""
-    os.environ["KCM_STATIC_BOOK"] = "1"  # the same outputs as on the site, which a test compares
+    """Refresh the notebooks whose outputs can have changed."""
+    parser = argparse.ArgumentParser(description="Refresh the outputs that notebooks keep.")
+    parser.add_argument("--all", action="store_true", help="run the unchanged notebooks too")
+    parser.add_argument("--redraw", action="store_true", help="run all, and draw all images again")
+    options = parser.parse_args()
+    fresh = FreshOutputs(ROOT / "_build/saved_outputs.json", inputs_of(ROOT))
     paths = [ROOT / "book" / f"{name}.ipynb" for name in WITH_OUTPUTS]
-    with ThreadPoolExecutor(min(os.cpu_count() or 1, 4)) as pool:
-        runs = {path: pool.submit(refreshed, path) for path in paths}
-    for path, run in runs.items():
-        if isinstance(error := run.exception(), CellExecutionError):
-            print(f"{path}: a cell fails, so no outputs were saved.\n{error}", file=sys.stderr)
-            return 1
-    for path, run in runs.items():
-        if path.read_text(encoding="utf-8") != run.result():
-            path.write_text(run.result(), encoding="utf-8", newline="\n")
-    return 0
+    paths = [path for path in paths if options.all or options.redraw or path not in fresh]
+    if not paths:
+        return 0
+    print(f"Running {', '.join(path.stem for path in paths)}", flush=True)
+    return refresh(paths, fresh, options.redraw)
 
 
 if __name__ == "__main__":

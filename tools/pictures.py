@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import os
-import shutil
 import sys
 from pathlib import Path
 
 from playwright.sync_api import sync_playwright
+
+from tools.figure_images import NO_BROWSER, find_browser
 
 ROOT = Path(__file__).resolve().parent.parent
 PICTURES = {
@@ -16,16 +16,14 @@ PICTURES = {
     "scaling.png": ("3_replicaset", "cell-replicaset-lab-plot"),
 }
 """The page and the anchor of each picture in book/images."""
-BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 
 
 def main() -> int:
     """Take a screenshot of each plot."""
-    program = os.environ.get("KCM_LITE_CHROMIUM") or next(filter(shutil.which, BROWSERS), "")
-    if not shutil.which(program):
-        sys.exit("Chromium is not on PATH; install it, or set KCM_LITE_CHROMIUM to its path")
+    if not (program := find_browser()):
+        sys.exit(NO_BROWSER)
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=shutil.which(program))
+        browser = playwright.chromium.launch(executable_path=program)
         page = browser.new_page(viewport={"width": 560, "height": 800}, device_scale_factor=2)
         for name, (chapter, anchor) in PICTURES.items():
             page.goto((ROOT / f"_build/html/book/{chapter}.html").as_uri())

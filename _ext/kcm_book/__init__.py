@@ -60,6 +60,12 @@ from kcm_book import (
 )
 
 HERE = Path(__file__).parent
+KERNEL_ENVIRONMENT = {
+    "KCM_STATIC_BOOK": "1",  # an Explorer then computes all of its figures
+    "PLOTLY_RENDERER": "plotly_mimetype",  # whichever renderer the reader has chosen
+    "PYTHON_COLORS": "0",  # newer Pythons color messages that some cells parse
+    "PYTHONSTARTUP": str(HERE / "in_kernel.py"),
+}
 
 
 def show_version(app: Sphinx, config: Config) -> None:
@@ -95,9 +101,7 @@ def drop_thebe(
 
 def setup(app: Sphinx) -> dict[str, Any]:
     """Register everything with Sphinx."""
-    os.environ["KCM_STATIC_BOOK"] = "1"  # the kernels inherit it; Explorer asks for it
-    os.environ["PYTHON_COLORS"] = "0"  # newer Pythons color messages that some cells parse
-    os.environ["PYTHONSTARTUP"] = str(HERE / "in_kernel.py")
+    os.environ.update(KERNEL_ENVIRONMENT)
     gc.set_threshold(200_000)  # Sphinx keeps most of its objects, so collections free little
     atexit.register(gc.freeze)
     render.coalesce_streams = cells.join_streams

@@ -148,10 +148,7 @@ def explorer_html(spec: dict[str, Any]) -> str:
     """An Explorer: labelled controls, the plot, the readout and the caption."""
     controls = "".join(control_html(control) for control in spec["controls"])
     spec = {**spec, "template": slim(spec["template"])}
-    index = 0
-    for control in spec["controls"]:
-        index = index * len(control["options"]) + control["start"]
-    first = spec["points"][index]
+    first = starting_point(spec)
     height = spec["layouts"][first["layout"]].get("height") if "layout" in first else None
     plot = plot_html(spec["alt"] or "Figure", height) if "layout" in first else ""
     readout = (
@@ -165,6 +162,14 @@ def explorer_html(spec: dict[str, Any]) -> str:
         f'<figure class="kcm-explorer">{question}<div class="kcm-controls">{controls}</div>{plot}'
         f"{readout}{caption_html(spec['caption'])}{data_html(spec)}</figure>"
     )
+
+
+def starting_point(spec: dict[str, Any]) -> dict[str, Any]:
+    """Return what an Explorer shows before a control moves."""
+    index = 0
+    for control in spec["controls"]:
+        index = index * len(control["options"]) + control["start"]
+    return dict(spec["points"][index])
 
 
 def slim(template: dict[str, Any] | None) -> dict[str, Any]:

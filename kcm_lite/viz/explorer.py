@@ -15,9 +15,10 @@ from __future__ import annotations
 import itertools
 import json
 import math
+import os
 import traceback
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from html import escape
 from typing import TYPE_CHECKING, Any, Literal
@@ -122,8 +123,16 @@ class Explorer:
         count = math.prod(len(control.options) for control in self._controls.values())
         if count > MAX_POINTS:
             raise ValueError(f"{count} grid points; at most {MAX_POINTS} fit on a static page")
+        if os.environ.get("KCM_STARTING_VALUES_ONLY"):  # make export saves only that figure
+            self._drop_other_choices()
         # Render eagerly, because an error in a display hook would not fail the book's build.
         self._static = self.static_spec() if is_static() else None
+
+    def _drop_other_choices(self) -> None:
+        for name, control in self._controls.items():
+            label, value = control.options[self._start[name]]
+            self._controls[name] = replace(control, values={label: value}, unit="")
+            self._start[name] = 0
 
     def _chosen(self, indexes: Iterable[int]) -> dict[str, Any]:
         """Return the parameter values for the given choice indexes."""
@@ -279,5 +288,6 @@ def _show(plot: ipywidgets.Output, figure: go.Figure | None) -> None:
     data = {
         "application/vnd.plotly.v1+json": content,
         "text/plain": "To see this plot, install plotly in the environment that runs JupyterLab.",
+        **jupyter.for_other_front_ends(content),
     }
     plot.outputs = ({"output_type": "display_data", "data": data, "metadata": {}},)

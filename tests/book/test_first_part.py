@@ -190,8 +190,9 @@ SOLVED_RESULTS = {"closing-ttl-run": r"Job for 40 s. Your manager kept it for 40
 
 def shown(cell):
     data = [output.get("data", {}) for output in cell.outputs]
+    data = [each for each in data if "image/png" not in each]  # its caption follows
     texts = [each.get("text/markdown") or each.get("text/plain", "") for each in data]
-    return printed(cell) + "".join(text.removeprefix("[Plot] ") for text in texts)
+    return printed(cell) + "".join(texts)
 
 
 @pytest.mark.parametrize("chapter", NOTEBOOKS)
@@ -255,11 +256,7 @@ def test_the_six_chapters_are_short():
 
 
 @pytest.mark.parametrize("chapter", NOTEBOOKS)
-def test_a_saved_notebook_is_small_and_ends_with_the_readers_own_cell(chapter):
-    content = (ROOT / f"book/{chapter}.ipynb").read_text(encoding="utf-8")
-    assert len(content.encode()) < 300_000 and not re.search(
-        "kcm-film|widget-(view|state)", content
-    )
+def test_a_notebook_ends_with_the_readers_own_cell(chapter):
     assert read(chapter).cells[-1].metadata.tags == ["scratch"]
 
 

@@ -1,7 +1,10 @@
 """On the site, readers can move the backoff and the replicas, and ask their own questions."""
 
+import base64
 import json
 import re
+import struct
+from concurrent.futures import ThreadPoolExecutor
 
 import nbformat
 import pytest
@@ -10,9 +13,11 @@ from playwright.sync_api import expect
 
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from tests.support.livecell import Reader
+from tests.support.programs import chromium
 from tests.support.tools import ROOT
 from tests.support.trials import chosen
-from tools.outputs import WITH_OUTPUTS, kept_outputs
+from tools import figure_images
+from tools.outputs import WITH_OUTPUTS, figures_in, images_in, kept_outputs
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -127,4 +132,18 @@ def test_the_saved_outputs_are_those_of_the_build(site, name):
     notebook = nbformat.read(ROOT / f"book/{name}.ipynb", as_version=4)
     for saved, executed in zip(notebook.cells, built_cells(site, name), strict=True):
         if saved.cell_type == "code":
-            assert saved.outputs == kept_outputs(executed), f"{saved.id} is stale; run make export"
+            images = images_in([saved])
+            stale = f"{saved.id} is stale; run make export, or else python tools/outputs.py --all"
+            assert set(images) == set(figures_in([executed])), stale
+            assert saved.outputs == kept_outputs(executed, images), stale
+
+
+def test_an_image_has_its_figures_size_and_data():
+    figures = {
+        name: {"data": [{"type": "bar", "y": heights}], "layout": {"height": 200}}
+        for name, heights in {"rising": [1, 2], "falling": [2, 1]}.items()
+    }
+    with ThreadPoolExecutor() as pool:  # a thread can have only one Playwright
+        images = pool.submit(figure_images.draw, figures, chromium()).result()
+    assert images["rising"] != images["falling"]
+    assert struct.unpack(">II", base64.b64decode(images["rising"])[16:24]) == (1080, 300)

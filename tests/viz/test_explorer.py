@@ -222,3 +222,12 @@ def test_bad_grids_are_refused(make: Callable[[], Explorer], complaint: str) -> 
 def test_the_largest_grid_is_allowed() -> None:
     spec = Explorer(None, {"n": range(MAX_POINTS)}, readout=lambda n: str(n)).static_spec()
     assert len(spec["points"]) == MAX_POINTS
+
+
+@pytest.mark.parametrize("renderer", ["plotly_mimetype", "notebook"])
+def test_the_plot_has_html_for_nbconvert_if_the_renderer_asks_for_it(monkeypatch, renderer):
+    monkeypatch.setattr("kcm_lite.viz._plotting.jupyter.current_shell", object)
+    monkeypatch.setattr("plotly.io.renderers.default", renderer)
+    explorer = Explorer(lambda n: go.Figure(go.Bar(y=[n])), {"n": [4321]})
+    (output,) = explorer.widget.children[1].outputs
+    assert ('"y":[4321]' in output["data"].get("text/html", "")) == (renderer == "notebook")

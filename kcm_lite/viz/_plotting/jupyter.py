@@ -59,3 +59,17 @@ def styled(figure: go.Figure) -> dict[str, Any]:
         template.setdefault("data", {})["heatmap"] = [{"textfont": {"color": _TEXT}}]
     content["layout"].setdefault("height", HEIGHT)  # JupyterLab ignores a template's height
     return content
+
+
+def for_other_front_ends(content: dict[str, Any]) -> dict[str, Any]:
+    """Return a figure as the reader's renderer shows it, such as ``notebook`` for nbconvert.
+
+    The result is empty with JupyterLab's default renderer, and in a script.
+    """
+    import plotly.graph_objects as go
+    import plotly.io as pio
+
+    if pio.renderers.default == "plotly_mimetype" or current_shell() is None:
+        return {}
+    figure = go.Figure(content["data"], content["layout"])
+    return dict(figure._repr_mimebundle_(config=CONFIG))

@@ -1,0 +1,132 @@
+"""The outputs and images that ``make export`` saves in notebooks."""
+
+import base64
+import json
+import re
+import subprocess
+
+import nbformat
+import plotly.graph_objects as go
+import pytest
+from nbformat.v4 import new_code_cell, new_notebook, new_output
+
+from kcm_lite.viz.explorer import Control, Explorer
+from tools import figure_images, outputs
+
+
+def bar(height):
+    return go.Figure(go.Bar(y=[height]))
+
+
+def ran(data):
+    return [new_code_cell("draw()", outputs=[new_output("display_data", data)])]
+
+
+def plotted(height, caption="A bar."):
+    figure = bar(height).update_layout(meta={"caption": caption})
+    return ran({outputs.PLOTLY: json.loads(figure.to_json())})
+
+
+def saved(path):
+    return nbformat.read(path, as_version=4).cells[0].outputs
+
+
+@pytest.fixture
+def path(tmp_path):
+    nbformat.write(new_notebook(cells=[new_code_cell("draw()")]), tmp_path / "page.ipynb")
+    return tmp_path / "page.ipynb"
+
+
+@pytest.fixture
+def drawn(monkeypatch):
+    """The height of each bar that the browser has been asked to draw."""
+    heights = []
+
+    def draw(figures, _browser):
+        heights.extend(figure["data"][0]["y"][0] for figure in figures.values())
+        return dict.fromkeys(figures, f"image{len(heights)}")
+
+    monkeypatch.setattr(figure_images, "draw", draw)
+    monkeypatch.setattr(figure_images, "find_browser", lambda: "chromium")
+    return heights
+
+
+def test_an_image_is_drawn_again_only_when_its_data_changes(path, drawn):
+    for cells in plotted(1), plotted(1, "Reworded."), plotted(2):
+        assert outputs.save(path, cells)
+    image, caption = saved(path)
+    assert drawn == [1, 2]
+    assert (image.data["image/png"], caption.data["text/markdown"]) == ("image2", "A bar.")
+
+
+def test_an_image_that_jupyterlab_has_replaced_comes_back_from_git(path, drawn):
+    without_image = path.read_bytes()
+    outputs.save(path, plotted(1))
+    committed = path.read_bytes()
+    for command in ("init", "add .", "-c user.name=a -c user.email=a@b commit --no-gpg-sign -m a"):
+        subprocess.run(["git", *command.split()], cwd=path.parent, check=True, capture_output=True)
+    path.write_bytes(without_image)
+    outputs.save(path, plotted(1))
+    assert (drawn, path.read_bytes()) == ([1], committed)
+
+
+def test_without_a_browser_a_changed_figure_has_a_warning(path, drawn, monkeypatch, capsys):
+    outputs.save(path, plotted(1))
+    monkeypatch.setattr(figure_images, "find_browser", lambda: None)
+    assert outputs.save(path, plotted(1))
+    assert not outputs.save(path, plotted(2))
+    assert "KCM_LITE_CHROMIUM" in capsys.readouterr().err
+    assert "image/png" not in saved(path)[0].data
+
+
+def test_a_notebook_that_was_edited_while_it_ran_is_left_alone(path, drawn):
+    path.write_text(edited := path.read_text().replace("draw()", "mine()"))
+    assert not outputs.save(path, plotted(1))
+    assert path.read_text() == edited
+
+
+@pytest.mark.parametrize("only_start", ["", "1"], ids=["build", "export"])
+def test_a_widget_is_saved_at_its_starting_values(path, drawn, monkeypatch, only_start):
+    monkeypatch.setenv("KCM_STATIC_BOOK", "1")
+    monkeypatch.setenv("KCM_STARTING_VALUES_ONLY", only_start)
+    grid = {"a": Control([10, 20, 30], unit="s"), "b": [1, 2]}
+    data = Explorer(lambda a, b: bar(a + b), grid, start={"a": 20})._repr_mimebundle_()
+    assert len(data[outputs.EXPLORER]["points"]) == (1 if only_start else 6)
+    outputs.save(path, ran(data))
+    assert drawn == [21] and "a = 20 s, b = 1" in saved(path)[0].data["text/markdown"]
+
+
+@pytest.mark.parametrize(
+    ("source", "module", "is_fresh"),
+    [
+        ("draw()", b'"""Reworded."""\nA = 1', True),
+        ("draw()", b"A = 2", False),
+        ("inspect.getsource(a)", b'"""Reworded."""\nA = 1', False),
+    ],
+)
+def test_a_notebook_runs_only_after_a_change_that_it_can_show(path, source, module, is_fresh):
+    path.write_text(path.read_text().replace("draw()", source))
+    record = path.with_name("record.json")
+    outputs.FreshOutputs(record, {"a.py": b"A = 1"}).add(path)
+    assert (path in outputs.FreshOutputs(record, {"a.py": module})) == is_fresh
+
+
+def test_other_outputs_as_after_a_merge_make_a_notebook_run(path, drawn):
+    fresh = outputs.FreshOutputs(path.with_name("record.json"), {})
+    fresh.add(path)
+    assert path in fresh
+    outputs.save(path, plotted(1))
+    assert path not in fresh
+
+
+@pytest.mark.parametrize("name", outputs.WITH_OUTPUTS)
+def test_a_saved_notebook_is_small_and_shows_its_figures(name):
+    """tests/browser checks that they are the figures of the build."""
+    content = (outputs.ROOT / f"book/{name}.ipynb").read_bytes()
+    assert len(content) < 500_000 and not re.search(b"kcm-film|widget-(view|state)", content)
+    for cell in nbformat.reads(content.decode(), as_version=4).cells:
+        images = outputs.images_in([cell]).values()
+        is_widget = {"widget", "interact"} & set(cell.metadata.get("tags", ()))
+        if is_widget or "[Plot]" in str(cell.get("outputs")):
+            assert images, f"{cell.id} has no image; run make export"
+        assert all(base64.b64decode(image).startswith(b"\x89PNG") for image in images)
