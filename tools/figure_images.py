@@ -44,7 +44,7 @@ def draw(figures: Mapping[str, Any], program: str) -> dict[str, str]:
         browser = playwright.chromium.launch(executable_path=program, args=["--disable-lcd-text"])
         page = browser.new_page(device_scale_factor=SCALE)
         page.set_default_timeout(300_000)
-        page.set_content(f'<div id="plot" style="width: {WIDTH}px"></div>')
+        page.set_content(f'<!doctype html><div id="plot" style="width: {WIDTH}px"></div>')
         page.add_script_tag(content=get_plotlyjs())
         for key, figure in figures.items():
             content = styled(go.Figure(figure).update_layout(width=WIDTH))

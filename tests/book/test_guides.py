@@ -7,7 +7,6 @@ import shlex
 import shutil
 import signal
 import subprocess
-import subprocess
 import sys
 import time
 from contextlib import ExitStack, contextmanager, redirect_stdout

@@ -66,10 +66,9 @@ def for_other_front_ends(content: dict[str, Any]) -> dict[str, Any]:
 
     The result is empty with JupyterLab's default renderer, and in a script.
     """
-    import plotly.graph_objects as go
     import plotly.io as pio
 
-    if pio.renderers.default == "plotly_mimetype" or current_shell() is None:
+    if current_shell() is None or pio.renderers.default == "plotly_mimetype":
         return {}
-    figure = go.Figure(content["data"], content["layout"])
-    return dict(figure._repr_mimebundle_(config=CONFIG))
+    # A figure's own _repr_mimebundle_ would display 5 MB of plotly.js at each move of a control.
+    return dict(pio.renderers._build_mime_bundle(content, config=CONFIG))
