@@ -59,3 +59,16 @@ def styled(figure: go.Figure) -> dict[str, Any]:
         template.setdefault("data", {})["heatmap"] = [{"textfont": {"color": _TEXT}}]
     content["layout"].setdefault("height", HEIGHT)  # JupyterLab ignores a template's height
     return content
+
+
+def for_other_front_ends(content: dict[str, Any]) -> dict[str, Any]:
+    """Return a figure as the reader's renderer shows it, such as ``notebook`` for nbconvert.
+
+    The result is empty with JupyterLab's default renderer, and in a script.
+    """
+    import plotly.io as pio
+
+    if current_shell() is None or pio.renderers.default == "plotly_mimetype":
+        return {}
+    # A figure's own _repr_mimebundle_ would display 5 MB of plotly.js at each move of a control.
+    return dict(pio.renderers._build_mime_bundle(content, config=CONFIG))
