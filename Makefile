@@ -2,6 +2,7 @@
 # make serve     build it and serve it on this machine
 # make lab       open the notebooks in JupyterLab (NOTEBOOKS=../my-notebooks opens your copies)
 #                (PORT=8889 chooses another port, for both)
+# make check     test the manager in a reader's saved notebooks (NOTEBOOKS=folder); it runs their code
 # make test      run the quick tests, and report those that have become slow
 # make test-all  run the slow ones too, which have the marker pytest.mark.slow
 #                (SLOWEST=20 prints the 20 slowest tests, for both)
@@ -37,7 +38,7 @@ AS_ROOT = $(if $(filter 0,$(shell id -u)),--allow-root)
 # Without cached bytecode, every kernel and subprocess would compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: book serve lab test test-all coverage mutants differential fidelity style lint-js lint export pins pictures clean clean-all
+.PHONY: book serve lab check test test-all coverage mutants differential fidelity style lint-js lint export pins pictures clean clean-all
 .DELETE_ON_ERROR:
 
 # Sphinx warns only about pages that it reads, so after a failure it must read all of them again.
@@ -52,6 +53,9 @@ serve: book
 lab: $(VENV)/book-ready
 	$(BIN)/jupyter lab --notebook-dir="$(or $(NOTEBOOKS),book)" --port=$(or $(PORT),8888) $(AS_ROOT) \
 	  --LabApp.app_settings_dir=binder
+
+check: $(VENV)/book-ready
+	@$(BIN)/python -m kcm_lite.notebook._rules "$(or $(NOTEBOOKS),book)"
 
 # The tests of a file share fixtures such as servers, so each file stays in one process.
 PYTEST := $(BIN)/python -m pytest -q -n logical --dist loadfile $(if $(SLOWEST),--durations=$(SLOWEST))
@@ -79,6 +83,7 @@ MUTATE = $(BIN)/python tools/mutate.py $(if $(SAMPLE),--sample=$(SAMPLE)) $(if $
 
 mutants: $(VENV)/mutants-ready
 	$(MUTATE) mini
+	$(MUTATE) rules
 	$(MUTATE) toolkit
 
 differential: $(VENV)/dev-ready

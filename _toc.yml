@@ -69,6 +69,7 @@ parts:
         sections:
           - file: book/guides/use_the_python_library
           - file: book/guides/edit_and_export_the_code
+          - file: book/guides/test_your_manager
           - file: book/guides/use_the_sandbox
           - file: book/guides/build_and_publish_the_book
           - file: book/guides/paste_your_deployment

@@ -28,9 +28,13 @@ import libcst  # type: ignore[import-not-found, unused-ignore]
 import pytest
 from mutmut.mutation import mutators  # type: ignore[import-not-found, unused-ignore]
 
+from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, read_cells
+from kcm_lite._workbook.modules import assemble
+
 ROOT = Path(__file__).resolve().parents[1]
 SUBJECTS = {
     "mini": ("kcm_lite/mini", "tests/mini"),
+    "rules": ("kcm_lite/mini", "tests/mini/test_chapters.py"),
     "toolkit": ("kcm_lite/notebook/_chapters/template/my_manager", "tests/operator"),
 }
 PYTEST = ["-qx", "-m", "not slow", "--tb=line", "--disable-plugin-autoload", "-p", "kcm-lite"]
@@ -66,6 +70,23 @@ def mutants_of(path: Path) -> Iterator[Mutant]:
                     counts[line] += 1
                     name = f"{path.stem}:{line}:{counts[line]}"
                     yield Mutant(name, path, line, wrapper.module, node, replacement)
+
+
+def taught_lines(path: Path) -> set[int]:
+    """Return the lines of the controllers, informer, queue and election that the chapters have."""
+    modules = assemble(cell for cell in read_cells() if cell.chapter < SHIPPED_CHAPTERS)
+    if path.stem not in modules or path.stem in ("__init__", "client", "objects", "options"):
+        return set()
+    taught = {each.name: each.text.splitlines() for each in modules[path.stem].body}
+    source = path.read_text(encoding="utf-8")
+    lines = source.splitlines()
+    every = modules[path.stem].source().splitlines()
+    numbers = set()
+    for node in ast.parse(source).body:
+        shown = taught.get(node.name, []) if hasattr(node, "name") else every
+        span = range(node.lineno, (node.end_lineno or 0) + 1)
+        numbers |= {number for number in span if lines[number - 1] in shown}
+    return numbers
 
 
 class Baseline:
@@ -207,6 +228,9 @@ def main() -> int:
             return subprocess.run(command, cwd=copy, env=environment, check=False).returncode
     source, folder = SUBJECTS[options.subject]
     every = [each for path in sorted((ROOT / source).glob("*.py")) for each in mutants_of(path)]
+    if options.subject == "rules":
+        taught = {path: taught_lines(path) for path in {mutant.path for mutant in every}}
+        every = [mutant for mutant in every if mutant.line in taught[mutant.path]]
     if options.only:
         chosen = [mutant for mutant in every if mutant.name in options.only]
     else:

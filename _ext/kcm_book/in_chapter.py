@@ -6,6 +6,7 @@ import ast
 import base64
 import copy
 import json
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import cache, partial
@@ -25,6 +26,8 @@ from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import bindings, blanks, download, figures, package, uses
 from kcm_lite.notebook._chapters.notices import Notices
 from kcm_lite.notebook._chapters.workspace import Workspace
+from kcm_lite.notebook._rules import show as rules
+from kcm_lite.notebook._rules.result import RuleResult
 from kcm_lite.notebook._steps import show as steps
 from kcm_lite.sim._sandbox import closing_sandboxes
 
@@ -42,6 +45,7 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
         send: Receives each item of output, as in `in_cell.run`. An item can also have ``file`` and
             ``content`` (in Base64), and a widget's figure comes with ``question`` and ``controls``.
             An item with ``steps`` has a run for the player.
+            An item with ``section`` and ``href`` links to where a failed rule is taught.
             An item with ``merged`` has drafts that now include the book's later changes.
             An item with ``passed`` is the verdict on a blank, and ``warning`` is about an edit.
     """
@@ -148,11 +152,19 @@ def _run_prerequisites(
 def _on_site(
     output: in_cell.Output, drafts: Drafts, settings: Mapping[str, str], notices: Notices
 ) -> Iterator[None]:
-    """Send widgets, steps and downloads to the page."""
+    """Send widgets, steps, failed rules and downloads to the page."""
 
     def offer(path: Path) -> None:
         output.emit(file=path.name, content=base64.b64encode(path.read_bytes()).decode())
 
+    def show_failure(failure: RuleResult, section: str) -> None:
+        anchor = "-".join(re.findall(r"\w+", section.lower()))
+        output.emit(section=section, href=f"{failure.link.partition('.')[0]}.html#{anchor}")
+        if failure.plot:
+            failure.plot.show()
+
+    rules_renderer = rules.renderer
+    rules.renderer = show_failure
     before = figures.renderer, steps.renderer, download.reader_workbook, download.offer
     figures.renderer = partial(_show_widget, output, settings, notices)
     steps.renderer = lambda run: output.emit(steps=msgspec.to_builtins(run))
@@ -160,6 +172,7 @@ def _on_site(
     try:
         yield
     finally:
+        rules.renderer = rules_renderer
         figures.renderer, steps.renderer, download.reader_workbook, download.offer = before
 
 

@@ -10,6 +10,7 @@ import pytest
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
 from kcm_lite._workbook.modules import assemble
 from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook._rules.catalog import CHAPTERS
 from tests.notebook.support import ROOT, execute, printed, read, solve_exercises, tagged
 
 pytestmark = pytest.mark.slow
@@ -138,13 +139,12 @@ RESULTS = {
     "deployment-downtime": r"took 5 s.* ready pods: 0",
     "deployment-rolling": r"ready pods: 8.* active pods: 13(?s:.*)stuck.* ready pods: 8",
     "deployment-one": r"Conflict.*its status(?s:.*)b as ready(?s:.*)2 available.*app:1: replicas 0",
-    "deployment-overlap": r"gone at 13\..* created at 10\.",
-    "deployment-no-overlap": r"gone at 13\.04.* created at 13\.07",
-    "deployment-no-undo": r"{'app:1': 10}",
-    "deployment-undo": r"revision 4: 10 pods of app:2",
-    "deployment-ignores-pause": r"{'app:3': 12}",
-    "deployment-pauses-run": r"{'app:2': 12}",
-    "deployment-pause-recreate": r"terminating {'app:1': 10}\nactive {'app:1': 10}",
+    "deployment-overlap": r"gone at 3\..* created at 0\..* Both versions",
+    "deployment-no-overlap": r"gone at 3\.04.* created at 3\.07.* never overlap",
+    "deployment-no-undo": r"ReplicaSet of app:1\.",
+    "deployment-undo": r"ReplicaSet of app:2\.",
+    "deployment-ignores-pause": r"12 pods of app:3",
+    "deployment-pauses-run": r"12 pods of app:2",
     "deployment-no-status": r"^(app.* 2\n){2}$",
     "deployment-status": r"ReplicaSets: 1(?s:.*)NewReplicaSetAvailable(?s:.*)DeadlineExceeded",
     "expectations-lag": r"^[2-9]\d pods",
@@ -168,7 +168,13 @@ RESULTS = {
     "closing-one-timer": r"^10 syncs",
     "closing-skew": r" 1\.0 s  manager-2  Became(?s:.*)12\.0 s  manager-1  Lost",
     "closing-one-leader": r"manager-2  Standing by.*\n$",
-    "closing-stories": r"(\d+) of \1 stories",
+    **{f"{group.name}-rules": r"\nPassed: " for group in CHAPTERS},
+    "closing-stories": r"(\+ .* not started\n){5}\nYou wrote 0 of 6(?s:.*)\nPassed: ",
+    "feature-events-run": r"(  Scaled .*\n){3}yours:\n  <none>",
+    "feature-suspend-run": r"Kubernetes has 0 active pods, and your manager has 3",
+    "closing-ttl-run": r"Job for 40 s. Your manager did not delete it",
+    "feature-proportional-run": r"Kubernetes has 15 .* your manager has 8",
+    "feature-indexed-run": r"5 pods, .* 0-4\nyours: 0 pods",
     "operator-blog": r"blog +2 (?s:.*)blog +2/2(?s:.*)(blog-.* Running.*\n){2}",
     "operator-repair-steps": r"a handler queues default/blog(?s:.*)Deployment blog: replicas 2",
     "reliable-update": r"^\d{3,} writes",
@@ -184,7 +190,13 @@ RESULTS = {
     "reliable-cleans-up": r"running, .*: 0\n.*restarting, .*: 0\nNo fault changed",
 }
 """What the text says about each experiment, as a pattern for its output or its plot's caption."""
-SOLVED_RESULTS = {"closing-ttl-run": r"Job for 40 s. Your manager kept it for 40 s"}
+SOLVED_RESULTS = {
+    "feature-events-check": r"yours:\n(  Scaled .*\n){3}",
+    "feature-suspend-check": r"your manager has 0",
+    "closing-check": r"Job for 40 s. Your manager kept it for 40 s",
+    "feature-proportional-check": r"your manager has 15",
+    "feature-indexed-check": r"yours: 5 pods, .* 0,1,2,3,4",
+}
 """The same, for the experiments that need the solution of an exercise."""
 
 
@@ -211,12 +223,13 @@ def test_the_solutions_pass(chapter):
     needed = {
         cell.id for cell in EXPORTED + tagged(notebook, "setup") + tagged(notebook, "exercise")
     }
-    notebook.cells = [cell for cell in notebook.cells if cell.id in {*needed, *SOLVED_RESULTS}]
+    needed |= {name for name in RESULTS if re.fullmatch("(feature|closing)-.*-run", name)}
+    notebook.cells = [cell for cell in notebook.cells if cell.id in needed]
     for cell in execute(notebook).cells:
         if cell.id in SOLVED_RESULTS:
             assert re.search(SOLVED_RESULTS[cell.id], shown(cell)), (cell.id, shown(cell))
     exercises = [printed(cell) for cell in tagged(notebook, "exercise")]
-    assert all(text.startswith("Passed") for text in exercises), exercises
+    assert all(re.search("^Passed", text, re.MULTILINE) for text in exercises), exercises
     assert exercises or tagged(notebook, "book-version")
 
 

@@ -8,7 +8,6 @@ import pytest
 
 from kcm_lite.mini.client import Client
 from kcm_lite.mini.informer import Informer, InformerConnection, run_informer
-from kcm_lite.notebook import workload
 from tests.support.manifests import config_map, pod
 
 
@@ -55,14 +54,6 @@ def test_the_cache_has_synced_only_after_a_list_has_succeeded(sandbox):
     assert len(sandbox.requests) <= 10  # it pauses between attempts
     sandbox.run_for(30)
     assert informer.synced.is_set()
-
-
-def test_no_worker_starts_before_every_cache_has_synced(start):
-    error = {"fault": "callError", "error": "internal", "verb": "list", "resource": "pods"}
-    web = workload("ReplicaSet", "web", replicas=1)
-    sandbox = start(pod(labels={"app": "web"}), web, faults=[error | {"for": 10}])
-    sandbox.run_for(60)
-    assert sandbox.created("pods") == sandbox.read("rs/web")["status"]["replicas"] == 1
 
 
 @pytest.mark.parametrize("expired", [False, True])

@@ -1,4 +1,4 @@
-"""The rules of chapter 1: one manager holds the Lease. `test_manager.py` has whole failovers."""
+"""The elector on its own, with the appendix. `test_chapters.py` has whole failovers."""
 
 import asyncio
 from unittest.mock import AsyncMock

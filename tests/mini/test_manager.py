@@ -22,10 +22,6 @@ def holder(sandbox):
     return lease.spec.holder_identity
 
 
-def pod_writers(sandbox):
-    return {r.identity for r in sandbox.requests if "/pods" in r.path and r.method != "GET"}
-
-
 def messages(sandbox, identity):
     return [text for _, who, text in sandbox.log if who == identity]
 
@@ -52,42 +48,10 @@ def test_a_standby_only_reads_the_lease(two_managers):
     assert two_managers.created("pods") == 2
 
 
-def test_a_standby_takes_over_only_after_the_lease_has_expired(two_managers):
-    sandbox = two_managers
-    sandbox.manager.kill(sandbox.manager.processes[:1])
-    sandbox.scale("rs/web", 3)
-    sandbox.run_for(13)
-    assert (holder(sandbox), sandbox.created("pods")) == ("manager-1", 2)
-    sandbox.run_for(7)
-    assert (holder(sandbox), sandbox.created("pods")) == ("manager-2", 3)
-
-
-@pytest.mark.parametrize("cause", ["errors", "partition"])
-def test_a_leader_that_cannot_renew_exits_before_its_successor_starts(two_managers, cause):
-    sandbox = two_managers
-    if cause == "errors":
-        sandbox.inject(CallError(error="internal", agent="manager-1"))
-    else:
-        sandbox.manager.processes[0].cut_off_network()
-    sandbox.run_for(30)
-    (lost,) = (time for time, _, text in sandbox.log if text == "Lost the Lease")
-    (won,) = (time for time, _, text in sandbox.log if text == "Became the leader as manager-2")
-    assert lost < won
-    assert len(sandbox.manager.processes) == 1
-
-
 def test_a_leader_survives_a_short_outage(two_managers):
     two_managers.inject(CallError(error="unreachable", lasts=7))
     two_managers.run_for(60)
     assert (holder(two_managers), len(two_managers.manager.processes)) == ("manager-1", 2)
-
-
-def test_without_an_election_every_manager_acts(sandbox):
-    for _ in range(2):
-        sandbox.start(run, new_config("--leader-elect=false"))
-    sandbox.apply(workload("ReplicaSet", "web", replicas=2))
-    sandbox.run_for(10)
-    assert pod_writers(sandbox) == {"manager-1", "manager-2"}
 
 
 FAIL_ON_42 = {"action": "FailJob", "onExitCodes": {"operator": "In", "values": [42]}}

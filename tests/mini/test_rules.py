@@ -2,8 +2,8 @@
 
 import pytest
 
-from kcm_lite.mini.job import exceeds_backoff_limit, finished_at, unsupported_fields
-from kcm_lite.mini.objects import annotation, parse_time
+from kcm_lite.mini.job import exceeds_backoff_limit, finished_at, retry_at
+from kcm_lite.mini.objects import annotation, parse_time, timestamp
 from kcm_lite.mini.progress import has_progressed
 
 
@@ -36,17 +36,6 @@ def test_a_pod_finishes_with_its_last_container_or_else_counts_from_its_creation
     assert finished_at(pod) == parse_time(last)
 
 
-def test_a_job_may_spell_out_the_default_behavior_and_have_a_ttl():
-    spec = {
-        "completionMode": "NonIndexed",
-        "suspend": False,
-        "podReplacementPolicy": "TerminatingOrFailed",
-        "managedBy": "kubernetes.io/job-controller",
-        "ttlSecondsAfterFinished": 60,
-    }
-    assert unsupported_fields({"spec": spec}) == []
-
-
 @pytest.mark.parametrize(
     ("change", "is_progress"),
     [
@@ -70,3 +59,10 @@ def test_progress_is_fewer_old_pods_or_more_new_ready_or_available_ones(change, 
 @pytest.mark.parametrize(("text", "value"), [("7", 7), ("-7", -7), ("7-", 0), ("", 0), ("1.5", 0)])
 def test_an_annotation_that_is_not_an_integer_counts_as_zero(text, value):
     assert annotation({"metadata": {"annotations": {"cost": text}}}, "cost") == value
+
+
+def test_a_newer_pod_that_is_still_running_does_not_reset_the_backoff():
+    def pod(phase, created):
+        return {"metadata": {"creationTimestamp": timestamp(created)}, "status": {"phase": phase}}
+
+    assert retry_at([pod("Failed", 100), pod("Running", 105)]) == 100 + 10

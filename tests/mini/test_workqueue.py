@@ -88,16 +88,6 @@ def test_the_backoff_doubles_from_five_milliseconds_to_1000_seconds(sandbox, wat
     assert delays(syncs) == pytest.approx([0.005 * 2**n for n in range(18)] + [1000, 1000])
 
 
-def test_a_success_resets_the_backoff(sandbox, watch_syncs):
-    async def fail_twice(controller, key):
-        if len(syncs) % 3:
-            raise OSError("unreachable")
-
-    syncs = watch_syncs(fail_twice)
-    edit(sandbox, "a", "a")
-    assert delays(syncs[:3]) + delays(syncs[3:]) == pytest.approx([0.005, 0.01, 0.005, 0.01])
-
-
 def test_a_key_in_backoff_does_not_delay_others_or_its_own_next_change(sandbox, watch_syncs):
     async def fail_for_a(controller, key):
         if key == "default/a":

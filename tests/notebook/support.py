@@ -83,7 +83,8 @@ def solve_exercises(notebook):
         for solution in re.findall(r"```python\n(.*?)```", answer, re.DOTALL):
             if solution.startswith("#|"):
                 header = solution.partition("\n")[0]
-                (blank,) = [other for other in notebook.cells if other.source.startswith(header)]
+                above = reversed(notebook.cells[: notebook.cells.index(cell)])
+                blank = next(other for other in above if other.source.startswith(header))
                 blank.source += solution.removeprefix(header)
             else:
                 cell.source = cell.source.replace("\ncheck(", f"\n{solution}\ncheck(")

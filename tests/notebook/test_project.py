@@ -32,7 +32,7 @@ RBAC, CODE = "manifests/2-rbac.yaml", "my_manager/website.py"
 
 @pytest.fixture(scope="module")
 def archive(tmp_path_factory):
-    """The download of a reader who has written the TTL controller."""
+    """The download of a reader who has added all five features."""
     solve_exercises(solved := read("7_run_your_manager"))
     sources = {cell.id: cell.source for cell in solved.cells}
     cells = [replace(cell, source=sources.get(cell.id, cell.source)) for cell in read_cells()]
@@ -45,7 +45,9 @@ def installed(archive):
     """The project, and the output of the README's first block."""
     folder = unpack(archive, archive.parent)
     # The book's build has already searched this operator for faults, on page 9.
-    selection = trials("export PYTEST_ADDOPTS='-k \"not no_crash\"'\n", full="")
+    # tests/rules runs every rule, so a few show that the download has the reader's code.
+    subset = "(test_operator and not no_crash) or survives_a"
+    selection = trials(f"export PYTEST_ADDOPTS='-k \"{subset}\"'\n", full="")
     return folder, shell(selection + sh_blocks(folder / "README.md")[0], folder)
 
 
@@ -58,18 +60,32 @@ def test_the_script_in_the_books_readme_runs_the_readers_package(folder, tmp_pat
     script, manifest = guides.steps(ROOT / "README.md")
     (own,) = (text for _, text in guides.blocks(ROOT / "README.md") if "my_manager" in text)
     manifest.run(tmp_path)
-    # The project's environment has no Plotly.
-    text = script.text.replace("cluster = Cluster()", own).partition("plot(cluster")[0]
+    text = script.text.replace("cluster = Cluster()", own).replace(".show()", "")
     (tmp_path / script.name).write_text(text + "print(cluster)")
     assert "1 Job, 5 Pods" in shell(f"{folder}/.venv/bin/python {script.name}", tmp_path)
 
 
 def test_the_readme_installs_kcm_lite_from_the_download_and_passes_the_tests(installed):
     folder, output = installed
-    assert re.search(r"= \d+ passed(, 1 deselected)? in", output)
+    assert re.search(r"= \d+ passed(, \d+ deselected)? in", output)
     assert not re.search(r"(Collecting|Downloading) kcm.lite", output)
     (origin,) = folder.glob(".venv/lib/*/site-packages/kcm_lite-*/direct_url.json")
     assert f"my-operator/wheels/{library.NAME}" in origin.read_text()
+
+
+def test_the_script_in_the_projects_readme_plots_a_rollout(folder, tmp_path):
+    (script,) = (text for _, text in guides.blocks(folder / "README.md") if "plot(" in text)
+    (tmp_path / "script.py").write_text(script)
+    shell(f"{folder}/.venv/bin/python script.py", tmp_path)
+    assert "app:2" in (tmp_path / "rollout.html").read_text()
+
+
+def test_the_managers_tests_fail_a_bug_and_skip_a_feature_that_is_not_started(folder, tmp_path):
+    copy = shutil.copytree(folder, tmp_path / "copy", ignore=shutil.ignore_patterns(".venv"))
+    with (copy / "my_manager/job.py").open("a") as file:
+        file.write('BACKOFF_BASE = 0\nSUPPORTED.remove("suspend")\n')
+    output = shell(f"! {folder}/.venv/bin/pytest -k 'job.backs_off or suspend.stops'", copy)
+    assert "1 failed, 1 skipped" in output and "Expected: at least 1.5" in output
 
 
 def test_the_operator_does_not_need_kcm_lite(folder):
@@ -122,7 +138,7 @@ def test_the_projects_tests_notice_a_mistake(folder, tmp_path, path, old, new, t
     copy = shutil.copytree(folder, tmp_path / "copy", ignore=shutil.ignore_patterns(".venv"))
     assert old in (copy / path).read_text()
     (copy / path).write_text((copy / path).read_text().replace(old, new))
-    assert message in shell(f"! {folder}/.venv/bin/pytest -k {test}", copy)
+    assert message in shell(f"! {folder}/.venv/bin/pytest tests/test_operator.py -k {test}", copy)
 
 
 @contextmanager
@@ -156,12 +172,13 @@ def test_the_kubectl_session_of_the_book(archive, folder, tmp_path):
     shutil.copy(archive, tmp_path)
     shell(f"{unzip}\n{enter}\ntest -f README.md", tmp_path)
     assert sh_blocks(folder / "README.md")[0].splitlines()[:-1] == commands  # these have run
+    assert sh_blocks(folder / "README.md")[1:3] == [server, manager]
     follow(page, server, manager, folder)
 
 
 def test_the_kubectl_session_of_the_readme(folder):
     """The operator runs with its ServiceAccount's permissions, as TOOLKIT.md describes."""
-    _, server, operator, _ = sh_blocks(folder / "README.md")
+    *_, server, operator, _ = sh_blocks(folder / "README.md")
     (restricted,) = sh_blocks(folder / "TOOLKIT.md")
     setup = operator.removesuffix("\n").rpartition("\n")[0]
     follow(folder / "README.md", server, f"{setup}\n{restricted}", folder)

@@ -116,6 +116,7 @@
         return unchanged.forEach(([id, draft]) => store(id, draft));
       }
       if (item.warning) return this.result.appendChild(make("p", undefined, "kcm-notice")).append(...withLinks(item.warning));
+      if (item.section) return this.result.appendChild(make("p")).append("See ", Object.assign(make("a", item.section), { href: item.href }), ".");
       if (item.steps) return showSteps(item.steps, this.result.appendChild(make("div")));
       if (item.controls) return this.#showWidget(item);
       if (!item.file) return super.show(item);

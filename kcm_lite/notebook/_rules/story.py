@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-import math
 import sys
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -141,7 +140,7 @@ class Story(Sandbox):
 
     def lift_limits(self) -> None:
         """Let the reader continue this run for as long as they like."""
-        self.traffic.limit = math.inf
+        self.traffic.is_limited = False
         vars(self.clock).pop("_allowance", None)
 
     def close(self) -> None:

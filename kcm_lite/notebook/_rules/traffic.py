@@ -64,12 +64,12 @@ class Traffic:
     wire: FaultyWire
     sent: list[Sent] = field(default_factory=list)
     unreachable: tuple[int, str] | None = None
-    limit: float = MAX_REQUESTS
+    is_limited: bool = True
 
     def record(self, manager: int, request: Request) -> Sent:
         """Add a request, or raise `Endless` if there have been too many."""
         now = self.wire.clock.time()
-        if len(self.sent) >= self.limit:
+        if self.is_limited and len(self.sent) >= MAX_REQUESTS:
             recent = Counter(tuple(each.lines) for each in self.sent[-100:])
             problem = f"does not stop: it has sent {len(self.sent):,} requests in {now:.1f} s"
             raise Endless(problem, list(recent.most_common(1)[0][0]))

@@ -242,16 +242,18 @@ def lease_duration(story: Story) -> int:
 def has_one_leader(start: Start) -> None:
     """Of several managers, only the one that holds the Lease acts.
 
-    Two managers start together, and the ReplicaSet is scaled up a minute later.
+    Two managers start together, and a third a second later. Then the ReplicaSet is scaled up.
     """
     story = start(replica_set(1), flags=())
+    story.manager.start()
+    story.run_for(1)
     story.manager.start()
     story.run_for(60)
     story.scale(REPLICA_SET, 2)
     story.run_for(5)
     writers = {sent.manager for sent in story.writes("pods", "replicasets")}
     story.expect("the number of managers that have run controllers", len(writers), 1)
-    holders = [manager for manager in (1, 2) if renewals(story, manager)]
+    holders = [manager for manager in (1, 2, 3) if renewals(story, manager)]
     story.expect("the managers that have held the Lease", holders, list(writers))
 
 

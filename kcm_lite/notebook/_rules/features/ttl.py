@@ -60,8 +60,8 @@ def expect_deletion(story: Story, expected: Range | None) -> None:
 
 
 def after(time: float) -> Range:
-    """Allow for a Job that its own controller has finished up to two seconds late."""
-    return between(time - 0.01, time + 3.5)
+    """Timestamps have whole seconds, and the Job controller may finish a Job a second late."""
+    return between(time - 0.5, time + 3.5)
 
 
 @rule(SECTION)
@@ -126,7 +126,7 @@ def survives_a_restart_and_an_error(start: Start) -> None:
     faults = [rejected("delete", "jobs", times=2)]
     story = start(expiring(30), faults=faults, case="The first two deletions fail.")
     story.run_for(100)
-    expect_deletion(story, between(36, 100))
+    expect_deletion(story, between(35.5, 100))
 
 
 @rule(SECTION)

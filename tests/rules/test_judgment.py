@@ -1,0 +1,132 @@
+"""The rules reject broken managers, and accept correct ones."""
+
+import re
+
+import pytest
+
+from kcm_lite.notebook import check_manager, manager_rules
+from kcm_lite.notebook._rules.catalog import RULES
+from tests.notebook.support import read
+from tests.rules import full_manager
+from tests.rules.support import CELLS, check, edited, failed
+
+pytestmark = pytest.mark.slow
+
+NOT_IN_KUBERNETES = {
+    "options.rejects_invalid_flags": "It accepts a negative QPS and zero workers.",
+    "options.reports_all_problems": "It accepts a negative burst.",
+    "expectations.recreate_waits_for_unseen_pods": "It does not check observedGeneration there.",
+    "expectations.expires": "It sets no timer, so it notices the timeout only at the next sync.",
+    "expectations.replaces_a_dead_watch": "It leaves dead connections to HTTP/2's pings.",
+}
+
+
+def test_the_full_manager_passes_except_where_kubernetes_differs():
+    result = check_manager(full_manager.run, full_manager.new_config)
+    assert failed(result) == list(NOT_IN_KUBERNETES)
+    assert set(result.features.values()) == {"passed"}
+
+
+FIXES = {
+    "slow-start": "replicaset.starts_slowly",
+    "manage-replicas": "replicaset.deletes_the_least_ready_pod",
+    "claiming-sync": "replicaset.adopts_orphans",
+    "report-replicas": "replicaset.reports_its_pods",
+    "job-waits": "job.backs_off",
+    "job-tracks": "job.remembers_deleted_pods",
+    "three-writes": "job.survives_a_crash",
+    "job-releases": "job.releases_the_pods_of_a_deleted_job",
+    "job-stops": "job.stops_at_the_backoff_limit",
+    "job-unsupported": "job.never_ignores_a_field",
+    "rolling-roll-out": "deployment.keeps_its_limits",
+    "recreate": "deployment.recreate_never_runs_two_versions",
+    "deployment-creates-last": "deployment.recreate_creates_the_replica_set_last",
+    "deployment-watches-pods": "deployment.recreate_continues",
+    "deployment-revisions": "deployment.numbers_its_revisions",
+    "deployment-pauses": "deployment.pauses",
+    "deployment-reports": "deployment.exceeds_its_progress_deadline",
+    "expecting-create": "expectations.creates_no_duplicates",
+    "expecting-handler": "expectations.waits_no_longer_than_needed",
+    "expecting-delete": "expectations.deletes_no_second_pod",
+    "expecting-finalizer": "expectations.counts_once_with_stale_pods",
+    "expecting-status": "expectations.repeats_no_work_with_a_stale_job",
+    "resume-watch": "expectations.resumes_its_watches",
+    "watch-timeout": "expectations.replaces_a_dead_watch",
+}
+"""The cell that completes each fix in chapters 3 to 6, and the rule for it."""
+
+
+@pytest.mark.parametrize(("cell_id", "rule"), FIXES.items())
+def test_a_rule_fails_before_its_fix_and_passes_after_it(cell_id, rule):
+    position = [cell.id for cell in CELLS].index(cell_id)
+    assert failed(check(CELLS[:position], rule=rule)) == [rule]
+    assert check(CELLS[: position + 1], rule=rule).passed
+
+
+BUGS = {
+    "startup.one_worker_for_a_key": (" and key not in self.processing:", ":"),
+    "startup.syncs_a_dirty_key_again": ("        if key in self.dirty:\n", "        if False:\n"),
+    "startup.lists_again": ("informer.cache | objects", "list(objects)"),
+    "startup.backs_off": ("2.0 ** min", "1.0 ** min"),
+    "startup.a_success_resets_the_backoff": ("queue.forget(key)", "pass"),
+    "startup.waits_for_the_caches": ("await informer.synced.wait()", "pass"),
+    "startup.has_one_leader": ('if not self.may_take(lease["spec"])', "if False"),
+    "startup.stops_without_the_lease": ("controllers.cancel()", "pass"),
+    "options.limits_the_rate": ("min(self.tokens + refill, self.burst)", "self.tokens + refill"),
+    "options.rejects_invalid_flags": ("not 0 < value", "not 0 <= value"),
+    "options.starts_its_workers": ("] * count", "] * 5"),
+    "replicaset.counts_only_its_own_pods": (
+        '.get("uid") == owner["metadata"]["uid"]',
+        '.get("name") == owner["metadata"]["name"]',
+    ),
+    "expectations.recreate_waits_for_unseen_pods": ("and is_current and", "and"),
+}
+"""For rules that no earlier version of the finished manager breaks."""
+
+
+@pytest.mark.parametrize("rule", BUGS)
+def test_a_rule_catches_its_bug(rule):
+    assert failed(check(edited(*BUGS[rule]), rule=rule)) == [rule]
+
+
+CONSTANTS = [
+    ("BACKOFF_BASE = 10", "BACKOFF_BASE = 2", "job.has_the_backoff_of_kubernetes"),
+    ("RETRY_CAP = 1000.0", "RETRY_CAP = 10.0", "startup.has_the_retry_delays_of_kubernetes"),
+    ("LEASE_DURATION = 15", "LEASE_DURATION = 30", "startup.has_the_lease_of_kubernetes"),
+    ("batch = 2 * batch", "batch = 10 * batch", "replicaset.has_the_batches_of_kubernetes"),
+    ("TIMEOUT = 300", "TIMEOUT = 10", "expectations.has_the_timeout_of_kubernetes"),
+]
+REPORT_FIRST = """\
+    await report_replicas(controller, rs, pods)
+    await manage_replicas(controller, rs, pods)"""
+REPORT_LAST = """\
+    try:
+        await manage_replicas(controller, rs, pods)
+    finally:
+        await report_replicas(controller, rs, pods)"""
+VARIATIONS = [
+    ("retry_at", "next_attempt"),
+    ("sha256(text.encode()).hexdigest()[:10]", "md5(text.encode()).hexdigest()[:7]"),
+    (REPORT_FIRST, REPORT_LAST),
+]
+
+
+def test_a_variation_passes_and_each_changed_constant_fails_only_its_own_rule():
+    cells = CELLS
+    for old, new, *_ in VARIATIONS + CONSTANTS:
+        cells = edited(old, new, cells)
+    result = check(cells)
+    assert set(failed(result)) == {rule for *_, rule in CONSTANTS}
+    assert all("on purpose" in " ".join(str(each).split()) for each in result.failures)
+    assert set(result.features.values()) == {"not started"}
+
+
+def test_each_rule_names_a_section_and_definitions_that_exist():
+    code = "\n".join(cell.source for cell in CELLS)
+    pages = {rule.page for rule in RULES.values()}
+    texts = {page: "\n".join(cell.source for cell in read(page).cells) for page in pages}
+    for rule in RULES.values():
+        assert f"## {rule.section}\n" in texts[rule.page] and rule.story, rule.name
+        for name in (part for function in rule.functions for part in function.split(".")):
+            assert re.search(rf"(def|class) {name}\b|^{name}\b", code, re.MULTILINE), name
+    assert len(set(manager_rules().values())) == len(RULES)
