@@ -145,6 +145,7 @@ RESULTS = {
     "deployment-undo": r"ReplicaSet of app:2\.",
     "deployment-ignores-pause": r"12 pods of app:3",
     "deployment-pauses-run": r"12 pods of app:2",
+    "deployment-pause-recreate": r"^10 .* app:1 are terminating\n10 .* app:1 are active\n$",
     "deployment-no-status": r"^(app.* 2\n){2}$",
     "deployment-status": r"ReplicaSets: 1(?s:.*)NewReplicaSetAvailable(?s:.*)DeadlineExceeded",
     "expectations-lag": r"^[2-9]\d pods",

@@ -78,6 +78,18 @@ def test_an_edit_in_chapter_3_reaches_chapter_5_and_the_download(reader, tmp_pat
     assert pods_for_three_replicas(install(wheel, tmp_path / "venv"), tmp_path) == 2
 
 
+def test_a_failed_rule_has_a_plot_and_a_link_and_a_loop_does_not_hang_the_page(reader):
+    reader.open(3)
+    rules = reader.edit("replicaset-rules", "chapter=3", 'rule="replicaset.starts_slowly"')
+    reader.edit("slow-start", "batch = 1", "batch = 500")
+    assert "Expected: at most 40" in rules.run()
+    expect(rules.result.locator("figcaption")).to_contain_text("maximum: 40")
+    rules.result.get_by_role("link", name="Slow start").click()
+    expect(reader.page.locator("#slow-start > h2")).to_be_in_viewport()
+    reader.edit("slow-start", "batch = 500", "while True: batch = 1")
+    assert re.search(r"endless loop(?s:.*)while True: batch = 1", rules.run())
+
+
 def download_project(reader, cell_id, folder):
     """Return the project's folder, and the cell's output."""
     path, output = reader.cell(cell_id).download(folder)
@@ -87,6 +99,8 @@ def download_project(reader, cell_id, folder):
 def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader, tmp_path):
     reader.open(3)
     reader.edit("slow-start", *ONE_TOO_FEW)
+    reader.open(7)
+    reader.edit("feature-suspend", "# Replace", 'SUPPORTED.add("suspend")  # Replace')
     reader.open(8)
     reader.edit("website-crd", "nginx:1.27", "httpd:2.4")
     reader.edit("website-children", '"server"', '"apache"')
@@ -103,6 +117,7 @@ def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader,
     assert "Warning" not in output
     assert "chapter 3, cell slow-start" in output and "chapter 8, cell website-crd" in output
     assert ONE_TOO_FEW[1] in (project / "my_manager/pods.py").read_text()
+    assert 'SUPPORTED.add("suspend")' in (project / "my_manager/job.py").read_text()
     assert '"apache"' in (project / "my_manager/website.py").read_text()
     assert "httpd:2.4" in (project / "manifests/1-crd.yaml").read_text()
     assert "KCM_LITE_WHEEL" not in (project / "requirements-test.txt").read_text()

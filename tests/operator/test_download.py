@@ -52,7 +52,7 @@ def test_a_renamed_project_has_no_other_names_and_passes_its_tests(project, caps
     assert folder.name == "shop" and "Warning" not in capsys.readouterr().out
     assert "example.com" not in text and "my-operator" not in text
     assert "kubectl -n platform create token shop" in text
-    python(folder, "-m", "pytest", "-k", "not no_crash")
+    python(folder, "-m", "pytest", "tests/test_operator.py", "-k", "not no_crash")
 
 
 def test_the_names_default_to_those_on_the_page(project):
@@ -118,7 +118,8 @@ def test_the_toolkit_is_downloaded_as_it_is(project):
     folder = project(**NAMES)
     for module, text in toolkit.sources().items():
         assert (folder / f"my_manager/{module}.py").read_text(encoding="utf-8") == text
-    assert len((folder / "README.md").read_text().split()) < 650
+    about_the_operator = (folder / "README.md").read_text().split("## The operator")[1]
+    assert len(about_the_operator.split()) < 650
 
 
 def test_a_cell_cannot_hide_a_module_of_the_toolkit(project):

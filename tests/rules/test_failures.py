@@ -42,6 +42,13 @@ def test_a_failure_has_the_values_the_time_the_writes_a_plot_and_the_sandbox(cap
     assert result.sandbox.clock.is_closed()
 
 
+def test_further_failures_are_only_listed_and_point_to_their_common_function(capsys):
+    check(edited("return min(delay, BACKOFF_CAP)", "return 0"), chapter=4)
+    output = in_one_line(capsys.readouterr().out)
+    assert output.count("Expected:") == 1 and "(job.has_the_backoff_of_kubernetes)" in output
+    assert "failures involve job_backoff" in output
+
+
 @pytest.fixture
 def low_limits(monkeypatch):
     monkeypatch.setattr(watchdog, "CPU_SECONDS", 0.1)
@@ -62,8 +69,8 @@ def low_limits(monkeypatch):
         ),
         ("    options = parse_flags(", "    options = 1 / 0 + (", "Before the start", "1 / 0"),
         (
-            "    elector = Elector(",
-            "    return 7\n    elector = Elector(",
+            "await acquire(elector)\n    async",
+            "return 7\n    async",
             "has exited",
             "return 7",
         ),

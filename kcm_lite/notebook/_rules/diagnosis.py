@@ -66,7 +66,10 @@ def _quoted(lines: Iterable[Line]) -> list[str]:
 def _history(story: Story, error: BaseException) -> Iterator[str]:
     subject = error.subject if isinstance(error, Broken) else "status"
     # A Job's status is its controller's memory, so it matters to all that the controller does.
-    with_status = "status" in subject or "condition" in subject or story.created("jobs") > 0
+    with_status = (
+        any(word in subject for word in ("status", "condition", "requests"))
+        or story.created("jobs") > 0
+    )
     if steps := last_steps(story, _time(story, error), with_status):
         yield "\nThe last steps until then:"
         for time, text in steps:

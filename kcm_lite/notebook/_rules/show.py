@@ -80,7 +80,7 @@ def verdict(result: CheckResult, rules: Sequence[Rule]) -> None:
     if not result.failures:
         count = statuses.count(PASSED)
         print(
-            f"\nPassed: your manager keeps {'this rule' if count == 1 else f'all {count} rules'}."
+            f"\nPassed: your manager follows {'this rule' if count == 1 else f'all {count} rules'}."
         )
         return
     if result.passed:
@@ -89,19 +89,28 @@ def verdict(result: CheckResult, rules: Sequence[Rule]) -> None:
     _exercises.show_verdict(False)
     first, *others = result.failures
     print(first.explanation)
-    section = next(rule.section for rule in rules if rule.name == first.name)
-    renderer(first, section)
+    failed = [rule for rule in rules if result.rules[rule.name].status == NOT_YET]
+    renderer(first, failed[0].section)
     if others:
         print("\nThese rules also fail, perhaps for the same reason:")
         for other in others[:MAX_LISTED]:
             print(fill(f"{other.sentence} ({other.name})", "- "))
     if len(others) > MAX_LISTED:
         print(f"- and {len(others) - MAX_LISTED} more")
+    if suspects := _in_common(failed):
+        print(fill(f"Several of these failures involve {' and '.join(suspects)}, so start there."))
     if NOT_RUN in statuses:
         print(f"\n{statuses.count(NOT_RUN)} rules have not run, because they would fail likewise.")
     print(f'\nTo check only this rule, pass rule="{first.name}".')
     if first.sandbox:
         print("The result's `sandbox` is the cluster in which it has failed.")
+
+
+def _in_common(failed: Sequence[Rule]) -> list[str]:
+    """Return those of the first rule's functions that the most other failed rules share."""
+    counts = {name: sum(name in r.functions for r in failed[1:]) for name in failed[0].functions}
+    most = max(counts.values(), default=0)
+    return [name for name, count in counts.items() if count == most > 0]
 
 
 def _show_in_jupyter(failure: RuleResult, section: str) -> None:

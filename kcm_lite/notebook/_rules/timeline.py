@@ -14,6 +14,7 @@ from kcm_lite.notebook._rules.expected import in_words
 from kcm_lite.notebook._rules.objects import Json, image_of
 from kcm_lite.notebook._rules.story import Story
 from kcm_lite.notebook._rules.traffic import Sent
+from kcm_lite.sim.cluster import CLUSTER
 from kcm_lite.trace import ApiWrite, Note
 
 LENGTH = 10
@@ -42,7 +43,9 @@ def last_steps(story: Story, end: float, with_status: bool) -> list[tuple[float,
     lines = []
     for _, similar in groupby(steps, lambda step: step.action):
         first, *others = similar
-        more = f", and {len(others)} more like it until {others[-1].time:.1f} s" if others else ""
+        more = f", and {len(others)} more like it" if others else ""
+        if others and others[-1].time > first.time + 0.1:
+            more += f" until {others[-1].time:.1f} s"
         lines.append((first.time, first.text + more))
     return lines[-LENGTH:]
 
@@ -52,8 +55,10 @@ def _fails(sent: Sent) -> bool:
 
 
 def _outside_steps(story: Story, numbers: dict[str, int]) -> Iterator[Step]:
-    for note in story.trace.of(Note, source="manager"):
-        yield Step(note.t, note.text, note)
+    for note in story.trace.of(Note):
+        is_about_a_request = "error" in (note.data or {})  # which shows its own error
+        if note.source != CLUSTER and not is_about_a_request:
+            yield Step(note.t, note.text, note)
     for write in story.trace.of(ApiWrite):
         obj = write.old or write.new
         if obj and write.agent == "user":
@@ -63,7 +68,8 @@ def _outside_steps(story: Story, numbers: dict[str, int]) -> Iterator[Step]:
         elif write.resource == "pods" and write.old and write.verb != "delete" and write.new:
             old, new = (encode(pod)["status"]["phase"] for pod in (write.old, write.new))
             if old != new and new in ("Succeeded", "Failed"):
-                yield Step(write.t, f"{_name(write.old, numbers)} has {new.lower()}", new)
+                end = "stopped" if write.old.metadata.deletion_timestamp else new.lower()
+                yield Step(write.t, f"{_name(write.old, numbers)} has {end}", end)
 
 
 def _request_step(sent: Sent, numbers: dict[str, int], has_several: bool) -> Step:
@@ -77,7 +83,9 @@ def _request_step(sent: Sent, numbers: dict[str, int], has_several: bool) -> Ste
     if has_several:
         actor = f"manager {sent.manager}: {actor}"
     if sent.error:
-        change = f", which fails ({textwrap.shorten(str(sent.error), 140)})"
+        change = ", but gets a conflict"
+        if _fails(sent):
+            change = f", which fails ({textwrap.shorten(str(sent.error), 240)})"
         action = actor, request.verb, sent.resource, type(sent.error).__name__
     else:
         change = _change(request.verb, sent.before, new)
@@ -118,7 +126,7 @@ def _fields(obj: Object) -> Json:
     metadata = data["metadata"]
     spec = data.get("spec", {})
     status = data.get("status", {})
-    fields = {name: value for name, value in spec.items() if isinstance(value, int | str)}
+    fields: Json = {name: value for name, value in spec.items() if isinstance(value, int | str)}
     fields.pop("renewTime", None)  # so that renewals become one line
     if spec.get("template", {}).get("spec", {}).get("containers"):
         fields["image"] = image_of(data)

@@ -63,7 +63,7 @@ def expect_conditions(story: Story, expected: list[str], reason: str = "") -> No
 def crashing_after_each_write(start: Start, manifest: Json, **options: Any) -> Iterator[Story]:
     """Yield a new story for each write, until the manager no longer gets that far."""
     for write in range(1, 40):
-        case = f"The manager crashes after its write {write}, and restarts a second later."
+        case = f"The manager crashes after write number {write}, and restarts a second later."
         story = start(manifest, faults=[crash(afterWrite=write)], case=case, **options)
         yield story
         if story.transport.writes <= write:
@@ -117,7 +117,7 @@ def has_the_backoff_of_kubernetes(start: Start) -> None:
     Each pod fails after five seconds. If you have changed the base or the cap on purpose, only this
     rule fails.
     """
-    story = start(job(command=FAILING, backoffLimit=8))
+    story = start(job(command=FAILING, backoffLimit=20))
     story.run_while(lambda: story.created("pods") < 9, 1950)
     expected = [about(seconds) for seconds in (10, 20, 40, 80, 160, 320, 600, 600)]
     story.expect("the seconds between each failure and the next pod", delays(story)[:8], expected)

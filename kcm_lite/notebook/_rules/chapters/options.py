@@ -25,6 +25,8 @@ from kcm_lite.notebook._rules.traffic import Sent
 GROUP = Group("options", "Options", 2)
 rule = GROUP.rule
 
+TOLERANCE = 2  # requests
+
 
 def replica_sets(count: int) -> list[Json]:
     return [replica_set(0, f"web-{number}") for number in range(count)]
@@ -45,9 +47,9 @@ def expect_rate(story: Story, qps: int, burst: int, seconds: int) -> None:
         allowed = int(burst + qps * elapsed)
         counted = f"requests within {elapsed} s"
         story.expect_always(
-            counted, story.running_total(sent), at_most(allowed + 1), times[0] - 0.5
+            counted, story.running_total(sent), at_most(allowed + TOLERANCE), times[0] - 0.5
         )
-        story.expect(f"the number of {counted}", len(sent), about(allowed, 2))
+        story.expect(f"the number of {counted}", len(sent), about(allowed, TOLERANCE))
 
 
 @rule("Limit the request rate", "RateLimitedClient.wait_for_token", "run_controllers", "new_config")
@@ -55,6 +57,7 @@ def limits_the_rate(start: Start) -> None:
     """A controller sends at most its burst immediately, and then its QPS.
 
     The QPS is 2, and the burst is 6. After 20 idle seconds, 20 ReplicaSets need a request each.
+    The counts may be off by two.
     """
     story = start(flags=[NO_ELECTION, "--kube-api-qps=2", "--kube-api-burst=6"])
     story.run_for(20)

@@ -142,7 +142,7 @@ def attempts(story: Story, since: float = 0) -> list[float]:
     return [sent.time for sent in story.sent("create", "pods") if sent.time >= since]
 
 
-@rule("Retries with backoff", "worker", "RetryQueue", "concurrently", "create_pod")
+@rule("Retries with backoff", "worker", "RetryQueue", "create_pod", "concurrently")
 def retries_a_failed_sync(start: Start) -> None:
     """A sync that fails is retried.
 

@@ -79,7 +79,7 @@ def scales_up(start: Start) -> None:
 
 @rule(SECTION)
 def scales_during_a_pause(start: Start) -> None:
-    """The shares add up exactly, in a pause and when scaling down too.
+    """The shares add up exactly, while paused and when scaling down too.
 
     A stuck rollout with a maxSurge of 25% is paused, and is then scaled several times.
     """

@@ -47,7 +47,7 @@ rule = GROUP.rule
 
 def expiring(ttl: int | None, **spec: Any) -> Json:
     """Return a Job that finishes at about 6 s."""
-    spec = {"command": "sleep 5", "backoffLimit": 0} | spec
+    spec = {"command": "sleep 5", "backoffLimit": 0, **spec}
     if ttl is not None:
         spec[TTL] = ttl
     return job(**spec)
