@@ -76,7 +76,8 @@ def describes_the_deployment(start: Start) -> None:
         story.expect(f"involvedObject.{name}", event["involvedObject"].get(name), metadata[name])
     story.expect("the Event's type", event.get("type"), "Normal")
     story.expect("the Event's reason", event.get("reason"), "ScalingReplicaSet")
-    story.expect("the firstTimestamp", story.seconds(event.get("firstTimestamp")), about(60))
+    for name in "firstTimestamp", "lastTimestamp":
+        story.expect(f"the Event's {name}", story.seconds(event.get(name)), about(60))
 
 
 @rule(SECTION)
