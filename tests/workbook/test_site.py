@@ -50,7 +50,9 @@ def test_every_cell_prints_what_it_prints_in_the_notebook(name):
         if cell.module:
             assert folding.summary(cell.source, cell.tags) == ""
             continue
-        texts = [item.get("text") or f"{item.data['text/plain']}\n" for item in saved.outputs]
+        # Markdown is the caption of a figure, or the heading of a widget.
+        items = [item for item in saved.outputs if "text/markdown" not in item.get("data", ())]
+        texts = [item.get("text") or f"{item.data['text/plain']}\n" for item in items]
         expected = "".join(text for text in texts if not PLOT_OR_PLAYER.search(text))
         assert output["text"] == expected, cell.filename
         assert ("controls" in output) == ("widget" in cell.tags)
