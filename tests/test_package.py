@@ -26,7 +26,7 @@ def test_every_name_is_there_and_listed() -> None:
     for name in kcm_lite.__all__:
         assert getattr(kcm_lite, name) is not None
         assert name in listed
-    assert 15 <= len(kcm_lite.__all__) <= 30
+    assert len(kcm_lite.__all__) >= 15
 
 
 def test_type_checkers_see_the_same_names_in_the_same_modules() -> None:

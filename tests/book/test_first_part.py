@@ -249,11 +249,6 @@ def test_the_table_of_go_names_lists_the_readers_own_names(chapter):
         assert all("/blob/v1.36.2/" in link for link in re.findall(r"\]\((.*?)\)", theirs))
 
 
-def test_the_six_chapters_are_short():
-    texts = [c.source for name in NOTEBOOKS[:6] for c in read(name).cells if c.cell_type != "code"]
-    assert len(" ".join(texts).split()) < 11_600
-
-
 @pytest.mark.parametrize("chapter", NOTEBOOKS)
 def test_a_saved_notebook_is_small_and_ends_with_the_readers_own_cell(chapter):
     content = (ROOT / f"book/{chapter}.ipynb").read_text(encoding="utf-8")

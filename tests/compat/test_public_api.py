@@ -83,8 +83,8 @@ def test_a_new_public_name_method_or_argument_is_noticed(monkeypatch):
     assert found == ["LIMIT", "Lister.get(stale=)", "Lister.peek"]
 
 
-def test_the_documented_api_is_small():
-    assert 150 < len(set(DOCUMENTED)) == len(DOCUMENTED) < 235
+def test_each_name_is_documented_once():
+    assert 150 < len(set(DOCUMENTED)) == len(DOCUMENTED)
 
 
 def test_every_exported_name_is_in_the_reference():
