@@ -4,13 +4,15 @@ Sphinx gives the same score to every page that contains a word. The glossary alr
 explains each term, so its links become index entries, which Sphinx ranks highest.
 
 Sphinx can find neither a Go function that a page knows only by its Python name, nor a part of a
-Chinese word. The search page therefore gets its own list of each, which ``search_scorer.js`` reads.
+Chinese word, and it splits a flag into common words. The search page therefore gets its own list of
+each, which ``search_scorer.js`` reads.
 """
 
 from __future__ import annotations
 
 import json
 import re
+from collections import Counter, defaultdict
 from functools import cache
 from pathlib import Path
 from posixpath import dirname, normpath
@@ -32,6 +34,7 @@ ENTRY = re.compile(
 )
 
 CHINESE = re.compile(r"^(?P<term>\S.*)\n  (?P<chinese>[^.]*[\u4e00-\u9fff][^.]*)\.", re.MULTILINE)
+FLAG = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 NAMES = "search_names.js"
 
 
@@ -56,7 +59,7 @@ def index_go_names(app: Sphinx, doctree: nodes.document) -> None:
     if app.env.docname not in part_one.PAGES:
         return
     for link in list(doctree.findall(nodes.reference)):
-        if link.get("refuri", "").endswith(".go"):
+        if link.get("refuri", "").partition("#")[0].endswith(".go"):
             section = next(iter(traverse_parent(link, nodes.section)))
             name = link.astext().rpartition(".")[2]
             if not name[1:].islower():  # Run or Done alone would match other queries
@@ -64,8 +67,17 @@ def index_go_names(app: Sphinx, doctree: nodes.document) -> None:
                 section.append(addnodes.index(entries=[entry]))
 
 
+def pages_by_flag(app: Sphinx) -> dict[str, list[str]]:
+    """Return the pages that mention each flag, starting with the one that does so most often."""
+    mentions: dict[str, Counter[str]] = defaultdict(Counter)
+    for page in sorted(app.env.found_docs):
+        for flag in FLAG.findall(Path(app.env.doc2path(page)).read_text(encoding="utf-8")):
+            mentions[flag][page] += 1
+    return {flag: [page for page, _ in pages.most_common()] for flag, pages in mentions.items()}
+
+
 def write_names(app: Sphinx, error: Exception | None) -> None:
-    """Write the lists of Go names and Chinese terms, each with the place that it leads to."""
+    """Write the lists of Go names, Chinese terms and flags, with the places that they lead to."""
     glossary = Path(app.srcdir, GLOSSARY)
     if error or app.builder.format != "html" or not glossary.exists():
         return
@@ -84,7 +96,7 @@ def write_names(app: Sphinx, error: Exception | None) -> None:
         {**entry.groupdict(), "anchor": anchors["term", entry["term"]][1]}
         for entry in CHINESE.finditer(glossary.read_text(encoding="utf-8"))
     ]
-    content = json.dumps({"functions": functions, "terms": terms})
+    content = json.dumps({"functions": functions, "terms": terms, "flags": pages_by_flag(app)})
     Path(app.outdir, "_static", NAMES).write_text(f"var kcmNames = {content};", encoding="utf-8")
 
 

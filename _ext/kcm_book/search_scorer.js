@@ -28,7 +28,11 @@ if (typeof Search !== "undefined") {
   Search._parseQuery = (query) => {
     const words = content(query.replace(/^(how .*) works?\W*$/i, "$1"));
     const isQuestion = /\s/.test(query.trim()) && splitQuery(query.toLowerCase()).some((word) => FILLER.has(word));
-    return _parseQuery(isQuestion && words.length ? words.join(" ") : query);
+    const parsed = _parseQuery(isQuestion && words.length ? words.join(" ") : query);
+    // Sphinx indexes numbers, such as a port or an exit code, but drops them from a query.
+    const [, terms] = parsed;
+    if (!terms.size) for (const number of query.match(/\d+/g) ?? []) terms.add(number);
+    return parsed;
   };
 
   // A page gains for each word of the query in its title, and in a glossary term that it explains.
@@ -91,6 +95,12 @@ if (typeof Search !== "undefined") {
   Search._performSearch = (query, ...parsed) => {
     const results = _performSearch(query, ...parsed);
     if (typeof kcmNames === "undefined") return results;
+    // The pages that have a whole flag come before those that have only its words.
+    const flag = /^--[\w-]+/.exec(query.trim())?.[0];
+    for (const page of [...kcmNames.flags[flag] ?? []].reverse()) {
+      const index = results.findLastIndex(([each]) => each === page);
+      if (index >= 0) results.push(...results.splice(index, 1));
+    }
     const named = [...goFunctions(query), ...chineseTerms(query)].reverse();
     // For a word such as "release", the glossary's meaning comes before the Go function.
     const isTerm = kcmNames.terms.some(({ term }) => term === query.trim());

@@ -28,6 +28,8 @@ PAGES = {
     "zero downtime": "kubernetes/13_deployment_in_depth",
     "expectations": "6_expectations",
     "tombstone": "kubernetes/07_informers",
+    "10257": "kubernetes/03_options_in_depth",
+    "--concurrent-replicaset-syncs": "kubernetes/03_options_in_depth",
     "cordonNode": "reference/scenario_file",
     "kcm_faults": "reference/pytest_plugin",
 }
