@@ -14,6 +14,7 @@ SUPERSEDED = {
     "bb0d472981eaf65b",  # 02_leader_election, cell c2061546
     "ecedff7252056347",  # 02_leader_election, cell ad261e3e
     "6e4d20895a3797ee",  # 02_leader_election, cell 79b52b4e
+    "f79ee17193159d23",  # 12_job_policies, cell 718f6bff
     "bf2c1f7542c57093",  # 14_deployment_status, cell 5b8fff99
     "82a236239eaceca6",  # 15_revisions_and_scaling, cell da8319fd
 }
