@@ -13,7 +13,7 @@ from pathlib import Path
 from docutils import nodes
 
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
-from kcm_lite.notebook._calls.names import GoFunction, go_functions
+from kcm_lite.notebook._calls.names import SOURCE, GoFunction, go_functions
 
 BOOK = Path(__file__).parents[2] / "book"
 REFERENCE = "book/reference/go_names"
@@ -110,7 +110,7 @@ def tables() -> Iterator[str]:
         for file, in_file in groupby(rows, lambda row: row.file):
             functions = list(in_file)
             if file:
-                yield f"[`{file.removeprefix('staging/src/')}`]({functions[0].url})"
+                yield f"[`{file.removeprefix('staging/src/')}`]({SOURCE}{file})"
             header = ["| Go | Full manager | Small manager | Taught in |", "| --- " * 4 + "|"]
             yield "\n".join([*header, *map(_table_row, functions)])
 
@@ -128,4 +128,5 @@ def _table_row(row: GoFunction) -> str:
         # Sphinx does not know the anchors of cells, so a browser test checks these links.
         taught = f'<a href="..{document.removeprefix("book")}.html#{anchor}">{title}</a>'
     full = ". ".join(filter(None, [python, row.note]))
-    return f"| `{row.full_name}` | {full} | {mini} | {taught} |"
+    name = f"[`{row.full_name}`]({row.url})" if row.file else f"`{row.full_name}`"
+    return f"| {name} | {full} | {mini} | {taught} |"

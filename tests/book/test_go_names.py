@@ -56,6 +56,13 @@ def test_every_python_name_exists_or_the_row_says_why_not():
                 assert f"{function.__module__}:{function.__qualname__}" == f"kcm_lite.{path}"
 
 
+def test_each_function_has_its_own_lines():
+    """After you add a row, run tools/go_names.py."""
+    urls = [row.url for row in ROWS if row.file]
+    assert len(set(urls)) == len(urls)
+    assert all(re.search(r"\.go#L\d+-L\d+$", url) for url in urls)
+
+
 def test_the_articles_functions_are_there():
     names = PRINTED_IN_THE_ARTICLES.split()
     assert len(names) == 63 and set(names) - {row.name for row in ROWS} == set()

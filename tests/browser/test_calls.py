@@ -26,7 +26,8 @@ def test_the_keyboard_moves_folds_and_shows_the_code(page):
     expect(selected).to_contain_text("AdoptPod")
     expect(tree.get_by_role("region")).to_contain_text("async def adopt(")
     link = tree.get_by_role("link")
-    expect(link).to_have_attribute("href", f"{SOURCE}pkg/controller/controller_ref_manager.go")
+    file = f"{SOURCE}pkg/controller/controller_ref_manager.go"
+    assert link.get_attribute("href").startswith(f"{file}#L")
 
     tree.get_by_role("button", name="Fold all", exact=True).press("Tab")
     for key, name in [
@@ -68,7 +69,7 @@ def test_an_edited_story_draws_a_new_tree_whose_text_stays_text(page):
     cell.run(cell.code.input_value().replace('delete(f"pod/{pod}")', 'scale("rs/web", 8)'))
     tree = cell.result.locator(".kcm-calls")
     expect(tree).to_contain_text("slowStartBatch(7)")
-    expect(tree).to_contain_text("The recording has no call of deletePod.")
+    expect(tree).not_to_contain_text("The recording has no call")
     expect(tree.get_by_role("region")).to_contain_text("async def slow_start_batch(")
     expect(tree).to_contain_text("×4 in batch 3")
     expect(tree.locator(".kcm-calls-skipped")).to_have_text(["return successes, errors[0]"])
@@ -88,5 +89,6 @@ def test_the_table_leads_to_an_open_cell_that_links_to_its_go_function(watched):
     row.get_by_role("link", name="ReplicaSet in depth").click()
     link = page.locator("p.kcm-export").get_by_role("link", name="addRS")
     expect(link).to_be_in_viewport()
-    expect(link).to_have_attribute("href", f"{SOURCE}pkg/controller/replicaset/replica_set.go")
+    file = f"{SOURCE}pkg/controller/replicaset/replica_set.go"
+    assert link.get_attribute("href").startswith(f"{file}#L")
     watched.check()

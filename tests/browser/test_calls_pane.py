@@ -103,8 +103,41 @@ def test_the_go_is_downloaded_on_request_and_once_for_each_file(tree, server):
     assert server.requests == [f"/{FILE}", "/pkg/controller/controller_utils.go"]
 
 
+def test_a_child_call_scrolls_both_listings_and_the_pane_fills_the_window(tree, server):
+    comments = ["\t// slowStartBatch() is not called here"] * 100
+    lines = [
+        "func (c *ReplicaSetController) manageReplicas() {",
+        *comments,
+        "\tc.lookOut()",
+        *comments,
+        "\tslowStartBatch(ships)",
+        *comments,
+        "\tslowStartBatch(boats)",
+        "}",
+        "func (c *ReplicaSetController) lookOut() { c.ExpectCreations() }",
+    ]
+    server.source = "\n".join(lines)
+    press(tree, "Show the Go")
+    press(tree, "Fill the window")
+    assert tree.get_by_role("dialog").bounding_box() == {"x": 0, "y": 0, **tree.page.viewport_size}
+    expect(go(tree).get_by_role("button", name="ExpectCreations")).to_be_in_viewport()
+
+    for number in (203, 304):
+        press(tree.get_by_role("group", name="child call"), "slowStartBatch")
+        expect(tree).to_contain_text(f"Go line {number}")
+        expect(go(tree).locator("[aria-current]")).to_be_in_viewport()
+    tree.page.keyboard.press("Escape")
+    expect(tree.get_by_role("button", name="Fill the window")).to_be_focused()
+
+    press(go(tree), "ExpectCreations")
+    expect(python(tree).locator("[aria-current]")).to_contain_text("expect_creations(")
+    expect(python(tree).locator("[aria-current]")).to_be_in_viewport()
+
+
 def test_a_failure_is_explained_keeps_the_link_and_can_be_retried(tree, server):
     link = tree.get_by_role("link", name="replica_set.go")
+    address = link.get_attribute("href")
+    assert address.startswith(f"{names.SOURCE}{FILE}#L")
     server.responding.clear()
     press(tree, "Show the Go")
     expect(tree).to_contain_text("Downloading from 127.0.0.1")
@@ -122,7 +155,7 @@ def test_a_failure_is_explained_keeps_the_link_and_can_be_retried(tree, server):
         server.status = status
         press(tree, "Try again")
         expect(tree).to_contain_text(message)
-        expect(link).to_have_attribute("href", names.SOURCE + FILE)
+        expect(link).to_have_attribute("href", address)
 
     server.status = 200
     server.source = SOURCE

@@ -335,6 +335,26 @@ def test_a_call_has_the_lines_of_its_parts_and_closures_across_awaits(fails):
     assert {"else:", "queue.forget(key)"} <= set(dimmed if fails else ran)
 
 
+def test_a_child_has_the_line_that_led_to_it_even_from_another_task(stories):
+    found = set()
+    for _, calls in stories.values():
+        data = calls.data()
+        pending = list(data["lines"])
+        for line in pending:
+            children = line.get("children", [])
+            pending += children
+            sites = data["sites"][line["sites"]]
+            others = {child["function"] for child in children} - {line["function"]}
+            assert others <= {child for child, _, _ in sites}
+            for child, position, index in sites:
+                source, skipped = data["paths"][line["path"]][position]
+                assert index not in skipped
+                code = data["sources"][source].splitlines()[index]
+                found.add((data["functions"][child]["name"], code.partition("(")[0].strip()))
+    assert ("CreatePodsWithGenerateName", "await jc.pod_control.create_pods") in found
+    assert ("CreatePods", "errors = await _run_batch") in found
+
+
 def test_every_recorded_function_has_its_source(stories):
     sources = {text for _, calls in stories.values() for text in calls.data()["sources"]}
     assert [text for text in sources if "def " not in text] == []
@@ -465,6 +485,8 @@ def test_another_cluster_is_not_recorded_and_an_empty_tree_says_why():
 def test_a_function_that_was_not_called_is_reported():
     calls = record(running(RS), lambda c: c.scale("rs/web", 5), unfold="getPodsToDelete")
     assert calls.notes == ["The recording has no call of getPodsToDelete."]
+    either = ["getPodsToDelete", "slowStartBatch"]
+    assert record(running(RS), lambda c: c.scale("rs/web", 5), unfold=either).notes == []
 
 
 def test_no_value_of_a_secret_appears():

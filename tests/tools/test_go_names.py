@@ -62,6 +62,10 @@ def test_the_extraction_finds_the_exact_lines_of_each_function(tmp_path):
     for function in found.values():
         lines = text.splitlines()[function["first"] - 1 : function["last"]]
         assert lines == function["source"].splitlines()
+    assert found["Moor"]["body"] == ["", "", "", "if full {", "}", "}"]
+    assert found["Chart.Moor"]["body"] == ["", "", "", "}"]
+    rows = [GoFunction("Harbor", "harbor.go", "Moor")]
+    assert go_names.anchors(tmp_path, rows) == {"harbor.go": {"Moor": "L5-L10"}}
 
 
 def test_another_folder_is_rejected(tmp_path, capsys):

@@ -8,6 +8,9 @@ from types import CodeType
 
 from kcm_lite.notebook._calls.names import GoFunction
 
+Site = tuple[CodeType, int]
+"""One of the functions in a call's ``lines``, and a line number in its file."""
+
 
 @dataclass(eq=False)
 class Call:
@@ -21,6 +24,7 @@ class Call:
         finished: Whether it has returned or raised.
         batch: The number of the slow start batch to which it belongs, or 0.
         lines: The numbers of the lines that ran, in ``code`` and in the Go function's other parts.
+        site: The line of its caller's code that led to it, if that is known.
     """
 
     function: GoFunction
@@ -33,6 +37,7 @@ class Call:
     finished: bool = False
     batch: int = 0
     caller: Call | None = field(default=None, repr=False)
+    site: Site | None = None
     lines: dict[CodeType, set[int]] = field(default_factory=dict)
     requests: list[str] = field(default_factory=list)
     children: list[Call] = field(default_factory=list)

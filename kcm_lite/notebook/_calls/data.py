@@ -1,7 +1,8 @@
 """Describe the lines of a tree for ``tree.js``.
 
 Thousands of calls share about a hundred functions and paths, so a line refers to those by index. A
-path lists the Python functions of a call, each with the lines that did not run.
+path lists the Python functions of a call, each with the lines that did not run. A call's
+sites say which of those lines led to each of its children.
 """
 
 from __future__ import annotations
@@ -15,23 +16,39 @@ from kcm_lite.notebook._calls.call import Call
 from kcm_lite.notebook._calls.sources import Source
 
 Listing = tuple[int, tuple[int, ...]]
+ChildSite = tuple[int, int, int]
+"""The indexes of a child's function, of a listing in its caller's path, and of a line in that."""
 
 
 def describe(lines: list[tree.Line]) -> dict[str, Any]:
     """Return the lines, and the tables to which they refer."""
     functions: dict[tuple[names.GoFunction, CodeType], tuple[int, Call]] = {}
-    sources: dict[str, int] = {}
+    sources: dict[Source, int] = {}
     paths: dict[tuple[Listing, ...], int] = {}
+    sites: dict[tuple[ChildSite, ...], int] = {}
     source_of = cache(Source)
 
     @cache
     def listing(code: CodeType, reported: frozenset[int]) -> Listing:
         source = source_of(code)
-        return sources.setdefault(source.text, len(sources)), source.skipped(reported)
+        return sources.setdefault(source, len(sources)), source.skipped(reported)
+
+    def function_of(call: Call) -> int:
+        index, _ = functions.setdefault((call.function, call.code), (len(functions), call))
+        return index
+
+    def sites_of(call: Call) -> int:
+        found = []
+        for child in call.children:
+            if child.site:
+                code, number = child.site
+                position = list(call.lines).index(code)
+                found.append((function_of(child), position, number - code.co_firstlineno))
+        return sites.setdefault(tuple(dict.fromkeys(found)), len(sites))
 
     def describe_line(line: tree.Line) -> dict[str, Any]:
         call = line.calls[0]
-        function, _ = functions.setdefault((call.function, call.code), (len(functions), call))
+        function = function_of(call)
         path = tuple(listing(code, frozenset(ran)) for code, ran in call.lines.items())
         optional = {
             "arguments": line.arguments,
@@ -47,6 +64,7 @@ def describe(lines: list[tree.Line]) -> dict[str, Any]:
         return {
             "function": function,
             "path": paths.setdefault(path, len(paths)),
+            "sites": sites_of(call),
             "time": round(call.time, 3),
             **{key: value for key, value in optional.items() if value},
         }
@@ -54,7 +72,9 @@ def describe(lines: list[tree.Line]) -> dict[str, Any]:
     return {
         "lines": [describe_line(line) for line in lines],
         "functions": [_function(call) for _, call in functions.values()],
-        "sources": list(sources),
+        "sources": [source.text for source in sources],
+        "starts": [(source.first_line, source.first_statement) for source in sources],
+        "sites": list(sites),
         "paths": list(paths),
         "upstream": {
             "release": names.RELEASE,

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from types import CodeType, FrameType
 
-from kcm_lite.notebook._calls.call import Call
+from kcm_lite.notebook._calls.call import Call, Site
 from kcm_lite.notebook._calls.names import go_functions
 
 
@@ -56,6 +56,14 @@ class LineRecorder:
     def is_following(self, frame: FrameType) -> bool:
         """Return whether any call needs the frame's lines."""
         return frame in self._running
+
+    def site(self, frame: FrameType, call: Call) -> Site | None:
+        """Return the line that a frame is running, if the frame is part of a call's code."""
+        for followed in self._running.get(frame, ()):
+            for code, lines in call.lines.items():
+                if lines is followed:
+                    return code, frame.f_lineno
+        return None
 
     def note_line(self, frame: FrameType) -> None:
         """Record the line that a frame is about to run."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import tomllib
 from functools import cache
 from importlib.resources import files
@@ -67,8 +68,15 @@ class GoFunction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def url(self) -> str:
-        """The address of the function's file."""
-        return SOURCE + self.file
+        """The address of the function's lines."""
+        return f"{SOURCE}{self.file}#{_anchors()[self.file][self.full_name]}"
+
+
+@cache
+def _anchors() -> dict[str, dict[str, str]]:
+    """Return each function's lines, such as ``L7-L10``, which ``tools/go_names.py`` has written."""
+    text = files("kcm_lite.notebook._calls").joinpath("go_lines.json").read_text(encoding="utf-8")
+    return dict(json.loads(text))
 
 
 @cache

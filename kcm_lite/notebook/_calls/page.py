@@ -12,8 +12,10 @@ SCRIPTS = (
     "elements.mjs",
     "tokens.mjs",
     "go_functions.mjs",
+    "go_calls.mjs",
     "go_files.mjs",
     "listing.mjs",
+    "marks.mjs",
     "pane.mjs",
     "tree.js",
 )

@@ -33,7 +33,7 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.clock import VirtualClock
 from kcm_lite.eventloop import Loop
 from kcm_lite.notebook._calls import summaries
-from kcm_lite.notebook._calls.call import Call
+from kcm_lite.notebook._calls.call import Call, Site
 from kcm_lite.notebook._calls.lines import LineRecorder
 from kcm_lite.notebook._calls.names import (
     MAIN,
@@ -76,6 +76,7 @@ class Recorder:
         self._lines = LineRecorder()
         self._activations: dict[FrameType, _Activation] = {}
         self._task_creators: dict[FrameType, Call] = {}
+        self._task_sites: dict[FrameType, Site | None] = {}
         self._awaited: dict[Call, list[Any]] = defaultdict(list)  # the coroutines of blocking calls
         self._batches: dict[Call, set[FrameType]] = defaultdict(set)
         self._repeats: dict[Call | None, int] = {}
@@ -107,6 +108,7 @@ class Recorder:
         _edits.FAST_PATHS_BYPASSED = False
         self._activations.clear()
         self._task_creators.clear()
+        self._task_sites.clear()
         self._lines.leave_all()
         for call in [call for call in self._awaited if self._is_blocked(call)]:
             call.finished = False
@@ -167,13 +169,16 @@ class Recorder:
             return
         self._count += size
         resumed = frame.f_lineno != frame.f_code.co_firstlineno
+        site = self._site(frame, caller) if caller else None
         calls = []
         for function in chain:
             arguments = summaries.arguments(function, values)
             call = Call(function, module, frame.f_code, self._clock.time(), arguments, resumed)
+            call.site = site
             self._attach(call, caller, repeats)
             calls.append(call)
             caller = call
+            site = frame.f_code, frame.f_code.co_firstlineno  # one function stands for both
         self._activations[frame] = _Activation(calls, values)
 
     def _attach(self, call: Call, caller: Call | None, repeats: int) -> None:
@@ -235,6 +240,17 @@ class Recorder:
             outer = outer.f_back
         return None, False
 
+    def _site(self, frame: FrameType, caller: Call) -> Site | None:
+        """Return the line of a caller's code that led to a frame, or that created its task."""
+        outer: FrameType | None = frame
+        while outer is not None:
+            if site := self._lines.site(outer, caller):
+                return site
+            if outer in self._task_sites:
+                return self._task_sites[outer]
+            outer = outer.f_back
+        return None
+
     def _note_task(self, frame: FrameType) -> None:
         caller, _ = self._caller(frame)
         coroutine = frame.f_locals["coro"]
@@ -243,6 +259,7 @@ class Recorder:
             return
         if not caller.finished:
             self._task_creators[start] = caller
+            self._task_sites[start] = self._site(frame, caller)
         if caller.function.blocks:
             self._awaited[caller].append(coroutine)
 

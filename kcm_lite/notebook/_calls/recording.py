@@ -123,9 +123,10 @@ class Calls:
             if TTL_AGENT in others:
                 yield 'To add the syncs of the TTL controller, pass unfold="processJob".'
         called = {call.function for root in self._roots for _, call in root.walk()}
-        for name in self._unfold if self._roots else ():
-            if not any(name in (function.name, function.full_name) for function in called):
-                yield f"The recording has no call of {name}."
+        called_names = {name for row in called for name in (row.name, row.full_name)}
+        # An edited story often takes another branch, so one missing name is not a problem.
+        if called and self._unfold and called_names.isdisjoint(self._unfold):
+            yield f"The recording has no call of {' or '.join(self._unfold)}."
 
     def _other_controllers(self) -> list[str]:
         records = self._cluster.trace.records[self._first_record :]

@@ -25,10 +25,10 @@ INTRODUCTION = re.compile(r"\s*(else:|finally:|case .*:)?\s*(#.*)?")
 
 
 class Source:
-    """A function's source code, as ``text``."""
+    """A function's source code, as ``text``, which starts at its file's ``first_line``."""
 
     def __init__(self, code: CodeType) -> None:
-        self._first_line = code.co_firstlineno
+        self.first_line = code.co_firstlineno
         try:
             self.text = textwrap.dedent(inspect.getsource(code))
             self._statements = list(_statements(ast.parse(self.text).body[0]))
@@ -36,13 +36,18 @@ class Source:
             self.text = "# The source code is not available here."
             self._statements = []
 
+    @property
+    def first_statement(self) -> int:
+        """The index of the first line after the signature, the docstring and any comments."""
+        return min((statement.start for statement in self._statements), default=0)
+
     def skipped(self, reported: Set[int]) -> tuple[int, ...]:
         """Return the indexes of the lines of ``text`` that did not run.
 
         Args:
             reported: The line numbers, in the function's file, that Python has reported.
         """
-        ran = {number - self._first_line for number in reported}
+        ran = {number - self.first_line for number in reported}
         lines = self.text.split("\n")
         skipped: set[int] = set()
         for statement in self._statements:

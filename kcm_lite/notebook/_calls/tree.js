@@ -49,6 +49,7 @@ import { Pane } from "./pane.mjs";
       const observer = new ResizeObserver(() => {
         if (!this.list.clientHeight) return;
         observer.disconnect();
+        pane.scrollToFirstStatement();
         this.#center();
       });
       observer.observe(this.list);
