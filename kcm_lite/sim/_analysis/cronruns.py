@@ -40,6 +40,7 @@ class CronRuns:
         retried: The UIDs of the Jobs with a pod that failed or restarted. Pods that were deleted
             or disrupted do not count.
         replaced: The UIDs of the Jobs that were replaced before they finished.
+        deleted: The UIDs of the Jobs that no longer exist.
         jobs: The last state of each of its Jobs, by UID.
     """
 
@@ -50,6 +51,7 @@ class CronRuns:
     overdue: set[str] = field(default_factory=set)
     retried: set[str] = field(default_factory=set)
     replaced: set[str] = field(default_factory=set)
+    deleted: set[str] = field(default_factory=set)
     jobs: dict[str, Job] = field(default_factory=dict)
 
     @property
@@ -75,6 +77,8 @@ def cron_runs(cluster: Cluster, start: datetime, end: float) -> dict[str, CronRu
                 schedules[uid] = text, w.t
         elif isinstance(obj, Job) and owner in out:
             out[owner].jobs[uid] = obj
+            if w.new is None:
+                out[owner].deleted.add(uid)
             if (w.verb, w.agent) == ("delete", AGENT) and not is_job_finished(obj):
                 out[owner].replaced.add(uid)
             if w.old is None:

@@ -41,7 +41,7 @@ from kcm_lite.sim._analysis.changes import Ref, upgrade_time
 from kcm_lite.sim._analysis.commands import fatal_command
 from kcm_lite.sim._analysis.cronruns import CronRuns, cron_runs
 from kcm_lite.sim._analysis.services import pod_from_template
-from kcm_lite.sim._kubelet.containers import command_result, is_scripted, is_sidecar
+from kcm_lite.sim._kubelet.containers import exit_of, init_exit_of, is_scripted, is_sidecar
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.input.durations import stamp
@@ -281,7 +281,7 @@ def _replicated_outcome(
     line = f"{name_of(obj)} is {'stuck' if stuck else verdict}" + (f": {why[0]}" if why else "")
     facts = [f"held up by: {text}" for text in why[1:]]
     if verdict == "complete" and isinstance(obj, StatefulSet | DaemonSet):
-        facts += _outdated_pods(obj)
+        facts += outdated_pods(obj)
     if rollout is not None:
         is_finished = rollout.course.finished is not None
         if (is_finished and not rollout.is_old) or (not is_finished and not stuck):
@@ -292,7 +292,7 @@ def _replicated_outcome(
     return WorkloadOutcome(name_of(obj), verdict, line, tuple(facts), data, reason, course)
 
 
-def _outdated_pods(obj: StatefulSet | DaemonSet) -> Iterator[str]:
+def outdated_pods(obj: StatefulSet | DaemonSet) -> Iterator[str]:
     """Report the pods that the update strategy deliberately leaves on the old template."""
     if isinstance(obj, StatefulSet):
         pods, new = obj.status.replicas, obj.status.updated_replicas
@@ -486,8 +486,10 @@ def _why_failing(cron_job: CronJob, runs: CronRuns, cluster: Cluster) -> str:
     for container in (*pod.spec.init_containers, *pod.spec.containers):
         if is_scripted(container, behavior) or is_sidecar(container):
             continue
+        exit_rule = exit_of if container in pod.spec.containers else init_exit_of
+        result = exit_rule(container, behavior, pod.spec, cluster.kubelets.profile.version)
         # Without a command, the image's entrypoint decides what the arguments mean.
-        if container.extra.get("command") and (result := command_result(container)) and result.code:
+        if container.extra.get("command") and result and result.code:
             return f"the command of container {container.name} exits with status {result.code}"
     if runs.retried & jobs.keys():
         return "its pods have failed, and no Job has completed"
@@ -508,7 +510,10 @@ def _cron_job_outcome(
 ) -> WorkloadOutcome:
     subject = f"CronJob/{cron_job.metadata.name}"
     results = [finished_condition(job) for job in runs.jobs.values()]
-    counts = Counter(end or "active" for end in results)
+    counts = Counter(
+        result or ("deleted" if uid in runs.deleted else "active")
+        for uid, result in zip(runs.jobs, results, strict=True)
+    )
     state, last = "scheduled", next((e for e in reversed(results) if e), "")
     if cron_job.spec.suspend:
         state = "Suspended"
@@ -520,7 +525,10 @@ def _cron_job_outcome(
         seconds = round((following[0] - start).total_seconds())
         then = f"next run at {stamp(seconds)} ({following[0].astimezone(UTC):%Y-%m-%d %H:%M} UTC)"
     names = {"Complete": "complete", "Failed": "failed", "active": "active"}
-    parts = ", ".join(f"{counts[key]} {name}" for key, name in names.items() if counts[key])
+    words = names | {
+        "deleted": "replaced" if counts["deleted"] == len(runs.replaced) else "deleted"
+    }
+    parts = ", ".join(f"{counts[key]} {word}" for key, word in words.items() if counts[key])
     created = counted(len(results), "Job") if results else "no Jobs"
     line = f"{subject} created {created}{f' ({parts})' if parts else ''}; {then}"
     reason = "its most recently finished Job failed" if state == "Failed" else ""

@@ -10,7 +10,8 @@ from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.meta import replace
-from kcm_lite.sim._kubelet.shell.commands import Result, interpret
+from kcm_lite.sim._kubelet.shell.assumed import assumed_result
+from kcm_lite.sim._kubelet.shell.commands import Result, interpret, script_of
 from kcm_lite.sim._kubelet.shell.expansion import expand_references, variables_of
 from kcm_lite.sim._kubelet.shell.mistakes import Verdict, is_command_line, verdict_of
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
@@ -22,15 +23,26 @@ SIDECAR_NAME = re.compile(
 """Matches the names of typical sidecars, which run until they are terminated."""
 
 KILLED = 137  # the exit code after SIGKILL
+DEFAULTS = Behaviour()
 
 
 @by_identity
-def command_result(container: Container, job_index: str = "") -> Result | None:
+def command_result(container: Container, job_index: str = "", version: int = 2) -> Result | None:
     """Return how a container's command ends, or None if that depends on the image."""
     if not (argv := _command_line(container)):
         return None
+    if not container.extra.get("command") and script_of(argv) is None:
+        version = 1  # an argument such as "env" or "ls" may be a subcommand of the entrypoint
     variables = variables_of(container, job_index)
-    return interpret(expand_references(argv, variables) or (), variables)
+    return interpret(expand_references(argv, variables) or (), variables, version)
+
+
+@by_identity
+def script_result(container: Container, seconds: float, job_index: str = "") -> Result | None:
+    """Return how a container's script ends, if its unknown commands take some seconds in all."""
+    variables = variables_of(container, job_index)
+    argv = expand_references(_command_line(container), variables) or ()
+    return assumed_result(argv, variables, seconds)
 
 
 @by_identity
@@ -47,14 +59,18 @@ def command_verdict(
     container: Container, spec: PodSpec, version: int, job_index: str = ""
 ) -> Verdict | None:
     """Like `command_result`, but with the rules of a version of the scenario format."""
-    result = command_result(container, job_index)
+    result = command_result(container, job_index, version)
     if version == 1:
         return result and Verdict(result)
     verdict = Verdict(result) if result else _command_verdict(container, job_index)
-    shares = spec.extra.get("shareProcessNamespace") or spec.extra.get("hostPID")
+    shares = _shares_processes(spec)
     if verdict and verdict.result.seconds == math.inf and shares and len(spec.containers) > 1:
         return None if container in spec.containers else verdict  # another one can stop it
     return verdict
+
+
+def _shares_processes(spec: PodSpec) -> bool:
+    return bool(spec.extra.get("shareProcessNamespace") or spec.extra.get("hostPID"))
 
 
 def unsplit_program(container: Container, argv: Sequence[str] | None) -> str:
@@ -135,7 +151,11 @@ def _exit_of_command(
     container: Container, behaviour: Behaviour, spec: PodSpec, version: int, default: Exit | None
 ) -> Exit | None:
     if (verdict := command_verdict(container, spec, version, behaviour._job_index)) is None:
-        return default
+        if default is None or version == 1:
+            return default
+        if (assumed := script_result(container, default.after, behaviour._job_index)) is None:
+            return default
+        return replace(default, after=assumed.seconds, code=assumed.code or default.code)
     result = verdict.result
     return None if result.seconds == math.inf else Exit(after=result.seconds, code=result.code)
 
@@ -146,25 +166,54 @@ def cannot_pull(container: Container, behaviour: Behaviour) -> bool:
     return names if isinstance(names, bool) else container.name in names
 
 
+def ignores_sigterm(
+    container: Container, behaviour: Behaviour, spec: PodSpec, version: int
+) -> bool:
+    """Return whether a container keeps running until its command ends or it is killed.
+
+    Linux discards a signal to process 1 unless that process has a handler. No command that we can
+    interpret installs one, because a script with ``trap`` is unknown.
+    """
+    if version == 1 or not container.extra.get("command") or _shares_processes(spec):
+        return False
+    if behaviour._sets_termination or behaviour.termination_grace != DEFAULTS.termination_grace:
+        return False
+    lifecycle = container.extra.get("lifecycle") or {}
+    if lifecycle.get("stopSignal") == "SIGKILL" or value_at(spec.extra, "os.name") == "windows":
+        return False
+    hook = value_at(lifecycle, "preStop.exec.command")
+    if hook and interpret(hook) is None:  # it may end the command in another way
+        return False
+    is_known = command_verdict(container, spec, version, behaviour._job_index) is not None
+    return is_known and runs_own_command(container, behaviour, spec)
+
+
+def stop_without_handler(end: Exit | None, elapsed: float, grace: float) -> Exit:
+    """Return how a container stops if it ignores SIGTERM, ``elapsed`` seconds into its run."""
+    if end is None or end.after - elapsed > grace:
+        return Exit(after=grace, code=KILLED)
+    return replace(end, after=max(end.after - elapsed, 0.0))
+
+
 def stop_of(
     containers: Iterable[Container], behaviour: Behaviour, grace: float, version: int
 ) -> Exit:
-    """Return how long running containers take to stop, and their exit code.
+    """Return how long containers that handle SIGTERM take to stop, and their exit code.
 
     The time is at least that of the longest preStop hook and at most the grace period. In version 1
     of the scenario format, ``terminationGrace`` can exceed the grace period.
     """
-    hook = min(max(map(_pre_stop_seconds, containers), default=0.0), grace)
+    hook = min(max((_pre_stop_seconds(c, version) for c in containers), default=0.0), grace)
     if behaviour.termination_grace > grace and not has_version_1_settings(behaviour, version):
         return Exit(after=grace, code=KILLED)
     return Exit(after=max(hook, behaviour.termination_grace), code=behaviour.termination_exit_code)
 
 
-def _pre_stop_seconds(container: Container) -> float:
+def _pre_stop_seconds(container: Container, version: int) -> float:
     hook = (container.extra.get("lifecycle") or {}).get("preStop")
     if not hook:
         return 0.0
-    result = interpret((hook.get("exec") or {}).get("command") or ())
+    result = interpret((hook.get("exec") or {}).get("command") or (), version=version)
     return result.seconds if result else float((hook.get("sleep") or {}).get("seconds") or 0)
 
 

@@ -1,7 +1,8 @@
 """Simulate the kubelets of all nodes, which move pods through their lifecycle.
 
-The transitions are *bind*, *accept*, *start*, *ready*, *exit*, *deadline* and *term*. Each is
-queued until the time that the kubelet profile specifies. A terminating pod skips all but *term*.
+The transitions are *bind*, *accept*, *start*, *ready*, *exit*, *deadline*, *expire* and *term*.
+Each is queued until the time that the kubelet profile specifies. A pod that is being stopped skips
+all but the last two.
 
 A `PodRuntime` defines how containers behave, and *sync* and *step* advance it. For speed, a pod
 whose containers always share one state does without a runtime: *ready* and *exit* move it as a
@@ -25,7 +26,13 @@ from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_ready, is_pod_terminal
 from kcm_lite.sim._kubelet.config import ConfigSources
-from kcm_lite.sim._kubelet.containers import KILLED, has_version_1_settings, stop_of, with_job_index
+from kcm_lite.sim._kubelet.containers import (
+    KILLED,
+    has_version_1_settings,
+    stop_of,
+    stop_without_handler,
+    with_job_index,
+)
 from kcm_lite.sim._kubelet.nodefit import depends_on_other_pods, misfit, port_conflict
 from kcm_lite.sim._kubelet.podevents import PodEvents
 from kcm_lite.sim._kubelet.podstatus import (
@@ -54,6 +61,11 @@ from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Exit, Profile, behaviou
 TOO_LONG = "Pod was active on the node longer than the specified deadline"
 _ENDS_POD = (
     "exit ended a pod whose restartPolicy is Always, but a real kubelet restarts the container; "
+    "add version: 2 to the scenario to simulate that"
+)
+_SKIPS_BACKOFF = (
+    "a failing exit in a pod whose restartPolicy is OnFailure was retried without a backoff or "
+    "counted as a success, but a real kubelet restarts the container with a backoff; "
     "add version: 2 to the scenario to simulate that"
 )
 _IGNORES_GRACE = (
@@ -198,9 +210,10 @@ class Kubelets:
         if not state.deleting or (shortened and not state.done):
             again, state.deleting = state.deleting, True
             if pod.spec.node_name:
-                seconds = 0.0 if is_pod_terminal(pod) else self._stop_of(state).after
-                if not again or seconds <= (meta.deletion_grace_period_seconds or 0):
-                    self._plan(now + seconds, "term", state)
+                stop = Exit(after=0.0) if is_pod_terminal(pod) else self._stop_of(state, now)
+                state._stop_code = stop.code
+                if not again or stop.after <= (meta.deletion_grace_period_seconds or 0):
+                    self._plan(now + stop.after, "term", state)
 
     def _is_misplaced(self, state: PodState) -> bool:
         """Check a pod that was created with a ``nodeName``, and note why it does not fit."""
@@ -233,8 +246,19 @@ class Kubelets:
             self._runtime_of(state, before).update(state.pod)
         self._plan(now, "sync", state)
 
-    def _stop_of(self, state: PodState) -> Exit:
+    def _slow_stop(self, state: PodState, now: float, grace: float | None) -> Exit | None:
+        """Begin to stop a pod, and return how it ends if a container ignores SIGTERM."""
+        if state.runtime is not None:
+            return state.runtime.begin_stop(now, grace or 0)
+        if state.plan is None or not state.plan.ignores_sigterm:
+            return None
+        return stop_without_handler(state.plan.exit, now - state.since, grace or 0)
+
+    def _stop_of(self, state: PodState, now: float) -> Exit:
         """Return how the containers of a deleted pod stop."""
+        grace = state.pod.metadata.deletion_grace_period_seconds or 0
+        if slow := self._slow_stop(state, now, grace):
+            return slow
         spec, behaviour = state.pod.spec, state.behaviour
         running: Iterable[Container] = ()
         if state.runtime is not None:
@@ -243,7 +267,6 @@ class Kubelets:
                 return Exit(after=0.0, code=behaviour.termination_exit_code)
         elif state.started is not None:
             running = spec.containers
-        grace = state.pod.metadata.deletion_grace_period_seconds or 0
         stop = stop_of(running, behaviour, grace, self.profile.version)
         if stop.after > grace > 0:
             self.hints[_IGNORES_GRACE] = None
@@ -411,6 +434,8 @@ class Kubelets:
         code, policy = plan.exit.code, state.pod.spec.restart_policy
         if policy == "Always":
             self.hints[_ENDS_POD] = None
+        elif code and policy == "OnFailure":
+            self.hints[_SKIPS_BACKOFF] = None
         if not code or policy != "OnFailure":
             self.finish(state, code, conditions=plan.exit.pod_conditions)
         elif 0 <= limit <= state.restarts:
@@ -432,11 +457,19 @@ class Kubelets:
             return
         runtime.pod = state.pod
         runtime.advance(due)
+        if runtime.skipped_backoff:
+            self.hints[_SKIPS_BACKOFF] = None
         if (code := runtime.exit_code) is not None:
             is_old = has_version_1_settings(state.behaviour, self.profile.version)
             if state.pod.spec.restart_policy == "Always" and is_old:
                 self.hints[_ENDS_POD] = None
-            runtime.stop(0)  # only sidecars can still be running
+            # Only sidecars can still be running.
+            slow = self._slow_stop(state, due, state.pod.spec.termination_grace_period_seconds)
+            if slow and slow.after > 1e-6:
+                self._plan(due + slow.after, "sync", state)
+                self._report_runtime(state)
+                return
+            runtime.stop(0)
             self.finish(state, code, conditions=runtime.conditions)
             return
         if runtime.blocked:
@@ -523,9 +556,20 @@ class Kubelets:
     # ---- termination
 
     def _deadline(self, state: PodState, due: float) -> None:
-        """Fail a pod that has exceeded its ``activeDeadlineSeconds``."""
+        """Stop a pod that has exceeded its ``activeDeadlineSeconds``."""
+        if state.done:
+            return
+        if slow := self._slow_stop(state, due, state.pod.spec.termination_grace_period_seconds):
+            state._expired = True
+            state._stop_code = slow.code
+            self._plan(due + slow.after, "expire", state)
+        else:
+            state._stop_code = state.behaviour.termination_exit_code
+            self._expire(state, due)
+
+    def _expire(self, state: PodState, due: float) -> None:
         if not state.done:
-            code = state.behaviour.termination_exit_code or KILLED
+            code = state._stop_code or KILLED
             self.finish(state, code, reason="DeadlineExceeded", message=TOO_LONG)
 
     def _term(self, state: PodState, due: float) -> None:
@@ -533,7 +577,7 @@ class Kubelets:
         if is_pod_terminal(state.pod) or state.done:
             self._remove(state, due)
         else:
-            self.finish(state, self._stop_of(state).code)
+            self.finish(state, state._stop_code)
             self._plan(due + 2 * self._call, "remove", state)
 
     def _remove(self, state: PodState, due: float) -> None:
@@ -619,6 +663,7 @@ TRANSITIONS = {
     "correct": Kubelets._correct,
     "exit": Kubelets._exit,
     "deadline": Kubelets._deadline,
+    "expire": Kubelets._expire,
     "term": Kubelets._term,
     "remove": Kubelets._remove,
 }

@@ -64,6 +64,8 @@ class PodState(msgspec.Struct, eq=False):
     plan: StartPlan | None = None  # set if the pod started as a whole
     since: float = 0.0  # ``started`` in seconds, for such a pod
     rejection: tuple[str, str] | None = None  # the reason and message of the kubelet
+    _stop_code: int = 0  # its exit code, once the kubelet has begun to stop it
+    _expired: bool = False  # being stopped because of its activeDeadlineSeconds
 
 
 HOST_IPS = (PodIP(ip="127.0.0.1"),)

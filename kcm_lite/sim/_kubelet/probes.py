@@ -53,7 +53,8 @@ def ready_time(container: Container, responds: float, bare: float) -> float:
 
 def _healthy_from(probe: Probe, responds: float) -> float:
     """Return when a probe starts to succeed. A trivial command does not need the application."""
-    result = interpret((probe.get("exec") or {}).get("command") or ())
+    # Probes have one set of rules, so that they keep their meaning in a scenario of version 1.
+    result = interpret((probe.get("exec") or {}).get("command") or (), version=1)
     if result is None:
         return responds
     timeout = _number(probe, "timeoutSeconds", 1) or 1

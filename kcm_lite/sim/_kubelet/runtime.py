@@ -33,11 +33,13 @@ from kcm_lite.sim._kubelet.containers import (
     cannot_pull,
     exit_of,
     has_version_1_settings,
+    ignores_sigterm,
     init_exit_of,
     is_scripted,
     is_sidecar,
     post_start_result,
     stop_of,
+    stop_without_handler,
 )
 from kcm_lite.sim._kubelet.startchecks import (
     CONFIG_ERROR,
@@ -132,6 +134,7 @@ class ContainerRun:
         defect: The mistake in its spec, as of the last attempt to start it.
         in_hook: Whether its postStart hook is running, during which the kubelet reports nothing.
         killed_by: Why the kubelet kills the current run, if it does.
+        stop: When it exits and with which code, once its pod is being stopped.
         pending: The time of each pending step.
     """
 
@@ -140,6 +143,7 @@ class ContainerRun:
     state: ContainerState
     last_state: ContainerState = field(default_factory=ContainerState)
     ready: bool = False
+    was_ready: bool = False
     started: bool = False
     done: bool = False
     restarts: int = 0
@@ -150,6 +154,7 @@ class ContainerRun:
     defect: Defect | None = None
     in_hook: bool = False
     killed_by: str = ""
+    stop: tuple[float, int] | None = None
     pending: dict[Step, float] = field(default_factory=dict)
 
     def has(self, *kinds: str) -> bool:
@@ -176,6 +181,7 @@ class PodRuntime:
         pod: The latest version of the pod.
         mounted: Whether its volumes and its sandbox are set up.
         error: Why they can never be set up.
+        skipped_backoff: Whether the rule of version 1 for OnFailure has applied to a container.
         conditions: The conditions to add when the pod finishes.
     """
 
@@ -188,6 +194,7 @@ class PodRuntime:
         self.runs = [*self.init, *self.main]
         self.mounted = False
         self.error = ""
+        self.skipped_backoff = False
         self.conditions: tuple[Condition, ...] = ()
         self._unpullable = {run.spec.image for run in self.runs if cannot_pull(run.spec, behaviour)}
         self._launched = 0  # how many of the containers have had their turn to start
@@ -288,6 +295,15 @@ class PodRuntime:
         return ""
 
     @property
+    def is_hopeless(self) -> bool:
+        """Whether a container has never been ready, and each retry is going to fail again."""
+        return any(
+            run.failed_pulls or (run.failures and not run.was_ready and self._always_exits(run))
+            for run in self.runs
+            if not run.done and not self._outages
+        )
+
+    @property
     def recovered(self) -> bool:
         """Whether, after restarts, all containers are running or complete, and none will fail."""
         fine = (run.state.running or (run.done and not run.exit_code) for run in self.runs)
@@ -331,11 +347,28 @@ class PodRuntime:
             if run.pending.get(PodRuntime._become_ready, inf) < now:
                 del run.pending[PodRuntime._become_ready]
 
+    def begin_stop(self, now: float, grace: float) -> Exit | None:
+        """Send SIGTERM. If a container ignores it, return the pod's time left and its exit code."""
+        running = [run for run in self.runs if run.state.running]
+        if not any(map(self._ignores_sigterm, running)):
+            return None
+        end = now
+        for run in running:
+            stop = self._stop_of(run, now, grace)
+            if run.stop is None or now + stop.after < run.stop[0]:
+                run.stop = now + stop.after, stop.code
+            end = max(end, run.stop[0])
+        codes = (run.stop[1] if run.stop else run.exit_code for run in self.main)
+        failure = next((code for code in codes if code != 0), 0)
+        if failure is None:  # that container has not started
+            failure = self.behaviour.termination_exit_code
+        return Exit(after=round(end - now, 9), code=failure)
+
     def stop(self, code: int) -> None:
         """Terminate all containers for good."""
         for run in self.runs:
             if run.state.running:
-                self._terminate(run, code)
+                self._terminate(run, run.stop[1] if run.stop else code)
             elif run.state.waiting and run.last_state.terminated:
                 run.state, run.last_state = run.last_state, ContainerState()
             run.pending.clear()
@@ -358,11 +391,13 @@ class PodRuntime:
 
     def _loops(self, run: ContainerRun, failures: int) -> bool:
         """Return whether a container has reached the maximum backoff and will never recover."""
+        return self._always_exits(run) and backoff(failures - 1) == MAX_BACKOFF
+
+    def _always_exits(self, run: ContainerRun) -> bool:
         fails = self._exit_of(run) or self._startup_kill(run)
-        forever = run.has(HOOK_FAILED, START_ERROR) or (
+        return run.has(HOOK_FAILED, START_ERROR) or (
             fails is not None and self.behaviour.restarts <= 0
         )
-        return forever and backoff(failures - 1) == MAX_BACKOFF
 
     def _launch(self) -> None:
         """Start each init container after the previous one, and then all the others."""
@@ -507,7 +542,7 @@ class PodRuntime:
         run.started = True
 
     def _become_ready(self, run: ContainerRun) -> None:
-        run.ready = True
+        run.ready = run.was_ready = True
 
     def _become_unready(self, run: ContainerRun) -> None:
         run.ready = False
@@ -525,13 +560,16 @@ class PodRuntime:
         again = "" if self._policy(run) == "Never" else ", will be restarted"
         message = HOOK_FAILED if run.has(HOOK_FAILED) else text + again
         self._record(run, "Killing", message, "Normal")
-        run.exit = stop_of((run.spec,), self.behaviour, grace, self.env.version)
+        run.exit = self._stop_of(run, self._now, grace)
         run.pending = {PodRuntime._exit_killed: self._now + run.exit.after}
 
     def _exit(self, run: ContainerRun) -> None:
         assert run.exit is not None
         again = _restarts(self._exit_policy(run), run.exit.code)
         self.conditions = run.exit.pod_conditions
+        if self._is_version_1(run) and self._policy(run) == "OnFailure":
+            scripted = exit_of(run.spec, self.behaviour, self.pod.spec, self.env.version)
+            self.skipped_backoff |= bool(scripted and scripted.code)
         if again and self._is_version_1(run):  # in place, without a delay or a last state
             run.restarts, run.ready, run.started = run.restarts + 1, False, False
             self._run(run, self.env.clock.timestamp())
@@ -587,6 +625,16 @@ class PodRuntime:
         self._record(run, "Failed", "Error: ImagePullBackOff")
 
     # ---- helpers
+
+    def _ignores_sigterm(self, run: ContainerRun) -> bool:
+        return ignores_sigterm(run.spec, self.behaviour, self.pod.spec, self.env.version)
+
+    def _stop_of(self, run: ContainerRun, now: float, grace: float) -> Exit:
+        """Return how a running container reacts to SIGTERM."""
+        if self._ignores_sigterm(run):
+            elapsed = now - run.since + self._hook_seconds(run)
+            return stop_without_handler(self._exit_of(run), elapsed, grace)
+        return stop_of((run.spec,), self.behaviour, grace, self.env.version)
 
     def _policy(self, run: ContainerRun) -> str:
         """Return a container's restart policy. An init container is not restarted on success."""

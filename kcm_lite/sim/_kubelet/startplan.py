@@ -11,6 +11,7 @@ from kcm_lite.sim._kubelet.config import Reference, references
 from kcm_lite.sim._kubelet.containers import (
     exit_of,
     has_version_1_settings,
+    ignores_sigterm,
     is_scripted,
     post_start_result,
 )
@@ -33,12 +34,17 @@ class StartPlan(NamedTuple):
     references: tuple[Reference, ...]
     ready_after: float
     exit: Exit | None
+    ignores_sigterm: bool
 
     @classmethod
     def of(cls, spec: PodSpec, behaviour: Behaviour, version: int) -> StartPlan:
         """Compute a pod's plan under a version of the scenario format."""
         first, *others = (
-            (_ready_time(c, behaviour), exit_of(c, behaviour, spec, version))
+            (
+                _ready_time(c, behaviour),
+                exit_of(c, behaviour, spec, version),
+                ignores_sigterm(c, behaviour, spec, version),
+            )
             for c in spec.containers
         )
         needs_runtime = (

@@ -162,4 +162,5 @@ def _to_nanoseconds(seconds: float) -> float:
 
 def is_able(seen: PodState, kind: str) -> bool:
     """Return whether a transition still applies to a pod that may have been deleted."""
-    return not seen.gone and (not seen.deleting or kind in ("term", "remove"))
+    is_stopping = seen.deleting or seen._expired
+    return not seen.gone and (not is_stopping or kind in ("expire", "term", "remove"))

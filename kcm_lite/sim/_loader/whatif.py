@@ -21,7 +21,7 @@ from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod, PodTemplateSpec, ReplicationController
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.sim._analysis.workloads import next_runs
-from kcm_lite.sim._kubelet.containers import command_result, command_verdict, helpers
+from kcm_lite.sim._kubelet.containers import command_result, command_verdict, helpers, script_result
 from kcm_lite.sim._manifests.kinds import Unknown, resource_named
 from kcm_lite.sim._manifests.reading import Key, key_of
 from kcm_lite.sim.faults.types import PodChaos
@@ -276,7 +276,7 @@ def _command_seconds(obj: Object) -> float:
         return 0.0
     spec = template.spec
     containers = (*spec.init_containers, *(spec.containers if isinstance(obj, BATCH) else ()))
-    results = filter(None, map(command_result, containers))
+    results = filter(None, (command_result(c) or script_result(c, 0.0) for c in containers))
     return sum(result.seconds for result in results if result.seconds <= DAY)
 
 

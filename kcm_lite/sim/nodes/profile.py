@@ -75,6 +75,7 @@ class Behaviour(Struct, frozen=True, kw_only=True):
     implicit_probe: bool = True
     _job_index: str = ""
     _unversioned: bool = False  # exit and terminationGrace mean what they do in version 1
+    _sets_termination: bool = False  # the profile says how pods stop, whatever their commands
     _endless_helpers: bool = False  # default_exit spares the containers that look like sidecars
 
     @property
@@ -159,7 +160,7 @@ def matches(match: Match, pod: Pod, index: int) -> bool:
         and (match.labels is None or match.labels.items() <= meta.labels.items())
         and (match.name is None or meta.name == match.name)
         and (match.namespace is None or meta.namespace == match.namespace)
-        and (match.image is None or pod.spec.containers[0].image == match.image)
+        and (match.image is None or match.image in _images(pod).values())
         and (match.images is None or match.images.items() <= _images(pod).items())
         and (not match._one_off or _is_one_off(pod))
         and (match.owner is None or _owned_by(pod, match.owner))
@@ -315,6 +316,8 @@ def _changes(raw: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Range]]:
     out = snake(raw)
     ranges = {k: v for k, v in out.items() if isinstance(v, Range)}
     out = {k: v for k, v in out.items() if k not in ranges}
+    if "terminationGrace" in raw or "terminationExitCode" in raw:
+        out["_sets_termination"] = True
     if out.get("exit"):
         end = dict(out["exit"])
         if isinstance(end["after"], Range):

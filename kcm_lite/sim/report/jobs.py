@@ -41,9 +41,11 @@ class JobCourse(msgspec.Struct):
     gone: tuple[float, str] | None = None
     waits_since: float | None = None
     waits: str = ""
+    _failed_at: float | None = None  # the first failure since a pod was last created
 
     def wake(self, t: float) -> None:
         """End the current backoff period, if any."""
+        self._failed_at = None
         if self.waits_since is not None:
             self.backoff += t - self.waits_since
             self.waits_since, self.waits = None, ""
@@ -58,7 +60,9 @@ def job_courses(trace: Trace, end: float) -> list[JobCourse]:
             if record.what == BACKOFF and record.controller == AGENT:
                 course = by_key.get(record.key)
                 if course is not None and course.waits_since is None:
-                    course.waits_since, course.waits = record.t, record.reason
+                    # The backoff runs from the failure, which the controller observes later.
+                    course.waits_since = course._failed_at or record.t
+                    course.waits = record.reason
         elif type(record) is ApiWrite and record.code < 300:
             obj = record.new if record.new is not None else record.old
             if isinstance(obj, Job) and controller_of(obj) is None:
@@ -79,6 +83,9 @@ def _pod(w: ApiWrite, course: JobCourse) -> None:
         course.wake(w.t)
     elif (w.agent, w.verb) == (AGENT, "delete") and isinstance(w.old, Pod):
         course.stopped += not is_pod_terminal(w.old)
+    elif isinstance(w.old, Pod) and isinstance(w.new, Pod) and not is_pod_terminal(w.old):
+        if w.new.status.phase == "Failed" and course._failed_at is None:
+            course._failed_at = w.t
 
 
 def _job(w: ApiWrite, job: Job, by_uid: dict[str, JobCourse], by_key: dict[str, JobCourse]) -> None:
@@ -88,6 +95,7 @@ def _job(w: ApiWrite, job: Job, by_uid: dict[str, JobCourse], by_key: dict[str, 
         course = by_uid[job.metadata.uid] = by_key[object_key(job)] = JobCourse(job, w.t)
     if course.last.spec.suspend and not job.spec.suspend:
         course.started = w.t
+        course._failed_at = None
     course.last = job
     if course.verdict is None:
         final = (c for c in job.status.conditions if c.type in ("Complete", "Failed"))

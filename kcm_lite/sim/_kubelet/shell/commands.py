@@ -2,6 +2,7 @@
 
 A command is trivial if it runs only ``true``, ``false``, ``exit``, ``sleep``, ``echo`` and
 ``test``. In a script, these can be joined by ``;``, ``&&``, ``||``, line breaks and ``if``.
+Version 2 of the scenario format adds the commands and redirections in `printing`.
 A command of more than `MAX_LENGTH` characters is never trivial.
 """
 
@@ -22,11 +23,13 @@ from kcm_lite.sim._kubelet.shell.expansion import (
     expand_word,
     expanded_length,
 )
+from kcm_lite.sim._kubelet.shell.printing import only_prints
 from kcm_lite.sim._kubelet.shell.script import If, Script, parse
 from kcm_lite.sim.input.durations import LONGEST_SPAN, UNITS
 
 SHELLS = frozenset({"sh", "bash", "ash", "dash"})
 SHELL_OPTIONS = re.compile(r"-[ceuxl]+")
+SET_OPTIONS = re.compile(r"set( -[eux]+| -[eux]*o pipefail)+")
 INTERVAL = re.compile(r"([0-9]++\.?[0-9]*|\.[0-9]+|inf|infinity)([smhd]?)")
 
 NUMBER = re.compile(r"-?(0|[1-9][0-9]{0,17})")
@@ -40,29 +43,34 @@ class Result(NamedTuple):
     code: int
 
 
-def interpret(argv: Sequence[str], variables: Variables | None = None) -> Result | None:
+def interpret(
+    argv: Sequence[str], variables: Variables | None = None, version: int = 2
+) -> Result | None:
     """Return the result of a command line, or None if it is not trivial."""
     if sum(map(len, argv)) + len(argv) > MAX_LENGTH:
         return None
-    if not argv or program_of(argv) not in SHELLS:
-        result = _simple(argv, 0)
+    if found := script_of(argv):
+        result = _run(*found, tuple((variables or {}).items()), version)
     else:
-        options = ""
-        for word in argv[1:]:
-            if not SHELL_OPTIONS.fullmatch(word):
-                break
-            options += word
-        else:
-            return None  # an interactive shell
-        result = (
-            _run(word, tuple((variables or {}).items()), "e" in options) if "c" in options else None
-        )
+        result = _simple(argv, 0, version)
     return Result(math.inf, 0) if result and result.seconds > LONGEST_SPAN else result
 
 
+def script_of(argv: Sequence[str]) -> tuple[str, bool] | None:
+    """Return the script of ``sh -c`` and whether ``-e`` is set, or None for another command."""
+    options = ""
+    for word in argv[1:] if argv and program_of(argv) in SHELLS else ():
+        if not SHELL_OPTIONS.fullmatch(word):
+            return (word, "e" in options) if "c" in options else None
+        options += word
+    return None
+
+
 @lru_cache(maxsize=128)  # every pod of a template has the same probes and hooks
-def _run(script: str, variables: tuple[tuple[str, str], ...], errexit: bool) -> Result | None:
-    return _Shell(dict(variables), errexit=errexit).run(script)
+def _run(
+    script: str, errexit: bool, variables: tuple[tuple[str, str], ...], version: int
+) -> Result | None:
+    return Shell(dict(variables), errexit=errexit, version=version).run(script)
 
 
 def program_of(argv: Sequence[str]) -> str:
@@ -70,7 +78,7 @@ def program_of(argv: Sequence[str]) -> str:
     return re.sub(r"^(/usr)?/bin/", "", argv[0])
 
 
-def _simple(argv: Sequence[str], status: int) -> Result | None:
+def _simple(argv: Sequence[str], status: int, version: int) -> Result | None:
     """Interpret one command. ``status`` is the exit code of the previous one."""
     match [program_of(argv), *argv[1:]] if argv else []:
         case ["true" | ":" | "echo", *_]:
@@ -88,6 +96,8 @@ def _simple(argv: Sequence[str], status: int) -> Result | None:
         case ["test", *operands] | ["[", *operands, "]"] | ["[[", *operands, "]]"]:
             if (holds := _test(operands)) is not None:
                 return Result(0.0, int(not holds))
+        case [program, *arguments] if version > 1 and only_prints(program, arguments):
+            return Result(0.0, 0)
     return None
 
 
@@ -109,27 +119,35 @@ class _Exited(Exception):
     """The shell has ended, or never continues."""
 
 
-class _NotTrivial(Exception):
+class NotTrivial(Exception):
     """The script has reached a command whose result depends on the image."""
 
 
-class _Shell:
+class Shell:
     """Interprets one script. With ``errexit``, it stops at the first unhandled failure."""
 
-    def __init__(self, variables: Variables, *, errexit: bool) -> None:
+    def __init__(self, variables: Variables, *, errexit: bool, version: int = 2) -> None:
         self._variables = {name: v for name, v in variables.items() if PLAIN.fullmatch(v)}
         self._errexit = errexit
+        self._version = version
         self._seconds, self._status = 0.0, 0
 
     def run(self, text: str) -> Result | None:
-        if expanded_length(text, self._variables) > MAX_LENGTH or (script := parse(text)) is None:
+        """Return a script's result, or None if it is not trivial."""
+        if expanded_length(text, self._variables) > MAX_LENGTH:
+            return None
+        if (script := parse(text, self._version)) is None:
             return None
         try:
             with suppress(_Exited):
                 self._list(script, handled=False)
-        except _NotTrivial:
+        except NotTrivial:
             return None
         return Result(self._seconds, self._status)
+
+    def unknown(self, argv: list[str], *, handled: bool) -> Result:
+        """Return the result of a command that depends on the image, which a subclass can assume."""
+        raise NotTrivial
 
     def _list(self, script: Script, *, handled: bool) -> None:
         """Run commands in turn. ``handled`` means that the caller tests their exit code."""
@@ -157,13 +175,19 @@ class _Shell:
         argv: list[str] = []
         for word in words:
             if (expanded := expand_word(word, self._variables)) is None:
-                raise _NotTrivial
+                raise NotTrivial
             argv += expanded
         if argv[:1] == ["set"] and len(argv) == 2 and SHELL_OPTIONS.fullmatch(argv[1]):
             self._errexit, self._status = self._errexit or "e" in argv[1], 0
             return
-        if (result := _simple(argv[1:] if argv[:1] == ["exec"] else argv, self._status)) is None:
-            raise _NotTrivial
+        if self._version > 1 and (SET_OPTIONS.fullmatch(" ".join(argv)) or argv == ["exec"]):
+            self._errexit |= any(word.startswith("-") and "e" in word for word in argv)
+            self._status = 0
+            return
+        if not argv:
+            raise NotTrivial
+        known = _simple(argv[1:] if argv[0] == "exec" else argv, self._status, self._version)
+        result = known or self.unknown(argv, handled=handled)
         self._seconds, self._status = self._seconds + result.seconds, result.code
         failed = self._errexit and self._status and not handled
         if failed or argv[0] in ("exit", "exec") or self._seconds == math.inf:

@@ -8,14 +8,21 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from kcm_lite.sim._kubelet.shell.expansion import ARITHMETIC
+from kcm_lite.sim._kubelet.shell.printing import REDIRECTION, SUBSTITUTION
 
-# Pipes, redirection, other substitutions, subshells and background jobs do not match.
-TOKEN = re.compile(
-    rf"""[ \t]+ | \#[^\n]* | (?P<token> && | \|\| | [;\n]
-    | (?: {ARITHMETIC} | [^\s;&|<>()`'"\\] | '[^']*'
-        | "(?: {ARITHMETIC} | [^"`\\$] | \$(?!\() )*+" )++ )""",
-    re.VERBOSE,
-)
+
+def _token_pattern(ignored: str, substitution: str) -> re.Pattern[str]:
+    return re.compile(
+        rf"""{ignored} | \#[^\n]* | (?P<token> && | \|\| | [;\n]
+        | (?: {substitution} | [^\s;&|<>()`'"\\] | '[^']*'
+            | "(?: {substitution} | [^"`\\$] | \$(?!\() )*+" )++ )""",
+        re.VERBOSE,
+    )
+
+
+# Pipes, other redirections and substitutions, subshells and background jobs do not match.
+TOKEN = _token_pattern(rf"[ \t]+ | {REDIRECTION}", rf"{ARITHMETIC} | {SUBSTITUTION} | \\[nt]")
+VERSION_1_TOKEN = _token_pattern(r"[ \t]+", ARITHMETIC)
 OPERATORS = ("&&", "||", ";", "\n")
 END = ""
 CLOSERS = ("then", "elif", "else", "fi", END)
@@ -33,11 +40,12 @@ Script = list[tuple[str, list[str] | If]]
 """Each command with the operator before it. The words of a command are not expanded yet."""
 
 
-def parse(text: str) -> Script | None:
+def parse(text: str, version: int = 2) -> Script | None:
     """Return a script's commands, or None if it has any other syntax."""
+    pattern = VERSION_1_TOKEN if version == 1 else TOKEN
     tokens, position = deque[str](), 0
     while position < len(text):
-        if (found := TOKEN.match(text, position)) is None:
+        if (found := pattern.match(text, position)) is None:
             return None
         position = found.end()
         if found["token"]:

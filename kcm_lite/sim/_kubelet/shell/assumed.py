@@ -1,0 +1,96 @@
+"""Determine how a script ends if its unknown commands take an assumed time.
+
+With ten seconds, ``pg_dump db | gzip > db.gz; sleep 600`` is first reduced to ``?; sleep 600``,
+which succeeds after 610 s. All unknown commands share the ten seconds.
+
+An unknown command succeeds, unless the script needs it to fail. For example,
+``if grep -q ERROR log; then exit 1; fi`` succeeds, because it can. ``./migrate; exit 1`` fails,
+whatever ``./migrate`` does.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from itertools import groupby
+
+from kcm_lite.sim._kubelet.shell.commands import NotTrivial, Result, Shell, script_of
+from kcm_lite.sim._kubelet.shell.expansion import MAX_LENGTH, Variables
+from kcm_lite.sim._kubelet.shell.mistakes import CAN_END_SHELL
+from kcm_lite.sim._kubelet.shell.script import parse
+from kcm_lite.sim._kubelet.shell.statements import statements_of
+from kcm_lite.sim.input.durations import LONGEST_SPAN
+
+UNKNOWN = "?"
+MAX_RUNS = 64
+"""A script whose unknown commands can take it along more paths than this stays unknown."""
+
+_COMPOUND = {"for", "while", "until", "case", "{", "[["}
+
+
+def assumed_result(argv: Sequence[str], variables: Variables, seconds: float) -> Result | None:
+    """Return a script's result, or None if the assumption has to cover the whole command."""
+    if (found := script_of(argv)) is None:
+        return None
+    text, errexit = found
+    if len(text) > MAX_LENGTH or (script := _reduced(text)) is None:
+        return None
+    assignable = set(re.findall(r"(?<![\w${])\w+", text))  # as in "N=5" and "read N"
+    constants = {name: value for name, value in variables.items() if name not in assignable}
+    pending: list[list[int]] = [[]]
+    failure = None
+    for _ in range(MAX_RUNS):
+        codes = pending.pop(0)
+        shell = _AssumingShell(constants, errexit, seconds, codes)
+        result = shell.run(script)
+        if result is None or result.seconds > LONGEST_SPAN:
+            return None
+        if not result.code:
+            return result
+        failure = failure or result
+        pending += ([*shell.codes[:i], 1] for i in range(len(codes), len(shell.codes)))
+        if not pending:
+            return failure
+    return None
+
+
+def _reduced(script: str) -> str | None:
+    """Replace loops, pipelines and other syntax that the interpreter lacks with `UNKNOWN`."""
+    if (statements := statements_of(script)) is None:
+        return None
+    lines = []
+    for tokens, end in statements:
+        is_compound = not _COMPOUND.isdisjoint(tokens)
+        groups = [tokens]
+        if not is_compound and "if" not in tokens:
+            groups = [[*group] for _, group in groupby(tokens, ("&&", "||").__contains__)]
+        parts = []
+        for text in map(" ".join, groups):
+            is_simple = text in ("&&", "||") or (not is_compound and parse(text) is not None)
+            if not is_simple and CAN_END_SHELL.search(text):
+                return None
+            parts.append(text if is_simple else UNKNOWN)
+        lines.append(UNKNOWN if end == "&" else " ".join(parts))
+    return "\n".join(lines)
+
+
+class _AssumingShell(Shell):
+    """``codes`` has the exit codes of the unknown commands that the script tests, in order."""
+
+    def __init__(
+        self, variables: Variables, errexit: bool, seconds: float, codes: list[int]
+    ) -> None:
+        super().__init__(variables, errexit=errexit)
+        self._unused_seconds = seconds
+        self._given = iter(codes)
+        self.codes: list[int] = []
+
+    def unknown(self, argv: list[str], *, handled: bool) -> Result:
+        program = argv[0]
+        if program == "set" or (program != "exec" and CAN_END_SHELL.match(f"{program} ")):
+            raise NotTrivial
+        result = Result(self._unused_seconds, next(self._given, 0) if handled else 0)
+        self._unused_seconds = 0.0
+        if handled:
+            self.codes.append(result.code)
+        return result
