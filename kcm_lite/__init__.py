@@ -31,6 +31,7 @@ from types import ModuleType
 
 TYPE_CHECKING = False  # avoids importing typing, which takes longer than this whole module
 if TYPE_CHECKING:
+    from kcm_lite.api._kinds.notices import SimulationWarning
     from kcm_lite.api.meta import replace
     from kcm_lite.apiserver.server import APIServer
     from kcm_lite.apiserver.transport import InMemoryTransport
@@ -61,6 +62,7 @@ if TYPE_CHECKING:
 __version__ = "0.5.0"
 
 _HOMES = {
+    "api._kinds.notices": "SimulationWarning",
     "api.meta": "replace",
     "apiserver.server": "APIServer",
     "apiserver.transport": "InMemoryTransport",
@@ -99,6 +101,7 @@ __all__ = [
     "Sandbox",
     "SharedInformerFactory",
     "ShutDown",
+    "SimulationWarning",
     "Trace",
     "UIDTrackingControllerExpectations",
     "VirtualClock",

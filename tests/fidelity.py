@@ -37,6 +37,7 @@ def measurements(progress):
             f"--recordings={progress}",
         ),
         "real kubelet": reporting("tests.kubelet", "differential_kubelet"),
+        "timing": reporting("tests.timing", "differential_timing"),
     }
     convergence = ["-m", "tests.convergence", "--table=book/data/convergence.json", "--only"]
     scenarios = [sample.id for sample in find_samples()]

@@ -152,6 +152,7 @@ kubelet:
     terminationGrace: >-
       Time from the pod's deletion until its containers exit, unless a preStop hook takes longer.
       When the grace period ends, they are killed with exit code 137. Version 1 ignores that limit.
+      In version 2, a command such as `sleep` ignores SIGTERM unless you set this key.
     terminationExitCode: >-
       Exit code of containers that the kubelet terminates. Because the default is nonzero, a pod
       that is deleted normally can have the phase Failed just before it is removed.
@@ -235,7 +236,7 @@ match:
     labels: Labels that the pod must have.
     name: Name of the pod.
     namespace: Namespace of the pod.
-    image: Image of the pod's first container.
+    image: Image of any of the pod's containers or init containers.
     images: >-
       A map from container names to the images that those containers must use. You can also name
       init containers.

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from datetime import timedelta
 from typing import Any, SupportsFloat
 
+from kcm_lite.api._kinds.notices import SimulationWarning
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import replace
 from kcm_lite.api.scheme import Resource
@@ -20,6 +21,8 @@ from kcm_lite.sim.nodes.profile import Exit, Match, Override, Profile, parse_pro
 from kcm_lite.sim.nodes.shape import NodeShape, check_shape
 
 Duration = float | str | timedelta
+
+VERSION_2_REMEDY = 'add "version": 2 to the profile'
 
 
 def checked(check: Check, value: object, argument: str) -> Any:
@@ -55,6 +58,11 @@ def profile_of(settings: Mapping[str, Any] | None) -> Profile:
     return replace(profile, default=default, version=SCENARIO_VERSION)
 
 
+def for_a_profile(hint: str) -> str:
+    """Reword one of the kubelets' hints, which are written for a scenario file."""
+    return hint.replace("add version: 2 to the scenario", VERSION_2_REMEDY)
+
+
 def with_job_duration(profile: Profile, seconds: float) -> Profile:
     """Return a profile in which the unknown commands of Jobs succeed after some time."""
     if profile.default.exit is not None:
@@ -73,7 +81,7 @@ def warn(message: str) -> None:
     while frame.f_back and frame.f_globals.get("__name__", "").startswith("kcm_lite."):
         frame = frame.f_back
         level += 1
-    warnings.warn(message, stacklevel=level)
+    warnings.warn(message, SimulationWarning, stacklevel=level)
 
 
 @contextmanager

@@ -90,6 +90,8 @@ class Sandbox(Cluster):
         options.setdefault("controllers", ["garbage-collector"])
         options.setdefault("latency", Latency(watch=seconds_of(lag, "lag")))
         super().__init__(**options)
+        if set(self._controllers) - {"garbage-collector-controller"}:
+            self._has_rate_limit = False  # it has an effect on the controllers that were asked for
         self.ensure_namespace("kube-system")
         enable(self.server.registry, FIELD_OWNERS)
         self.requests: list[SentRequest] = []

@@ -32,6 +32,7 @@ from kcm_lite.apiserver._plugins.crdschema import definition_of, enforce_schemas
 from kcm_lite.apiserver._plugins.serviceaddresses import reserve
 from kcm_lite.apiserver._requests.quiet import separate_uids
 from kcm_lite.apiserver.extensions import Extensions
+from kcm_lite.apiserver.registry import key_of
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.transport import Latency
 from kcm_lite.client.clientset import Client
@@ -51,13 +52,15 @@ from kcm_lite.sim._admission import (
 )
 from kcm_lite.sim._arguments import (
     Duration,
+    for_a_profile,
     namespace_hint,
     node_shape,
     profile_of,
     seconds_of,
+    warn,
     with_job_duration,
 )
-from kcm_lite.sim._kubelet.kubelet import Kubelets
+from kcm_lite.sim._kubelet.kubelet import EXIT_HINTS, Kubelets
 from kcm_lite.sim._kubelet.startchecks import allowable_sysctls
 from kcm_lite.sim._manifests.kinds import Unknown, controllers_named, resource_named
 from kcm_lite.sim._manifests.reading import (
@@ -101,7 +104,7 @@ CLUSTER = "cluster"
 """The user agent that creates the cluster's initial objects."""
 
 Manifest = Object | Mapping[str, Any]
-_Source = str | os.PathLike[str] | Manifest
+_Source = str | bytes | os.PathLike[str] | Manifest | None
 
 
 class Cluster:
@@ -117,9 +120,9 @@ class Cluster:
             starts after one second and is ready a second later. ``{"readyAfter": 20}`` delays
             that, and ``{"version": 2, "exit": {"after": 5, "code": 1}}`` makes containers fail.
             ``{"overrides": [{"match": {"image": "app:2"}, "neverReady": True}]}`` affects only
-            the pods with exactly this image.
-        job_duration: The time after which a Job's pods succeed, unless their command is as simple
-            as ``sleep 5; exit 1``. By default, they run forever. ``kcm-lite simulate`` uses 10.
+            the pods that have a container with exactly this image.
+        job_duration: The time after which a Job's command succeeds, unless it is as simple
+            as ``sleep 5; exit 1``. By default, it runs forever. ``kcm-lite simulate`` uses 10.
         qps: The maximum requests per second for each controller, or 0 for no limit.
         burst: The maximum burst of requests for each controller.
         controllers: The names of the controllers to run. ``*``, the default, stands for those that
@@ -252,7 +255,7 @@ class Cluster:
             provisions="provisioner" not in self._disabled,
             attaches="attacher" not in self._disabled,
         )
-        self.rollout = Rollout(self.server, self.locate, self.clock.now)
+        self.rollout = Rollout(self.server, self._find, self.clock.now)
         self.inert: list[Inert] = []
         self.draining: set[str] = set()
         self._warnings: set[str] = set()
@@ -379,17 +382,32 @@ class Cluster:
     def run_for(self, seconds: Duration) -> None:
         """Advance the simulation by a number of seconds, or by a duration such as ``"2m"``."""
         self.clock.run_for(seconds_of(seconds, "run_for"))
+        self._warn_about_version_1()
 
     def run_until(self, when: Duration) -> None:
         """Advance the simulation to time ``when``, in seconds since the start."""
         self.clock.run_until(seconds_of(when, "run_until"))
+        self._warn_about_version_1()
 
     def settle(self, *, until: Duration) -> float:
         """Run until the cluster is idle or the time ``until`` is reached, and return the time.
 
         Timers keep a cluster busy long after a rollout has finished, so use `wait` to time one.
         """
-        return self.clock.settle(until=seconds_of(until, "until"))
+        end = self.clock.settle(until=seconds_of(until, "until"))
+        self._warn_about_version_1()
+        return end
+
+    def _warn_about_version_1(self) -> None:
+        """Warn if ``exit`` has had its old meaning only because the profile names no version."""
+        for hint in self.kubelets.hints:
+            if hint in EXIT_HINTS and self.kubelets.profile.default._unversioned:
+                self._warn_once(f'{for_a_profile(hint)}, or "version": 1 to keep this result')
+
+    def _warn_once(self, message: str) -> None:
+        if message not in self._warnings:
+            self._warnings.add(message)
+            warn(message)
 
     def wait(
         self,
@@ -402,7 +420,8 @@ class Cluster:
         """Advance to the moment at which a workload has rolled out or completed.
 
         For a CronJob, that is when its next Job has completed. A status from before the last
-        change does not count. You get a warning if ready pods are going to crash, or need an
+        change does not count. You get a `SimulationWarning` if the rollout missed its progress
+        deadline or kept its old pods, or if ready pods are going to crash, or need an
         object that you have not applied, such as a Secret. Such an object is assumed to exist,
         unless you have deleted it. Likewise, without a StorageClass, a Pending PVC counts as bound.
 
@@ -410,8 +429,8 @@ class Cluster:
             ref: ``kind/name``, such as ``deployment/web``.
             condition: What to wait for instead: a condition's type, such as ``"Failed"`` or
                 ``"Available=False"``, a phase, ``"delete"``, or a function. The function gets the
-                object's dictionary after each change. A ``KeyError`` counts as false, because a
-                status omits the counts that are zero.
+                object's dictionary after each change. A counter that the status omits reads as 0,
+                and any other ``KeyError`` counts as false.
             timeout: The limit in simulated time. The default is an hour, or longer if the manifest
                 has long durations. A Job gets up to a day more while its status keeps changing.
             namespace: Defaults to the cluster's, or else to the only one that has this name.
@@ -434,12 +453,14 @@ class Cluster:
 
     # ---- writing, as a user
 
-    def apply(self, what: _Source | Iterable[_Source]) -> Applied:
+    def apply(self, what: _Source | Iterable[_Source], *, namespace: str = "") -> Applied:
         """Create or update objects, as ``kubectl apply`` does.
 
         Args:
             what: The path of a file or a folder, YAML text, an object, a mapping, or several of
-                them. Paths are read as by ``kcm-lite simulate``.
+                them. Paths are read as by ``kcm-lite simulate``. Bytes are YAML text, and None
+                is an empty document.
+            namespace: The namespace of the objects that name none. Defaults to the cluster's.
 
         Returns:
             The stored objects of the simulated kinds. Other kinds are stored too, and are listed in
@@ -454,7 +475,7 @@ class Cluster:
         from kcm_lite.sim._library.sources import read_sources
 
         with feature_gates(self._api.enabled):
-            items, notes = read_sources(self, what)
+            items, notes = read_sources(self, what, namespace or self.namespace)
         prepared = [item.obj for item in items]
         reserve(self.server.registry, prepared)
         self._priority_classes.expect(prepared)
@@ -529,13 +550,13 @@ class Cluster:
         The default is a JSON merge patch, which replaces whole lists. To change one container, as
         ``kubectl patch`` does, pass ``patch_type="strategic"``. The third type is ``"json"``.
         """
-        resource, where, name = self.locate(ref, namespace)
+        resource, where, name = self._find(ref, namespace)
         with namespace_hint(self.server, resource, where, name):
             return self.server.patch(resource.type, where, name, patch, patch_type=patch_type)
 
     def scale(self, ref: str, replicas: int, *, namespace: str = "") -> str:
         """Set the desired replica count of ``kind/name`` and return kubectl's output."""
-        target = self.locate(ref, namespace)
+        target = self._find(ref, namespace)
         with namespace_hint(self.server, *target):
             return scale(self.server, target, replicas)
 
@@ -550,7 +571,7 @@ class Cluster:
             from kcm_lite.sim._library.sources import read_image
 
             images = read_image(obj, images)
-        return set_image(self.server, self.locate(ref, namespace), images)
+        return set_image(self.server, self._find(ref, namespace), images)
 
     def delete(
         self,
@@ -561,7 +582,7 @@ class Cluster:
         grace_period_seconds: int | None = None,
     ) -> None:
         """Delete ``kind/name`` and, depending on ``propagation``, its dependents."""
-        resource, where, name = self.locate(ref, namespace)
+        resource, where, name = self._find(ref, namespace)
         options = DeleteOptions(
             propagation_policy=propagation, grace_period_seconds=grace_period_seconds
         )
@@ -595,13 +616,25 @@ class Cluster:
         resource = resource_named(kind, self.server.kinds)
         return resource, (namespace or self.namespace) if resource.namespaced else "", name
 
+    def _find(self, ref: str, namespace: str) -> tuple[Resource, str, str]:
+        """Like `locate`, but the namespace can be omitted if only one has ever had the name."""
+        target = resource, where, name = self.locate(ref, namespace)
+        objects = self.server.store.tables[resource.type].objects
+        if namespace or key_of(where, name) in objects:
+            return target
+        if not any(obj.metadata.name == name for obj in objects.values()):
+            return target  # a program that polls for an object need not search the trace
+        from kcm_lite.sim._library.lookup import look_up
+
+        return look_up(self, ref, namespace)[0]
+
     def object(self, ref: str, *, namespace: str = "") -> Any:
         """Return the object identified by ``kind/name``.
 
         Raises:
             NotFound: The object does not exist.
         """
-        resource, where, name = self.locate(ref, namespace)
+        resource, where, name = self._find(ref, namespace)
         with namespace_hint(self.server, resource, where, name):
             return self.server.get(resource.type, where, name)
 
@@ -663,9 +696,10 @@ class Cluster:
 
     def explain(self, ref: str, *, namespace: str = "") -> Explanation:
         """Explain the controllers' decisions about an object, including retries and delays."""
-        from kcm_lite.sim._library.durations import unknown_durations
+        from kcm_lite.sim._library.diagnosis import notes
+        from kcm_lite.sim._library.lookup import look_up
 
-        target = self.locate(ref, namespace)
+        target, obj = look_up(self, ref, namespace)
         found = explain(self.trace, *target)
-        notes = [(self.now, note) for note in unknown_durations(self, target)]
-        return replace(found, reasons=(*found.reasons, *notes))
+        current = [(self.now, note) for note in notes(self, target, obj)] if obj else []
+        return replace(found, reasons=(*found.reasons, *current))

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kcm_lite import Cluster, WaitError
+from kcm_lite import Cluster, SimulationWarning, WaitError
 from kcm_lite.cli import main
 from tests.kubelet.pods import PODS, dependencies, manifest_of
 from tests.support.manifests import manifest
@@ -45,4 +45,9 @@ def test_every_pod_gets_the_same_verdict(tmp_path, capsys):
             cluster.wait(verdict["subject"], timeout=0)
         assert all(line in str(error.value) for line in verdict["text"]), verdict
         failures += 1
+        # A wait from the start can find the pods ready, before their first crash.
+        with Cluster(job_duration=10, detail=False) as fresh:
+            fresh.apply([*dependencies(), workload_of(verdict["subject"].partition("/")[2])])
+            with pytest.raises((WaitError, SimulationWarning)):
+                fresh.wait(verdict["subject"], timeout=60)
     assert 20 < failures < len(PODS) - 20

@@ -153,9 +153,13 @@ async def test_prune_rejects_an_iterator_that_may_have_lost_desired_children(rig
         with pytest.raises(TypeError, match="in a list"):
             await rig.reader.prune(rig.controller, rig.owner, "ConfigMap", keep)
     assert len(await stored(rig)) == 3
-    for keep, left in (desired("ab"), "ab"), (map(dict, desired("a")), "a"), ({}.values(), ""):
-        await rig.reader.prune(rig.controller, rig.owner, "ConfigMap", keep)
+    for keep, left in (desired("ab"), "ab"), (map(dict, desired("a")), "a"):
+        with pytest.warns(UserWarning, match="keep is an iterator") as warnings:
+            await rig.reader.prune(rig.controller, rig.owner, "ConfigMap", keep)
+        assert warnings[0].filename == __file__
         assert (await stored(rig)).keys() == set(left)
+    await rig.reader.prune(rig.controller, rig.owner, "ConfigMap", {}.values())
+    assert not await stored(rig)
 
 
 @with_rig

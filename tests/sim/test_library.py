@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from kcm_lite import Cluster, Sandbox, WaitError, workload
+from kcm_lite import Cluster, Sandbox, SimulationWarning, WaitError, workload
 from kcm_lite.api.errors import NotFound
 from kcm_lite.controllers._setup.builtin import CONTROLLERS
 from kcm_lite.mini.manager import run
@@ -187,7 +187,12 @@ def test_a_scheduled_remedy_or_a_slow_rollout_is_no_dead_end(manager):
     manifest = web(paused=True, progressDeadlineSeconds=30)
     with new_cluster(manifest, manager, profile={"readyAfter": 100}) as cluster:
         cluster.clock.call_at(200, cluster.rollout.resume, WEB)
-        assert cluster.wait(WEB) == pytest.approx(301, abs=1)
+        with pytest.warns(SimulationWarning, match="kubectl rollout status fails at 23[01] s"):
+            assert cluster.wait(WEB) == pytest.approx(301, abs=1)
+        cluster.patch(WEB, {"spec": {"progressDeadlineSeconds": 600}})
+        cluster.set_image(WEB, "app:2")
+        cluster.wait(WEB)
+        assert "rollout status" not in str(cluster.explain(WEB))
 
 
 @both
@@ -247,9 +252,15 @@ def test_a_wrong_argument_takes_no_time(arguments, error, message):
 def test_another_namespace_is_found_or_named():
     cluster = new_cluster(web() | {"metadata": {"name": "web", "namespace": "shop"}})
     assert cluster.wait(WEB) > 2
+    cluster.scale(WEB, 1)
+    cluster.set_image(WEB, "app:2")
+    cluster.rollout.pause(WEB)
+    assert cluster.read(WEB)["metadata"]["generation"] == 4
     with pytest.raises(NotFound, match='namespace="shop"'):
-        cluster.scale(WEB, 1)
-    cluster.apply(web() | {"metadata": {"name": "web", "namespace": "blog"}})
+        cluster.scale(WEB, 1, namespace="default")
+    cluster.apply(web(), namespace="blog")
+    with pytest.raises(NotFound, match="pass namespace="):
+        cluster.delete(WEB)
     with pytest.raises(NotFound, match='namespace="shop" or namespace="blog"'):
         cluster.wait(WEB)
 
@@ -290,7 +301,9 @@ def test_an_unversioned_profile_keeps_the_meaning_of_its_settings():
         cluster.run_for(60)
         return cluster.trace.records
 
-    assert records() == records(version=1) != records(version=2)
+    with pytest.warns(SimulationWarning, match='Always.*add "version": 2 to the profile'):
+        unversioned = records()
+    assert unversioned == records(version=1) != records(version=2)
 
 
 @pytest.mark.parametrize(
@@ -328,3 +341,109 @@ def test_the_rate_limit_applies_to_both_managers():
             cluster.apply(workload("ReplicaSet", "web", replicas=100))
             cluster.run_for(10)
             assert 5 <= cluster.created("pods") <= 11
+
+
+def test_a_setting_with_an_effect_does_not_warn(monkeypatch):
+    Sandbox(controllers=["replicaset"], qps=2).start(run, new_config()).close()
+    with pytest.warns(SimulationWarning, match="--kube-api-qps"):
+        Sandbox(controllers=[], qps=2).start(run, new_config()).close()
+    monkeypatch.setitem(CONTROLLERS, "own-controller", lambda c: CONTROLLERS["job-controller"](c))
+    Cluster(controllers=["own"], settings={"read-during-a-sync": 2})
+
+
+@pytest.mark.parametrize("init", [[], [{"name": "init", "image": "init:1"}]])
+def test_an_unversioned_exit_warns_only_if_its_old_meaning_matters(init):
+    def cluster(manifest, **fields):
+        manifest = with_pod_spec(manifest, initContainers=init, **fields)
+        return new_cluster(manifest, profile={"exit": {"after": 5, "code": 1}})
+
+    cluster(job(backoffLimit=0)).wait(JOB, "Failed")
+    with pytest.warns(SimulationWarning, match='OnFailure.*"version": 2'):
+        cluster(job(), restartPolicy="OnFailure").wait(JOB)
+    with pytest.warns(SimulationWarning, match='exit for good.*"version": 2'):
+        cluster(web()).wait(WEB, "Available")
+
+
+@pytest.mark.parametrize(("command", "profile"), [("", {"neverPull": True}), ("exit 1", None)])
+def test_retries_that_cannot_help_end_at_the_progress_deadline(command, profile):
+    cluster = new_cluster(web(command=command, progressDeadlineSeconds=60), profile=profile)
+    with pytest.raises(WaitError, match=r"(?s)ProgressDeadlineExceeded.*BackOff"):
+        cluster.wait(WEB)
+    assert cluster.now == pytest.approx(61, abs=1)
+
+
+def test_a_crash_loop_that_ends_is_no_dead_end():
+    profile = {"version": 2, "exit": {"after": 0, "code": 1}, "restarts": 5}
+    with pytest.warns(SimulationWarning, match="fails at 61 s"):
+        assert new_cluster(web(progressDeadlineSeconds=60), profile=profile).wait(WEB) > 100
+
+
+@pytest.mark.parametrize("kind", ["StatefulSet", "DaemonSet"])
+def test_an_update_that_replaces_no_pod_warns(kind):
+    cluster = new_cluster(workload(kind, "db", updateStrategy={"type": "OnDelete"}))
+    cluster.wait(f"{kind}/db")
+    cluster.set_image(f"{kind}/db", "app:2")
+    with pytest.warns(SimulationWarning, match="with the old template.*OnDelete"):
+        cluster.wait(f"{kind}/db")
+
+
+def test_a_canary_gets_only_a_note():
+    strategy = {"rollingUpdate": {"partition": 1}}
+    cluster = new_cluster(workload("StatefulSet", "db", replicas=2, updateStrategy=strategy))
+    cluster.wait("sts/db")
+    cluster.set_image("sts/db", "app:2")
+    cluster.wait("sts/db")
+    assert "1 of 2 pods with the old template" in str(cluster.explain("sts/db"))
+
+
+@pytest.mark.parametrize("field", ["containers", "initContainers"])
+def test_an_override_matches_the_image_of_any_container(field):
+    given = with_pod_spec(web(), **{field: [{"name": name, "image": name} for name in "ab"]})
+    profile = {"overrides": [{"match": {"image": "b"}, "readyAfter": 50}]}
+    assert new_cluster(given, profile=profile).wait(WEB) > 50
+
+
+def test_a_healthy_dump_has_no_failed_pods(tmp_path):
+    def dump(cluster):
+        return [obj for kind in ("deploy", "rs", "pods") for obj in cluster.read_all(kind)]
+
+    source = new_cluster(web(), seed=5)
+    source.wait(WEB)
+    text = json.dumps({"apiVersion": "v1", "kind": "List", "items": dump(source)})
+    (tmp_path / "dump.json").write_text(text)
+    for what in (tmp_path, text, dump(source)):
+        cluster = new_cluster(what)
+        cluster.wait(WEB)
+        assert (cluster.created("rs"), cluster.created("pods")) == (1, 3)
+    assert len(source.apply(dump(source))) == 5  # its own objects are applied as they are
+
+
+def test_errors_count_jobs_and_backoff_as_the_plot_does():
+    given = cron_job("sleep 600", "* * * * *")
+    given["spec"]["concurrencyPolicy"] = "Replace"
+    with pytest.raises(WaitError, match=r"3 Jobs \(1 active, 2 replaced\)"):
+        new_cluster(given).wait("cronjob/nightly", timeout=200)
+    with pytest.raises(WaitError, match="150 s spent in backoff"):
+        new_cluster(job("sleep 5; exit 1", backoffLimit=4)).wait(JOB)
+
+
+def test_an_omitted_counter_reads_as_zero_once_there_is_a_status():
+    cluster = new_cluster([web(), job("sleep 5")])
+    assert cluster.wait(JOB, lambda obj: obj["status"]["active"] == 0) > 5
+    cluster.scale(WEB, 0)
+    assert cluster.wait(WEB, lambda obj: obj["status"]["readyReplicas"] == 0) > 0
+    assert cluster.wait(WEB, lambda obj: "readyReplicas" not in obj["status"]) == 0
+    with pytest.raises(WaitError, match="KeyError"):
+        cluster.wait(WEB, lambda obj: obj["status"]["redyReplicas"] == 0)
+
+
+def test_apply_takes_bytes_empty_documents_and_a_namespace(tmp_path):
+    path = tmp_path / "web.yaml"
+    path.write_text(json.dumps(web()))
+    with path.open("rb") as file:
+        for what in (path, file, path.read_bytes(), [None, web()]):
+            (applied,) = Cluster().apply(what, namespace="shop")
+            assert applied.metadata.namespace == "shop"
+    assert str(Cluster().apply(None)) == "skipped an empty document"
+    with pytest.raises(ValueError, match="byte 1 of the manifest is not UTF-8"):
+        Cluster().apply(b"a\xff")

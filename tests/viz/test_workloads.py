@@ -159,3 +159,76 @@ def test_errors_give_the_remedy(monkeypatch):
 def test_viz_lists_its_documented_modules():
     assert {"frames", "plots", "sweep"} <= set(dir(kcm_lite.viz))
     assert kcm_lite.viz.__getattr__("sweep").__name__ == "kcm_lite.viz.sweep"
+
+
+def after(seconds, given, **options):
+    cluster = new_cluster(given, **options)
+    cluster.run_for(seconds)
+    return cluster
+
+
+def traces_of(cluster, ref):
+    return {trace.name: trace for trace in plot(cluster, ref).data}
+
+
+@pytest.mark.parametrize(("command", "state"), [("exit 1", "failed"), ("true", "succeeded")])
+def test_a_crash_loop_shows_its_restarts_and_their_backoff(command, state):
+    cluster = after(100, web(2, command=command))
+    traces = traces_of(cluster, WEB)
+    assert (traces["restarts"].y[-1], traces["CrashLoopBackOff"].y[-1]) == (8, 2)
+    pod = "pod/" + cluster.read_all("pods")[0]["metadata"]["name"]
+    traces = traces_of(cluster, pod)
+    assert len(traces[state].x) == 5
+    assert traces["CrashLoopBackOff"].x[:3] == (10, 20, 40)
+
+
+HPA = manifest(
+    "autoscaling/v2",
+    "HorizontalPodAutoscaler",
+    "web",
+    spec={
+        "maxReplicas": 5,
+        "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"},
+    },
+)
+MISTYPED = [{"metric": "cpu", "total": 1, "target": "deployment/webb"}]
+
+
+@pytest.mark.parametrize(
+    ("given", "options", "ref", "note"),
+    [
+        (web(paused=True), {}, WEB, "it is paused"),
+        (with_pod_spec(web(), nodeSelector={"a": "b"}), {}, WEB, "3 pods not scheduled: 0/3"),
+        (web(), {"profile": {"neverPull": True}}, WEB, "ImagePullBackOff"),
+        (job("sleep 600", activeDeadlineSeconds=15), {}, JOB, "DeadlineExceeded"),
+        (job("./migrate"), {"job_duration": 7}, JOB, "assumed to succeed after 7 s"),
+        ([web(), HPA], {}, WEB, "pass load="),
+        ([web(), HPA], {"load": MISTYPED}, WEB, 'webb does not exist (did you mean "web"?)'),
+    ],
+)
+def test_plot_and_explain_give_the_same_cause(given, options, ref, note):
+    cluster = after(60, given, **options)
+    assert note in plot(cluster, ref).layout.meta["alt"]
+    assert note in str(cluster.explain(ref))
+
+
+def test_terminating_pods_and_an_earlier_life_are_shown():
+    cluster = after(5, web(command="sleep 3600", strategy={"type": "Recreate"}))
+    assert plot(cluster, WEB).layout.title.subtitle.text == "3 of 3 pods ready"
+    cluster.set_image(WEB, "app:2")
+    cluster.wait(WEB)
+    assert max(traces_of(cluster, WEB)["terminating"].y) == 3
+    cluster.delete(WEB)
+    cluster.apply(web())
+    cluster.wait(WEB)
+    assert (
+        "1 earlier Deployment with this name, until 37 s" in plot(cluster, WEB).layout.meta["alt"]
+    )
+
+
+def test_late_times_are_readable_and_can_be_zoomed():
+    cluster = new_cluster(cron_job("sleep 5", "0 0 * * *"))
+    cluster.wait("cronjob/nightly")
+    layout = plot(cluster, "cronjob/nightly").layout
+    assert (layout.xaxis.tickvals[1], layout.xaxis.ticktext[1]) == (86402, "1d 0:00:02")
+    assert (layout.xaxis2.matches, layout.xaxis2.tickvals) == ("x", None)

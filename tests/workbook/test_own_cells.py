@@ -379,7 +379,13 @@ def test_the_books_widget_names_experiments_in_its_caption(job, kernel):
 STOP_BUTTON = """
 import asyncio, time
 clicks, button = [], ipywidgets.Button()
-button.on_click(lambda _: clicks.append(1))"""
+button.on_click(lambda _: clicks.append(1))
+class Panel:
+    def stop(self, _): self.is_stopped = True
+    def run(self, _): return BACKOFF_BASE
+    def rerun(self, _): self.run(_)
+button.on_click(Panel().stop)
+button.on_click(clicks.append)"""
 
 
 @pytest.mark.parametrize("pause", ["time.sleep(0.01)", "await asyncio.sleep(0.01)"])
@@ -393,7 +399,10 @@ def test_a_callback_waits_for_a_cell_unless_it_leaves_the_package_alone(job, ker
         kernel.send("comm_msg", update(slider, value=value), subshell=subshell)
     click = {"comm_id": button, "data": {"method": "custom", "content": {"event": "click"}}}
     kernel.send("comm_msg", click, subshell=subshell)
-    assert delays(kernel.output(cell)) == [20]
+    output = kernel.output(cell)
+    assert delays(output) == [20] and output.count("input waits until this cell ends") == 1
+    job.evaluate("from kcm_lite.notebook._chapters.callbacks import _can_use_package")
+    assert "True" in job.evaluate("print(_can_use_package(Panel().rerun, globals()))")
     # A cell that does not use the package can wait for any of the reader's widgets.
     job.evaluate(f"slider = ipywidgets.widgets.widget._instances[{slider!r}]")
     cell = job.start(job.add(f"print('go', flush=True)\nwhile slider.value != 7: {pause}"))

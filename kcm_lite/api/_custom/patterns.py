@@ -17,6 +17,7 @@ from functools import cache, lru_cache
 from typing import Any
 
 from kcm_lite._extras import install_hint
+from kcm_lite.api._kinds.notices import SimulationWarning
 
 _MAX_PROGRAM_BYTES = 128 << 20  # Go's limit; the binding's default rejects \p{L}{1,1000}
 
@@ -50,7 +51,7 @@ _GO_CLASSES = {
 """The classes that the library lacks: their members, and whether to take the complement."""
 
 
-class PatternSkippedWarning(UserWarning):
+class PatternSkippedWarning(SimulationWarning):
     """A pattern was not checked."""
 
 

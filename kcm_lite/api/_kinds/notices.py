@@ -14,7 +14,14 @@ from typing import NamedTuple
 from kcm_lite.api._kinds.releases import using
 
 
-class CheckSkippedWarning(UserWarning):
+class SimulationWarning(UserWarning):
+    """A result may mislead, because the simulator assumed, ignored or foresees something.
+
+    To make a script fail instead, call ``warnings.simplefilter("error", SimulationWarning)``.
+    """
+
+
+class CheckSkippedWarning(SimulationWarning):
     """A check that a real API server makes was skipped."""
 
 
@@ -45,7 +52,7 @@ def warn(text: str) -> None:
 def warn_dropped(text: str) -> None:
     """Report a dropped field. A caller that does not collect notices gets a Python warning."""
     if (notices := _current.get()) is None:
-        warnings.warn(text, stacklevel=2)
+        warnings.warn(text, SimulationWarning, stacklevel=2)
     elif text not in notices.dropped:
         notices.dropped.append(text)
         warn(text)

@@ -16,12 +16,15 @@ import sys
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager
-from types import FunctionType
+from functools import partial
+from inspect import getmembers_static
+from types import BuiltinMethodType, FunctionType, MethodType
 from typing import Any, Protocol
 
 from kcm_lite.notebook._chapters import uses
 
 POLL_SECONDS = 0.02
+HELD = "A widget's input waits until this cell ends, because its callback could affect the cell.\n"
 Message = dict[str, Any]
 
 
@@ -42,24 +45,20 @@ class Callbacks:
         self._cells = cells
         self._lock = threading.RLock()
         self._waiting: list[Message] = []
+        self._untold_cell: Message | None = None  # the running one, until it has printed HELD
         self._deliver = kernel.shell_handlers["comm_msg"]
         kernel.shell_handlers["comm_msg"] = self._handle
 
     def wait(self) -> None:
         """Wait for the running callback. While a cell runs, no conflicting one starts."""
         with self._lock:
-            pass
+            self._untold_cell = self._kernel.get_parent("shell")
 
     def can_use_package(self, widget_id: str, namespace: Mapping[str, object]) -> bool:
         """Return whether a widget's callbacks can use the package. If in doubt, they can."""
         comm = self._kernel.comm_manager.comms.get(widget_id)
         widget = getattr(getattr(comm, "_msg_callback", None), "__self__", None)
-        for callback in _callbacks_of(widget):
-            if not isinstance(callback, FunctionType) or callback.__module__ != "__main__":
-                return True  # such as that of `interact`, which calls a function that we cannot see
-            if uses.can_use_package(uses.names_used_by(callback), namespace):
-                return True
-        return False
+        return any(_can_use_package(callback, namespace) for callback in _callbacks_of(widget))
 
     async def _handle(self, stream: object, identity: object, message: Message) -> None:
         is_overtaking = bool(self._waiting)
@@ -97,9 +96,39 @@ class Callbacks:
                 deliver()
             return True
         if self._cells.conflicts_with(widget_id):
+            self._tell_cell()
             return False
         deliver()
         return True
+
+    def _tell_cell(self) -> None:
+        """Print under the running cell. `print` would send the line to the widget's log instead."""
+        if self._untold_cell:
+            kernel = self._kernel
+            content = {"name": "stdout", "text": HELD}
+            kernel.session.send(kernel.iopub_socket, "stream", content, parent=self._untold_cell)
+            self._untold_cell = None
+
+
+def _can_use_package(callback: object, namespace: Mapping[str, object]) -> bool:
+    if isinstance(callback, partial):
+        arguments = (*callback.args, *callback.keywords.values())
+        return _can_use_package(callback.func, namespace) or any(
+            uses.can_use_package(["<argument>"], {**namespace, "<argument>": argument})
+            for argument in arguments
+        )
+    if isinstance(callback, BuiltinMethodType):  # such as clicks.append
+        return False
+    function = callback.__func__ if isinstance(callback, MethodType) else callback
+    if not isinstance(function, FunctionType) or function.__module__ != "__main__":
+        return True  # such as that of `interact`, which calls a function that we cannot see
+    names = set(uses.names_used_by(function))
+    if isinstance(callback, MethodType):  # it can reach the package through self
+        members = dict(getmembers_static(callback.__self__))
+        names = uses.reachable(names, members)
+        if uses.can_use_package(names, {**namespace, **members}):
+            return True
+    return uses.can_use_package(names, namespace)
 
 
 def _is_input(message: Message) -> bool:

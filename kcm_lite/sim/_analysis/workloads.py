@@ -394,7 +394,7 @@ def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOu
     if course.stopped:
         facts.append(f"{course.stopped} of them terminated early by the controller")
     if course.backoff:
-        facts.append(f"{_format_seconds(course.backoff)} spent in backoff")
+        facts.append(f"{course.backoff:.0f} s spent in backoff")
     if course.gone is not None:
         facts.append(f"deleted at {stamp(course.gone[0])} ({course.gone[1]})")
     data = _common_json(job, state, verdict) | {

@@ -72,6 +72,7 @@ _IGNORES_GRACE = (
     "terminationGrace exceeded a pod's grace period, but a real kubelet kills the pod when that "
     "period ends; add version: 2 to the scenario to simulate that"
 )
+EXIT_HINTS = (_ENDS_POD, _SKIPS_BACKOFF)
 
 MAX_REJECTIONS = 10
 """A controller replaces rejected pods forever. After this many, its pods stay Pending instead.

@@ -14,9 +14,9 @@ from kcm_lite.sim._analysis.blockers import (
     terminating_namespaces,
     unschedulable_pods,
 )
-from kcm_lite.sim._analysis.workloads import workload_outcomes
-from kcm_lite.sim._library.durations import unknown_durations
-from kcm_lite.sim._library.goals import conditions_of, has_finished, is_observed
+from kcm_lite.sim._analysis.containers import statuses_of
+from kcm_lite.sim._analysis.workloads import WorkloadOutcome, outdated_pods, workload_outcomes
+from kcm_lite.sim._library.goals import conditions_of, has_finished, is_canary, is_observed, pods_of
 from kcm_lite.sim._library.lookup import stored
 from kcm_lite.sim._loader.whatif import LONG_RUNNING, WORKLOADS
 from kcm_lite.sim._sandbox import Sandbox
@@ -24,13 +24,13 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.kubectl import Target
 from kcm_lite.sim.report.verdicts import verdict_of
 
+MAX_BLOCKERS = 2
+
 
 def causes(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list[str]:
     """Return the lines that describe an object, given its last state."""
-    resource, namespace, name = target
-    outcomes = workload_outcomes(cluster, cluster.now, settled=settled)
-    own = [outcome for outcome in outcomes if outcome.ref == (resource.kind, namespace, name)]
-    lines = [line.rstrip(": ") for line in own[-1].lines()] if own else []
+    outcome = _outcome_of(cluster, target, settled=settled)
+    lines = [line.rstrip(": ") for line in outcome.lines()] if outcome else []
     if stored(cluster, target) is None:
         return lines or ["it has been deleted"]
     lines = lines or list(_without_outcome(cluster, obj))
@@ -51,7 +51,49 @@ def causes(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list
     ]
     if hints:
         hints.append('in Python, pass nodes= or node={"labels": {...}, "allocatable": {...}}')
-    return [*lines, *hints, *_unattended(cluster, obj), *unknown_durations(cluster, target)]
+    return [*lines, *hints, *_unattended(cluster, obj)]
+
+
+def main_causes(cluster: Cluster, target: Target, obj: Any) -> Iterator[str]:
+    """Yield only what has gone wrong with a workload or a pod, or holds it up."""
+    if stored(cluster, target) is None and not has_finished(obj):
+        return
+    final = FinalState(cluster)
+    pods = [obj] if isinstance(obj, Pod) else pods_of(cluster, obj)
+    if verdict_of(obj) != "complete":
+        yield from filter(None, _obstacles(final, target, obj))
+        yield from _unattended(cluster, obj)
+    elif is_canary(obj):
+        yield from outdated_pods(obj)
+    has_restarts = any(status.restart_count for pod in pods for status in statuses_of(pod))
+    if has_restarts and (restarts := final.restarts.get(obj.metadata.uid)):
+        yield restarts.describe()
+
+
+def _obstacles(final: FinalState, target: Target, obj: Any) -> list[str]:
+    if isinstance(obj, Pod):
+        return describe_pods(final, [obj])
+    if getattr(obj.spec, "suspend", False) and not has_finished(obj):
+        return ["it is suspended"]
+    outcome = _outcome_of(final.cluster, target, settled=False)
+    if outcome is None:  # it belongs to another workload
+        failures = [c.reason for c in obj.status.conditions if c.type == "Failed"]
+        return failures or blockers_of(final, obj)
+    if isinstance(obj, CronJob):
+        return list(outcome.facts) or [outcome.reason]
+    if outcome.state == "Failed":
+        return [outcome.line.partition(": ")[2]]  # the plot shows the time
+    if outcome.state == "paused":
+        return [f"it{outcome.line.removeprefix(outcome.label)}"]
+    # A rollout that has finished has no blockers, although its pods may have failed since.
+    blockers = outcome.data.get("heldUpBy") or blockers_of(final, obj)
+    return [outcome.data.get("reason", ""), *blockers[:MAX_BLOCKERS]]
+
+
+def _outcome_of(cluster: Cluster, target: Target, *, settled: bool) -> WorkloadOutcome | None:
+    resource, namespace, name = target
+    outcomes = reversed(workload_outcomes(cluster, cluster.now, settled=settled))
+    return next((each for each in outcomes if each.ref == (resource.kind, namespace, name)), None)
 
 
 def _without_outcome(cluster: Cluster, obj: Any) -> Iterator[str]:

@@ -1,4 +1,7 @@
-"""Say why a workload that has rolled out in the simulator may not work as its user expects."""
+"""Say why a workload that has rolled out in the simulator may not work as its user expects.
+
+`wait` warns about these, so they must be cheap to find, and a healthy run must have none.
+"""
 
 from __future__ import annotations
 
@@ -6,37 +9,85 @@ from collections.abc import Iterator
 from fnmatch import fnmatchcase
 from typing import Any
 
+from kcm_lite.api.apps import DaemonSet, Deployment, StatefulSet
 from kcm_lite.api.core import Pod
 from kcm_lite.sim._analysis.assumptions import assumptions_of
-from kcm_lite.sim._arguments import warn
-from kcm_lite.sim._library.goals import pods_of
+from kcm_lite.sim._analysis.workloads import outdated_pods
+from kcm_lite.sim._arguments import VERSION_2_REMEDY
+from kcm_lite.sim._kubelet.containers import exit_of, is_scripted
+from kcm_lite.sim._kubelet.kubelet import EXIT_HINTS
+from kcm_lite.sim._library.goals import is_canary, is_overdue, pods_of
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.trace import ApiWrite
 
 
-def warn_about_caveats(cluster: Cluster, obj: Any) -> None:
-    """Warn once about each caveat of a workload or a pod."""
+def caveats(cluster: Cluster, obj: Any) -> Iterator[str]:
+    """Yield the caveats of a workload or a pod. Each continues a sentence after its name."""
     pods = [obj] if isinstance(obj, Pod) else pods_of(cluster, obj)
-    for caveat in _caveats(cluster, pods):
-        message = f"{obj.KIND}/{obj.metadata.name} {caveat}"
-        if message not in cluster._warnings:
-            cluster._warnings.add(message)
-            warn(message)
-
-
-def _caveats(cluster: Cluster, pods: list[Pod]) -> Iterator[str]:
-    uids = {pod.metadata.uid for pod in pods}
-    for runtime in cluster.kubelets._runtimes():
-        if runtime.pod.metadata.uid in uids and (why := runtime.coming_crash):
-            yield f"is ready now, but will be in a crash loop: {why}"
-            break
+    if verdict_of(obj) == "complete":
+        yield from _coming_exits(cluster, pods)
+        yield from _rollout_caveats(cluster, obj)
     if missing := assumptions_of(cluster, _pods=pods)["missing"]:
         remedy = "apply the missing objects to check them"
         if any(name.startswith(("Secret/", "ConfigMap/")) for name in missing):
             remedy += "; to simulate their absence, apply and delete them before the workload"
         yield f"needs {', '.join(missing)}, which the simulator assumed to exist; {remedy}"
-    images = sorted({pod.spec.containers[0].image for pod in pods})
+    images = sorted({c.image for p in pods for c in (*p.spec.init_containers, *p.spec.containers)})
     for override in cluster.kubelets.profile.overrides:
         pattern = override.match.image or ""
         for image in images if pattern and pattern not in images else ():
             if fnmatchcase(image, pattern) or image.startswith(f"{pattern}:"):
                 yield f'misses the override for "{pattern}"; write the whole image, "{image}"'
+
+
+def _coming_exits(cluster: Cluster, pods: list[Pod]) -> Iterator[str]:
+    """Describe the first pod that is not going to stay ready."""
+    kubelets = cluster.kubelets
+    for pod in pods:
+        state = kubelets.pods.get(pod.metadata.uid)
+        if state is None or state.deleting or state.done or pod.spec.restart_policy != "Always":
+            continue
+        if state.runtime and (why := state.runtime.coming_crash):
+            yield f"is ready now, but will be in a crash loop: {why}"
+            return
+        behaviour = state.behaviour
+        is_unreported = behaviour._unversioned and kubelets.hints.keys().isdisjoint(EXIT_HINTS)
+        for container in pod.spec.containers if is_unreported else ():
+            end = exit_of(container, behaviour, pod.spec, kubelets.profile.version)
+            if end and is_scripted(container, behaviour):
+                yield (
+                    f"is ready now, but container {container.name} will exit for good, whereas a "
+                    f"real kubelet restarts it; {VERSION_2_REMEDY} to simulate that"
+                )
+                return
+
+
+def _rollout_caveats(cluster: Cluster, obj: Any) -> Iterator[str]:
+    if isinstance(obj, Deployment) and (t := _missed_deadline(cluster, obj)) is not None:
+        yield (
+            f"has rolled out, but kubectl rollout status fails at {t:.0f} s with "
+            "ProgressDeadlineExceeded; if the delay is expected, raise progressDeadlineSeconds"
+        )
+    if isinstance(obj, DaemonSet) and not obj.status.desired_number_scheduled:
+        yield "has no pods, because no node is eligible"
+    if isinstance(obj, StatefulSet | DaemonSet) and not is_canary(obj):
+        yield from (f"keeps {text}" for text in outdated_pods(obj))
+
+
+def _missed_deadline(cluster: Cluster, deployment: Deployment) -> float | None:
+    """Return when the rollout of the current template first exceeded its progress deadline."""
+    missed = None
+    for write in reversed(cluster.trace.records):
+        if type(write) is not ApiWrite or write.code >= 300 or type(write.new) is not Deployment:
+            continue
+        if write.new.metadata.uid != deployment.metadata.uid:
+            continue
+        if (
+            not isinstance(write.old, Deployment)
+            or write.old.spec.template != write.new.spec.template
+        ):
+            break
+        if is_overdue(write.new) and not is_overdue(write.old):
+            missed = write.t
+    return missed

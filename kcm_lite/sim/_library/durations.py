@@ -1,19 +1,23 @@
-"""Find the Jobs that run forever only because the simulator does not know their commands."""
+"""Say what the simulator assumes about the Jobs whose commands it does not know."""
 
 from __future__ import annotations
 
-from kcm_lite.api.batch import Job
+from typing import Any
+
+from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import controller_of
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._kubelet.containers import command_verdict, exit_of, is_scripted
 from kcm_lite.sim._kubelet.podstatus import PodState
+from kcm_lite.sim._library.goals import pods_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.kubectl import Target
 from kcm_lite.sim.report._common.history import owner_uid
 
 
 def unknown_durations(cluster: Cluster, target: Target | None = None) -> list[str]:
-    """Return a note for each such Job that has a running pod, or only for a Job, CronJob or pod."""
+    """Return a note for each Job that therefore runs forever, or only for a Job, CronJob or pod."""
     jobs = {job.metadata.uid: job for job in cluster.objects(Job, namespace="")}
     notes: dict[tuple[str, str, str], str] = {}
     for state in cluster.kubelets.pods.values() if jobs else ():
@@ -33,6 +37,26 @@ def unknown_durations(cluster: Cluster, target: Target | None = None) -> list[st
             kind, _, name = family[-1]
             notes[family[-1]] = text if target else f"{kind}/{name}: {text}"
     return list(notes.values())
+
+
+def assumed_durations(cluster: Cluster, obj: Any) -> list[str]:
+    """Return a note if ``job_duration`` applies to a pod, or to one of a Job or a CronJob."""
+    if cluster._job_duration is None or not isinstance(obj, Job | CronJob | Pod):
+        return []
+    version = cluster.kubelets.profile.version
+    for pod in [obj] if isinstance(obj, Pod) else pods_of(cluster, obj):
+        if (state := cluster.kubelets.pods.get(pod.metadata.uid)) is None:
+            continue
+        behaviour = state.behaviour
+        for container in pod.spec.containers:
+            if (
+                not is_scripted(container, behaviour)
+                and not command_verdict(container, pod.spec, version, behaviour._job_index)
+                and exit_of(container, behaviour, pod.spec, version)
+            ):
+                subject = f"the unknown command of container {container.name}"
+                return [f"{subject} is assumed to succeed after {cluster._job_duration:g} s"]
+    return []
 
 
 def _assumption(cluster: Cluster, state: PodState) -> str:

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cache
 from inspect import iscoroutinefunction
 from typing import Any
 
+import msgspec
+
 from kcm_lite.api._codec.serial import encode, to_wire
-from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api._objects.conditions import has_condition, is_ready
 from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet
+from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
@@ -34,12 +37,15 @@ CONDITIONS = {
 }
 """The condition types and phases of pods and workloads. The other workloads have none."""
 
+HEALTHY = ("available", "complete", "ready", "succeeded")
+
 
 class Goal:
     """The outcome to wait for. ``obj`` is the object at the start, if it has existed.
 
     Attributes:
         text: Completes the words "waiting for the object to".
+        means_health: Whether the outcome suggests that a workload or a pod works.
         missing_key: The error of the last call of a function, if it read a missing key.
     """
 
@@ -52,6 +58,7 @@ class Goal:
         self.missing_key: KeyError | None = None
         self._last_success = obj.status.last_successful_time if isinstance(obj, CronJob) else None
         is_workload = resource.type in (*WORKLOADS, Pod)
+        self.means_health = condition is None
         if condition is None:
             if not is_workload:
                 raise ValueError(
@@ -74,6 +81,7 @@ class Goal:
                 )
             if is_workload:
                 _check_type(resource.kind, obj, name)
+                self.means_health = self._type in HEALTHY and self._status == "True"
         elif callable(condition) and not iscoroutinefunction(condition):
             self.text = "satisfy the function"
         else:
@@ -93,7 +101,7 @@ class Goal:
             return found.get(self._type) == self._status
         self.missing_key = None
         try:
-            return bool(self.condition(encode(obj)))
+            return bool(self.condition(_with_counters(obj)))
         except KeyError as error:
             self.missing_key = error
             return False
@@ -113,6 +121,33 @@ class Goal:
             exits = (exit_of(c, state.behaviour, obj.spec, version) for c in obj.spec.containers)
             return not all(exits)  # a pod that is going to finish can still fail
         return matches_pods(self.cluster, obj)
+
+
+class _Status(dict[str, Any]):
+    """A status whose omitted counters read as 0. ``in`` and ``get`` show that they are absent."""
+
+    counters: frozenset[str] = frozenset()
+
+    def __missing__(self, key: str) -> int:
+        if key not in self.counters:
+            raise KeyError(key)
+        return 0
+
+
+def _with_counters(obj: Any) -> dict[str, Any]:
+    encoded = encode(obj)
+    status = getattr(obj, "status", None)
+    # Until a controller has written the status, nothing has been counted.
+    if isinstance(status, msgspec.Struct) and status != type(status)():
+        encoded["status"] = _Status(encoded["status"])
+        encoded["status"].counters = _counters_of(type(status))
+    return encoded
+
+
+@cache
+def _counters_of(status: Any) -> frozenset[str]:
+    fields = msgspec.structs.fields(status)
+    return frozenset(f.encode_name for f in fields if f.type in (int, int | None) and not f.default)
 
 
 def _check_type(kind: str, obj: Any, name: str) -> None:
@@ -140,6 +175,17 @@ def has_finished(obj: Any) -> bool:
     if isinstance(obj, Pod):
         return is_pod_terminal(obj)
     return isinstance(obj, Job) and is_job_finished(obj)
+
+
+def is_canary(obj: Any) -> bool:
+    """Return whether a StatefulSet's partition has let some of its pods be updated."""
+    has_partition = value_at(obj, "spec.updateStrategy.rollingUpdate.partition")
+    return isinstance(obj, StatefulSet) and bool(has_partition and obj.status.updated_replicas)
+
+
+def is_overdue(obj: Any) -> bool:
+    """Return whether an object is a Deployment that has exceeded its progress deadline."""
+    return isinstance(obj, Deployment) and has_condition(obj, "Progressing", "False")
 
 
 def is_observed(obj: Any) -> bool:

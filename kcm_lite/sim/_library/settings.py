@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
-from kcm_lite.controllers._setup.builtin import ALL_REGISTERED
+from kcm_lite.controllers._setup.builtin import ALL_BUILDS, ALL_REGISTERED
 from kcm_lite.manager._runtime.report import RecordedSettings
 from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.options import new_options
+from kcm_lite.reconcile._startup.lazy import LazyBuild
 from kcm_lite.sim._arguments import warn
 from kcm_lite.sim.input.check import BadInput, Problem, nearest
 
@@ -40,16 +41,19 @@ class Settings(RecordedSettings):
         except ValueError as error:
             raise BadInput([Problem(f"settings.{flag}", str(error))]) from None
 
-    def warn_about_unused(self, controllers: Iterable[str]) -> None:
+    def warn_about_unused(self, controllers: Collection[str]) -> None:
         """Warn about each setting that the built controllers have neither read nor registered."""
         registered = (ALL_REGISTERED[name] for name in controllers if name in ALL_REGISTERED)
         used = self.read.union(*(controller.flags for controller in registered))
+        # A user's controller can read any setting later, during a sync.
+        has_own = not all(isinstance(ALL_BUILDS[name], LazyBuild) for name in controllers)
         for key in self:
-            if key not in used:
+            is_mistake = _flag_of(key) in used or _flag_of(key) in ARGUMENTS
+            if key not in used and (is_mistake or not has_own):
                 warn(f'the setting "{key}" has no effect; {self._remedy(key, used)}')
 
     def _remedy(self, key: str, used: set[str]) -> str:
-        flag = key.lstrip("-").replace("_", "-")
+        flag = _flag_of(key)
         in_sandbox = f'for the manager of a Sandbox, pass "--{flag}=..." to new_config'
         if flag in used:
             return f'write "{flag}"'
@@ -57,5 +61,8 @@ class Settings(RecordedSettings):
             return f"use Cluster({ARGUMENTS[flag]}=...), or {in_sandbox}"
         if flag in self._flags:
             return f"none of this cluster's built-in controllers reads it; {in_sandbox}"
-        hint = nearest(flag, sorted(used)) or "; if yours reads it later, register it with flags="
-        return f"no controller has this flag{hint}"
+        return f"no controller has this flag{nearest(flag, sorted(used))}"
+
+
+def _flag_of(key: str) -> str:
+    return key.lstrip("-").replace("_", "-")

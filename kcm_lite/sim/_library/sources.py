@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Mapping
-from io import TextIOBase
-from typing import TYPE_CHECKING, Any, NamedTuple
+from io import IOBase
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeGuard
 
 from kcm_lite.api._codec.yaml import Document, load_documents
+from kcm_lite.api.apps import DaemonSet, ReplicaSet
+from kcm_lite.api.batch import Job
+from kcm_lite.api.core import Pod, ReplicationController
+from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import Object
 from kcm_lite.sim._manifests.reading import (
     Loaded,
@@ -19,6 +23,8 @@ from kcm_lite.sim._manifests.reading import (
 )
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.kubectl import CommandError, pod_spec_of
+from kcm_lite.sim.report._common.history import owner_uid
+from kcm_lite.sim.report._common.wording import counted
 
 if TYPE_CHECKING:
     from kcm_lite.sim.cluster import Cluster
@@ -32,38 +38,53 @@ class Item(NamedTuple):
     location: str = ""
 
 
-def read_sources(cluster: Cluster, what: Any) -> tuple[list[Item], list[str]]:
+def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item], list[str]]:
     """Return the validated objects, and notes about what was skipped."""
-    if isinstance(what, TextIOBase):
-        what = what.read() + "\n"
-    is_several = isinstance(what, Iterable) and not isinstance(what, str | bytes | Mapping)
-    sources = list(what) if is_several else [what]
+    is_several = isinstance(what, Iterable) and not isinstance(what, str | bytes | IOBase | Mapping)
+    sources = [_as_text(source) for source in (what if is_several else [what])]
     if sources and all(map(_is_path, sources)):
-        return _read_paths(cluster, sources)
+        return _read_paths(cluster, sources, namespace)
     items: list[Item] = []
     notes: list[str] = []
     with custom_kinds(crds_of_classes(sources), cluster.server.kinds.own):
         for i, source in enumerate(sources):
-            if isinstance(source, Object):
-                items.append(Item(in_namespace(source, cluster.namespace)))
+            if source is None:
+                notes.append("skipped an empty document")
+            elif isinstance(source, Object):
+                items.append(Item(in_namespace(source, namespace)))
             elif isinstance(source, Mapping):
                 obj = read_manifest(
-                    source, namespace=cluster.namespace, where=f"[{i}]", release=cluster.release
+                    source, namespace=namespace, where=f"[{i}]", release=cluster.release
                 )
                 items.append(Item(obj, source))
             elif _is_path(source):
-                found, skipped = _read_paths(cluster, [source])
+                found, skipped = _read_paths(cluster, [source], namespace)
                 items += found
                 notes += skipped
             elif isinstance(source, str):
-                found = _decode(cluster, load_documents(source))
+                found = _decode(cluster, load_documents(source), namespace)
                 items += [item._replace(location="") for item in found]
             else:
                 raise TypeError(
                     f"cannot apply a value of type {type(source).__name__}; "
                     "pass a path, YAML text, a dictionary or a list of them"
                 )
-    return items, notes
+    return (
+        _from_dump(cluster, items, notes) if _has_foreign_owner(cluster, items) else (items, notes)
+    )
+
+
+def _as_text(source: Any) -> Any:
+    """Convert an open file or bytes to text, with a line break that tells it from a path."""
+    if not isinstance(source, IOBase | bytes):
+        return source
+    content = source if isinstance(source, bytes) else source.read()
+    try:
+        return (content.decode("utf-8-sig") if isinstance(content, bytes) else content) + "\n"
+    except UnicodeDecodeError as error:
+        raise ValueError(
+            f"byte {error.start} of the manifest is not UTF-8; pass YAML text"
+        ) from None
 
 
 def _is_path(source: object) -> bool:
@@ -76,16 +97,18 @@ def _is_path(source: object) -> bool:
     return not is_yaml or os.path.exists(source)
 
 
-def _decode(cluster: Cluster, documents: list[Document]) -> list[Item]:
+def _decode(cluster: Cluster, documents: list[Document], namespace: str) -> list[Item]:
     with custom_kinds((), cluster.server.kinds.own):
-        objects = read_documents(documents, cluster.namespace, release=cluster.release)
+        objects = read_documents(documents, namespace, release=cluster.release)
     return [Item(obj, d.raw, d.where) for obj, d in zip(objects, documents, strict=True)]
 
 
-def _read_paths(cluster: Cluster, sources: list[Any]) -> tuple[list[Item], list[str]]:
+def _read_paths(
+    cluster: Cluster, sources: list[Any], namespace: str
+) -> tuple[list[Item], list[str]]:
     # The site downloads modules when they are imported, and its cells read no files.
     from kcm_lite.sim._loader import examples
-    from kcm_lite.sim._manifests import exported, files
+    from kcm_lite.sim._manifests import files
 
     paths = [examples.resolve(os.path.expanduser(source)) for source in sources]
     documents, skipped = files.read_files(paths)
@@ -96,13 +119,51 @@ def _read_paths(cluster: Cluster, sources: list[Any]) -> tuple[list[Item], list[
             text = "this is a scenario, not a manifest; run it with kcm-lite simulate"
             raise BadInput([Problem("", text)], document)
     documents, hooks = files.without_test_hooks(documents)
-    items = _decode(cluster, documents)
+    items = _decode(cluster, documents, namespace)
     notes = [*files.skip_notes(skipped), *hooks]
     if any(isinstance(item.obj, Object) and item.obj.metadata.uid for item in items):
-        objects, changes = exported.adapted((item.obj for item in items), cluster.machines.by_name)
-        items = [Item(obj) for obj in objects]
-        notes += [*changes, "exported objects start without their status"]
+        return _from_dump(cluster, items, notes)
     return items, notes
+
+
+def _has_foreign_owner(cluster: Cluster, items: list[Item]) -> bool:
+    """Return whether the objects include an owner from another cluster, and its dependents."""
+    objects = [item.obj for item in items if isinstance(item.obj, Object)]
+    owners = {ref.uid for obj in objects for ref in obj.metadata.owner_references}
+    return any(
+        obj.metadata.uid in owners and _stored_uid(cluster, obj) != obj.metadata.uid
+        for obj in objects
+    )
+
+
+def _stored_uid(cluster: Cluster, obj: Object) -> str:
+    try:
+        return cluster.server.get(type(obj), obj.metadata.namespace, obj.metadata.name).metadata.uid
+    except NotFound:
+        return ""
+
+
+def _from_dump(
+    cluster: Cluster, items: list[Item], notes: list[str]
+) -> tuple[list[Item], list[str]]:
+    """Prepare the output of ``kubectl get -o yaml``."""
+    from kcm_lite.sim._manifests import exported
+
+    owners = {item.obj.metadata.uid for item in items if _creates_pods(cluster, item.obj)}
+    # A running controller would observe such an owner before its pods, and create duplicates.
+    kept = [i.obj for i in items if not (isinstance(i.obj, Pod) and owner_uid(i.obj) in owners)]
+    objects, changes = exported.adapted(kept, cluster.machines.by_name)
+    if skipped := len(items) - len(kept):
+        changes.append(f"skipped {counted(skipped, 'exported pod')}, which controllers recreate")
+    changes.append("exported objects start without their status")
+    return [Item(obj) for obj in objects], [*notes, *changes]
+
+
+def _creates_pods(cluster: Cluster, obj: Loaded) -> TypeGuard[Object]:
+    """Return whether a running controller gives an exported workload pods with generated names."""
+    is_running = bool(cluster._controllers and cluster.manager.lives)
+    kinds = ReplicaSet | ReplicationController | DaemonSet | Job
+    return is_running and isinstance(obj, kinds) and bool(obj.metadata.uid)
 
 
 def read_image(obj: Object, text: str) -> dict[str, str]:

@@ -10,20 +10,26 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.api._objects.conditions import has_condition
 from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api.apps import DaemonSet, Deployment, StatefulSet
+from kcm_lite.api.apps import DaemonSet, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import WatchEvent
+from kcm_lite.sim._analysis.blockers import FinalState, unavailable_pods
 from kcm_lite.sim._analysis.workloads import next_runs
 from kcm_lite.sim._arguments import Duration, checked, seconds_of
 from kcm_lite.sim._kubelet.runtime import MAX_BACKOFF
-from kcm_lite.sim._library.causes import causes
-from kcm_lite.sim._library.caveats import warn_about_caveats
+from kcm_lite.sim._library.diagnosis import error_lines, warn_about_caveats
 from kcm_lite.sim._library.durations import unknown_durations
-from kcm_lite.sim._library.goals import Condition, Goal, has_finished, matches_pods
+from kcm_lite.sim._library.goals import (
+    Condition,
+    Goal,
+    has_finished,
+    is_observed,
+    is_overdue,
+    matches_pods,
+)
 from kcm_lite.sim._library.lookup import look_up, not_found, stored
 from kcm_lite.sim._loader.whatif import DAY, WhatIf, time_limit
 from kcm_lite.sim._sandbox import Sandbox
@@ -83,7 +89,8 @@ def wait(
     finally:
         waiter.is_over = True
         unsubscribe()
-    if condition is None:
+    cluster._warn_about_version_1()
+    if goal.means_health:
         warn_about_caveats(cluster, waiter.obj)
     return round(cluster.now - waiter.start, 9)
 
@@ -97,7 +104,7 @@ class _Waiter:
         self.start = self.changed = cluster.now
         self.is_over = False
         # A deadline that passed before the wait says nothing about the user's latest remedy.
-        self.was_on_time = not _is_overdue(obj)
+        self.was_on_time = not is_overdue(obj)
 
     def run(self, timeout: float | None) -> None:
         """Advance the clock until `_Reached` or `WaitError` is raised."""
@@ -137,7 +144,7 @@ class _Waiter:
         has_new_status = getattr(obj, "status", None) != getattr(self.obj, "status", None)
         self.obj = obj
         self.changed = self.cluster.now
-        self.was_on_time |= not _is_overdue(obj)
+        self.was_on_time |= not is_overdue(obj)
         if has_new_status or not exists or _trusted_from(self.cluster, self.target) <= self.changed:
             self.check(obj, exists)
         if self.is_stuck():
@@ -186,12 +193,18 @@ class _Waiter:
         return (
             self.goal.condition is None
             and self.was_on_time
-            and _is_overdue(self.obj)
+            and is_overdue(self.obj)
             and self.obj.status.ready_replicas == self.obj.status.available_replicas
             and not self.cluster.faults.busy
-            and self.cluster.kubelets._transitions.is_empty
+            and (self.cluster.kubelets._transitions.is_empty or self.has_hopeless_pod())
             and matches_pods(self.cluster, self.obj)
         )
+
+    def has_hopeless_pod(self) -> bool:
+        """Return whether the kubelet keeps retrying a new pod that will never be ready."""
+        pods = unavailable_pods(FinalState(self.cluster), self.obj) if is_observed(self.obj) else []
+        runtimes = (self.cluster.kubelets.pods[pod.metadata.uid].runtime for pod in pods)
+        return any(runtime and runtime.is_hopeless for runtime in runtimes)
 
     def error(self, *, timed_out: bool = False) -> Exception:
         """Return the error that says why the wait has failed."""
@@ -202,7 +215,7 @@ class _Waiter:
         if timed_out:
             waited = self.cluster.now - self.start
             heading = f"timeout after {waited:g} s of waiting for {subject} to {self.goal.text}"
-        lines = causes(self.cluster, self.target, self.obj, settled=not timed_out)
+        lines = error_lines(self.cluster, self.target, self.obj, settled=not timed_out)
         if self.goal.missing_key:
             lines.append(f"the function raised {self.goal.missing_key!r}")
         is_healthy = has_finished(self.obj) or unknown_durations(self.cluster, self.target)
@@ -211,10 +224,6 @@ class _Waiter:
                 'to make pods fail, pass profile={"version": 2, "exit": {"after": 5, "code": 1}}'
             )
         return WaitError("\n  ".join([f"{heading}:", *lines]))
-
-
-def _is_overdue(obj: Any) -> bool:
-    return isinstance(obj, Deployment) and has_condition(obj, "Progressing", "False")
 
 
 def _may_be_created(cluster: Cluster, target: Target) -> bool:

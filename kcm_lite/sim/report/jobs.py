@@ -84,7 +84,8 @@ def _pod(w: ApiWrite, course: JobCourse) -> None:
     elif (w.agent, w.verb) == (AGENT, "delete") and isinstance(w.old, Pod):
         course.stopped += not is_pod_terminal(w.old)
     elif isinstance(w.old, Pod) and isinstance(w.new, Pod) and not is_pod_terminal(w.old):
-        if w.new.status.phase == "Failed" and course._failed_at is None:
+        is_first = course._failed_at is None
+        if w.new.status.phase == "Failed" and is_first:
             course._failed_at = w.t
 
 

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from kcm_lite._extras import install_hint
-from kcm_lite.sim._library.durations import unknown_durations
+from kcm_lite.api.core import Pod
+from kcm_lite.api.meta import Object
+from kcm_lite.sim._library.diagnosis import notes
 from kcm_lite.sim._library.lookup import look_up, not_found
 from kcm_lite.sim._loader.whatif import BATCH, WORKLOADS
 from kcm_lite.sim.cluster import Cluster
@@ -22,8 +25,9 @@ if TYPE_CHECKING:
 def plot(cluster: Cluster, ref: str, *, namespace: str = "") -> go.Figure:
     """Return a Plotly figure of a workload's history. Call its ``show`` or ``write_html``.
 
-    A Job or a CronJob shows each attempt, and the backoff or other wait before it. Other workloads
-    show their desired, existing and ready pods, and a Deployment also its revisions and limits.
+    A Job, a CronJob or a pod shows each attempt, and the backoff or other wait before it. Other
+    workloads show their pod counts and container restarts, and a Deployment also its revisions and
+    limits. The subtitle has the cause of a stall or a failure, and what was assumed.
 
     Args:
         cluster: A `Cluster` or a `Sandbox` that has run.
@@ -34,13 +38,14 @@ def plot(cluster: Cluster, ref: str, *, namespace: str = "") -> go.Figure:
         ImportError: The ``viz`` extra is missing. The message has the command that installs it.
         NotFound: The workload has never existed.
     """
-    _require("plot", "plotly", cluster)
+    _check_cluster("plot", cluster)
+    target, obj = _workload(cluster, ref, namespace, (*WORKLOADS, Pod))
+    draw = attempts_figure if isinstance(obj, (*BATCH, Pod)) else counts_figure
+    figure = draw(cluster, obj, notes(cluster, target, obj))
+    _require("plot", "plotly")
     import plotly.graph_objects as go
 
-    target, obj = _workload(cluster, ref, namespace)
-    if isinstance(obj, BATCH):
-        return go.Figure(attempts_figure(cluster, obj, unknown_durations(cluster, target)))
-    return go.Figure(counts_figure(cluster, obj))
+    return go.Figure(figure)
 
 
 def to_pandas(cluster: Cluster, what: str, *, namespace: str = "") -> pd.DataFrame:
@@ -69,11 +74,12 @@ def to_pandas(cluster: Cluster, what: str, *, namespace: str = "") -> pd.DataFra
         ImportError: The ``viz`` extra is missing. The message has the command that installs it.
         NotFound: The workload has never existed.
     """
-    _require("to_pandas", "pandas", cluster)
+    _check_cluster("to_pandas", cluster)
+    _require("to_pandas", "pandas")
     from kcm_lite.viz._workloads.tables import TABLES, counts_table
 
     if not isinstance(what, str) or "/" in what:
-        return counts_table(cluster, _workload(cluster, what, namespace)[1])
+        return counts_table(cluster, _workload(cluster, what, namespace, WORKLOADS)[1])
     if what not in TABLES:
         raise ValueError(
             f'unknown table "{what}"{nearest(what, TABLES)}; '
@@ -83,12 +89,15 @@ def to_pandas(cluster: Cluster, what: str, *, namespace: str = "") -> pd.DataFra
     return table[table["namespace"] == namespace].reset_index(drop=True) if namespace else table
 
 
-def _require(function: str, library: str, cluster: object) -> None:
+def _check_cluster(function: str, cluster: object) -> None:
     if not isinstance(cluster, Cluster):
         got = type(cluster).__name__
         raise TypeError(
             f"the first argument of {function} must be a Cluster or a Sandbox, not {got}"
         )
+
+
+def _require(function: str, library: str) -> None:
     try:
         import_module(library)
     except ImportError as error:
@@ -96,10 +105,12 @@ def _require(function: str, library: str, cluster: object) -> None:
         raise ModuleNotFoundError(text, name=library) from error
 
 
-def _workload(cluster: Cluster, ref: str, namespace: str) -> tuple[Target, Any]:
+def _workload(
+    cluster: Cluster, ref: str, namespace: str, allowed: Collection[type[Object]]
+) -> tuple[Target, Any]:
     target, obj = look_up(cluster, ref, namespace)
-    if target[0].type not in WORKLOADS:
-        kinds = ", ".join(kind.KIND for kind in WORKLOADS)
+    if target[0].type not in allowed:
+        kinds = ", ".join(kind.KIND for kind in allowed)
         raise ValueError(f"{ref} is not a workload; name one of these kinds: {kinds}")
     if obj is None:
         raise not_found(cluster, target)

@@ -27,7 +27,7 @@ from kcm_lite.sim._analysis.containers import CRASH_LOOP, statuses_of, waiting_r
 from kcm_lite.sim._kubelet.containers import is_sidecar
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes.profile import COMPLETION_INDEX
-from kcm_lite.sim.report._common.history import owner_uid
+from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.trace import ApiWrite, Note
 
@@ -53,6 +53,7 @@ class Attempt:
     started: float = inf
     ended: float = inf
     state: str = "running"
+    terminating: float = inf
 
     def finish(self, t: float, state: str) -> None:
         """End the attempt, unless it has ended already."""
@@ -68,10 +69,33 @@ class _PodHistory:
     is_stopped: bool = False  # by the controller, which does not count that as a failure
     restarts: dict[str, tuple[int, Attempt]] = field(default_factory=dict)  # by container
     down: dict[str, Span] = field(default_factory=dict)  # the containers that wait for a restart
+    is_alone: bool = False  # in its own figure, where the restarts of sidecars count too
+
+    def read(self, write: ApiWrite, pod: Pod) -> None:
+        t = write.t
+        first = self.attempts[0]
+        if first.started == first.ended == inf and has_started(pod):
+            first.started = t
+        is_over = is_pod_terminal(pod) or write.new is None
+        is_deleted = pod.metadata.deletion_timestamp is not None or write.new is None
+        if pod.spec.restart_policy != "Never" and not (is_over and is_deleted):
+            _read_restarts(self, pod, t)
+        if is_deleted or _has_only_sidecars_left(pod):
+            for attempt in self.attempts:
+                attempt.terminating = min(attempt.terminating, t)
+        if is_over:
+            for attempt in self.attempts:
+                attempt.finish(t, "deleted" if is_deleted else pod.status.phase.lower())
+            self.down = {n: s._replace(end=min(s.end, t)) for n, s in self.down.items()}
+
+    def waits_until(self, end: float) -> list[list[Span]]:
+        return [[span._replace(end=min(span.end, end))] for span in self.down.values()]
 
 
 def attempts_of(cluster: Cluster, workload: Object) -> list[Attempt]:
-    """Return the attempts of a Job, or of a CronJob's Jobs, in the order of their creation."""
+    """Return the attempts of a pod, a Job or a CronJob's Jobs, in the order of their creation."""
+    if isinstance(workload, Pod):
+        return _attempts_of_pod(cluster, workload)
     jobs: dict[str, _JobHistory] = {}
     has_faults = False
     for record in cluster.trace.records:
@@ -92,6 +116,32 @@ def attempts_of(cluster: Cluster, workload: Object) -> list[Attempt]:
             jobs[obj.metadata.uid].read_job(record, obj)
     found = [attempt for history in jobs.values() for attempt in history.attempts(cluster.now)]
     return sorted(found, key=lambda attempt: attempt.created)
+
+
+def _attempts_of_pod(cluster: Cluster, last: Pod) -> list[Attempt]:
+    history = _PodHistory([], is_alone=True)
+    for write, pod in accepted_writes(cluster.trace, resource="pods", name=last.metadata.name):
+        if isinstance(pod, Pod) and pod.metadata.uid == last.metadata.uid:
+            history.attempts = history.attempts or [Attempt(pod.metadata.name, write.t, [])]
+            history.read(write, pod)
+    return [*history.attempts, *_awaited(history.waits_until(cluster.now))]
+
+
+def _awaited(pending: list[list[Span]]) -> list[Attempt]:
+    """Return the attempts that have not begun, unless their wait is only a reaction time."""
+    return [
+        Attempt("", waits[-1].end, waits, ended=waits[-1].end)
+        for waits in pending
+        if any(span.state != "waiting" and span.end - span.start > SYNC_TIME for span in waits)
+    ]
+
+
+def _has_only_sidecars_left(pod: Pod) -> bool:
+    policy = pod.spec.restart_policy
+    if policy == "Always" or pod.status.phase != "Running" or not pod.spec.init_containers:
+        return False
+    ends = (status.state.terminated for status in pod.status.container_statuses)
+    return all(end and (policy == "Never" or not end.exit_code) for end in ends)
 
 
 def has_started(pod: Pod) -> bool:
@@ -166,18 +216,10 @@ class _JobHistory:
             attempt = Attempt(pod.metadata.name, t, self.fill_vacancy(pod, t))
             history = self.pods[pod.metadata.uid] = _PodHistory([attempt])
             self.active += 1
-        first = history.attempts[0]
-        if first.started == first.ended == inf and has_started(pod):
-            first.started = t
+        history.read(write, pod)
         is_over = is_pod_terminal(pod) or write.new is None
         is_deleted = pod.metadata.deletion_timestamp is not None or write.new is None
         history.is_stopped |= write.verb == "delete" and write.agent == self.manager
-        if pod.spec.restart_policy != "Never" and not (is_over and is_deleted):
-            _read_restarts(history, pod, t)
-        if is_over:
-            for attempt in history.attempts:
-                attempt.finish(t, "deleted" if is_deleted else pod.status.phase.lower())
-            history.down = {n: s._replace(end=min(s.end, t)) for n, s in history.down.items()}
         is_replaceable = is_deleted and self.job.spec.pod_replacement_policy != "Failed"
         if (is_over or is_replaceable) and not history.is_vacated:
             history.is_vacated = True
@@ -247,19 +289,12 @@ class _JobHistory:
         """Return the attempts, followed by those that were still being waited for at the end."""
         found = [attempt for pod in self.pods.values() for attempt in pod.attempts]
         end = min(self.ended, now)
-        pending = [
-            [span._replace(end=min(span.end, end))]
-            for pod in self.pods.values()
-            for span in pod.down.values()
-        ]
+        pending = [waits for pod in self.pods.values() for waits in pod.waits_until(end)]
         if not self.pods:
             pending.append(self.waits(self.created, end, []))
         elif self.vacancies and (self.job.spec.completions or not self.succeeded):
             pending.append(self.waits(max(t for t, _ in self.vacancies.values()), end, []))
-        for waits in pending:
-            if any(s.state != "waiting" and s.end - s.start > SYNC_TIME for s in waits):
-                found.append(Attempt("", waits[-1].end, waits, ended=waits[-1].end))
-        return found
+        return [*found, *_awaited(pending)]
 
 
 def _read_restarts(history: _PodHistory, pod: Pod, t: float) -> None:
@@ -267,7 +302,7 @@ def _read_restarts(history: _PodHistory, pod: Pod, t: float) -> None:
     sidecars = {container.name for container in pod.spec.init_containers if is_sidecar(container)}
     for status in statuses_of(pod):
         name = status.name
-        if name in sidecars:
+        if name in sidecars and not history.is_alone:
             continue
         count, attempt = history.restarts.get(name, (0, history.attempts[0]))
         if status.restart_count > count:
@@ -278,8 +313,11 @@ def _read_restarts(history: _PodHistory, pod: Pod, t: float) -> None:
             history.attempts.append(attempt)
             history.restarts[name] = status.restart_count, attempt
         ended = status.state.terminated or (status.state.waiting and status.last_state.terminated)
-        if ended and ended.exit_code:
-            attempt.finish(t, "failed")
+        # Of the containers that have exited, only an init container that is done counts as ready.
+        if ended and (
+            ended.exit_code or (pod.spec.restart_policy == "Always" and not status.ready)
+        ):
+            attempt.finish(t, "failed" if ended.exit_code else "succeeded")
             since = history.down.setdefault(name, Span("waiting", t, inf)).start
             if waiting_reason(status) == CRASH_LOOP:
-                history.down[name] = Span("backoff", since, inf)
+                history.down[name] = Span(CRASH_LOOP if history.is_alone else "backoff", since, inf)

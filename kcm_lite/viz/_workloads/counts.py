@@ -9,6 +9,7 @@ from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.controllers.deployment.revisions import revision
+from kcm_lite.sim._analysis.containers import CRASH_LOOP, statuses_of, waiting_reason
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
 from kcm_lite.sim.report.deployments import courses
@@ -18,7 +19,7 @@ from kcm_lite.viz.rows import pod_state
 Steps = dict[float, int]
 """A count, by the time from which it holds."""
 
-COLUMNS = {
+COLUMNS: dict[str, tuple[str, ...]] = {
     "ready": ("existing", "ready"),
     "terminating": ("terminating",),
     "succeeded": (),
@@ -33,6 +34,7 @@ class Counts:
     Attributes:
         created: When the workload was created.
         columns: Each of its counts.
+        crashes: Its container ``restarts`` so far, and the pods that are in ``backoff``.
         revisions: The revisions that each of a Deployment's ReplicaSets has had, by its UID.
         existing: The existing pods of each owner, by its UID.
     """
@@ -48,6 +50,7 @@ class Counts:
         # Other owners are counted too, because a ReplicaSet can be adopted with its pods.
         self._by_owner: dict[str, Counter[str]] = defaultdict(Counter)
         self._pods: dict[str, tuple[str, tuple[str, ...]]] = {}
+        self._restarts = Counter[str]()  # by pod
         for write, obj in accepted_writes(cluster.trace):
             if isinstance(obj, Pod):
                 self._read_pod(write, obj)
@@ -60,6 +63,7 @@ class Counts:
         elif isinstance(workload, Deployment | StatefulSet | DaemonSet):
             self._read_limits(cluster)
             names += ["available", "min_available", "max_pods"]
+        self.crashes = {n: {self.created: 0} | self.columns[n] for n in ("restarts", "backoff")}
         self.columns = {name: {self.created: 0} | self.columns[name] for name in names}
 
     def _add(self, t: float, column: str, change: int) -> None:
@@ -72,7 +76,16 @@ class Counts:
 
     def _read_pod(self, write: ApiWrite, pod: Pod) -> None:
         before = self._pods.get(pod.metadata.uid, ("", ()))
-        after = owner_uid(pod), COLUMNS.get(pod_state(pod), ("existing",)) if write.new else ()
+        owner = owner_uid(pod)
+        columns = COLUMNS.get(pod_state(pod), ("existing",)) if write.new else ()
+        statuses = statuses_of(pod)
+        if restarts := sum(status.restart_count for status in statuses):
+            if owner in self._owners:
+                self._add(write.t, "restarts", restarts - self._restarts[pod.metadata.uid])
+            self._restarts[pod.metadata.uid] = restarts
+            if "existing" in columns and CRASH_LOOP in map(waiting_reason, statuses):
+                columns = (*columns, "backoff")
+        after = owner, columns
         if after == before:
             return
         self._pods[pod.metadata.uid] = after

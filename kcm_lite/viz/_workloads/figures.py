@@ -10,28 +10,38 @@ from itertools import cycle
 from math import inf
 from typing import Any
 
-from kcm_lite.api.apps import DaemonSet, Deployment
+from kcm_lite.api._printers.cells import pod_status
+from kcm_lite.api.apps import Deployment
 from kcm_lite.api.batch import Job
+from kcm_lite.api.core import Pod
+from kcm_lite.api.scheme import resource_of
 from kcm_lite.controllers.cronjob.jobs import finished_condition
+from kcm_lite.sim._analysis.containers import CRASH_LOOP
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.sim.report._common.wording import counted
 from kcm_lite.sim.report.timeline import name_of
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.viz._plotting.parts import Json, annotation, bars, step_line, until
 from kcm_lite.viz._workloads.attempts import SYNC_TIME, Attempt, Span, attempts_of
+from kcm_lite.viz._workloads.axes import axis_traces, time_axes
 from kcm_lite.viz._workloads.counts import Counts, Steps
-from kcm_lite.viz.figures import COLOURS, SETS, Figure, time_axis
+from kcm_lite.viz.figures import COLOURS, SETS, Figure
 
 STATES = {
     "backoff": "rgba(141, 153, 168, 0.6)",
+    CRASH_LOOP: "rgba(141, 153, 168, 0.6)",
     "waiting": "rgba(141, 153, 168, 0.2)",
     "suspended": "rgba(155, 107, 209, 0.3)",
     "creation rejected": "rgba(209, 73, 91, 0.25)",
     **{state: COLOURS[state] for state in ("pending", "running", "succeeded", "failed")},
     "deleted": COLOURS["terminating"],
+    "terminating": "rgba(155, 107, 209, 0.55)",
 }
 LINES = {
     "existing": ("existing", COLOURS["running"], 5, "solid"),
+    "terminating": ("terminating", COLOURS["terminating"], 3.5, "solid"),
+    "backoff": (CRASH_LOOP, COLOURS["pending"], 3.5, "solid"),
     "ready": ("ready", COLOURS["ready"], 2.5, "solid"),
     "available": ("available", COLOURS["succeeded"], 1.5, "dashdot"),
     "desired": ("desired", SETS[0], 2, "dash"),
@@ -48,7 +58,7 @@ GRID = "rgba(128, 128, 128, 0.2)"
 
 
 def attempts_figure(cluster: Cluster, workload: Any, notes: Sequence[str]) -> Figure:
-    """Draw one row for each attempt of a Job or a CronJob."""
+    """Draw one row for each attempt of a Job, a CronJob or a pod."""
     attempts = attempts_of(cluster, workload)
     by_state: dict[str, list[tuple[int, Span]]] = defaultdict(list)
     for row, attempt in enumerate(attempts, 1):
@@ -73,6 +83,9 @@ def attempts_figure(cluster: Cluster, workload: Any, notes: Sequence[str]) -> Fi
     summary = counted(sum(bool(attempt.name) for attempt in attempts), "attempt")
     if isinstance(workload, Job):
         summary = f"{finished_condition(workload) or 'unfinished'} after {summary}"
+    elif isinstance(workload, Pod):
+        summary = f"{pod_status(workload)} after {summary}"
+    notes = [*notes, *_lifetime_notes(cluster, workload)]
     height = 80 + 18 * min(len(attempts), MAX_ROWS)
     layout = _layout(workload, summary, notes if cluster.now else [NOT_RUN], start, end, height)
     layout["yaxis"] |= {"title": {"text": "attempt"}, "showgrid": False, "zeroline": False}
@@ -81,7 +94,7 @@ def attempts_figure(cluster: Cluster, workload: Any, notes: Sequence[str]) -> Fi
         "dtick": None if is_crowded else 1,
     }
     layout |= {"barmode": "overlay", "annotations": list(_wait_labels(attempts, start, end))}
-    return {"data": data, "layout": layout}
+    return {"data": data + axis_traces(layout), "layout": layout}
 
 
 def _spans(attempt: Attempt, now: float) -> Iterator[Span]:
@@ -89,10 +102,15 @@ def _spans(attempt: Attempt, now: float) -> Iterator[Span]:
     if not attempt.name:
         return
     end = min(attempt.ended, now)
+    state = attempt.state
+    if end - attempt.terminating > SYNC_TIME:
+        yield Span("terminating", attempt.terminating, end)
+        end = attempt.terminating
+        state = "running" if state == "deleted" else state
     if attempt.started > attempt.created:
         yield Span("pending", attempt.created, min(attempt.started, end))
     if min(attempt.started, attempt.ended) < inf:
-        yield Span(attempt.state, min(attempt.started, end), end)
+        yield Span(state, min(attempt.started, end), end)
 
 
 def _visible_waits(attempt: Attempt) -> list[Span]:
@@ -131,25 +149,24 @@ def _wait_labels(attempts: Sequence[Attempt], start: float, end: float) -> Itera
     return (labeled[row] for row in sorted(labeled))
 
 
-def counts_figure(cluster: Cluster, workload: Any) -> Figure:
+def counts_figure(cluster: Cluster, workload: Any, notes: Sequence[str]) -> Figure:
     """Draw a workload's pod counts, over an area for each revision of a Deployment."""
     counts = Counts(cluster, workload)
-    columns = {name: _corners(steps) for name, steps in counts.columns.items()}
+    columns = {name: _corners(steps) for name, steps in (counts.columns | counts.crashes).items()}
     start = counts.created
     desired, ready = (columns[name][-1][1] for name in ("desired", "ready"))
     last_change = max(points[-1][0] for points in columns.values())
     end = min(cluster.now, 2 * last_change - start + 10)  # a long rest would squeeze the changes
-    notes = [f"no change from {last_change:.0f} s to {cluster.now:.0f} s"] * (end < cluster.now)
+    notes = [*(notes if cluster.now > start else [NOT_RUN]), *_lifetime_notes(cluster, workload)]
+    if end < cluster.now:
+        notes.append(f"no change from {last_change:.0f} s to {cluster.now:.0f} s")
     summary = f"{ready} of {counted(desired)} ready"
     if desired and verdict_of(workload) != "complete":
         summary += ", not rolled out"
-    elif isinstance(workload, DaemonSet) and not workload.status.desired_number_scheduled:
-        summary += ", because no node is eligible" * bool(workload.status.observed_generation)
-    layout = _layout(
-        workload, summary, notes if cluster.now > start else [NOT_RUN], start, end, 280
-    )
+    layout = _layout(workload, summary, notes, start, end, 280)
     edge = max(cluster.now, layout["xaxis"]["range"][1])  # so that the last step is visible
     shown = {"existing", "ready", "desired"}
+    shown |= {name for name in ("terminating", "backoff") if len(columns[name]) > 1}
     if isinstance(workload, Deployment):
         shown |= {"max_pods", "min_available"}
     if "available" in columns and workload.spec.min_ready_seconds:
@@ -162,7 +179,35 @@ def counts_figure(cluster: Cluster, workload: Any) -> Figure:
     top = max(1, *(count for name in shown for _, count in columns[name]))
     layout["yaxis"] |= {"title": {"text": "pods"}, "range": [-0.03 * top, 1.08 * top]}
     layout["yaxis"]["dtick"] = 1 if top < 8 else None
-    return {"data": data, "layout": layout}
+    if restarts := columns["restarts"][-1][1]:
+        style = {"color": COLOURS["failed"], "width": 2}
+        data.append(step_line(until(columns["restarts"], edge), "restarts", style, yaxis="y2"))
+        layout["yaxis2"] = {
+            "title": {"text": "restarts", "font": {"color": COLOURS["failed"]}},
+            "overlaying": "y",
+            "side": "right",
+            "range": [-0.03 * restarts, 1.08 * restarts],
+            "tickmode": "linear" if restarts < 8 else "auto",
+            "showgrid": False,
+            "zeroline": False,
+            "automargin": True,
+        }
+    return {"data": data + axis_traces(layout), "layout": layout}
+
+
+def _lifetime_notes(cluster: Cluster, obj: Any) -> Iterator[str]:
+    """Say if the object has been deleted, or has replaced another of the same name."""
+    meta = obj.metadata
+    resource = resource_of(type(obj)).name
+    writes = accepted_writes(
+        cluster.trace, resource=resource, namespace=meta.namespace, name=meta.name
+    )
+    deleted = {each.metadata.uid: write.t for write, each in writes if write.new is None}
+    if meta.uid in deleted:
+        yield f"deleted at {deleted.pop(meta.uid):.0f} s"
+    if deleted:
+        earlier = counted(len(deleted), f"earlier {obj.KIND}")
+        yield f"not shown: {earlier} with this name, until {max(deleted.values()):.0f} s"
 
 
 def _corners(steps: Steps) -> list[tuple[float, int]]:
@@ -190,15 +235,17 @@ def _layout(
     workload: Any, summary: str, notes: Sequence[str], start: float, end: float, height: int
 ) -> Json:
     """Return a layout whose title fits a phone. ``height`` is that of the axes, in pixels."""
-    details = [line for text in (summary, *notes) for line in textwrap.wrap(text, 48)]
-    top = 50 + 17 * len(details)
+    bullet = "• " if len(notes) > 1 else ""
+    paragraphs = [summary, *(bullet + note for note in notes)]
+    details = [line for text in paragraphs for line in textwrap.wrap(text, 48)]
     subtitle = {
         "text": "<br>".join(escape(line, quote=False) for line in details),
         "font": {"size": 13},
     }
     title = {"text": name_of(workload), "subtitle": subtitle, "font": {"size": 16}}
     axis = {"gridcolor": GRID, "zerolinecolor": GRID, "automargin": True}
-    edge = end + (0.04 * (end - start) or 1)
+    x_axes = time_axes(start, end, axis)
+    top = 50 + 17 * len(details) + (16 if "xaxis2" in x_axes else 0)
     return {
         "template": "none",
         "title": title | {"x": 0.02, "y": 1, "yanchor": "top", "pad": {"t": 10}},
@@ -217,6 +264,6 @@ def _layout(
             "y": 0,
             "yanchor": "bottom",
         },
-        "xaxis": axis | time_axis(end, start) | {"range": [start, edge]},
+        **x_axes,
         "yaxis": dict(axis),
     }

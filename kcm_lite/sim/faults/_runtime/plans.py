@@ -9,6 +9,7 @@ from dataclasses import fields
 from typing import Any
 
 from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api._kinds.notices import SimulationWarning
 from kcm_lite.sim._manifests.kinds import CustomKind, Unknown, resource_named
 from kcm_lite.sim.faults._runtime.injection import Injection
 from kcm_lite.sim.faults.types import Fault, camel, check_fault
@@ -97,4 +98,4 @@ def report_unfired(report: Mapping[str, Sequence[str]]) -> None:
     if report["unfired"]:
         advice = "Check its keys, or let the test run for longer."
         lines = [f"kcm-lite: a fault never fired. {advice}", *report["unfired"]]
-        warnings.warn("\n".join(lines), stacklevel=1)
+        warnings.warn("\n".join(lines), SimulationWarning, stacklevel=1)

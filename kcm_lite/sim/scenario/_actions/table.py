@@ -85,24 +85,29 @@ def _options(args: Args, *keys: str) -> dict[str, Any]:
     return snake({key: args[key] for key in keys if key in args})
 
 
+def _object_options(cluster: Cluster, args: Args, *keys: str) -> dict[str, Any]:
+    """Add the namespace, because an action never searches the others for its object."""
+    return _options(args, *keys) | {"namespace": args.get("namespace") or cluster.namespace}
+
+
 def _patch(cluster: Cluster, args: Args) -> None:
     body, kind = args["patch"], args.get("type", "strategic")
-    cluster.patch(_ref(args), body, patch_type=kind, **_options(args, "namespace"))
+    cluster.patch(_ref(args), body, patch_type=kind, **_object_options(cluster, args))
 
 
 def _scale(cluster: Cluster, args: Args) -> None:
-    cluster.scale(_ref(args), **_options(args, "namespace", "replicas"))
+    cluster.scale(_ref(args), **_object_options(cluster, args, "replicas"))
 
 
 def _set_image(cluster: Cluster, args: Args) -> None:
-    ref, options = _ref(args), _options(args, "namespace")
+    ref, options = _ref(args), _object_options(cluster, args)
     name = args.get("container", pod_spec_of(cluster.object(ref, **options)).containers[0].name)
     cluster.set_image(ref, {name: args["image"]}, **options)
 
 
 def _rollout(command: Callable[..., str], cluster: Cluster, args: Args) -> str:
     """Run a ``kubectl rollout`` subcommand and return its output."""
-    options = _options(args, "namespace", "revision", "toRevision")
+    options = _object_options(cluster, args, "revision", "toRevision")
     return command(cluster.rollout, _ref(args), **options)
 
 
@@ -123,7 +128,7 @@ def _delete(cluster: Cluster, args: Args) -> None:
     name = args["name"]
     if name is None:  # for a Namespace, null means the scenario's namespace
         name = cluster.namespace
-    cluster.delete(f"{args['kind']}/{name}", **_options(args, "namespace", *DELETION))
+    cluster.delete(f"{args['kind']}/{name}", **_object_options(cluster, args, *DELETION))
 
 
 def _on_newest_owned(do: Do, cluster: Cluster, args: Args) -> None:

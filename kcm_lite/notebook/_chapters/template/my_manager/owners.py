@@ -1,5 +1,6 @@
 """The steps that every operator repeats for an object and its children."""
 
+import warnings
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from inspect import GEN_CREATED, getgeneratorstate, isgenerator
 from typing import Any
@@ -100,7 +101,7 @@ async def with_finalizer(
     return None
 
 
-async def prune(controller: Controller, owner: Object, kind: str, keep: Iterable[Object]) -> None:
+async def prune(controller: Controller, owner: Object, kind: str, keep: Collection[Object]) -> None:
     """Delete an owner's children of one kind that we manage, except those in the list `keep`."""
     if kind not in INDEXES.get(controller, {}):
         raise LookupError(f"cannot prune the kind {kind}; pass it to `owns` in the builder")
@@ -127,6 +128,8 @@ def kept_keys(owner: Object, kind: str, keep: Iterable[Object]) -> set[str]:
         if has_started or not keep:
             problem = "keep is an iterator that is empty or has been used, so nothing was deleted"
             raise TypeError(f"{problem}; put the desired children in a list before you use them")
+        problem = "keep is an iterator, so prune will raise a TypeError when it is empty"
+        warnings.warn(f"{problem}; pass a list of the desired children", stacklevel=3)
     keys = set()
     for child in keep:
         if not isinstance(child, dict):

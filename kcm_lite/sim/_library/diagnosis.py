@@ -1,0 +1,76 @@
+"""What `wait`, `plot` and `explain` say about an object.
+
+`wait` warns about its caveats, or raises an error with its causes and what was assumed. `plot` and
+`explain` have all three, with the causes in brief. The findings come from the analysis behind
+``kcm-lite simulate``, so a cause that is added there appears in all of them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
+from kcm_lite.api.core import Pod
+from kcm_lite.sim._analysis.workloads import autoscaler_outcomes
+from kcm_lite.sim._arguments import for_a_profile
+from kcm_lite.sim._library.causes import causes, main_causes
+from kcm_lite.sim._library.caveats import caveats
+from kcm_lite.sim._library.durations import assumed_durations, unknown_durations
+from kcm_lite.sim._library.lookup import stored
+from kcm_lite.sim._loader.whatif import WORKLOADS
+from kcm_lite.sim._manifests.kinds import resource_named
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.check import nearest
+from kcm_lite.sim.kubectl import Target
+
+
+def warn_about_caveats(cluster: Cluster, obj: Any) -> None:
+    """Warn once about each caveat of a workload or a pod."""
+    for caveat in caveats(cluster, obj):
+        cluster._warn_once(f"{obj.KIND}/{obj.metadata.name} {caveat}")
+
+
+def error_lines(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list[str]:
+    """Return the details of a `WaitError`."""
+    return [*causes(cluster, target, obj, settled=settled), *_assumptions(cluster, target, obj)]
+
+
+def notes(cluster: Cluster, target: Target, obj: Any) -> list[str]:
+    """Return the notes of a plot or an explanation, given the object's last state."""
+    if not isinstance(obj, (*WORKLOADS, Pod)):
+        return list(_autoscaling(cluster, target))
+    found = list(main_causes(cluster, target, obj))
+    if stored(cluster, target) is not None:
+        found += (f"it {caveat}" for caveat in caveats(cluster, obj))
+    return [*found, *_assumptions(cluster, target, obj)]
+
+
+def _assumptions(cluster: Cluster, target: Target, obj: Any) -> Iterator[str]:
+    yield from unknown_durations(cluster, target)
+    yield from assumed_durations(cluster, obj)
+    yield from _autoscaling(cluster, target)
+    if cluster.kubelets.profile.default._unversioned:
+        yield from map(for_a_profile, cluster.kubelets.hints)
+
+
+def _autoscaling(cluster: Cluster, target: Target) -> Iterator[str]:
+    """Say why an HPA, or the HPA of a workload, cannot scale."""
+    resource, namespace, name = target
+    if not resource.has_scale and resource.type is not HorizontalPodAutoscaler:
+        return
+    for outcome in autoscaler_outcomes(cluster):
+        is_related = f"{resource.kind}/{name}" in (outcome.subject, outcome.data["target"])
+        if not is_related or outcome.data["namespace"] != namespace:
+            continue
+        if cluster.load is None:
+            yield f"{outcome.subject} has no metrics; pass load= to the cluster"
+        elif outcome.state == "stuck":
+            yield outcome.line
+    for load in cluster.load.loads if cluster.load else ():
+        if load.target is not None:
+            kind, wanted = load.target
+            objects = cluster.objects(resource_named(kind).type, namespace=load.namespace)
+            names = [obj.metadata.name for obj in objects]
+            if wanted not in names:
+                yield f"the load's target {kind}/{wanted} does not exist{nearest(wanted, names)}"

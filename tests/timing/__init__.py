@@ -1,0 +1,1 @@
+"""Time workloads with real containers, and compare them with simulated ones."""
