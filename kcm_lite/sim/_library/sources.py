@@ -149,7 +149,7 @@ def _from_dump(
     """Prepare the output of ``kubectl get -o yaml``."""
     from kcm_lite.sim._manifests import exported
 
-    owners = {item.obj.metadata.uid for item in items if _creates_pods(cluster, item.obj)}
+    owners = {obj.metadata.uid for obj, _, _ in items if _creates_pods(cluster, obj)}
     # A running controller would observe such an owner before its pods, and create duplicates.
     kept = [i.obj for i in items if not (isinstance(i.obj, Pod) and owner_uid(i.obj) in owners)]
     objects, changes = exported.adapted(kept, cluster.machines.by_name)
