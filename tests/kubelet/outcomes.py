@@ -7,7 +7,6 @@ IGNORED_EVENTS = {"MissingClusterDNS"}  # the real node has no DNS
 
 KNOWN_DIFFERENCES = {
     "syntax-error": "The simulator lacks a full shell parser, so it assumes that the script runs.",
-    "sidecar-in-a-job": "The sidecar ignores SIGTERM, but the simulator assumes a clean exit.",
 }
 
 

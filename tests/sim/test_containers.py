@@ -59,7 +59,11 @@ def test_a_container_that_never_ends_keeps_the_pod() -> None:
 
 def test_a_container_that_fails_is_restarted_alone() -> None:
     status = run(
-        20, policy="OnFailure", exits={"work": {"after": 4, "code": 1}, "log": None}, restarts=2
+        20,
+        policy="OnFailure",
+        exits={"work": {"after": 4, "code": 1}, "log": None},
+        restarts=2,
+        version=1,
     )
     assert [c.restart_count for c in status.container_statuses] == [2, 0]
     assert codes(status) == {"work": 0, "log": None}

@@ -75,6 +75,7 @@ def test_every_key_arrives_in_the_behaviour() -> None:
         initial_restart_count=5,
         termination_grace=6,
         termination_exit_code=0,
+        _sets_termination=True,
     )
 
 

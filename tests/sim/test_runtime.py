@@ -79,7 +79,7 @@ def test_a_long_run_resets_the_backoff():
 
 
 def test_version_1_ends_the_pod_and_gives_a_hint():
-    cluster = started(pod_with(), seconds=60, exit={"after": 5, "code": 1})
+    cluster = started(pod_with(), seconds=60, exit={"after": 5, "code": 1}, version=1)
     assert status_of(cluster).phase == "Failed"
     assert "add version: 2" in next(iter(cluster.kubelets.hints))
 

@@ -35,6 +35,8 @@ def test_printing_returns_immediately_except_in_version_1(script, result):
         ("cd /app && ./migrate; exit 3", (10, 3)),
         ("pg_dump x | gzip > x.gz && sleep $N 2>/dev/null", (610, 0)),
         ("for i in 1 2; do ./step; done; exit 1", (10, 1)),
+        ("./a || { echo no; exit 1; }; sleep 60", (70, 0)),
+        ("./a --source b &> log; exit 1", (10, 1)),
         ("./a; ./b || exit 1", (10, 0)),
         ("if grep -q ERROR log; then exit 1; fi; [ -f lock ] && exit 2; true", (10, 0)),
         ("exec ./migrate; exit 1", (10, 0)),

@@ -98,7 +98,8 @@ def test_many_attempts_get_few_labels():
     cluster = new_cluster(job(FAIL, parallelism=50, backoffLimit=60), qps=0, detail=False)
     found = labels(cluster, 700)
     assert set(found) == {"600 s backoff"} and len(found) <= 12
-    assert plot(cluster, JOB).layout.height < 700
+    layout = plot(cluster, JOB).layout
+    assert layout.height - layout.margin.t < 630
 
 
 @both
@@ -109,6 +110,7 @@ def test_a_rollout_has_its_revisions_limits_and_counts(manager):
         cluster.set_image(WEB, "app:2")
         cluster.wait(WEB)
     last = {trace.name: trace.y[-1] for trace in plot(cluster, WEB).data}
+    assert last.pop("terminating") == 1
     limits = {"max pods": 5, "min available": 3}
     assert (
         last == {"revision 1": 0, "revision 2": 4, "existing": 4, "ready": 4, "desired": 4} | limits
@@ -230,5 +232,5 @@ def test_late_times_are_readable_and_can_be_zoomed():
     cluster = new_cluster(cron_job("sleep 5", "0 0 * * *"))
     cluster.wait("cronjob/nightly")
     layout = plot(cluster, "cronjob/nightly").layout
-    assert (layout.xaxis.tickvals[1], layout.xaxis.ticktext[1]) == (86402, "1d 0:00:02")
+    assert (layout.xaxis.tickvals[1], layout.xaxis.ticktext[1]) == (86400, "1d 0:00:00")
     assert (layout.xaxis2.matches, layout.xaxis2.tickvals) == ("x", None)

@@ -147,7 +147,7 @@ def _with_counters(obj: Any) -> dict[str, Any]:
 @cache
 def _counters_of(status: Any) -> frozenset[str]:
     fields = msgspec.structs.fields(status)
-    return frozenset(f.encode_name for f in fields if f.type in (int, int | None) and not f.default)
+    return frozenset(f.encode_name for f in fields if type(f.default) is int and f.default == 0)
 
 
 def _check_type(kind: str, obj: Any, name: str) -> None:

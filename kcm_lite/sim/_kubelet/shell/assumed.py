@@ -16,7 +16,6 @@ from itertools import groupby
 
 from kcm_lite.sim._kubelet.shell.commands import NotTrivial, Result, Shell, script_of
 from kcm_lite.sim._kubelet.shell.expansion import MAX_LENGTH, Variables
-from kcm_lite.sim._kubelet.shell.mistakes import CAN_END_SHELL
 from kcm_lite.sim._kubelet.shell.script import parse
 from kcm_lite.sim._kubelet.shell.statements import statements_of
 from kcm_lite.sim.input.durations import LONGEST_SPAN
@@ -26,6 +25,12 @@ MAX_RUNS = 64
 """A script whose unknown commands can take it along more paths than this stays unknown."""
 
 _COMPOUND = {"for", "while", "until", "case", "{", "[["}
+_AFFECTS_SHELL = re.compile(
+    r"""(^|[;&|{\n]\s*+|\b(do|then|else|if|elif|while|until)\s++)
+    (exit(?![ ][1-9])|return|exec|eval|source|\.|trap|alias|set|p?kill|killall)(\s|$)""",
+    re.VERBOSE,
+)
+"""Matches a command that could make a script succeed, whatever the later commands are."""
 
 
 def assumed_result(argv: Sequence[str], variables: Variables, seconds: float) -> Result | None:
@@ -67,7 +72,7 @@ def _reduced(script: str) -> str | None:
         parts = []
         for text in map(" ".join, groups):
             is_simple = text in ("&&", "||") or (not is_compound and parse(text) is not None)
-            if not is_simple and CAN_END_SHELL.search(text):
+            if not is_simple and _AFFECTS_SHELL.search(text):
                 return None
             parts.append(text if is_simple else UNKNOWN)
         lines.append(UNKNOWN if end == "&" else " ".join(parts))
@@ -86,8 +91,7 @@ class _AssumingShell(Shell):
         self.codes: list[int] = []
 
     def unknown(self, argv: list[str], *, handled: bool) -> Result:
-        program = argv[0]
-        if program == "set" or (program != "exec" and CAN_END_SHELL.match(f"{program} ")):
+        if argv[0] != "exec" and _AFFECTS_SHELL.fullmatch(argv[0]):
             raise NotTrivial
         result = Result(self._unused_seconds, next(self._given, 0) if handled else 0)
         self._unused_seconds = 0.0

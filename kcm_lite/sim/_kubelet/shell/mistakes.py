@@ -27,7 +27,7 @@ _COMMAND_LINE = re.compile(
     | ^(/usr(/local)?)?/s?bin/[^/\s]+\s[^/]*$""",
     re.VERBOSE,
 )
-CAN_END_SHELL = re.compile(
+_CAN_END_SHELL = re.compile(
     r"""\b(break|exit|return|logout|exec|eval|source|trap|alias|shift|shopt|readonly
     |p?kill|killall5?|reboot|halt|poweroff)\b | \$\{[^}]*\?
     | (^|[;&|\n]|\b(do|then|else|if|elif|while|until)\s)\s*+(\.\s|["']?[$`])""",
@@ -104,7 +104,7 @@ def _script_verdict(
             if result := run(f"{reduced}{' '.join(tokens[:start])} sleep inf"):
                 return FOREVER if result.seconds == inf else None
             # Whatever the earlier commands return, the shell goes on to this one.
-            return None if start or strict or CAN_END_SHELL.search(reduced) else FOREVER
+            return None if start or strict or _CAN_END_SHELL.search(reduced) else FOREVER
         reduced += " ".join(tokens) + "\n"
     if any(end == "&" for _, end in statements) and (result := run(reduced)):
         text = 'the shell does not wait for the command before "&"; remove "&" or add "wait"'
@@ -129,7 +129,7 @@ def _is_endless(tokens: list[str], *, strict: bool, last: bool) -> bool:
         argv = tokens[1:] if tokens[:1] == ["exec"] else tokens
         return interpret(argv) == FOREVER.result or _follows(argv, last=last)
     keyword, condition, body = loop.groups()
-    if CAN_END_SHELL.search(f"{condition};{body}") or statements_of(body) is None:
+    if _CAN_END_SHELL.search(f"{condition};{body}") or statements_of(body) is None:
         return False
     result = interpret(["sh", "-c", _ALWAYS_TRUE.sub("true", condition)])
     if result is None or bool(result.code) == (keyword == "while"):

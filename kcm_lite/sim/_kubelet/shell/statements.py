@@ -8,7 +8,7 @@ from typing import NamedTuple
 # Subshells, functions, ``case`` and here-documents do not match.
 _SUBSTITUTION = r"""\$\(\([^()]*+\)\) | \$\([^()]*+\) | `[^`]*+`"""
 _TOKEN = re.compile(
-    rf"""[ \t]+ | \\\n | \#[^\n]* | (?P<token> && | \|\| | [0-9]?[<>]&[0-9-] | [0-9]?>>? | <(?!<)
+    rf"""[ \t]+ | \\\n | \#[^\n]* | (?P<token> && | \|\| | [0-9]?[<>]&[0-9-] | [0-9&]?>>? | <(?!<)
     | [;\n|] | &(?!>) | (?: {_SUBSTITUTION} | [^\s;&|<>()`'"\\] | \\. | '[^']*'
         | "(?: {_SUBSTITUTION} | [^"`\\$] | \\. | \$(?!\() )*+" )++ )""",
     re.VERBOSE,
