@@ -110,6 +110,16 @@ class Sandbox(Cluster):
                 'pass its flags, as in new_config("--kube-api-qps=1", "--kube-api-burst=1")'
             )
 
+    def _observe_as_a_whole(self) -> list[str]:
+        self._built_in.kill()
+        self._built_in.start()
+        if self.manager.alive and self.requests:  # a restart would cost it its Lease
+            warn(
+                "your manager may replace exported pods, because it observes their owners first; "
+                "apply exported objects before you start it"
+            )
+        return []
+
     def start(self, main: Callable[..., Awaitable[object]], *args: Any) -> Self:
         """Start ``main(connection, *args)`` as a new process, which also runs after a crash.
 

@@ -481,7 +481,7 @@ class Cluster:
         self._priority_classes.expect(prepared)
         lines, objects = [], []
         for i in after_their_crds(prepared):
-            obj, manifest, location = items[i]
+            obj, manifest, location, _ = items[i]
             before = len(self.trace.records)
             try:
                 stored = self.put(obj, manifest)
@@ -495,7 +495,17 @@ class Cluster:
                 lines.append(f"{obj} skipped, because its CRD is missing")
             else:
                 lines.append(outcome(obj, stored, self.trace.records[before:]))
+        if any(item.has_exported_owner for item in items):
+            notes += self._observe_as_a_whole()
         return Applied([*lines, *notes], objects)
+
+    def _observe_as_a_whole(self) -> list[str]:
+        """Keep controllers from observing an exported owner first, and duplicating its children."""
+        if not self.manager.alive:
+            return []
+        self.manager.kill()
+        self.manager.start()
+        return ["restarted the controller manager, so that it lists the exported objects together"]
 
     def put(self, obj: Object | Inert, manifest: Mapping[str, Any] | None = None) -> Object | None:
         """Create or update a single object, and return it unless it is listed in `inert`.

@@ -410,12 +410,18 @@ def test_a_healthy_dump_has_no_failed_pods(tmp_path):
     source = new_cluster(web(), seed=5)
     source.wait(WEB)
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": dump(source)})
+    own_hash = source.read_all("rs")[0]["metadata"]["labels"]["pod-template-hash"]
+    text = text.replace(own_hash, "5d97d98884")  # a real cluster computes another hash
     (tmp_path / "dump.json").write_text(text)
     for what in (tmp_path, text, dump(source)):
         cluster = new_cluster(what)
         cluster.wait(WEB)
         assert (cluster.created("rs"), cluster.created("pods")) == (1, 3)
-    assert len(source.apply(dump(source))) == 5  # its own objects are applied as they are
+    assert "exported" not in str(source.apply(dump(source)))
+    with new_cluster([], "small") as sandbox:
+        sandbox.run_for(1)
+        with pytest.warns(SimulationWarning, match="may replace exported pods"):
+            sandbox.apply(text)
 
 
 def test_errors_count_jobs_and_backoff_as_the_plot_does():

@@ -233,4 +233,4 @@ def test_late_times_are_readable_and_can_be_zoomed():
     cluster.wait("cronjob/nightly")
     layout = plot(cluster, "cronjob/nightly").layout
     assert (layout.xaxis.tickvals[1], layout.xaxis.ticktext[1]) == (86400, "1d 0:00:00")
-    assert (layout.xaxis2.matches, layout.xaxis2.tickvals) == ("x", None)
+    assert (layout.xaxis2.matches, layout.xaxis2.tickmode) == ("x", "auto")

@@ -5,12 +5,11 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Mapping
 from io import IOBase
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeGuard
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kcm_lite.api._codec.yaml import Document, load_documents
-from kcm_lite.api.apps import DaemonSet, ReplicaSet
-from kcm_lite.api.batch import Job
-from kcm_lite.api.core import Pod, ReplicationController
+from kcm_lite.api.apps import DaemonSet, StatefulSet
+from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import Object
 from kcm_lite.sim._manifests.reading import (
@@ -36,6 +35,7 @@ class Item(NamedTuple):
     obj: Loaded
     manifest: Mapping[str, Any] | None = None
     location: str = ""
+    has_exported_owner: bool = False
 
 
 def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item], list[str]]:
@@ -149,21 +149,18 @@ def _from_dump(
     """Prepare the output of ``kubectl get -o yaml``."""
     from kcm_lite.sim._manifests import exported
 
-    owners = {obj.metadata.uid for obj, _, _ in items if _creates_pods(cluster, obj)}
-    # A running controller would observe such an owner before its pods, and create duplicates.
+    # These would replace their pods, whose revision hashes are those of the other cluster.
+    sets = (item.obj for item in items if isinstance(item.obj, StatefulSet | DaemonSet))
+    owners = {obj.metadata.uid for obj in sets if obj.metadata.uid}
     kept = [i.obj for i in items if not (isinstance(i.obj, Pod) and owner_uid(i.obj) in owners)]
     objects, changes = exported.adapted(kept, cluster.machines.by_name)
     if skipped := len(items) - len(kept):
         changes.append(f"skipped {counted(skipped, 'exported pod')}, which controllers recreate")
     changes.append("exported objects start without their status")
-    return [Item(obj) for obj in objects], [*notes, *changes]
-
-
-def _creates_pods(cluster: Cluster, obj: Loaded) -> TypeGuard[Object]:
-    """Return whether a running controller gives an exported workload pods with generated names."""
-    is_running = bool(cluster._controllers and cluster.manager.lives)
-    kinds = ReplicaSet | ReplicationController | DaemonSet | Job
-    return is_running and isinstance(obj, kinds) and bool(obj.metadata.uid)
+    return [Item(o, has_exported_owner=bool(exported.owners_of(o))) for o in objects], [
+        *notes,
+        *changes,
+    ]
 
 
 def read_image(obj: Object, text: str) -> dict[str, str]:

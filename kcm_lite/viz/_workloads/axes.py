@@ -26,7 +26,13 @@ def time_axes(start: float, end: float, style: Json) -> Json:
     if end - start <= max(start, SHORT_RUN):  # a short period, late in the run
         axis |= _clock_ticks(start, edge)
     above = {"overlaying": "x", "matches": "x", "side": "top", "showgrid": False, "zeroline": False}
-    ticks = {"ticksuffix": " s", "nticks": 4, "tickangle": 0, "tickfont": {"size": 11}}
+    ticks = {
+        "tickmode": "auto",
+        "ticksuffix": " s",
+        "nticks": 4,
+        "tickangle": 0,
+        "tickfont": {"size": 11},
+    }
     return {"xaxis": axis, "xaxis2": seconds | above | ticks}
 
 
