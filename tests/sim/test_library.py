@@ -372,6 +372,19 @@ def test_retries_that_cannot_help_end_at_the_progress_deadline(command, profile)
     assert cluster.now == pytest.approx(61, abs=1)
 
 
+@both
+def test_a_failing_pull_waits_only_for_a_scheduled_remedy(manager):
+    profile = {"overrides": [{"match": {"image": "app:1"}, "neverPull": True}]}
+    with new_cluster(web(progressDeadlineSeconds=60), manager, profile=profile) as cluster:
+        cluster.clock.call_at(100, cluster.set_image, WEB, "app:2")
+        assert cluster.wait(WEB) > 100
+        start = cluster.now
+        cluster.rollout.undo(WEB)
+        with pytest.raises(WaitError, match="ImagePullBackOff"):
+            cluster.wait(WEB)
+        assert cluster.now - start < 62
+
+
 def test_a_crash_loop_that_ends_is_no_dead_end():
     profile = {"version": 2, "exit": {"after": 0, "code": 1}, "restarts": 5}
     with pytest.warns(SimulationWarning, match="fails at 61 s"):

@@ -151,16 +151,15 @@ def _from_dump(
 
     # These would replace their pods, whose revision hashes are those of the other cluster.
     sets = (item.obj for item in items if isinstance(item.obj, StatefulSet | DaemonSet))
-    owners = {obj.metadata.uid for obj in sets if obj.metadata.uid}
+    managed = (obj for obj in sets if f"{obj.KIND.lower()}-controller" in cluster._controllers)
+    owners = {obj.metadata.uid for obj in managed if obj.metadata.uid}
     kept = [i.obj for i in items if not (isinstance(i.obj, Pod) and owner_uid(i.obj) in owners)]
     objects, changes = exported.adapted(kept, cluster.machines.by_name)
     if skipped := len(items) - len(kept):
         changes.append(f"skipped {counted(skipped, 'exported pod')}, which controllers recreate")
     changes.append("exported objects start without their status")
-    return [Item(o, has_exported_owner=bool(exported.owners_of(o))) for o in objects], [
-        *notes,
-        *changes,
-    ]
+    adapted = [Item(obj, has_exported_owner=bool(exported.owners_of(obj))) for obj in objects]
+    return adapted, [*notes, *changes]
 
 
 def read_image(obj: Object, text: str) -> dict[str, str]:

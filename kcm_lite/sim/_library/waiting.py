@@ -16,6 +16,7 @@ from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import WatchEvent
+from kcm_lite.eventloop import Handle
 from kcm_lite.sim._analysis.blockers import FinalState, unavailable_pods
 from kcm_lite.sim._analysis.workloads import next_runs
 from kcm_lite.sim._arguments import Duration, checked, seconds_of
@@ -202,6 +203,8 @@ class _Waiter:
 
     def has_hopeless_pod(self) -> bool:
         """Return whether the kubelet keeps retrying a new pod that will never be ready."""
+        if self.cluster.server.kinds.own or _has_scheduled_call(self.cluster):
+            return False  # an operator or the user may be about to undo the rollout
         pods = unavailable_pods(FinalState(self.cluster), self.obj) if is_observed(self.obj) else []
         runtimes = (self.cluster.kubelets.pods[pod.metadata.uid].runtime for pod in pods)
         return any(runtime and runtime.is_hopeless for runtime in runtimes)
@@ -224,6 +227,18 @@ class _Waiter:
                 'to make pods fail, pass profile={"version": 2, "exit": {"after": 5, "code": 1}}'
             )
         return WaitError("\n  ".join([f"{heading}:", *lines]))
+
+
+def _has_scheduled_call(cluster: Cluster) -> bool:
+    """Return whether a timer is going to call the user's code, or one of the cluster's methods."""
+    for _, _, timer in cluster.clock._timers:
+        if isinstance(timer, Handle) and not timer.cancelled():
+            function = getattr(timer.callback, "func", timer.callback)  # of a partial
+            package = (getattr(function, "__module__", None) or "asyncio").partition(".")[0]
+            is_command = getattr(function, "__self__", None) in (cluster, cluster.rollout)
+            if is_command or package not in ("kcm_lite", "my_manager", "asyncio"):
+                return True
+    return False
 
 
 def _may_be_created(cluster: Cluster, target: Target) -> bool:
