@@ -90,6 +90,8 @@ class Sandbox(Cluster):
         options.setdefault("controllers", ["garbage-collector"])
         options.setdefault("latency", Latency(watch=seconds_of(lag, "lag")))
         super().__init__(**options)
+        if set(self._controllers) - {"garbage-collector-controller"}:
+            self._has_rate_limit = False  # it has an effect on the controllers that were asked for
         self.ensure_namespace("kube-system")
         enable(self.server.registry, FIELD_OWNERS)
         self.requests: list[SentRequest] = []
@@ -107,6 +109,16 @@ class Sandbox(Cluster):
                 "qps and burst limit only a sandbox's built-in controllers; to limit your manager, "
                 'pass its flags, as in new_config("--kube-api-qps=1", "--kube-api-burst=1")'
             )
+
+    def _observe_as_a_whole(self) -> list[str]:
+        self._built_in.kill()
+        self._built_in.start()
+        if self.manager.alive and self.requests:  # a restart would cost it its Lease
+            warn(
+                "your manager may replace exported pods, because it observes their owners first; "
+                "apply exported objects before you start it"
+            )
+        return []
 
     def start(self, main: Callable[..., Awaitable[object]], *args: Any) -> Self:
         """Start ``main(connection, *args)`` as a new process, which also runs after a crash.

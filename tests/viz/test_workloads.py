@@ -98,7 +98,8 @@ def test_many_attempts_get_few_labels():
     cluster = new_cluster(job(FAIL, parallelism=50, backoffLimit=60), qps=0, detail=False)
     found = labels(cluster, 700)
     assert set(found) == {"600 s backoff"} and len(found) <= 12
-    assert plot(cluster, JOB).layout.height < 700
+    layout = plot(cluster, JOB).layout
+    assert layout.height - layout.margin.t < 630
 
 
 @both
@@ -109,6 +110,7 @@ def test_a_rollout_has_its_revisions_limits_and_counts(manager):
         cluster.set_image(WEB, "app:2")
         cluster.wait(WEB)
     last = {trace.name: trace.y[-1] for trace in plot(cluster, WEB).data}
+    assert last.pop("terminating") == 1
     limits = {"max pods": 5, "min available": 3}
     assert (
         last == {"revision 1": 0, "revision 2": 4, "existing": 4, "ready": 4, "desired": 4} | limits
@@ -159,3 +161,76 @@ def test_errors_give_the_remedy(monkeypatch):
 def test_viz_lists_its_documented_modules():
     assert {"frames", "plots", "sweep"} <= set(dir(kcm_lite.viz))
     assert kcm_lite.viz.__getattr__("sweep").__name__ == "kcm_lite.viz.sweep"
+
+
+def after(seconds, given, **options):
+    cluster = new_cluster(given, **options)
+    cluster.run_for(seconds)
+    return cluster
+
+
+def traces_of(cluster, ref):
+    return {trace.name: trace for trace in plot(cluster, ref).data}
+
+
+@pytest.mark.parametrize(("command", "state"), [("exit 1", "failed"), ("true", "succeeded")])
+def test_a_crash_loop_shows_its_restarts_and_their_backoff(command, state):
+    cluster = after(100, web(2, command=command))
+    traces = traces_of(cluster, WEB)
+    assert (traces["restarts"].y[-1], traces["CrashLoopBackOff"].y[-1]) == (8, 2)
+    pod = "pod/" + cluster.read_all("pods")[0]["metadata"]["name"]
+    traces = traces_of(cluster, pod)
+    assert len(traces[state].x) == 5
+    assert traces["CrashLoopBackOff"].x[:3] == (10, 20, 40)
+
+
+HPA = manifest(
+    "autoscaling/v2",
+    "HorizontalPodAutoscaler",
+    "web",
+    spec={
+        "maxReplicas": 5,
+        "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"},
+    },
+)
+MISTYPED = [{"metric": "cpu", "total": 1, "target": "deployment/webb"}]
+
+
+@pytest.mark.parametrize(
+    ("given", "options", "ref", "note"),
+    [
+        (web(paused=True), {}, WEB, "it is paused"),
+        (with_pod_spec(web(), nodeSelector={"a": "b"}), {}, WEB, "3 pods not scheduled: 0/3"),
+        (web(), {"profile": {"neverPull": True}}, WEB, "ImagePullBackOff"),
+        (job("sleep 600", activeDeadlineSeconds=15), {}, JOB, "DeadlineExceeded"),
+        (job("./migrate"), {"job_duration": 7}, JOB, "assumed to succeed after 7 s"),
+        ([web(), HPA], {}, WEB, "pass load="),
+        ([web(), HPA], {"load": MISTYPED}, WEB, 'webb does not exist (did you mean "web"?)'),
+    ],
+)
+def test_plot_and_explain_give_the_same_cause(given, options, ref, note):
+    cluster = after(60, given, **options)
+    assert note in plot(cluster, ref).layout.meta["alt"]
+    assert note in str(cluster.explain(ref))
+
+
+def test_terminating_pods_and_an_earlier_life_are_shown():
+    cluster = after(5, web(command="sleep 3600", strategy={"type": "Recreate"}))
+    assert plot(cluster, WEB).layout.title.subtitle.text == "3 of 3 pods ready"
+    cluster.set_image(WEB, "app:2")
+    cluster.wait(WEB)
+    assert max(traces_of(cluster, WEB)["terminating"].y) == 3
+    cluster.delete(WEB)
+    cluster.apply(web())
+    cluster.wait(WEB)
+    assert (
+        "1 earlier Deployment with this name, until 37 s" in plot(cluster, WEB).layout.meta["alt"]
+    )
+
+
+def test_late_times_are_readable_and_can_be_zoomed():
+    cluster = new_cluster(cron_job("sleep 5", "0 0 * * *"))
+    cluster.wait("cronjob/nightly")
+    layout = plot(cluster, "cronjob/nightly").layout
+    assert (layout.xaxis.tickvals[1], layout.xaxis.ticktext[1]) == (86400, "1d 0:00:00")
+    assert (layout.xaxis2.matches, layout.xaxis2.tickmode) == ("x", "auto")
