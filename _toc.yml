@@ -87,6 +87,7 @@ parts:
       - file: book/reference/index
         sections:
           - file: book/reference/command_line
+          - file: book/reference/python_library
           - file: book/reference/scenario_file
           - file: book/reference/json_output
           - file: book/reference/pytest_plugin

@@ -17,6 +17,7 @@ from typing import Any
 
 from kcm_lite.notebook import _exercises, _live, _plots
 from kcm_lite.notebook._calls import show as calls
+from kcm_lite.viz._workloads import output as workloads
 
 CELL, EXPORTED, EXPERIMENT = "<cell>", "<exported cell>", "<experiment>"
 """The file names in tracebacks."""
@@ -25,6 +26,14 @@ HEAD, TAIL = 16_000, 4_000
 """How many characters are shown from the start and from the end of a long output."""
 MAX_PLOTS = 10
 NEEDS_KERNEL = ("ipywidgets", "numpy", "pandas", "plotly")
+IN_JUPYTER = "needs Jupyter, so open this notebook on Binder or with `jupyter lab`."
+
+
+class SiteFigure(_plots.Plot):
+    """The result of `kcm_lite.plot` in a browser, which can draw a figure but has no Plotly."""
+
+    def __getattr__(self, name: str) -> Any:
+        raise AttributeError(f"here, a figure has only show(). Its {name} {IN_JUPYTER}")
 
 
 class Output(io.TextIOBase):
@@ -105,19 +114,24 @@ async def capture(
     _plots.renderer = output.plot
     calls.renderer = lambda recorded: output.emit(calls=recorded.data())
     _exercises.show_verdict = lambda passed: output.emit(verdict=passed)
+    new_figure = workloads.new_figure
+    workloads.new_figure = lambda figure: SiteFigure(figure, "")
     failure = ""
     try:
         with redirect_stdout(output), redirect_stderr(output):
             await work(vars(module))
     except BaseException as error:  # sys.exit() would otherwise shut down the interpreter
         failure = explain(error)
-        if isinstance(error, ModuleNotFoundError) and error.name in NEEDS_KERNEL:
+        if isinstance(error, ModuleNotFoundError) and str(error).startswith("to_pandas "):
+            failure = f"to_pandas {IN_JUPYTER}\n"
+        elif isinstance(error, ModuleNotFoundError) and error.name in NEEDS_KERNEL:
             failure += (
                 f"\n{error.name} does not run in this page. To use it, open the notebook on "
-                "Binder, or run `make lab` in a clone. Here, you can use `Plot` and `explore`, "
-                'which the guide "Use the sandbox" describes.\n'
+                "Binder, or run `make lab` in a clone. Here, you can use `plot`, and "
+                '`Plot` and `explore`, which the guide "Use the sandbox" describes.\n'
             )
     finally:
+        workloads.new_figure = new_figure
         sys.modules["__main__"], _plots.renderer, calls.renderer, _exercises.show_verdict = before
     output.send_tail()
     if failure:

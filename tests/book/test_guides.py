@@ -132,11 +132,11 @@ def test_the_controller_manager_guide_works_with_a_real_api_server(tmp_path):
         follow_with_servers(steps, tmp_path)
 
 
-def test_the_library_guide_works(tmp_path):
-    guides.follow("guides/use_the_python_library.ipynb", tmp_path)
-    source = "\n".join(block for _, block in guides.blocks("guides/use_the_python_library.ipynb"))
+def test_the_library_reference_works(tmp_path):
+    guides.follow("reference/python_library.md", tmp_path)
+    source = "\n".join(block for _, block in guides.blocks("reference/python_library.md"))
     examples = doctest.DocTestParser().get_doctest(
-        source, {}, "guides/use_the_python_library.ipynb", None, 0
+        source, {}, "reference/python_library.md", None, 0
     )
     result = doctest.DocTestRunner().run(examples)
     assert result.attempted and not result.failed
@@ -195,30 +195,26 @@ def recorded(name):
 
 
 def test_the_readme_reports_the_recorded_results():
-    results = [recorded(f"differential{kind}") for kind in ("_random", "", "_mini", "_kubelet")]
-    generated, full, small, kubelet = results
+    generated = recorded("differential_random")
+    timing = recorded("differential_timing")
 
     def total(manager, ending):
         return sum(run[ending] for run in generated["runs"] if run["manager"] == manager)
 
-    def score(rows, separator="of"):
-        return f"{sum(row['agree'] for row in rows)} {separator} {len(rows)}"
-
+    on_time = [story["agree"] for story in timing["stories"].values()]
     conformance = recorded("conformance_mini")
     passed = {name: [*conformance[key].values()].count("passed") for name, key in TESTS_OF.items()}
     readme = " ".join(README.read_text(encoding="utf-8").split())
     for claim in (
-        *(f"compare kcm-lite {result['kcm_lite']} with" for result in results),
-        f"every step in {total('kcm-lite', 'agrees')} of {total('kcm-lite', 'stories')}, "
-        f"and {total('kcm-lite', 'race')} end at a race",
-        f"Job counts in {total('mini', 'agrees')}. In {total('mini', 'event')}, it records",
-        f"that it lacks, and {total('mini', 'race')} end at a race",
-        f"outcome in {score(full['stories'])},",
-        f"the small one in {score(small['stories'], 'of the')} within",
-        *(f"compare kcm-lite {version} with" for version in conformance["kcm_lite"].values()),
-        f"passes {passed['full']} of {len(conformance['tests'])}, "
-        f"and the small one {passed['small']}.",
-        f"for {score(kubelet['pods'].values())} test pods",
+        f"In {total('kcm-lite', 'stories')} random stories",
+        f"of {generated['kcm_lite']} matched",
+        f"step in {total('kcm-lite', 'agrees')}, and differed in {total('kcm-lite', 'race')},",
+        f"Job counts in {total('mini', 'agrees')}. It differed in {total('mini', 'event')} at a",
+        f"that it lacks, and in {total('mini', 'race')} at a race",
+        f"{sum(on_time)} of {len(on_time)} stories in {timing['kcm_lite']} took",
+        f"{len(conformance['tests'])} tests for",
+        *(f"of {version} passed" for version in conformance["kcm_lite"].values()),
+        f"passed {passed['full']}, and the small one {passed['small']}.",
     ):
         assert claim in readme
     other_endings = [run["stall"] + run["differs"] for run in generated["runs"]]

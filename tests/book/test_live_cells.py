@@ -1,6 +1,7 @@
 """Every live cell runs by itself in the site's runtime, without pandas, Plotly and ipywidgets."""
 
 import json
+import re
 import subprocess
 import sys
 
@@ -23,6 +24,7 @@ for name, source in json.load(sys.stdin).items():
         failures[name] = json.loads(items[-1])["traceback"]
 print(json.dumps(failures))
 """
+TABLE = "from kcm_lite import Cluster, to_pandas; to_pandas(Cluster(), 'pods')"
 
 
 def test_every_live_cell_is_self_contained():
@@ -35,10 +37,11 @@ def test_every_live_cell_is_self_contained():
     assert len(cells) > 20
     output = subprocess.check_output(
         [sys.executable, "-c", RUN],
-        input=json.dumps(cells | {"planted": "import pandas"}),
+        input=json.dumps(cells | {"planted": "import pandas", "table": TABLE}),
         cwd=ROOT / "_ext/kcm_book",
         text=True,
     )
     failures = json.loads(output)
     assert "pandas does not run in this page" in failures.pop("planted")
+    assert re.fullmatch("to_pandas needs Jupyter.*\n", failures.pop("table"))
     assert failures == {}

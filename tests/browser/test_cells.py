@@ -58,6 +58,15 @@ def cell(page):
     return Cell(page, tagged(CHAPTER, "exercise")[0])
 
 
+def test_a_readers_own_yaml_becomes_a_plot(watched):
+    guide = "guides/use_the_python_library"
+    watched.page.goto(f"{watched.origin}book/{guide}.html")
+    cell = Cell(watched.page, tagged(guide, "live")[0])
+    cell.run(cell.code.input_value().replace("shop", "mine"))
+    expect(cell.result.locator(".gtitle")).to_contain_text("mine")
+    watched.check()
+
+
 WITH_LIVE_CELLS = [name for name in NOTEBOOKS if tagged(name, "live")]
 USUAL = ["kubernetes/11_job_in_depth", "kubernetes/22_cronjob"]  # the second needs time zones
 

@@ -208,8 +208,8 @@ class Story(Sandbox):
         low, high = allowed.low, allowed.high
         earlier = [count for time, count in history if time <= since]
         points = [(since, earlier[-1]), *(point for point in history if point[0] > since)]
-        time, count = max(points, key=lambda point: max(low - point[1], point[1] - high))
-        if not low <= count <= high:
+        if violations := [point for point in points if not low <= point[1] <= high]:
+            time, count = violations[0]
             limits = {f"minimum: {low:g}": low} if count < low else {f"maximum: {high:g}": high}
             plot = Plot.lines(
                 {counted: points},

@@ -37,7 +37,8 @@ def last_steps(story: Story, end: float, with_status: bool) -> list[tuple[float,
     numbers = {write.name: number for number, write in enumerate(story.creations(), 1)}
     steps = [*_outside_steps(story, numbers)]
     for sent in story.traffic.sent:
-        if sent.is_write and (with_status or sent.request.subresource != "status" or _fails(sent)):
+        matters = sent.request.subresource != "status" or (with_status and not sent.error)
+        if sent.is_write and (matters or _fails(sent)):
             steps.append(_request_step(sent, numbers, has_several=story.manager.lives > 1))
     steps = sorted((step for step in steps if step.time <= end), key=lambda step: step.time)
     lines = []
@@ -100,7 +101,10 @@ def _verb(verb: str) -> str:
 def _name(obj: Object, numbers: dict[str, int]) -> str:
     kind = resource_of(obj).kind
     if kind == "Pod":
-        return f"pod {numbers[obj.metadata.name]}" if obj.metadata.name in numbers else "a pod"
+        name = obj.metadata.name
+        if name not in numbers:
+            return "a pod"
+        return f"pod {numbers[name]}" + ("" if obj.metadata.generate_name else f" ({name})")
     if kind == "ReplicaSet" and obj.metadata.owner_references and obj.metadata.uid:
         return f"the ReplicaSet of {image_of(encode(obj))}"
     if kind == "Event":

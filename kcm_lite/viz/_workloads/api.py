@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from kcm_lite._extras import install_hint
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.sim._library.diagnosis import notes
@@ -15,6 +13,7 @@ from kcm_lite.sim._loader.whatif import BATCH, WORKLOADS
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.kubectl import Target
+from kcm_lite.viz._workloads import output
 from kcm_lite.viz._workloads.figures import attempts_figure, counts_figure
 
 if TYPE_CHECKING:
@@ -42,10 +41,7 @@ def plot(cluster: Cluster, ref: str, *, namespace: str = "") -> go.Figure:
     target, obj = _workload(cluster, ref, namespace, (*WORKLOADS, Pod))
     draw = attempts_figure if isinstance(obj, (*BATCH, Pod)) else counts_figure
     figure = draw(cluster, obj, notes(cluster, target, obj))
-    _require("plot", "plotly")
-    import plotly.graph_objects as go
-
-    return go.Figure(figure)
+    return output.new_figure(figure)
 
 
 def to_pandas(cluster: Cluster, what: str, *, namespace: str = "") -> pd.DataFrame:
@@ -75,7 +71,7 @@ def to_pandas(cluster: Cluster, what: str, *, namespace: str = "") -> pd.DataFra
         NotFound: The workload has never existed.
     """
     _check_cluster("to_pandas", cluster)
-    _require("to_pandas", "pandas")
+    output.require("to_pandas", "pandas")
     from kcm_lite.viz._workloads.tables import TABLES, counts_table
 
     if not isinstance(what, str) or "/" in what:
@@ -95,14 +91,6 @@ def _check_cluster(function: str, cluster: object) -> None:
         raise TypeError(
             f"the first argument of {function} must be a Cluster or a Sandbox, not {got}"
         )
-
-
-def _require(function: str, library: str) -> None:
-    try:
-        import_module(library)
-    except ImportError as error:
-        text = f"{function} needs {library}; to install it, run: {install_hint('viz')}"
-        raise ModuleNotFoundError(text, name=library) from error
 
 
 def _workload(

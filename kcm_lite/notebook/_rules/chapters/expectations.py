@@ -31,7 +31,9 @@ GROUP = Group("expectations", "Expectations", 6)
 rule = GROUP.rule
 
 
-@rule("Expect creations", "create_pod", "Expectations.creations_satisfied", "worker")
+@rule(
+    "Expect creations", "Expectations.creations_satisfied", "watch_children", "create_pod", "worker"
+)
 def creates_no_duplicates(start: Start) -> None:
     """A stale cache causes no duplicate pods.
 

@@ -133,13 +133,13 @@ def a_success_resets_the_backoff(start: Start) -> None:
     story = start(job(completions=2), pods=pods, case="Pods 1, 2 and 4 fail, and pod 3 succeeds.")
     run_to_pod(story, 5)
     first, _, after_success, after_next_failure, *_ = delays(story)
-    story.expect("the delay after the success", after_success, about(0))
-    story.expect("the delay after the next failure", after_next_failure, about(first))
+    story.expect("the seconds of delay after the success", after_success, about(0))
+    story.expect("the seconds of delay after the next failure", after_next_failure, about(first))
 
     pods = {1: exits(5, 1)}
     story = start(job(completions=2, parallelism=2), pods=pods, case="Pod 1 fails, as pod 2 runs.")
     run_to_pod(story, 3)
-    story.expect("the delay after the failure", delays(story)[1], about(first))
+    story.expect("the seconds of delay after the failure", delays(story)[1], about(first))
 
 
 @rule("Back off after a failure", "manage_job")

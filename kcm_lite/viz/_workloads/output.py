@@ -1,0 +1,29 @@
+"""The last step of `plot`. This module imports little, because every run on the site needs it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from importlib import import_module
+from typing import Any
+
+from kcm_lite._extras import install_hint
+
+
+def require(function: str, library: str) -> None:
+    """Raise an error with the command that installs a library, if that is missing."""
+    try:
+        import_module(library)
+    except ImportError as error:
+        text = f"{function} needs {library}; to install it, run: {install_hint('viz')}"
+        raise ModuleNotFoundError(text, name=library) from error
+
+
+def _plotly_figure(figure: dict[str, Any]) -> Any:
+    require("plot", "plotly")
+    import plotly.graph_objects as go
+
+    return go.Figure(figure)
+
+
+new_figure: Callable[[dict[str, Any]], Any] = _plotly_figure
+"""Makes the result of `plot` from plotly.js JSON. The static site replaces it."""
