@@ -492,6 +492,11 @@ def test_a_tree_of_calls_keeps_its_keys_from_the_notebook_and_shows_the_go(
         tree.get_by_role("treeitem").filter(has_text="PatchPod").click()
         tree.get_by_role("region", name="Go source").filter(has_text="repaint()").wait_for()
 
+    tree.get_by_role("button", name="Fill the window").click()
+    assert tree.get_by_role("dialog").bounding_box() == {"x": 0, "y": 0, **page.viewport_size}
+    page.keyboard.press("Escape")
+    tree.get_by_role("button", name="Fill the window").wait_for()
+
 
 def test_the_supporting_code_is_closed(page: Page, run_all: Callable[[str], None]) -> None:
     run_all("kubernetes/10_scale_down.ipynb")
