@@ -159,7 +159,8 @@ sphinx:
     myst_dmath_allow_space: false
     myst_dmath_allow_digits: false
     html_context: {default_mode: auto}
-    html_theme_options: {navbar_persistent: []}
+    # A depth of 0 collapses the parts of the sidebar. navigation.py keeps the first one open.
+    html_theme_options: {navbar_persistent: [], show_navbar_depth: 0}
     html_last_updated_fmt: null
     language: en
     autodoc_member_order: bysource

@@ -1,7 +1,8 @@
-"""Build the sidebar's list of pages with less work. The HTML is the same as the theme's."""
+"""Build the sidebar's list of pages with less work than the theme, and open its first part."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from functools import cache
 from typing import Any
@@ -23,9 +24,9 @@ def share_navigation(made: dict[int, str]) -> Callable[..., None]:
 
         def shared(caller: Callable[[], str]) -> str:
             if depth is None:
-                return caller()
+                return _open_first_part(caller())
             if depth not in made:
-                made[depth] = caller()
+                made[depth] = _open_first_part(caller())
             return made[depth]
 
         context["shared"] = shared
@@ -34,6 +35,11 @@ def share_navigation(made: dict[int, str]) -> Callable[..., None]:
         ]
 
     return share
+
+
+def _open_first_part(html: str) -> str:
+    """The theme opens only the part that contains the current page."""
+    return re.sub(r"<details[^>]*>", '<details open="">', html, count=1)
 
 
 @cache

@@ -320,6 +320,20 @@ def test_only_the_current_group_is_open_in_the_sidebar(
     assert content.count("</a><details>") > 2
 
 
+@pytest.mark.parametrize(
+    ("path", "others"),
+    [
+        ("book/index.html", []),
+        ("book/4_job.html", []),
+        ("book/kubernetes/10_scale_down.html", ["Startup and the core controllers"]),
+    ],
+)
+def test_only_the_first_and_the_current_part_are_open_in_the_sidebar(site, path, others):
+    content = (site / path).read_text(encoding="utf-8")
+    parts = re.findall(r"<details open[^>]*><summary><p [^>]*><span [^>]*>([^<]+)", content)
+    assert parts == ["Build a controller manager", *others]
+
+
 def test_a_plot_without_javascript_says_what_it_shows(browser: Browser, address: str) -> None:
     with new_context(browser, java_script_enabled=False) as context:
         page = context.new_page()

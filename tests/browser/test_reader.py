@@ -35,6 +35,7 @@ def test_a_new_reader_finds_the_way(watched: Watched, context: BrowserContext, s
     page.wait_for_load_state()
     assert page.url.endswith("book/1_startup.html")
 
+    page.get_by_label("Pages in Startup and the core controllers").click()
     follow(page, "Deployment in depth")
     explorer = page.locator(".kcm-explorer").first
     start = settings(explorer)
@@ -55,6 +56,7 @@ def test_a_new_reader_finds_the_way(watched: Watched, context: BrowserContext, s
     assert json.loads(Path(download.value.path()).read_text(encoding="utf-8"))["cells"]
 
     if (site / "_static/live").exists():  # else the page leads to the command line
+        page.get_by_label("Pages in Use the package").press("Enter")
         page.get_by_label("Pages in Guides").press("Enter")
         follow(page, "Paste your Deployment")
         page.get_by_label("Your manifest").fill(MANIFEST)
