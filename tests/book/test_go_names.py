@@ -92,6 +92,7 @@ def test_a_chapter_s_table_agrees(chapter):
     (text,) = [c.source for c in support.read(chapter).cells if "## In the Go source" in c.source]
     lines = [line.split("|")[1:3] for line in text.splitlines() if SOURCE in line]
     assert len(lines) >= 5
+    assert "](kubernetes/00a_follow_the_calls.ipynb#" in text
     for yours, upstream in lines:
         small_manager = set()
         for name, file in re.findall(rf"\[`([\w.]+)`\]\({re.escape(SOURCE)}([^#)]+)", upstream):
@@ -101,6 +102,8 @@ def test_a_chapter_s_table_agrees(chapter):
                 if row.file == file and name in (row.full_name, *row.full_name.split("."))
             ]
             assert rows, f"{file} has no {name} in go_names.toml"
+            links = [f"[`{name}`]({row.url})" for row in rows]
+            assert any(link in upstream for link in links), links
             small_manager |= {re.split("[:.]", path)[-1] for row in rows for path in row.mini}
         named = {name.rpartition(".")[2] for name in re.findall(r"`([\w.]+)`", yours)}
         assert named <= small_manager, upstream
