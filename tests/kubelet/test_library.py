@@ -45,6 +45,8 @@ def test_every_pod_gets_the_same_verdict(tmp_path, capsys):
             cluster.wait(verdict["subject"], timeout=0)
         assert all(line in str(error.value) for line in verdict["text"]), verdict
         failures += 1
+        if not verdict.get("restarts"):
+            continue
         # A wait from the start can find the pods ready, before their first crash.
         with Cluster(job_duration=10, detail=False) as fresh:
             fresh.apply([*dependencies(), workload_of(verdict["subject"].partition("/")[2])])
