@@ -79,6 +79,10 @@ BUGS = {
         '.get("uid") == owner["metadata"]["uid"]',
         '.get("name") == owner["metadata"]["name"]',
     ),
+    "expectations.does_not_overwrite_newer_objects": (
+        "+ suffix, obj)",
+        '+ suffix, obj | {"metadata": obj["metadata"] | {"resourceVersion": ""}})',
+    ),
     "expectations.recreate_waits_for_unseen_pods": ("and is_current and", "and"),
 }
 """For rules that no earlier version of the finished manager breaks."""

@@ -20,6 +20,7 @@ from kcm_lite.notebook._rules.objects import (
     is_serving,
     job,
     lag,
+    orphan,
     rejected,
     replica_set,
     slow,
@@ -178,6 +179,23 @@ def recreate_waits_for_unseen_pods(start: Start) -> None:
     story.roll_out("app:2", seconds=30)
     expect_one_version(story)
     story.expect_sizes({"app:1": 0, "app:2": 1})
+
+
+@rule("Expect changes", "Client.update", "claim")
+def does_not_overwrite_newer_objects(start: Start) -> None:
+    """A write from a stale cache does not undo a newer change.
+
+    The pod watch lags by five seconds. An orphan gets a label just before it is adopted.
+    """
+    story = start(orphan())
+    story.run_for(10)
+    story.inject(lag("pods", 5))
+    story.run_for(1)
+    story.patch("pod/orphan", {"metadata": {"labels": {"team": "shop"}}})
+    story.apply(replica_set(1))
+    story.run_for(3)
+    labels = story.read("pod/orphan")["metadata"].get("labels", {})
+    story.expect("the pod's label team", labels.get("team"), "shop")
 
 
 def lose_a_pod(start: Start) -> Story:

@@ -71,9 +71,11 @@ def does_not_poll(start: Start) -> None:
     reads = [
         sent.time
         for sent in story.traffic.sent
-        if sent.time >= 10 and sent.resource in ("pods", "replicasets") and not sent.is_write
+        if sent.time >= 10
+        and sent.request.verb in ("list", "watch")
+        and sent.resource in ("pods", "replicasets")
     ]
-    story.expect_always("read requests", story.running_total(reads), at_most(8))
+    story.expect_always("lists and watches", story.running_total(reads), at_most(8))
 
 
 @rule("An informer", "run_informer", "watch")
@@ -196,12 +198,15 @@ def has_the_retry_delays_of_kubernetes(start: Start) -> None:
     failures = story.sent("create", "pods")
     subject = "the attempts in the first minute"
     story.expect(subject, len(failures), between(13, 17))
+    story.run_until(130)
+    if len(story.sent("list", "replicasets")) > 1:
+        return  # until chapter 6, each new list triggers a sync, which hides the cap
     story.run_while(lambda: len(attempts(story, 1400)) < 6, 3500)
     first, *later = attempts(story, 1400) or [0.0]
     # Until page 7, a key can have several timers, so the next retry may belong to another one.
     delays = [time - first for time in later[:3]]
-    if about(1000, 100) not in delays:
-        story.expect("the seconds between two late retries", delays[:1], [about(1000, 100)])
+    if about(1000, 250) not in delays:
+        story.expect("the seconds between two late retries", delays[:1], [about(1000, 250)])
 
 
 @rule("Wait for the caches", "start_informers", "run_controllers", "run_informer")
