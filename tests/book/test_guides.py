@@ -132,6 +132,10 @@ def test_the_controller_manager_guide_works_with_a_real_api_server(tmp_path):
         follow_with_servers(steps, tmp_path)
 
 
+def test_the_guide_to_the_rules_works(tmp_path):
+    guides.follow("guides/test_your_manager.md", tmp_path)
+
+
 def test_the_library_reference_works(tmp_path):
     guides.follow("reference/python_library.md", tmp_path)
     source = "\n".join(block for _, block in guides.blocks("reference/python_library.md"))
@@ -209,8 +213,8 @@ def test_the_readme_reports_the_recorded_results():
         f"In {total('kcm-lite', 'stories')} random stories",
         f"of {generated['kcm_lite']} matched",
         f"step in {total('kcm-lite', 'agrees')}, and differed in {total('kcm-lite', 'race')},",
-        f"Job counts in {total('mini', 'agrees')}. It differed in {total('mini', 'event')} at a",
-        f"that it lacks, and in {total('mini', 'race')} at a race",
+        f"Job counts in {total('mini', 'agrees')}. It differed in {total('mini', 'event')} because",
+        f"that it lacks, and in {total('mini', 'race')} because of a race",
         f"{sum(on_time)} of {len(on_time)} stories in {timing['kcm_lite']} took",
         f"{len(conformance['tests'])} tests for",
         *(f"of {version} passed" for version in conformance["kcm_lite"].values()),

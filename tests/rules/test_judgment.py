@@ -112,6 +112,10 @@ VARIATIONS = [
     ("retry_at", "next_attempt"),
     ("sha256(text.encode()).hexdigest()[:10]", "md5(text.encode()).hexdigest()[:7]"),
     (REPORT_FIRST, REPORT_LAST),
+    (
+        "        controllers.cancel()",
+        "        controllers.cancel()\n    await run(connection, config)",
+    ),
 ]
 
 

@@ -24,7 +24,7 @@ def load(folder: Folder) -> None:
         print(f"Warning: {warning}")
     count = sum(cell.chapter <= SHIPPED_CHAPTERS for cell in workbook.cells)
     cells = workbook.exported(count - 1)
-    with watchdog(lambda: len(sys.modules)):
+    with watchdog(lambda: None):
         package.load(cells, toolkit.folder_of(workbook.edition))
 
 

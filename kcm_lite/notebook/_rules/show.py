@@ -66,7 +66,7 @@ def blanks(run: object) -> None:
     names = f": {', '.join(written)}" if written else ""
     print("\n" + fill(f"You wrote {len(written)} of {len(found)} blanks{names}."))
     if unanswered := [cell for cell in found if not answer_in(cell)]:
-        print("These are unanswered, so the book's cells stand in:")
+        print("The book's cells stand in for:")
         for cell in unanswered:
             print(f"  {cell.target} (chapter {cell.chapter})")
 

@@ -11,6 +11,7 @@ manager's loops instead. That needs Python 3.12.
 
 from __future__ import annotations
 
+import asyncio
 import signal
 import sys
 import threading
@@ -44,7 +45,7 @@ def watchdog(progress: Callable[[], object]) -> Iterator[None]:
     states: list[object] = []
 
     def look(frame: FrameType | None) -> None:
-        states.append(progress())
+        states.append((progress(), len(sys.modules)))  # a first import can take seconds
         if states[-LOOKS:].count(states[-1]) == LOOKS and (lines := running_lines(frame)):
             raise Endless("is in an endless loop that never waits", lines)
 
@@ -105,7 +106,7 @@ def _without_real_sleep() -> Iterator[None]:
     real_sleep = time.sleep
 
     def sleep(seconds: float) -> None:
-        if current_connection():
+        if current_connection() and asyncio._get_running_loop():  # `to_thread` has no loop
             problem = "calls time.sleep, which stops all of its tasks; use asyncio.sleep or requeue"
             raise Endless(problem, running_lines(sys._getframe()))
         real_sleep(seconds)

@@ -353,7 +353,7 @@ def sums_its_replica_sets(start: Start) -> None:
 
 @rule(STATUS, "report_deployment", "progressing", "limits")
 def reports_whether_it_is_available(start: Start) -> None:
-    """Available follows the minimum, while a complete rollout stays complete.
+    """With too few pods, Available is false, but a complete rollout stays complete.
 
     Of four pods, two are deleted in turn, and their replacements never become ready. The progress
     deadline is 30 s.

@@ -136,7 +136,7 @@ def counts_once_with_stale_pods(start: Start) -> None:
 
 @rule("Expect changes", "update_status", "newer_than", "Expectations.satisfied")
 def repeats_no_work_with_a_stale_job(start: Start) -> None:
-    """A stale Job does not run a pod again that has already been counted.
+    """A stale cache of Jobs does not make completed work run again.
 
     The watch of Jobs lags by five seconds, and a Job needs one completion.
     """

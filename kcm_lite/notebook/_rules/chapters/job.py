@@ -244,7 +244,7 @@ def survives_a_failed_write(start: Start) -> None:
 
 @rule("Three writes", "release_pods", "sync_job", "new_job_controller", "set_tracked")
 def releases_the_pods_of_a_deleted_job(start: Start) -> None:
-    """A pod that no Job will count loses the tracking finalizer, and no other.
+    """A pod that no Job will count loses the tracking finalizer, but keeps others.
 
     A running Job is deleted at 10 s. Its pod also has another program's finalizer.
     """

@@ -153,7 +153,7 @@ def batches(story: Story) -> list[int]:
 
 @rule("Slow start", "create_pods", "concurrently")
 def starts_slowly(start: Start) -> None:
-    """A full quota costs few requests, because a sync ends at a batch that fails.
+    """When a quota is exhausted, a sync stops at the first batch that fails.
 
     A quota allows four pods, and a ReplicaSet asks for 100. Each request takes a second.
     """
@@ -216,7 +216,7 @@ def deletes_the_least_ready_pod(start: Start) -> None:
 
 @rule("Which pod should be deleted?", "deletion_rank", "annotation")
 def deletes_the_cheapest_and_newest_pod(start: Start) -> None:
-    """Among ready pods, it deletes the cheapest, and then the newest.
+    """Among ready pods, the lowest deletion cost goes first, and then the newest.
 
     Pods 1 to 5 are created in that order, and get the deletion costs 9, -1, none, none and 10. The
     ReplicaSet scales down by one pod at a time.

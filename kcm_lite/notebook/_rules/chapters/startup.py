@@ -297,9 +297,11 @@ def stops_without_the_lease(start: Start) -> None:
         story.scale(REPLICA_SET, 2)
         story.run_for(0.5)
         story.expect("whether the standby has taken the Lease", bool(renewals(story, 2)), True)
-        exited = story.exits[0] if story.exits else "It is still running."
-        subject = "the time at which the old leader has exited"
-        story.expect(subject, exited, at_most(renewals(story, 2)[0].time))
+        takeover = renewals(story, 2)[0].time
+        late = [sent for sent in story.writes("pods", since=takeover) if sent.manager == 1]
+        story.expect("the old leader's requests for pods since the takeover", len(late), 0)
+        for time in story.exits:
+            story.expect("the time at which the old leader has exited", time, at_most(takeover))
 
 
 @rule("Leader election", "renew", "acquire")
@@ -334,5 +336,6 @@ def has_the_lease_of_kubernetes(start: Start) -> None:
     story.may_exit = True
     story.traffic.unreachable = 1, "leases"
     story.run_for(20)
-    waited = [time - last.time for time in story.exits]
-    story.expect("the seconds from the last renewal to the exit", waited, [between(9.9, 12.9)])
+    for time in story.exits:  # a manager may also stand by again
+        subject = "the seconds from the last renewal to the exit"
+        story.expect(subject, time - last.time, between(9.9, 12.9))
