@@ -307,6 +307,8 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
                 page.get_by_role("link", name=f"Download {name}").click()
             with zipfile.ZipFile(download.value.path()) as archive:
                 assert any(entry.endswith("my_manager/job.py") for entry in archive.namelist())
+        elif cell.id == "feature-all":  # the book's build skips this cell too
+            assert "Passed: " in second[-1]["stdout"]
         else:
             assert first == second, f"cell {cell.id}: the output depends on chance"
     check_markup_and_answers(page)

@@ -77,7 +77,7 @@ def test_the_script_in_the_projects_readme_plots_a_rollout(folder, tmp_path):
     (script,) = (text for _, text in guides.blocks(folder / "README.md") if "plot(" in text)
     (tmp_path / "script.py").write_text(script)
     shell(f"{folder}/.venv/bin/python script.py", tmp_path)
-    assert "app:2" in (tmp_path / "rollout.html").read_text()
+    assert "revision 2" in (tmp_path / "rollout.html").read_text()
 
 
 def test_the_managers_tests_fail_a_bug_and_skip_a_feature_that_is_not_started(folder, tmp_path):

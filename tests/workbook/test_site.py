@@ -16,7 +16,7 @@ from kcm_lite.notebook._chapters import library
 from kcm_lite.sim import _sandbox
 from tests.notebook.support import read
 from tests.support.tools import ROOT
-from tests.support.trials import chosen
+from tests.support.trials import chosen, trials
 from tests.workbook.support import BOOK, released_source, save, tried_editions
 
 sys.path.append(str(ROOT / "_ext"))
@@ -43,8 +43,10 @@ def test_every_cell_prints_what_it_prints_in_the_notebook(name):
     cells = {cell.id: cell for cell in read_cells() if part_one.is_runnable(cell)}
     before = set(_sandbox._open)
     for saved in read(name).cells:
-        if (cell := cells.get(saved.id)) is None or "download" in cell.tags:
+        if (cell := cells.get(saved.id)) is None or "skip-execution" in cell.tags:
             continue
+        if cell.source.startswith("result = check_manager(run, new_") and trials(True, full=False):
+            continue  # the build has run these rules, and chapters 1 and 2 show that they run here
         output = run(cell.id)
         assert "traceback" not in output, output["traceback"]
         if cell.module:
@@ -56,7 +58,7 @@ def test_every_cell_prints_what_it_prints_in_the_notebook(name):
         expected = "".join(text for text in texts if not PLOT_OR_PLAYER.search(text))
         assert output["text"] == expected, cell.filename
         assert ("controls" in output) == ("widget" in cell.tags)
-    assert set(_sandbox._open) == before
+    assert set(_sandbox._open) <= before  # a check closes the failed runs of the one before
 
 
 @pytest.fixture
