@@ -592,7 +592,7 @@ class Cluster:
         grace_period_seconds: int | None = None,
     ) -> None:
         """Delete ``kind/name`` and, depending on ``propagation``, its dependents."""
-        resource, where, name = self._find(ref, namespace)
+        resource, where, name = self.locate(ref, namespace)  # a deletion never guesses
         options = DeleteOptions(
             propagation_policy=propagation, grace_period_seconds=grace_period_seconds
         )

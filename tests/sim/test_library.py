@@ -258,9 +258,11 @@ def test_another_namespace_is_found_or_named():
     assert cluster.read(WEB)["metadata"]["generation"] == 4
     with pytest.raises(NotFound, match='namespace="shop"'):
         cluster.scale(WEB, 1, namespace="default")
+    with pytest.raises(NotFound, match='namespace="shop"'):
+        cluster.delete(WEB)
     cluster.apply(web(), namespace="blog")
     with pytest.raises(NotFound, match="pass namespace="):
-        cluster.delete(WEB)
+        cluster.read(WEB)
     with pytest.raises(NotFound, match='namespace="shop" or namespace="blog"'):
         cluster.wait(WEB)
 
