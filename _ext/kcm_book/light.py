@@ -24,8 +24,6 @@ PLOTLY = npm.Package(
 )
 THEME = Path(pydata_sphinx_theme.__file__).parent / "theme/pydata_sphinx_theme/static"
 ICONS = "scripts/fontawesome.js"
-NO_ICON_FONT = ".fa-solid,.fas{font-family:inherit}"
-"""In a later style sheet, this could apply only after the browser has asked for the font."""
 
 RULE = re.compile(r"([^{};]+)\{[^{}]*\}")
 CLASS = re.compile(r"\.(-?[A-Za-z_][\w-]*+)(?!\\)")
@@ -46,8 +44,6 @@ def lighten(app: Sphinx, exception: Exception | None) -> None:
     used = classes(site)
     for sheet in (site / "_static").rglob("*.css"):
         text = sheet.read_text(encoding="utf-8")
-        if sheet.name == "pydata-sphinx-theme.css" and NO_ICON_FONT not in text:
-            text += NO_ICON_FONT
         sheet.write_text(draw_icons(keep_used(text, used), icons), encoding="utf-8")
     (site / "_static" / ICONS).write_text(
         "// The icons are in the style sheet.\n", encoding="utf-8"
