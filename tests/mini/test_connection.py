@@ -37,9 +37,7 @@ from kcm_lite.mini.objects import changed
 from kcm_lite.notebook import workload
 from tests.mini.workloads import crd
 from tests.support.certificates import KEYS, PEM
-
-# A test's loop closes without waiting for its TLS connections to shut down.
-pytestmark = pytest.mark.filterwarnings("ignore::ResourceWarning")
+from tests.support.loops import run_and_disconnect
 
 POD = {"metadata": {"namespace": "default", "name": "web"}}
 
@@ -86,7 +84,7 @@ def against(tmp_path):
             async with connection.session:
                 return await test(Client(connection))
 
-    return lambda handler, test, user=(), address="127.0.0.1", cluster=(): asyncio.run(
+    return lambda handler, test, user=(), address="127.0.0.1", cluster=(): run_and_disconnect(
         run(handler, test, dict(user), dict(cluster), address)
     )
 
@@ -354,7 +352,7 @@ def test_a_pod_uses_its_service_accounts_rotating_token(pod, tmp_path, monkeypat
             async with connection.session:
                 return await rotating(tmp_path / "token")(Client(connection))
 
-    assert asyncio.run(test()) == ROTATED
+    assert run_and_disconnect(test()) == ROTATED
 
 
 def test_a_pod_needs_both_the_variables_and_a_token(pod, tmp_path, monkeypatch):
@@ -446,9 +444,9 @@ def test_the_certificate_authority_can_be_an_intermediate_one(tmp_path):
     (tmp_path / "key").write_bytes(key)
     own = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     own.load_cert_chain(tmp_path / "server", tmp_path / "key")
-    asyncio.run(handshake("middle"))
+    run_and_disconnect(handshake("middle"))
     with pytest.raises(ssl.SSLCertVerificationError):
-        asyncio.run(handshake("sibling"))
+        run_and_disconnect(handshake("sibling"))
 
 
 def printing(text):
@@ -480,6 +478,7 @@ def test_a_login_that_prints_no_token_is_explained_without_its_output(against, o
     assert "do-not-print" not in str(error.value)
 
 
+@pytest.mark.filterwarnings("ignore:Sending a large body")
 def test_a_real_api_server_accepts_large_text_and_cluster_scoped_kinds(control_plane, monkeypatch):
     monkeypatch.setitem(client_module.API_VERSIONS, "Tenancy", "example.com/v1")
     definition = control_plane.create(crd("Tenancy", "tenancies", "Cluster"))
@@ -500,7 +499,7 @@ def test_a_real_api_server_accepts_large_text_and_cluster_scoped_kinds(control_p
             return objects["acme"]["status"]
 
     try:
-        assert asyncio.run(test()) == {"count": 0}
+        assert run_and_disconnect(test()) == {"count": 0}
     finally:
         control_plane.request("DELETE", definition)
 

@@ -1,6 +1,5 @@
 """The reader's package with its toolkit, and three API servers for it."""
 
-import asyncio
 import itertools
 from contextlib import closing
 
@@ -12,6 +11,7 @@ from kcm_lite.sim import Sandbox
 from kcm_lite.testing.served import served
 from tests.operator.rig import loaded_names
 from tests.support.controlplane import ABSENT_COMPONENTS
+from tests.support.loops import run_and_disconnect
 
 NUMBERS = itertools.count()
 
@@ -62,4 +62,4 @@ def on_server(request, reader):
         async with connection.session:
             await story(connection, namespace)
 
-    yield lambda story: asyncio.run(over_http(story))
+    yield lambda story: run_and_disconnect(over_http(story))
