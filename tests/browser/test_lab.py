@@ -21,7 +21,7 @@ from tests.support.go_server import go_server
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 from tests.support.plots import TRACES, wait_until
 from tests.support.tools import ROOT, code, text, write_notebook
-from tests.support.trials import chosen
+from tests.support.trials import SKIPPED_CHECKS, chosen
 
 pytestmark = pytest.mark.book
 
@@ -83,6 +83,13 @@ FILM = [
     )
 ]
 
+FAILED_RULE = """
+from kcm_lite.mini import manager, options, rollout
+from kcm_lite.notebook import check_manager
+
+rollout.limits = lambda deployment: (0, 100)
+result = check_manager(manager.run, options.new_config, rule="deployment.keeps_its_limits")"""
+
 
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
@@ -94,6 +101,7 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     (notebooks / "scratch").mkdir()  # the exporter rejects unlisted chapters with exported cells
     write_notebook(notebooks / "scratch/edit.ipynb", EDIT)
     write_notebook(notebooks / "film.ipynb", FILM)
+    write_notebook(notebooks / "rule.ipynb", [code("rule", FAILED_RULE)])
     with started_lab(home) as address:
         yield address
 
@@ -112,16 +120,17 @@ def run_all(page: Page) -> Iterator[Callable[[str], None]]:
     def run(name: str) -> None:
         page.evaluate(OPEN, name)
         page.wait_for_function(READY, arg=name)
-        assert page.evaluate(RUN) == []
+        assert page.evaluate(RUN, SKIPPED_CHECKS) == []
 
     yield run
     page.evaluate(CLOSE)
 
 
 RUN = """
-async () => {
-  await jupyterapp.commands.execute("notebook:run-all-cells");
+async (skipped) => {
   const cells = [...jupyterapp.shell.currentWidget.content.model.cells];
+  for (const cell of cells) if (skipped.includes(cell.id)) cell.sharedModel.source = "pass";
+  await jupyterapp.commands.execute("notebook:run-all-cells");
   return cells.filter((cell) => cell.type === "code").flatMap((cell) => {
     const outputs = cell.sharedModel.outputs ?? [];
     const errors = outputs.filter((output) => output.output_type === "error");
@@ -274,6 +283,15 @@ def test_an_answer_is_used_until_one_click_selects_the_books_version(page, run_a
     assert "6 answered at 0.06" in page.evaluate(RUN_CELL, ["options-bucket"])
 
 
+def test_a_failed_rule_has_a_plot_and_a_link(page, run_all):
+    run_all("rule.ipynb")
+    output = page.locator(".jp-OutputArea")
+    expect(output).to_contain_text("Expected: at least 8")
+    output.locator(".js-plotly-plot .main-svg").first.wait_for()
+    link = output.get_by_role("link", name="Rolling update")
+    expect(link).to_have_attribute("href", re.compile(r"5_deployment\.ipynb.*#Rolling-update"))
+
+
 USUAL = [
     *(name for name in NOTEBOOKS if name[0] in "123456"),
     "8_write_an_operator.ipynb",  # a download
@@ -309,7 +327,7 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
                 assert any(entry.endswith("my_manager/job.py") for entry in archive.namelist())
         elif cell.id == "feature-all":  # the book's build skips this cell too
             assert "Passed: " in second[-1]["stdout"]
-        else:
+        elif cell.id not in SKIPPED_CHECKS:
             assert first == second, f"cell {cell.id}: the output depends on chance"
     check_markup_and_answers(page)
     check_controls(page, name)

@@ -12,7 +12,7 @@ from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from tests.browser.conftest import Watched
 from tests.support.browser import new_context, run, says
 from tests.support.livecell import Cell
-from tests.support.trials import chosen
+from tests.support.trials import SKIPPED_CHECKS, chosen
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -205,7 +205,7 @@ def test_the_first_part_needs_no_other_modules(visit, chapter):
     cells = [cell for cell in read_cells() if cell.chapter == chapter and not cell.module]
     for source in cells:
         cell = Cell(visit.page, {"id": source.id})
-        if cell.root.count():
+        if cell.root.count() and source.id not in SKIPPED_CHECKS:
             cell.root.locator(".kcm-toolbar button").first.click()
             # A fault search on page 9 takes minutes on a busy machine.
             cell.button("Stop").wait_for(state="detached", timeout=900_000)

@@ -23,3 +23,8 @@ def evenly_spaced(cases, *, usual):
         return cases
     last = len(cases) - 1
     return trials([cases[step * last // (usual - 1)] for step in range(usual)], full=cases)
+
+
+_CHAPTERS = "startup", "options", "replicaset", "job", "deployment", "expectations"
+SKIPPED_CHECKS = trials([*(f"{name}-rules" for name in _CHAPTERS), "closing-stories"], full=[])
+"""The IDs of the cells that a test of a whole page leaves out, because they repeat the rules."""
