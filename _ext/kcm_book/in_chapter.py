@@ -20,7 +20,7 @@ from kcm_book.drafts import Drafts
 from kcm_book.experiments import SiteNotices, changes_in_other_cells
 from kcm_lite._workbook.cells import Cell, CellError, read_cells
 from kcm_lite._workbook.edits import edited_cells, reverted_definitions
-from kcm_lite._workbook.examples import prerequisites
+from kcm_lite._workbook.examples import prerequisites, shared_names
 from kcm_lite._workbook.modules import answer_in, defined_names, names_in, split_blank
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import bindings, blanks, download, figures, package, uses
@@ -198,12 +198,26 @@ def _explain(error: BaseException, cells: Sequence[Cell]) -> str:
     """Describe an exception, and name the edits that may cause it."""
     text = package.describe(error)
     above = [cell for cell in cells[:-1] if cell.chapter == cells[-1].chapter and not cell.module]
-    if isinstance(error, NameError) and any(f"\n{error.name} = " in f"\n{c.source}" for c in above):
-        text += (
-            "\nIn this page, cells share their imports, functions and upper-case constants, but "
-            f"no other variables. Create `{error.name}` in this cell.\n"
-        )
+    if isinstance(error, NameError) and error.name:
+        text += _explain_missing(error.name, above)
     edited = [cell.filename for cell in edited_cells(book(), cells)]
     if edited and not any(name in text for name in edited):
         text += f"\nThis run used your edits to {', '.join(edited)}.\n"
     return text
+
+
+def _explain_missing(name: str, above: Sequence[Cell]) -> str:
+    """Say why the examples above have not defined a name, if one of them should have."""
+    originals = {cell.id: cell for cell in book()}
+    for cell in above:
+        if name in shared_names(originals.get(cell.id, cell)) - shared_names(cell):
+            return (
+                f"\nThe book defines `{name}` in {cell.filename}, but your version of that cell "
+                "does not. Copy your edit, choose Reset in that cell, and repeat the edit.\n"
+            )
+    if any(f"\n{name} = " in f"\n{cell.source}" for cell in above):
+        return (
+            "\nIn this page, cells share their imports, functions and upper-case constants, but "
+            f"no other variables. Create `{name}` in this cell.\n"
+        )
+    return ""

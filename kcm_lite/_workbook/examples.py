@@ -48,6 +48,12 @@ def prerequisites(
     return needed
 
 
+def shared_names(cell: Cell) -> set[str]:
+    """Return the names that an example gives to the later ones."""
+    shared = filter(_is_shared, _parse_if_valid(cell).body)
+    return {name for node in shared for name in defined_names(node)}
+
+
 def _parse_if_valid(cell: Cell) -> ast.Module:
     try:
         return ast.parse(cell.source)

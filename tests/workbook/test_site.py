@@ -16,7 +16,7 @@ from kcm_lite.notebook._chapters import library
 from kcm_lite.sim import _sandbox
 from tests.notebook.support import read
 from tests.support.tools import ROOT
-from tests.support.trials import chosen, trials
+from tests.support.trials import SKIPPED_CHECKS, chosen
 from tests.workbook.support import BOOK, released_source, save, tried_editions
 
 sys.path.append(str(ROOT / "_ext"))
@@ -45,8 +45,8 @@ def test_every_cell_prints_what_it_prints_in_the_notebook(name):
     for saved in read(name).cells:
         if (cell := cells.get(saved.id)) is None or "skip-execution" in cell.tags:
             continue
-        if cell.source.startswith("result = check_manager(run, new_") and trials(True, full=False):
-            continue  # the build has run these rules, and chapters 1 and 2 show that they run here
+        if cell.id in SKIPPED_CHECKS:
+            continue
         output = run(cell.id)
         assert "traceback" not in output, output["traceback"]
         if cell.module:
@@ -187,6 +187,15 @@ def test_a_variable_of_another_experiment_is_explained():
     for name, is_explained in ("sandbox", True), ("typo", False):
         output = run("job-scratch", **{"job-scratch": name})
         assert (f"Create `{name}` in this cell" in output["traceback"]) == is_explained
+
+
+def test_an_edited_example_that_lacks_a_function_of_the_book_is_named():
+    example = "deployment-no-undo"
+    old = {"bases": {example: "print(1)"}, "editions": {example: "unknown"}}
+    for name, is_explained in ("undo_broken_rollout", True), ("typo", False):
+        output = run("deployment-undo", old=old, **{example: "print(2)", "deployment-undo": name})
+        assert (f"cell {example}>, but your version" in output["traceback"]) == is_explained
+        assert "merged" not in output
 
 
 @pytest.mark.parametrize("cell", ["replicaset-scratch", "operator-scratch"])
