@@ -3,13 +3,13 @@
 import ast
 import json
 import os
+import shutil
 import subprocess
 import sys
 
 import pytest
 
-from tests.notebook.support import ROOT, copy_repository
-from tests.support.trials import evenly_spaced, trials
+from tests.notebook.support import ROOT
 
 pytestmark = pytest.mark.slow
 
@@ -88,19 +88,18 @@ def differences(one, other):
 
 
 def test_editing_every_constant_live_equals_editing_the_files(tmp_path):
-    copy_repository(tmp_path)
-    paths = sorted((tmp_path / "kcm_lite").rglob("*.py"))
-    header = b"# Generated from book/kubernetes/"  # mini is rebuilt, not patched
-    generated = [path for path in paths if path.read_bytes().startswith(header)]
+    shutil.copytree(ROOT / "kcm_lite", tmp_path / "kcm_lite")
     cells = []
-    for path in evenly_spaced(generated, usual=24):
-        edited = ast.unparse(ChangeConstants().visit(ast.parse(path.read_bytes())))
-        path.write_text(edited, encoding="utf-8")
-        module = ".".join(path.relative_to(tmp_path / "kcm_lite").with_suffix("").parts)
-        cells.append(f"#| export {module}\n{edited}")
+    for path in sorted((tmp_path / "kcm_lite").rglob("*.py")):
+        source = path.read_text(encoding="utf-8")
+        if source.startswith("# Generated from book/kubernetes/"):  # mini is rebuilt, not patched
+            edited = ast.unparse(ChangeConstants().visit(ast.parse(source)))
+            path.write_text(edited, encoding="utf-8")
+            module = ".".join(path.relative_to(tmp_path / "kcm_lite").with_suffix("").parts)
+            cells.append(f"#| export {module}\n{edited}")
 
     shipped, live, restored = snapshots(ROOT, cells)
     imported = snapshots(tmp_path, [])[0]
-    assert len(differences(shipped, imported)) > trials(30, full=100)
+    assert len(differences(shipped, imported)) > 100
     assert differences(live, imported) == {}
     assert differences(restored, shipped) == {}

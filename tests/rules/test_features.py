@@ -8,7 +8,7 @@ import pytest
 from kcm_lite._workbook.modules import names_in
 from tests.notebook.support import read, solve_exercises
 from tests.rules.support import CELLS, check, edited, in_one_line
-from tests.support.trials import chosen, trials
+from tests.support.trials import trials
 
 pytestmark = pytest.mark.slow
 
@@ -29,7 +29,7 @@ def solved(*features):
     return [replace(cell, source=sources.get(cell.id, cell.source)) for cell in CELLS]
 
 
-@pytest.mark.parametrize("feature", chosen(FEATURES, usual=["suspend"]))
+@pytest.mark.parametrize("feature", FEATURES)
 def test_a_solution_passes_alone(feature):
     result = check(solved(feature), **trials({"feature": feature}, full={}))
     assert result.passed and result.features.pop(feature) == "passed"
