@@ -31,7 +31,7 @@ class Statement:
     text: str
     line: int
 
-    @property
+    @cached_property
     def name(self) -> str:
         """The name that the statement defines, if it is a function, a class or an assignment."""
         match self.node:

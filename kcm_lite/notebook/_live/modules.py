@@ -41,6 +41,11 @@ def shipped_statements(module: ModuleType) -> tuple[Statement, ...]:
     return parse(shipped_source(module), vars(module).get("__file__") or module.__name__)
 
 
+@cache
+def _source_contains(module: ModuleType, word: str) -> bool:
+    return word in shipped_source(module)
+
+
 def loaded_modules() -> list[ModuleType]:
     """Return each loaded module of the package once. Moved modules also have their old name."""
     return [
@@ -134,15 +139,17 @@ class LoadedPackage:
     def possible_users(
         self, change: Change, modules: list[ModuleType]
     ) -> Iterator[tuple[ModuleType, Statement]]:
-        """Yield the statements of the modules that mention a name. Parsing all would be slow."""
-        words = (change.name, change.module.__name__.rpartition(".")[2])
+        """Yield the statements that mention a name. Parsing all modules would be slow."""
+        origin = change.module.__name__.rpartition(".")[2]
         for module in modules:
             if (
                 module is change.module
                 or module.__name__ in self.replaced
-                or all(word in shipped_source(module) for word in words)
+                or (_source_contains(module, origin) and change.name in shipped_source(module))
             ):
-                yield from ((module, statement) for statement in self.statements(module))
+                for statement in self.statements(module):
+                    if change.name in statement.mentions:
+                        yield module, statement
 
     def _update(self, module: ModuleType, statement: Statement, change: Change) -> list[Change]:
         node = statement.node

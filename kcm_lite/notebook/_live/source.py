@@ -68,6 +68,13 @@ class Statement:
     def uses(self) -> Uses:
         return Uses.of(self.node)
 
+    @cached_property
+    def mentions(self) -> frozenset[str]:
+        """Every name and attribute through which the statement can depend on a global."""
+        if isinstance(self.node, Import):
+            return frozenset([self.node.names[0].name, *self.names])
+        return frozenset(part for dotted in self.uses.read | self.uses.deferred for part in dotted)
+
     @property
     def is_import(self) -> bool:
         return isinstance(self.node, Import)
