@@ -22,6 +22,9 @@ from tests.support.ports import reserved_port
 from tests.support.tools import ROOT
 from tests.support.trials import trials
 
+# These folders rarely wait for a server. The last has short files, so the workers finish together.
+RUN_LAST = ["mini", "conformance", "controllers", "cli"]
+
 settings.register_profile(
     "same",
     deadline=None,
@@ -44,6 +47,12 @@ def pytest_itemcollected(item):
         item.add_marker("slow")
     if item.get_closest_marker("book") and not item.path.is_relative_to(ROOT / "tests/browser"):
         raise pytest.UsageError(f"{item.nodeid}: CI runs book tests only in tests/browser")
+
+
+def pytest_collection_modifyitems(items):
+    """End with tests that keep a core busy. In CI, the browser runs while the others wait."""
+    positions = {ROOT / "tests" / name: index for index, name in enumerate(RUN_LAST, start=1)}
+    items.sort(key=lambda item: positions.get(item.path.parent, 0))
 
 
 def pytest_collection_finish():

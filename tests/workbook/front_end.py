@@ -109,6 +109,8 @@ class Editor:
         code = f"%reset -f\nimport os\nos.chdir({str(cwd)!r})\n"
         code += "os.environ.pop('JPY_SESSION_NAME', None)\n"
         code += "from kcm_lite.notebook._chapters import kernel\nkernel.opened = None\n"
+        # %reset collects garbage, and would scan all imported modules again for every test.
+        code += "import gc\ngc.freeze()\ndel gc\n"
         if self.kind == "JupyterLab":
             code += f"os.environ['JPY_SESSION_NAME'] = {str(self.path)!r}\n"
         elif self.kind == "VS Code":
