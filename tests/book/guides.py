@@ -75,6 +75,7 @@ def environment(directory):
         "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
         "KUBECONFIG": str(directory / "kubeconfig"),
         "PYTHONUTF8": "1",
+        "PIP_NO_COMPILE": "0",  # pip inverts this one; most installed modules are never imported
     }
 
 
