@@ -100,7 +100,7 @@ def test_each_released_live_cell_is_where_its_drafts_are_looked_for():
     assert len(lines) > 20
     for page, cell_id in map(str.split, lines):
         now = moved_pages().get(f"book/{page}", page).removeprefix("book/")
-        assert cell_id in [cell.id for cell in support.tagged(PAGES[now], "live")], page
+        assert cell_id in [cell.id for cell in support.tagged(support.read(now), "live")], page
 
 
 def test_each_example_in_the_articles_map_leads_to_a_live_cell():
