@@ -21,6 +21,7 @@
 - ``search``: the ranking of search results
 - ``light``: what a page need not load
 - ``live``: Python in the reader's browser
+- ``bundle``: the ES modules in ``web/``, bundled with their libraries
 - ``npm``: packages of the npm registry, for what the site serves itself
 """
 

@@ -15,7 +15,7 @@ import plotly
 import pydata_sphinx_theme
 from sphinx.application import Sphinx
 
-from kcm_book import npm
+from kcm_book import bundle, npm
 
 PLOTLY = npm.Package(
     "plotly.js-cartesian-dist-min",
@@ -67,7 +67,7 @@ def classes(site: Path) -> set[str]:
     for page in site.rglob("*.html"):
         for names in set(re.findall(r'class="([^"]*)"', page.read_text(encoding="utf-8"))):
             found.update(names.split())
-    for script in (site / "_static").rglob("*.js"):
+    for script in [*(site / "_static").rglob("*.js"), *bundle.WEB.rglob("*.mjs")]:
         if script.name not in ("plotly.min.js", Path(ICONS).name):
             found.update(re.findall(r"[\w-]+", script.read_text(encoding="utf-8")))
     return found

@@ -31,7 +31,7 @@ from sphinx.transforms.post_transforms import SphinxPostTransform
 from sphinx.util.docutils import SphinxDirective
 
 import kcm_lite
-from kcm_book import npm, part_one
+from kcm_book import bundle, npm, part_one
 from kcm_book.folding import EXPORT
 from kcm_book.progress import report
 from kcm_lite._workbook import editions
@@ -126,9 +126,10 @@ def collect(build: Path, site: Path) -> bool:
     """
     runtime = npm.fetch(PYODIDE, build)
     wheel = download_wheel(build / ".wheels" / MSGSPEC[-12:]) if runtime else None
+    packages = bundle.install(build) if wheel else None
     target = site / FOLDER
     shutil.rmtree(target, ignore_errors=True)
-    if runtime is None or wheel is None:
+    if runtime is None or wheel is None or packages is None:
         if os.environ.get(REQUIRED) == "1":
             raise ExtensionError(
                 f"The site's cells could not run, because a download has failed, and {REQUIRED} "
@@ -151,6 +152,7 @@ def collect(build: Path, site: Path) -> bool:
     sizes = {path.name: path.stat().st_size for path in sorted(target.iterdir())}
     contents = json.dumps({"sizes": sizes, "modules": modules})
     (target / "contents.json").write_text(contents, encoding="utf-8")
+    bundle.write(packages, target)
     if prism := npm.fetch(PRISM, build):
         write_highlighter(prism, target / "prism.mjs")
     return True

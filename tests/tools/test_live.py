@@ -19,7 +19,7 @@ from tests.support.manifests import autoscaler, stateful_set
 from tests.support.tools import ROOT, build_book, code, lay_book, text
 
 sys.path.append(str(ROOT / "_ext"))
-from kcm_book import in_cell, in_page, live, npm
+from kcm_book import bundle, in_cell, in_page, live, npm
 
 pytestmark = pytest.mark.slow
 
@@ -45,6 +45,8 @@ def sources(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[list[str]]:
         for name in ("encodings/cp437.py", "encodings/cp1252.py", "http/__init__.py"):
             stdlib.writestr(name, "")
     monkeypatch.setattr(npm, "fetch", lambda package, build: runtime)
+    monkeypatch.setattr(bundle, "install", lambda build: tmp_path)
+    monkeypatch.setattr(bundle, "write", lambda packages, target: None)
     calls: list[list[str]] = []
 
     def node(words: list[str], **options: Any) -> subprocess.CompletedProcess[str]:
