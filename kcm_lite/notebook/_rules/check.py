@@ -24,6 +24,7 @@ def check_manager(
     feature: str | None = None,
     rule: str | None = None,
     show: bool = True,
+    with_features: bool = True,
 ) -> CheckResult:
     """Test a manager against the promises of the six chapters, and explain the first failure.
 
@@ -37,6 +38,7 @@ def check_manager(
         feature: Check only ``events``, ``suspend``, ``ttl``, ``proportional`` or ``indexed``.
         rule: Check only the rule with this name; see `manager_rules`.
         show: Whether to print the progress and the result.
+        with_features: Whether a check of all chapters includes the optional features.
 
     Raises:
         TypeError: ``run`` or ``new_config`` is not a function.
@@ -53,6 +55,8 @@ def check_manager(
             )
     selection = catalog.select(chapter, feature, rule)
     is_whole = len(selection) > 1
+    if is_whole and not with_features:
+        selection = selection[: len(catalog.CHAPTERS)]
     display.announce_experiments()
     judge = Judge(run, new_config)
     rules: dict[str, RuleResult] = {}
@@ -74,6 +78,8 @@ def check_manager(
         if show and is_whole:
             display.group_line(group, results, status)
     outcome = CheckResult(passed, rules, features)
+    if display.record and rule is None:
+        display.record(run, outcome)
     if show and is_whole:
         display.blanks(run)
     if show:

@@ -127,3 +127,5 @@ def _show_in_jupyter(failure: RuleResult, section: str) -> None:
 
 renderer: Callable[[RuleResult, str], None] = _show_in_jupyter
 """Shows a failure's plot, and the link to its section. The static site replaces it."""
+record: Callable[[object, CheckResult], None] | None = None
+"""Receives a manager and its result for whole groups of rules. The static site remembers them."""

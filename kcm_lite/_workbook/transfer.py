@@ -1,0 +1,223 @@
+"""Read a reader's work from a ZIP file, a folder or one notebook, without running any of it.
+
+For example, Finder has zipped a folder with ``4_job (1).ipynb``, a checkpoint of it, and
+``Untitled.ipynb``. The result has chapter 4, because that notebook calls ``open_chapter(4)``. The
+checkpoint is ignored, and the third file is listed as skipped. No name from an archive is ever used
+as a path. The site has the same rules in ``web/work/files.mjs``, because it loads without Python.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import zipfile
+import zlib
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
+from pathlib import Path, PurePosixPath
+from typing import Any
+
+from kcm_lite._workbook import editions
+from kcm_lite._workbook.cells import CHAPTERS, NO_STAMP, NOTEBOOKS, Cell
+
+MAX_BYTES = 50_000_000
+UNUSED_ANSWERS = ".unused-answers"
+"""A button cannot edit a cell, so this folder has a copy of each answer that is not to be used."""
+REPLACED = "replaced-notebooks"
+"""The folder in which loading keeps the notebooks that it replaces."""
+IGNORED = {"__MACOSX", "_build", "site-packages", REPLACED}
+
+Json = dict[str, Any]
+
+
+class WorkError(ValueError):
+    """A file cannot be loaded as a reader's work."""
+
+    def _render_traceback_(self) -> list[str]:
+        """Make IPython show the message alone."""
+        return [str(self)]
+
+
+@dataclass
+class SavedWork:
+    """A reader's notebooks.
+
+    Attributes:
+        notebooks: The content of each chapter, by its number.
+        unused_answers: The answers that give way to the book's version, by function.
+        skipped: The names of the notebooks that are not chapters.
+    """
+
+    notebooks: dict[int, Json] = field(default_factory=dict)
+    unused_answers: dict[str, bytes] = field(default_factory=dict)
+    skipped: list[str] = field(default_factory=list)
+
+    def write(self, folder: Path) -> None:
+        """Write the work into a new or empty folder, under the book's file names."""
+        (folder / UNUSED_ANSWERS).mkdir(parents=True)
+        for chapter, notebook in self.notebooks.items():
+            (folder / file_name(chapter)).write_bytes(encode(notebook))
+        for target, answer in self.unused_answers.items():
+            (folder / UNUSED_ANSWERS / f"{target}.txt").write_bytes(answer)
+
+
+def file_name(chapter: int) -> str:
+    """Return the book's name for a chapter's file."""
+    return f"{NOTEBOOKS[chapter - 1]}.ipynb"
+
+
+def source_of(cell: Json) -> str:
+    """Return a cell's text, which a notebook stores as a string or as a list of lines."""
+    return "".join(cell["source"])
+
+
+def code_of(notebook: Json, chapter: int = 0) -> list[Cell]:
+    """Return a notebook's code cells."""
+    cells = [cell for cell in notebook["cells"] if cell["cell_type"] == "code"]
+    return [Cell(chapter, cell.get("id", ""), source_of(cell)) for cell in cells]
+
+
+def texts_of(notebook: Json) -> list[tuple[str, str]]:
+    """Return the type and the text of each cell, which is all that a reader has written."""
+    return [(cell["cell_type"], source_of(cell)) for cell in notebook["cells"]]
+
+
+def stamp_of(notebook: Json) -> str:
+    """Return the stamp that names a notebook's edition."""
+    ours = notebook.get("metadata", {}).get("kcm_lite", {})
+    return str(ours.get("edition", ours.get("format", NO_STAMP)))
+
+
+def encode(notebook: Json) -> bytes:
+    """Return a notebook's file, as Jupyter writes it."""
+    text = json.dumps(notebook, indent=1, sort_keys=True, ensure_ascii=False)
+    return f"{text}\n".encode(errors="backslashreplace")  # half of a surrogate pair stays escaped
+
+
+def decode(content: bytes) -> Json | None:
+    """Return a notebook, or None if the file is not a valid one."""
+    try:
+        notebook: Json = json.loads(content)
+        stamp_of(notebook)
+        texts_of(notebook)
+        for cell in notebook["cells"]:
+            if not isinstance(cell.get("id", ""), str) or not isinstance(cell["metadata"], dict):
+                return None
+    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+        return None
+    return notebook
+
+
+def read_work(path: Path) -> SavedWork:
+    """Return the chapters in a ZIP file, a folder or a notebook.
+
+    Raises:
+        WorkError: It is damaged or too large, is from a later release, has no chapter, or has two
+            versions of one.
+    """
+    try:
+        files = _read_files(path)
+    except OSError as error:
+        raise WorkError(f"{path} cannot be read ({error.strerror}). Check the path.") from None
+    work = SavedWork()
+    names: dict[int, PurePosixPath] = {}
+    for name, content in files:
+        if name.suffix == ".txt":
+            work.unused_answers[name.stem] = content
+            continue
+        notebook = decode(content)
+        if notebook is None and (len(files) == 1 or name.name.startswith(NOTEBOOKS)):
+            raise WorkError(f"{name} is damaged or incomplete. Save or download it again.")
+        chapter = _chapter_of(name, notebook) if notebook else None
+        if notebook is None or chapter is None:
+            work.skipped.append(str(name))
+            continue
+        _check_chapter(name, notebook)
+        if chapter in names and texts_of(notebook) != texts_of(work.notebooks[chapter]):
+            raise WorkError(
+                f"{names[chapter]} and {name} are two versions of chapter {chapter}. "
+                "Use only one of them."
+            )
+        names[chapter] = name
+        work.notebooks[chapter] = notebook
+    if not work.notebooks:
+        raise WorkError(
+            f"{path.name or path} has no chapter of the book's first part. Use the file from "
+            f"Save my work, a project from 0.7 or later, or a notebook such as {file_name(1)}."
+        )
+    return work
+
+
+def _chapter_of(name: PurePosixPath, notebook: Json) -> int | None:
+    cells = code_of(notebook)
+    if not any(cell.module for cell in cells):
+        return None
+    for cell in cells:
+        if call := re.search(r"^open_chapter\(([1-9])\)", cell.source, re.MULTILINE):
+            return int(call[1])
+    return next((chapter for chapter in CHAPTERS if name.name == file_name(chapter)), None)
+
+
+def _check_chapter(name: PurePosixPath, notebook: Json) -> None:
+    stamp = stamp_of(notebook)
+    if stamp != editions.current().stamp and not editions.with_stamp(stamp):
+        raise WorkError(
+            f"{name} has the unknown edition {stamp[:40]!r}, so it is probably from a later "
+            "release of the book. Update kcm-lite."
+        )
+    if not all("id" in cell for cell in notebook["cells"]):
+        raise WorkError(f"{name} has lost the IDs of its cells. Use a copy that JupyterLab saved.")
+
+
+def _read_files(path: Path) -> list[tuple[PurePosixPath, bytes]]:
+    if path.is_dir():
+        names = sorted(_names_in(path))
+        _check_size(path, ((path / name).stat().st_size for name in names))
+        return [(name, (path / name).read_bytes()) for name in names]
+    _check_size(path, [path.stat().st_size])
+    if path.suffix.lower() in (".ipynb", ".json"):
+        return [(PurePosixPath(path.name), path.read_bytes())]
+    files = []
+    try:
+        with zipfile.ZipFile(path) as archive:
+            _check_size(path, (entry.file_size for entry in archive.infolist()))
+            for entry in archive.infolist():
+                name = PurePosixPath(entry.filename.replace("\\", "/"))
+                if _is_work(name):
+                    with archive.open(entry) as file:  # unpack no more than the entry declares
+                        files.append((name, file.read(entry.file_size + 1)))
+    except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, UnicodeError):
+        raise WorkError(
+            f"{path.name} is not a complete ZIP file or a notebook. Save or download it again."
+        ) from None
+    return files
+
+
+def _names_in(folder: Path) -> Iterator[PurePosixPath]:
+    for parent, folders, files in os.walk(folder):
+        folders[:] = [name for name in folders if not _is_ignored(name)]
+        for file in files:
+            name = PurePosixPath(Path(parent, file).relative_to(folder).as_posix())
+            if _is_work(name):
+                yield name
+
+
+def _is_work(name: PurePosixPath) -> bool:
+    if any(map(_is_ignored, name.parts)):
+        return False
+    if name.parent.name == UNUSED_ANSWERS:
+        return re.fullmatch(r"\w{1,60}(\.\w{1,60})?\.txt", name.name) is not None
+    return name.suffix == ".ipynb"
+
+
+def _is_ignored(name: str) -> bool:
+    return name in IGNORED or (name.startswith(".") and name != UNUSED_ANSWERS)
+
+
+def _check_size(path: Path, sizes: Iterable[int]) -> None:
+    if sum(sizes) > MAX_BYTES:
+        raise WorkError(
+            f"{path.name or path} is larger than the limit of {MAX_BYTES // 10**6} MB, unpacked. "
+            "Use only the notebooks, and clear their outputs if they are still too large."
+        )
