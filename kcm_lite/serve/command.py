@@ -24,6 +24,7 @@ from kcm_lite.apiserver._plugins.servicenetwork import create_service_network
 from kcm_lite.manager._runtime.gc import collect
 from kcm_lite.manager._runtime.process import ProcessRunner, interruptible, raise_connection_limits
 from kcm_lite.reconcile.loop import Sign
+from kcm_lite.serve._cluster.assumed import log_assumed_successes
 from kcm_lite.serve._cluster.generatedsecrets import excuse_generated_secrets
 from kcm_lite.serve._cluster.live import GuardedLive
 from kcm_lite.serve._cluster.nodeleases import restore_node_leases
@@ -95,6 +96,7 @@ def begin(
     if _skipped is not None:
         _skipped.observe(cluster.server)
         excuse_generated_secrets(cluster, _skipped.log.add)
+    log_assumed_successes(cluster)
     create_default_roles(cluster.server, cluster._api.release)
     enable(cluster.server.registry, POD_SECURITY)
     populate(cluster, scenario)

@@ -19,7 +19,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, Self, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
 
 from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._kinds.catalog import LATEST
@@ -62,6 +62,7 @@ from kcm_lite.sim._arguments import (
 )
 from kcm_lite.sim._kubelet.kubelet import EXIT_HINTS, Kubelets
 from kcm_lite.sim._kubelet.startchecks import allowable_sysctls
+from kcm_lite.sim._library.guesses import REMEDIES
 from kcm_lite.sim._manifests.kinds import Unknown, controllers_named, resource_named
 from kcm_lite.sim._manifests.reading import (
     Inert,
@@ -135,7 +136,8 @@ class Cluster:
         detail: Whether to trace watch events, queue operations, syncs and decisions as well as
             writes.
         latency: The latency of API requests and watch events.
-        namespace: The default namespace.
+        namespace: The namespace of the calls that name none. If you omit it, that is ``default``,
+            and methods such as `read` and `scale` also find a unique name in another namespace.
         faults: The faults to inject (see `kcm_lite.sim.faults.types`). Use `inject` to add more.
         node: The resources, labels and taints of each node, as in
             ``{"allocatable": {"cpu": 4}, "labels": {"disk": "ssd"}}``.
@@ -184,7 +186,7 @@ class Cluster:
         start: datetime = START,
         detail: bool = True,
         latency: Latency = LATENCY,
-        namespace: str = "default",
+        namespace: str | None = None,
         faults: Iterable[Plan] = (),
         node: NodeShape | Mapping[str, Any] = PLAIN,
         load: Iterable[Load | Mapping[str, Any]] = (),
@@ -212,6 +214,9 @@ class Cluster:
             api = FeatureGates.for_release(release)
             gates = gates_for(api)
         wanted = controllers_named(controllers)
+        self._has_chosen_namespace = namespace is not None
+        if namespace is None:
+            namespace = "default"
         self.namespace = namespace
         self.clock = VirtualClock(start if start.tzinfo else start.replace(tzinfo=UTC))
         self.trace = Trace(detail=detail)
@@ -314,6 +319,15 @@ class Cluster:
         state = "closed at" if self.clock.is_closed() else "at"
         return f"<{type(self).__name__} {state} {self.now:.1f} s: {contents or 'empty'}>"
 
+    if not TYPE_CHECKING:  # a type checker would accept every attribute
+
+        def __getattr__(self, name: str) -> Any:
+            if name not in REMEDIES or hasattr(type(self), name):
+                return super().__getattribute__(name)  # raises the usual error
+            problem = f"{type(self).__name__!r} object has no attribute {name!r}"
+            # With a name but no object, Python adds no suggestion of its own.
+            raise AttributeError(f"{problem}; {REMEDIES[name]}", name=name)
+
     def __enter__(self) -> Self:
         return self
 
@@ -382,21 +396,17 @@ class Cluster:
     def run_for(self, seconds: Duration) -> None:
         """Advance the simulation by a number of seconds, or by a duration such as ``"2m"``."""
         self.clock.run_for(seconds_of(seconds, "run_for"))
-        self._warn_about_version_1()
 
     def run_until(self, when: Duration) -> None:
         """Advance the simulation to time ``when``, in seconds since the start."""
         self.clock.run_until(seconds_of(when, "run_until"))
-        self._warn_about_version_1()
 
     def settle(self, *, until: Duration) -> float:
         """Run until the cluster is idle or the time ``until`` is reached, and return the time.
 
         Timers keep a cluster busy long after a rollout has finished, so use `wait` to time one.
         """
-        end = self.clock.settle(until=seconds_of(until, "until"))
-        self._warn_about_version_1()
-        return end
+        return self.clock.settle(until=seconds_of(until, "until"))
 
     def _warn_about_version_1(self) -> None:
         """Warn if ``exit`` has had its old meaning only because the profile names no version."""
@@ -430,7 +440,8 @@ class Cluster:
             condition: What to wait for instead: a condition's type, such as ``"Failed"`` or
                 ``"Available=False"``, a phase, ``"delete"``, or a function. The function gets the
                 object's dictionary after each change. A counter that the status omits reads as 0,
-                and any other ``KeyError`` counts as false.
+                and any other ``KeyError`` counts as false. A comparison between counters that are
+                all 0 counts only once the workload is complete.
             timeout: The limit in simulated time. The default is an hour, or longer if the manifest
                 has long durations. A Job gets up to a day more while its status keeps changing.
             namespace: Defaults to the cluster's, or else to the only one that has this name.
@@ -440,6 +451,7 @@ class Cluster:
 
         Raises:
             WaitError: The outcome can no longer come, or time ran out. The message has the cause.
+                If time ran out, it is also a ``TimeoutError``.
             NotFound: The object has never existed.
             ValueError: The object's kind has no such condition.
         """
@@ -571,7 +583,7 @@ class Cluster:
             return scale(self.server, target, replicas)
 
     def set_image(self, ref: str, images: str | Mapping[str, str], *, namespace: str = "") -> str:
-        """Set images, and return kubectl's output.
+        """Set images, and return kubectl's output, which is empty if none has changed.
 
         Pass ``"nginx:2"`` if the pod has one container. Otherwise, pass ``"web=nginx:2"``, or the
         images by container name (``*`` for all).
@@ -626,11 +638,16 @@ class Cluster:
         resource = resource_named(kind, self.server.kinds)
         return resource, (namespace or self.namespace) if resource.namespaced else "", name
 
+    def _chosen_namespace(self) -> str:
+        """Return the cluster's namespace if the user has passed or assigned one."""
+        is_chosen = self._has_chosen_namespace or self.namespace != "default"
+        return self.namespace if is_chosen else ""
+
     def _find(self, ref: str, namespace: str) -> tuple[Resource, str, str]:
-        """Like `locate`, but the namespace can be omitted if only one has ever had the name."""
+        """Like `locate`, but if the user chose no namespace, find the only one with the name."""
         target = resource, where, name = self.locate(ref, namespace)
         objects = self.server.store.tables[resource.type].objects
-        if namespace or key_of(where, name) in objects:
+        if namespace or self._chosen_namespace() or key_of(where, name) in objects:
             return target
         if not any(obj.metadata.name == name for obj in objects.values()):
             return target  # a program that polls for an object need not search the trace
@@ -709,7 +726,7 @@ class Cluster:
         from kcm_lite.sim._library.diagnosis import notes
         from kcm_lite.sim._library.lookup import look_up
 
-        target, obj = look_up(self, ref, namespace)
+        target, obj = look_up(self, ref, namespace or self._chosen_namespace())
         found = explain(self.trace, *target)
         current = [(self.now, note) for note in notes(self, target, obj)] if obj else []
         return replace(found, reasons=(*found.reasons, *current))

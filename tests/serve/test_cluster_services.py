@@ -4,11 +4,13 @@ import argparse
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.cli._parser import add_serve_options
 from kcm_lite.cli._serve import scenario_of
 from kcm_lite.serve import protobuf
 from kcm_lite.serve._cluster.notices import SkippedChecks
 from kcm_lite.serve.command import begin
+from tests.support.library import cron_job
 from tests.support.manifests import CONTAINER, job, manifest, pod, pod_with
 
 
@@ -131,3 +133,15 @@ def test_the_example_of_system_workloads():
 def test_an_early_year_in_protobuf_keeps_its_leading_zeros():
     seconds = -62_135_596_800 + 2  # from the Unix epoch to the start of the year 1
     assert protobuf.time({1: seconds % 2**64}, micro=True) == "0001-01-01T00:00:02.000000Z"
+
+
+def test_an_assumed_success_is_logged_once(caplog):
+    cluster = serve()
+    cluster.run_for(1)
+    unknown = 'python3 -c "import sys; sys.exit(1)"'
+    cluster.apply(workload("Job", "unknown", command=unknown, completions=2))
+    cluster.apply([workload("Job", "known", command="sleep 1"), cron_job(unknown, "@every 40s")])
+    cluster.run_for(100)
+    of_job, of_cron_job = caplog.messages
+    assert "Job/unknown" in of_job and "assumed to succeed" in of_job
+    assert "CronJob/nightly" in of_cron_job

@@ -105,6 +105,7 @@ COMMANDS = st.one_of(
     ),
     st.builds("test {} {} {}".format, WORDS, st.sampled_from(["=", "!="]), WORDS),
     st.builds("[ -{} {} ]".format, st.sampled_from("zn"), WORDS),
+    st.sampled_from(["! true", "! false", "! sleep 2", "! [ $N = 7 ]"]),
 )
 
 
@@ -139,6 +140,15 @@ def container(*argv, **env):
     [
         (["sleep", "$(N)"], {"value": "5"}, (5, 0)),
         (["sleep", "$$(N)"], {"value": "5"}, None),
+        (["sh", "-c", ': "${N:?}"'], {"value": "a b"}, (0, 0)),
+        (["sh", "-c", ': "${N:?}"'], {"value": ""}, None),
+        (["sh", "-c", ": ${TOKEN?is missing}"], {}, None),
+        (["sh", "-c", ': "${TOKEN:?}"; exit 1'], {}, (0, 1)),
+        (["sh", "-c", "set -euo pipefail; echo ${TOKEN}"], {}, None),
+        (["sh", "-uc", "echo $TOKEN"], {}, None),
+        (["sh", "-uc", "echo $N $HOSTNAME ${TOKEN:-a} '$TOKEN'"], {}, (0, 0)),
+        (["sh", "-uc", "echo $N"], {"valueFrom": {"secretKeyRef": {"key": "b"}}}, (0, 0)),
+        (["sh", "-uc", "echo $N"], {"valueFrom": {"secretKeyRef": {"optional": True}}}, None),
         (["sleep", "$N"], {"value": "5"}, None),
         (["sh", "-c", "sleep $N"], {"value": "5"}, (5, 0)),
         (["sh", "-c", "sleep '$N'"], {"value": "5"}, None),

@@ -4,8 +4,9 @@ import json
 from datetime import timedelta
 
 import pytest
+import yaml
 
-from kcm_lite import Cluster, Sandbox, SimulationWarning, WaitError, workload
+from kcm_lite import Cluster, Sandbox, SimulationWarning, WaitError, plot, workload
 from kcm_lite.api.errors import NotFound
 from kcm_lite.controllers._setup.builtin import CONTROLLERS
 from kcm_lite.mini.manager import run
@@ -303,9 +304,7 @@ def test_an_unversioned_profile_keeps_the_meaning_of_its_settings():
         cluster.run_for(60)
         return cluster.trace.records
 
-    with pytest.warns(SimulationWarning, match='Always.*add "version": 2 to the profile'):
-        unversioned = records()
-    assert unversioned == records(version=1) != records(version=2)
+    assert records() == records(version=1) != records(version=2)
 
 
 @pytest.mark.parametrize(
@@ -468,3 +467,163 @@ def test_apply_takes_bytes_empty_documents_and_a_namespace(tmp_path):
     assert str(Cluster().apply(None)) == "skipped an empty document"
     with pytest.raises(ValueError, match="byte 1 of the manifest is not UTF-8"):
         Cluster().apply(b"a\xff")
+
+
+@pytest.mark.parametrize(
+    ("manager", "kind"),
+    [("small", "Deployment"), *(("full", k) for k in ("Deployment", "ReplicaSet", "StatefulSet"))],
+)
+@pytest.mark.parametrize(
+    "function",
+    [
+        lambda s: s["readyReplicas"] == s["replicas"],
+        lambda s: s["readyReplicas"] == s.get("replicas", 0),
+        lambda s: s["readyReplicas"] / s["replicas"] == 1,
+        lambda s: s["observedGeneration"] and s["readyReplicas"] >= 0.9 * s["replicas"],
+        lambda s: s["readyReplicas"] == s["availableReplicas"],
+    ],
+)
+def test_omitted_counters_do_not_make_a_workload_ready(manager, kind, function):
+    with new_cluster(workload(kind, "web", replicas=1), manager) as cluster:
+        assert cluster.wait(f"{kind}/web", lambda obj: function(obj["status"])) > 2
+
+
+def test_counters_that_are_all_zero_count_if_they_are_tested_or_final():
+    def wait(function, ref=WEB, **options):
+        return cluster.wait(ref, lambda obj: function(obj["status"]), **options)
+
+    def is_ready(status):
+        return status["readyReplicas"] == status["replicas"]
+
+    recreated = web(command="sleep 3600", strategy={"type": "Recreate"})
+    cluster = new_cluster([recreated, job("sleep 5; exit 1")])
+    assert 5 < wait(lambda s: s["succeeded"] or s["failed"], JOB) < 10
+    cluster.set_image(WEB, "app:2")
+    assert 0 < wait(lambda s: s["readyReplicas"] == 0 and not s["availableReplicas"]) < 1
+    with pytest.raises(TimeoutError, match="its counters are all 0"):
+        wait(is_ready, timeout=5)
+    assert wait(is_ready) > 25
+    cluster.scale(WEB, 0)
+    cluster.run_for(5)
+    assert wait(is_ready) == 0
+
+
+@pytest.mark.parametrize("dump", [yaml.safe_dump, yaml.dump, json.dumps])
+def test_a_function_can_dump_its_object(dump):
+    cluster = new_cluster(web())
+    cluster.wait(WEB)
+    expected = dump([cluster.read(WEB), 0])
+    assert (
+        cluster.wait(WEB, lambda d: dump([d, d["status"]["unavailableReplicas"]]) == expected) == 0
+    )
+
+
+@pytest.mark.parametrize("chosen", ["staging", "default"])
+def test_a_cluster_stays_in_its_chosen_namespace(chosen):
+    cluster = Cluster(namespace=chosen)
+    cluster.apply(web(), namespace="prod")
+    calls = [(cluster.scale, 1), (cluster.set_image, "app:2"), (cluster.patch, {})]
+    for method, *arguments in [*calls, (cluster.read,), (cluster.rollout.restart,)]:
+        with pytest.raises(NotFound, match='namespace="prod"'):
+            method(WEB, *arguments)
+    assert cluster.wait(WEB) > 2  # as in every release that has wait
+
+
+def test_scaling_does_not_warn_about_an_earlier_deadline():
+    slow = {"overrides": [{"match": {"index": [1]}, "readyAfter": 100}]}
+    cluster = new_cluster(web(1, progressDeadlineSeconds=30), profile=slow)
+    cluster.run_for(200)
+    assert "rollout status fails" in str(cluster.explain(WEB))
+    cluster.scale(WEB, 2)
+    assert cluster.wait(WEB) < 5
+
+
+def diagnoses(cluster, ref):
+    with cluster:
+        with pytest.raises(WaitError) as error:
+            cluster.wait(ref, timeout=110)
+        return str(error.value), str(cluster.explain(ref)), plot(cluster, ref).layout.meta["alt"]
+
+
+@both
+@pytest.mark.parametrize(
+    ("given", "is_assumed"),
+    [
+        (job("./pi", activeDeadlineSeconds=20), True),
+        (with_pod_spec(job("./pi", backoffLimit=0), activeDeadlineSeconds=20), True),
+        (job("sleep 600", activeDeadlineSeconds=20), False),
+        (job("./pi", image="app:", activeDeadlineSeconds=20), False),
+    ],
+)
+def test_a_deadline_does_not_hide_an_unknown_command(manager, given, is_assumed):
+    for text in diagnoses(new_cluster(given, manager), JOB):
+        assert ("runs forever" in text) == is_assumed
+
+
+@pytest.mark.parametrize(
+    ("command", "reason", "detail"),
+    [("exit 3", "BackoffLimitExceeded", "status 3"), ("./pi", "DeadlineExceeded", "runs forever")],
+)
+def test_a_cron_job_has_the_cause_of_its_last_job(command, reason, detail):
+    given = cron_job(command, "* * * * *")
+    given["spec"]["failedJobsHistoryLimit"] = 0
+    given["spec"]["jobTemplate"]["spec"] |= {"backoffLimit": 0, "activeDeadlineSeconds": 20}
+    for text in diagnoses(new_cluster(given), "cronjob/nightly"):
+        assert reason in text and detail in text
+
+
+@pytest.mark.parametrize(("given", "ref"), [(web(), WEB), (job("sleep 600", parallelism=3), JOB)])
+def test_a_full_quota_is_named_without_events(given, ref):
+    quota = "{apiVersion: v1, kind: ResourceQuota, metadata: {name: q}, spec: {hard: {pods: 2}}}"
+    for text in diagnoses(new_cluster([quota, given], "small"), ref):
+        assert "exceeded quota: q" in text
+
+
+def test_only_a_strategic_patch_keeps_the_rest_of_a_container():
+    change = {"spec": {"template": {"spec": {"containers": [{"name": "app", "image": "app:2"}]}}}}
+    cluster = new_cluster(web(command="./serve"))
+    assert "./serve" in str(cluster.patch(WEB, change, patch_type="strategic").spec)
+    assert "./serve" not in str(cluster.patch(WEB, change).spec)
+
+
+@pytest.mark.parametrize(
+    ("name", "remedy"),
+    [
+        ("to_pandas", "kcm_lite.to_pandas"),
+        ("plot", "kcm_lite.plot"),
+        ("run", "run_for"),
+        ("describe", "explain"),
+        ("rollout_restart", r"rollout\.restart"),
+        ("drain", "no such call"),
+        ("logs", "no such call"),
+        ("other", "no attribute 'other'$"),
+    ],
+)
+def test_a_guessed_method_names_the_real_call(name, remedy):
+    with pytest.raises(AttributeError, match=remedy):
+        getattr(Cluster(controllers=[]), name)
+
+
+def test_a_dead_end_is_not_a_timeout():
+    with pytest.raises(WaitError) as error:
+        new_cluster(job("exit 1", backoffLimit=0)).wait(JOB)
+    assert not isinstance(error.value, TimeoutError)
+
+
+def test_setting_the_current_image_changes_nothing():
+    cluster = new_cluster(web())
+    assert cluster.set_image(WEB, "app:1") == cluster.set_image(WEB, "app=app:1") == ""
+    assert cluster.object(WEB).metadata.generation == 1
+
+
+@pytest.mark.slow
+def test_an_object_of_the_official_client_gets_its_conversion():
+    from kubernetes import client
+
+    given = client.V1Job(
+        api_version="batch/v1", kind="Job", metadata={"name": "a"}, spec=job()["spec"]
+    )
+    for what in (given, [given]):
+        with pytest.raises(TypeError, match=r"V1Job.*sanitize_for_serialization"):
+            Cluster().apply(what)
+    assert len(Cluster().apply(client.ApiClient().sanitize_for_serialization(given))) == 1

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from kcm_lite.api._objects.conditions import find_condition
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Event, Namespace, Pod
 from kcm_lite.sim._analysis.blockers import (
@@ -17,12 +19,14 @@ from kcm_lite.sim._analysis.blockers import (
 from kcm_lite.sim._analysis.containers import statuses_of
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, outdated_pods, workload_outcomes
 from kcm_lite.sim._library.goals import conditions_of, has_finished, is_canary, is_observed, pods_of
-from kcm_lite.sim._library.lookup import stored
+from kcm_lite.sim._library.lookup import last_job, stored
 from kcm_lite.sim._loader.whatif import LONG_RUNNING, WORKLOADS
 from kcm_lite.sim._sandbox import Sandbox
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.kubectl import Target
+from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
 from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.trace import ApiWrite
 
 MAX_BLOCKERS = 2
 
@@ -51,7 +55,7 @@ def causes(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list
     ]
     if hints:
         hints.append('in Python, pass nodes= or node={"labels": {...}, "allocatable": {...}}')
-    return [*lines, *hints, *_unattended(cluster, obj)]
+    return [*lines, *hints, *_unreported(FinalState(cluster), obj), *_unattended(cluster, obj)]
 
 
 def main_causes(cluster: Cluster, target: Target, obj: Any) -> Iterator[str]:
@@ -62,6 +66,7 @@ def main_causes(cluster: Cluster, target: Target, obj: Any) -> Iterator[str]:
     pods = [obj] if isinstance(obj, Pod) else pods_of(cluster, obj)
     if verdict_of(obj) != "complete":
         yield from filter(None, _obstacles(final, target, obj))
+        yield from _unreported(final, obj)
         yield from _unattended(cluster, obj)
     elif is_canary(obj):
         yield from outdated_pods(obj)
@@ -109,6 +114,48 @@ def _without_outcome(cluster: Cluster, obj: Any) -> Iterator[str]:
         yield terminating_namespaces(cluster)[obj.metadata.name]
     found = ", ".join(f"{name}={status}" for name, status in conditions_of(obj).items())
     yield f"its status has {found or 'no current conditions'}"
+
+
+def _unreported(final: FinalState, obj: Any) -> Iterator[str]:
+    """Yield the causes that neither a workload's status nor its Events have."""
+    cluster = final.cluster
+    if isinstance(obj, CronJob):
+        if job := last_job(cluster, obj):
+            yield from _job_failure(cluster, job)
+    elif isinstance(obj, WORKLOADS) and isinstance(cluster, Sandbox):
+        yield from _rejection(final, obj)
+
+
+def _job_failure(cluster: Cluster, job: Job) -> Iterator[str]:
+    if (failed := find_condition(job.status.conditions, "Failed")) is None:
+        return
+    last_exit = ""
+    for _, pod in accepted_writes(cluster.trace, resource="pods"):
+        assert isinstance(pod, Pod)
+        if owner_uid(pod) != job.metadata.uid or pod.metadata.deletion_timestamp is not None:
+            continue
+        for status in statuses_of(pod):
+            for state in ("lastState", "state"):
+                if code := value_at(status, f"{state}.terminated.exitCode"):
+                    last_exit = f"; container {status.name} exited with status {code}"
+    yield f"Job/{job.metadata.name} failed: {failed.reason}: {failed.message}{last_exit}"
+
+
+def _rejection(final: FinalState, obj: Any) -> Iterator[str]:
+    """Quote the last request for a pod if it was rejected, and the manager recorded no Event."""
+    owners = final.sets.get(obj.metadata.uid, [obj])
+    if verdict_of(obj) == "complete" or any(o.metadata.uid in final.refused for o in owners):
+        return
+    prefixes = {f"{owner.metadata.name}-" for owner in owners}
+    namespace = obj.metadata.namespace
+    writes = final.cluster.trace.of(ApiWrite, verb="create", resource="pods", namespace=namespace)
+    last = None
+    for write in writes:
+        prefix = write.new.metadata.generate_name if write.new else write.name
+        if prefix in prefixes and not write.subresource:
+            last = write
+    if last and last.code >= 400:
+        yield f"its last request for a pod was rejected: {last.message}"
 
 
 def _unattended(cluster: Cluster, obj: Any) -> Iterator[str]:

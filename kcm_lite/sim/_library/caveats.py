@@ -76,7 +76,7 @@ def _rollout_caveats(cluster: Cluster, obj: Any) -> Iterator[str]:
 
 
 def _missed_deadline(cluster: Cluster, deployment: Deployment) -> float | None:
-    """Return when the rollout of the current template first exceeded its progress deadline."""
+    """Return when the latest rollout or scaling first exceeded its progress deadline."""
     missed = None
     for write in reversed(cluster.trace.records):
         if type(write) is not ApiWrite or write.code >= 300 or type(write.new) is not Deployment:
@@ -88,6 +88,8 @@ def _missed_deadline(cluster: Cluster, deployment: Deployment) -> float | None:
             or write.old.spec.template != write.new.spec.template
         ):
             break
+        if verdict_of(write.old) == "complete" and verdict_of(write.new) != "complete":
+            break  # the rollout had ended before this change
         if is_overdue(write.new) and not is_overdue(write.old):
             missed = write.t
     return missed

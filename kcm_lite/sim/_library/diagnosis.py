@@ -16,7 +16,7 @@ from kcm_lite.sim._analysis.workloads import autoscaler_outcomes
 from kcm_lite.sim._arguments import for_a_profile
 from kcm_lite.sim._library.causes import causes, main_causes
 from kcm_lite.sim._library.caveats import caveats
-from kcm_lite.sim._library.durations import assumed_durations, unknown_durations
+from kcm_lite.sim._library.durations import assumed_durations, expired_durations, unknown_durations
 from kcm_lite.sim._library.lookup import stored
 from kcm_lite.sim._loader.whatif import WORKLOADS
 from kcm_lite.sim._manifests.kinds import resource_named
@@ -47,7 +47,7 @@ def notes(cluster: Cluster, target: Target, obj: Any) -> list[str]:
 
 
 def _assumptions(cluster: Cluster, target: Target, obj: Any) -> Iterator[str]:
-    yield from unknown_durations(cluster, target)
+    yield from unknown_durations(cluster, target) or expired_durations(cluster, obj)
     yield from assumed_durations(cluster, obj)
     yield from _autoscaling(cluster, target)
     if cluster.kubelets.profile.default._unversioned:

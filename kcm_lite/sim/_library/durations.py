@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.batch import CronJob, Job
-from kcm_lite.api.core import Pod
+from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.api.meta import controller_of
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim._kubelet.containers import command_verdict, exit_of, is_scripted
-from kcm_lite.sim._kubelet.podstatus import PodState
+from kcm_lite.sim._kubelet.containers import command_verdict, exit_of, is_scripted, with_job_index
 from kcm_lite.sim._library.goals import pods_of
+from kcm_lite.sim._library.lookup import last_job
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.kubectl import Target
-from kcm_lite.sim.report._common.history import owner_uid
+from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Behaviour, behaviour_of
+from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
 
 
 def unknown_durations(cluster: Cluster, target: Target | None = None) -> list[str]:
@@ -33,7 +37,9 @@ def unknown_durations(cluster: Cluster, target: Target | None = None) -> list[st
         if owner := controller_of(job):
             family.append((owner.kind, namespace, owner.name))
         is_selected = target is None or (target[0].kind, *target[1:]) in family
-        if is_selected and family[-1] not in notes and (text := _assumption(cluster, state)):
+        if not is_selected or family[-1] in notes:
+            continue
+        if text := _assumption(cluster, pod.spec, state.behaviour):
             kind, _, name = family[-1]
             notes[family[-1]] = text if target else f"{kind}/{name}: {text}"
     return list(notes.values())
@@ -43,25 +49,60 @@ def assumed_durations(cluster: Cluster, obj: Any) -> list[str]:
     """Return a note if ``job_duration`` applies to a pod, or to one of a Job or a CronJob."""
     if cluster._job_duration is None or not isinstance(obj, Job | CronJob | Pod):
         return []
-    version = cluster.kubelets.profile.version
     for pod in [obj] if isinstance(obj, Pod) else pods_of(cluster, obj):
-        if (state := cluster.kubelets.pods.get(pod.metadata.uid)) is None:
-            continue
-        behaviour = state.behaviour
-        for container in pod.spec.containers:
-            if (
-                not is_scripted(container, behaviour)
-                and not command_verdict(container, pod.spec, version, behaviour._job_index)
-                and exit_of(container, behaviour, pod.spec, version)
-            ):
-                subject = f"the unknown command of container {container.name}"
-                return [f"{subject} is assumed to succeed after {cluster._job_duration:g} s"]
+        if name := assumed_container(cluster, pod):
+            subject = f"the unknown command of container {name}"
+            return [f"{subject} is assumed to succeed after {cluster._job_duration:g} s"]
     return []
 
 
-def _assumption(cluster: Cluster, state: PodState) -> str:
-    spec = state.pod.spec
+def assumed_container(cluster: Cluster, pod: Pod) -> str:
+    """Return the name of a container whose exit is only assumed, if a pod has one."""
+    if (state := cluster.kubelets.pods.get(pod.metadata.uid)) is None:
+        return ""
     behaviour = state.behaviour
+    version = cluster.kubelets.profile.version
+    for container in pod.spec.containers:
+        if (
+            not is_scripted(container, behaviour)
+            and not command_verdict(container, pod.spec, version, behaviour._job_index)
+            and exit_of(container, behaviour, pod.spec, version)
+        ):
+            return container.name
+    return ""
+
+
+def expired_durations(cluster: Cluster, obj: Any) -> list[str]:
+    """Return a note if a Job's unknown command ran until the deadline of the Job or of its pod."""
+    job = last_job(cluster, obj) if isinstance(obj, CronJob) else obj
+    if not isinstance(job, Job):
+        return []
+    has_expired = any(condition.reason == "DeadlineExceeded" for condition in job.status.conditions)
+    has_pod_deadline = value_at(job, "spec.template.spec.activeDeadlineSeconds")
+    if not has_expired and not (has_pod_deadline and job.status.failed):
+        return []
+    for pod, behaviour in _running_pods(cluster):
+        is_own = owner_uid(pod) == job.metadata.uid
+        if is_own and (text := _assumption(cluster, pod.spec, behaviour)):
+            return [text]
+    return []
+
+
+def _running_pods(cluster: Cluster) -> Iterator[tuple[Pod, Behaviour]]:
+    """Yield the pods that have run. The kubelets forget deleted pods, so repeat their choices."""
+    chance = Chance(f"{cluster._seed}/kubelets")
+    chosen: dict[str, Behaviour] = {}
+    for _, pod in accepted_writes(cluster.trace, resource="pods"):
+        assert isinstance(pod, Pod)
+        uid = pod.metadata.uid
+        if uid not in chosen:
+            chosen[uid] = behaviour_of(cluster.kubelets.profile, pod, len(chosen) + 1, chance)
+        if pod.status.phase == "Running":
+            index = pod.metadata.annotations.get(COMPLETION_INDEX, "")
+            yield pod, with_job_index(chosen[uid], pod.spec, index)
+
+
+def _assumption(cluster: Cluster, spec: PodSpec, behaviour: Behaviour) -> str:
     version = cluster.kubelets.profile.version
     for container in spec.containers:
         if (

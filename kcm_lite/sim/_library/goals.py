@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import cache
 from inspect import iscoroutinefunction
 from typing import Any
 
@@ -46,7 +45,7 @@ class Goal:
     Attributes:
         text: Completes the words "waiting for the object to".
         means_health: Whether the outcome suggests that a workload or a pod works.
-        missing_key: The error of the last call of a function, if it read a missing key.
+        remark: Why the last call of a function did not count, unless it returned false.
     """
 
     def __init__(
@@ -55,7 +54,7 @@ class Goal:
         self.cluster = cluster
         self.condition = condition
         self.is_deletion = isinstance(condition, str) and condition.lower() == "delete"
-        self.missing_key: KeyError | None = None
+        self.remark = ""
         self._last_success = obj.status.last_successful_time if isinstance(obj, CronJob) else None
         is_workload = resource.type in (*WORKLOADS, Pod)
         self.means_health = condition is None
@@ -99,12 +98,34 @@ class Goal:
         if isinstance(self.condition, str):
             found = {name.lower(): status for name, status in conditions_of(obj).items()}
             return found.get(self._type) == self._status
-        self.missing_key = None
+        return self._satisfies(self.condition, obj)
+
+    def _satisfies(self, function: Callable[[dict[str, Any]], Any], obj: Any) -> bool:
+        from kcm_lite.sim._library.counters import Status  # only a function needs PyYAML
+
+        encoded = encode(obj)
+        typed = getattr(obj, "status", None)
+        status = Status()
+        # Until a controller has written the status, nothing has been counted.
+        if isinstance(typed, msgspec.Struct) and typed != type(typed)():
+            status = encoded["status"] = Status(encoded["status"])
+            status.supply_counters(type(typed))
+        self.remark = ""
         try:
-            return bool(self.condition(_with_counters(obj)))
-        except KeyError as error:
-            self.missing_key = error
+            result = bool(function(encoded))
+        except (KeyError, ZeroDivisionError) as error:
+            if isinstance(error, ZeroDivisionError) and not status.has_supplied_zero:
+                raise
+            self.remark = f"the function raised {error!r}"
             return False
+        is_final = verdict_of(obj) in (None, "complete") or has_finished(obj)
+        if result and not is_final and status.is_inconclusive():
+            self.remark = (
+                "the function is true only because its counters are all 0; "
+                "to wait for that, test each of them with == 0"
+            )
+            return False
+        return result
 
     def _is_complete(self, obj: Any) -> bool:
         if isinstance(obj, CronJob):
@@ -121,33 +142,6 @@ class Goal:
             exits = (exit_of(c, state.behaviour, obj.spec, version) for c in obj.spec.containers)
             return not all(exits)  # a pod that is going to finish can still fail
         return matches_pods(self.cluster, obj)
-
-
-class _Status(dict[str, Any]):
-    """A status whose omitted counters read as 0. ``in`` and ``get`` show that they are absent."""
-
-    counters: frozenset[str] = frozenset()
-
-    def __missing__(self, key: str) -> int:
-        if key not in self.counters:
-            raise KeyError(key)
-        return 0
-
-
-def _with_counters(obj: Any) -> dict[str, Any]:
-    encoded = encode(obj)
-    status = getattr(obj, "status", None)
-    # Until a controller has written the status, nothing has been counted.
-    if isinstance(status, msgspec.Struct) and status != type(status)():
-        encoded["status"] = _Status(encoded["status"])
-        encoded["status"].counters = _counters_of(type(status))
-    return encoded
-
-
-@cache
-def _counters_of(status: Any) -> frozenset[str]:
-    fields = msgspec.structs.fields(status)
-    return frozenset(f.encode_name for f in fields if type(f.default) is int and f.default == 0)
 
 
 def _check_type(kind: str, obj: Any, name: str) -> None:

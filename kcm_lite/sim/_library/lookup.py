@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.errors import NotFound
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.kubectl import Target
-from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
 from kcm_lite.sim.report._common.wording import first_names
 
 
@@ -49,3 +50,13 @@ def not_found(cluster: Cluster, target: Target) -> NotFound:
         return NotFound(f"{ref} was not found in namespace {namespace}; pass {choices}")
     others = f"; the cluster has {first_names([*known])}" if known else "; apply its manifest first"
     return NotFound(f"{ref} was not found{nearest(ref, known) or others}")
+
+
+def last_job(cluster: Cluster, cron_job: CronJob) -> Job | None:
+    """Return the newest finished Job of a CronJob, whose history limit may have deleted it."""
+    jobs = {
+        job.metadata.uid: job
+        for _, job in accepted_writes(cluster.trace, resource="jobs")
+        if isinstance(job, Job) and owner_uid(job) == cron_job.metadata.uid
+    }
+    return next(filter(is_job_finished, reversed(jobs.values())), None)

@@ -41,6 +41,7 @@ class Item(NamedTuple):
 def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item], list[str]]:
     """Return the validated objects, and notes about what was skipped."""
     is_several = isinstance(what, Iterable) and not isinstance(what, str | bytes | IOBase | Mapping)
+    is_several = is_several and not _is_model(what)  # a model can iterate over its fields
     sources = [_as_text(source) for source in (what if is_several else [what])]
     if sources and all(map(_is_path, sources)):
         return _read_paths(cluster, sources, namespace)
@@ -65,13 +66,18 @@ def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item
                 found = _decode(cluster, load_documents(source), namespace)
                 items += [item._replace(location="") for item in found]
             else:
-                raise TypeError(
-                    f"cannot apply a value of type {type(source).__name__}; "
-                    "pass a path, YAML text, a dictionary or a list of them"
-                )
+                remedy = "pass a path, YAML text, a dictionary or a list of them"
+                if hasattr(source, "openapi_types"):  # its to_dict has Python's names for fields
+                    remedy = "pass kubernetes.client.ApiClient().sanitize_for_serialization(obj)"
+                raise TypeError(f"cannot apply a value of type {type(source).__name__}; {remedy}")
     return (
         _from_dump(cluster, items, notes) if _has_foreign_owner(cluster, items) else (items, notes)
     )
+
+
+def _is_model(value: object) -> bool:
+    """Return whether a value is an object of the official client, or of another such library."""
+    return hasattr(value, "openapi_types") or hasattr(value, "api_version")
 
 
 def _as_text(source: Any) -> Any:
@@ -168,7 +174,7 @@ def read_image(obj: Object, text: str) -> dict[str, str]:
 
     pod_spec_of(obj)  # rejects an object that has no containers
     problems: list[Problem] = []
-    images = new_images(obj, [text], problems)
+    images = new_images(obj, [text], problems, must_change=False)
     if problems:
         raise CommandError(problems[0].message)
     return images

@@ -57,8 +57,13 @@ CREATORS: dict[str, type[Object]] = {
 class WaitError(RuntimeError):
     """`Cluster.wait` ran out of time, or its outcome can no longer come.
 
-    The message has the cause. You can still inspect, change and run the cluster.
+    The message has the cause. You can still inspect, change and run the cluster. If time ran out,
+    the error is also a ``TimeoutError``.
     """
+
+
+class TimedOutWaitError(WaitError, TimeoutError):
+    """`Cluster.wait` ran out of time."""
 
 
 class _Reached(BaseException):
@@ -219,14 +224,15 @@ class _Waiter:
             waited = self.cluster.now - self.start
             heading = f"timeout after {waited:g} s of waiting for {subject} to {self.goal.text}"
         lines = error_lines(self.cluster, self.target, self.obj, settled=not timed_out)
-        if self.goal.missing_key:
-            lines.append(f"the function raised {self.goal.missing_key!r}")
+        if self.goal.remark:
+            lines.append(self.goal.remark)
         is_healthy = has_finished(self.obj) or unknown_durations(self.cluster, self.target)
         if str(self.goal.condition).lower() == "failed" and is_healthy:
             lines.append(
                 'to make pods fail, pass profile={"version": 2, "exit": {"after": 5, "code": 1}}'
             )
-        return WaitError("\n  ".join([f"{heading}:", *lines]))
+        kind = TimedOutWaitError if timed_out else WaitError
+        return kind("\n  ".join([f"{heading}:", *lines]))
 
 
 def _has_scheduled_call(cluster: Cluster) -> bool:

@@ -433,7 +433,9 @@ def _parse_action(text: str) -> dict[str, Any]:
     raise BadInput([Problem("--do", f"got {show(text)}, want {want}")])
 
 
-def new_images(target: Any, texts: Sequence[str], problems: list[Problem]) -> dict[str, str]:
+def new_images(
+    target: Any, texts: Sequence[str], problems: list[Problem], *, must_change: bool = True
+) -> dict[str, str]:
     """Map container names to images, given strings such as ``web=app:2`` or ``app:2``."""
     pod = target.spec if isinstance(target, Pod) else template_of(target).spec
     errors = []
@@ -451,7 +453,7 @@ def new_images(target: Any, texts: Sequence[str], problems: list[Problem]) -> di
             errors.append(f'unable to find container named "{name}" in {name_of(target)}{hint}')
         elif (name := name or pod.containers[0].name) in out:
             errors.append(f"container {name} is specified twice")
-        elif containers[name].image == image:
+        elif must_change and containers[name].image == image:
             errors.append(f"container {name} already uses the image {image}")
         else:
             out[name] = image

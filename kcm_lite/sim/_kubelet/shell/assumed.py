@@ -74,7 +74,8 @@ def _reduced(script: str) -> str | None:
             is_simple = text in ("&&", "||") or (not is_compound and parse(text) is not None)
             if not is_simple and _AFFECTS_SHELL.search(text):
                 return None
-            parts.append(text if is_simple else UNKNOWN)
+            unknown = f"! {UNKNOWN}" if text.startswith("! ") else UNKNOWN
+            parts.append(text if is_simple else unknown)
         lines.append(UNKNOWN if end == "&" else " ".join(parts))
     return "\n".join(lines)
 

@@ -2,7 +2,7 @@
 
 A command is trivial if it runs only ``true``, ``false``, ``exit``, ``sleep``, ``echo`` and
 ``test``. In a script, these can be joined by ``;``, ``&&``, ``||``, line breaks and ``if``.
-Version 2 of the scenario format adds the commands and redirections in `printing`.
+Version 2 of the scenario format adds ``!``, and the commands and redirections in `printing`.
 A command of more than `MAX_LENGTH` characters is never trivial.
 """
 
@@ -22,6 +22,7 @@ from kcm_lite.sim._kubelet.shell.expansion import (
     Variables,
     expand_word,
     expanded_length,
+    may_abort,
 )
 from kcm_lite.sim._kubelet.shell.printing import only_prints
 from kcm_lite.sim._kubelet.shell.script import If, Script, parse
@@ -61,7 +62,8 @@ def script_of(argv: Sequence[str]) -> tuple[str, bool] | None:
     options = ""
     for word in argv[1:] if argv and program_of(argv) in SHELLS else ():
         if not SHELL_OPTIONS.fullmatch(word):
-            return (word, "e" in options) if "c" in options else None
+            script = f"set -u\n{word}" if "u" in options else word
+            return (script, "e" in options) if "c" in options else None
         options += word
     return None
 
@@ -128,7 +130,10 @@ class Shell:
 
     def __init__(self, variables: Variables, *, errexit: bool, version: int = 2) -> None:
         self._variables = {name: v for name, v in variables.items() if PLAIN.fullmatch(v)}
+        self._environment = variables
         self._errexit = errexit
+        self._nounset = False
+        self._needs_variable = False
         self._version = version
         self._seconds, self._status = 0.0, 0
 
@@ -141,6 +146,9 @@ class Shell:
         try:
             with suppress(_Exited):
                 self._list(script, handled=False)
+            if self._needs_variable and not self._status and self._seconds < math.inf:
+                # Only the image could supply the variable, so this success is an assumption.
+                self._seconds += self.unknown([":"], handled=False).seconds
         except NotTrivial:
             return None
         return Result(self._seconds, self._status)
@@ -157,6 +165,9 @@ class Shell:
             tested = handled or (i + 1 < len(script) and script[i + 1][0] in ("&&", "||"))
             if isinstance(command, If):
                 self._if(command, handled=tested)
+            elif command[0] == "!" and self._version > 1:
+                self._command(command[1:], handled=True)
+                self._status = int(not self._status)
             else:
                 self._command(command, handled=tested)
 
@@ -177,6 +188,10 @@ class Shell:
             if (expanded := expand_word(word, self._variables)) is None:
                 raise NotTrivial
             argv += expanded
+            if self._version > 1 and may_abort(word, self._environment, nounset=self._nounset):
+                self._needs_variable = True
+        if argv[:1] == ["set"]:
+            self._nounset |= any(word.startswith("-") and "u" in word for word in argv)
         if argv[:1] == ["set"] and len(argv) == 2 and SHELL_OPTIONS.fullmatch(argv[1]):
             self._errexit, self._status = self._errexit or "e" in argv[1], 0
             return

@@ -31,6 +31,8 @@ PLAIN = re.compile(r"[A-Za-z0-9_.,:/+=@%-]*")
 ARITHMETIC = r"""\$\(\([\w${} +*/%-]*+\)\) | \$\(expr[ ][\w${} +/%-]*+\)"""
 REFERENCE = re.compile(r"\$\$|\$\(([^()$]*+)\)")
 _VARIABLE = re.compile(r"\$\$|\$(\w++)|\$\{(\w++)\}")
+_PARAMETER = re.compile(r"\$\$|\$(\w++)|\$\{#?(\w++)(:?[-=+?])?")
+_ALWAYS_SET = re.compile(r"0|HOME|HOSTNAME|PATH|PWD|RANDOM|KUBERNETES_(PORT|SERVICE_(HOST|PORT))")
 _QUOTED = re.compile(r"""'[^']*'|"[^"]*"|[^'"]+""")
 _EXPR = re.compile(r" *[0-9]+( +[+/%-] +[0-9]+)* *")
 # What Python's parser reads as a shell does. The length bounds the depth of the tree.
@@ -39,7 +41,10 @@ _MAX_INTEGER = 2**63
 
 
 def variables_of(container: Container, job_index: str) -> Variables:
-    """Return the environment variables that have a literal value or the pod's completion index."""
+    """Return the environment variables that have a literal value or the pod's completion index.
+
+    Any other variable that is certainly set has a reference to itself, so it stays unexpanded.
+    """
     found: dict[str, str] = {}
     for entry in container.extra.get("env") or ():
         name, source = entry.get("name", ""), entry.get("valueFrom")
@@ -48,7 +53,23 @@ def variables_of(container: Container, job_index: str) -> Variables:
             found[name] = value
         elif job_index and value_at(source, "fieldRef.fieldPath") in INDEX_FIELDS:
             found[name] = job_index
+        elif not any(value_at(ref, "optional") for ref in (source or {}).values()):
+            found[name] = f"$({name})"
     return found
+
+
+def may_abort(word: str, variables: Variables, *, nounset: bool) -> bool:
+    """Return whether ``${NAME:?}`` or ``set -u`` can end the shell when it expands a word."""
+    text = " ".join(part for part in _QUOTED.findall(word) if not part.startswith("'"))
+    for bare, braced, operator in _PARAMETER.findall(text):
+        name = bare or braced
+        if not name or _ALWAYS_SET.fullmatch(name):
+            continue
+        if operator == ":?" and not variables.get(name):
+            return True
+        if name not in variables and (operator == "?" or (nounset and not operator)):
+            return True
+    return False
 
 
 def expand_references(argv: Sequence[str], variables: Variables) -> list[str] | None:

@@ -35,7 +35,7 @@ def cluster_arguments(scenario: Scenario) -> dict[str, Any]:
         "burst": scenario.burst,
         **release_arguments(scenario.release),
         "start": scenario.start or START.replace(second=scenario.start_at_second),
-        "namespace": scenario.namespace,
+        "namespace": None if scenario.namespace == "default" else scenario.namespace,
         "faults": scenario.faults,
         "node": scenario.node,
         "load": scenario.load,
