@@ -6,9 +6,26 @@ cannot combine these mappings with package discovery, and a symlink would not su
 download.
 """
 
+import runpy
+from pathlib import Path
+
 from setuptools import find_namespace_packages, setup
+from setuptools.command.build_py import build_py
+
+
+class BuildWithoutOutputs(build_py):
+    """Leaves out the notebooks' saved outputs, because the package reads only their source."""
+
+    def run(self) -> None:
+        """Copy the files, and then rewrite the copies of the notebooks."""
+        super().run()
+        without_outputs = runpy.run_path("kcm_lite/_outputs.py")["without_outputs"]
+        for path in Path(self.build_lib, "kcm_lite/chapters").glob("*.ipynb"):
+            path.write_bytes(without_outputs(path.read_bytes()))
+
 
 setup(
+    cmdclass={"build_py": BuildWithoutOutputs},
     packages=[
         *find_namespace_packages(include=["kcm_lite", "kcm_lite.*"]),
         "kcm_lite.chapters",
