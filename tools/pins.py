@@ -34,6 +34,10 @@ LIMITS = {
     "jupyter-book": ("<2", "version 2 is another program"),
 }
 """The versions to avoid, and why."""
+INTEL_MAC = {"argon2-cffi-bindings": "25.1.0", "cryptography": "48.0.1"}
+"""The versions for an Intel Mac, where the newest ones have no wheel and so need a compiler."""
+ON_INTEL_MAC = 'sys_platform == "darwin" and platform_machine == "x86_64"'
+ELSEWHERE = 'sys_platform != "darwin" or platform_machine != "x86_64"'
 
 
 def normalized(name: str) -> str:
@@ -58,6 +62,9 @@ def rewritten(text: str, pins: Mapping[str, str]) -> str:
     """Return a file with the same heading, and other pins."""
     lines = [line for line in text.splitlines() if line.startswith(("#", "-r", "-e"))]
     for name, pin in sorted(pins.items()):
+        if name in INTEL_MAC:
+            lines.append(f"{name}=={INTEL_MAC[name]}; {ON_INTEL_MAC}  # it has a wheel there")
+            pin = f"{pin}; {ELSEWHERE}"
         lines.append(f"{pin}  # {LIMITS[name][1]}" if name in LIMITS else pin)
     return "\n".join([*lines, ""])
 
@@ -71,6 +78,9 @@ def main() -> None:
         )
     dev = resolve(DEV, [name + limit for name, (limit, _) in LIMITS.items()])
     book, binder = resolve(BOOK, list(dev.values())), resolve(BINDER, list(dev.values()))
+    others = [pin for name, pin in dev.items() if name not in INTEL_MAC]
+    older = [f"{name}=={version}" for name, version in INTEL_MAC.items()]
+    resolve(DEV, [*others, *older])  # fails if a new pin needs a later version of these
     files = {
         "requirements.txt": book,
         "binder/requirements.txt": binder,

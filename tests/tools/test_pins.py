@@ -10,10 +10,25 @@ from tests.support.tools import ROOT
 from tools import install, pins
 
 
-def pinned(*files):
+def pinned(*files, **machine):
     lines = (line for file in files for line in (ROOT / file).read_text("utf-8").splitlines())
     found = (line.partition("#")[0].strip() for line in lines if not line.startswith(("#", "-")))
-    return {pins.normalized(pin.partition("==")[0]): pin for pin in found}
+    used = [
+        pin for pin in map(Requirement, found) if not pin.marker or pin.marker.evaluate(machine)
+    ]
+    by_name = {pins.normalized(pin.name): f"{pin.name}{pin.specifier}" for pin in used}
+    assert len(by_name) == len(used)
+    return by_name
+
+
+def test_only_an_intel_mac_gets_the_older_versions():
+    file = "requirements.txt"
+    linux = pinned(file, sys_platform="linux", platform_machine="x86_64")
+    older = {name: f"{name}=={version}" for name, version in pins.INTEL_MAC.items()}
+    assert pinned(file, sys_platform="darwin", platform_machine="arm64") == linux
+    assert pinned(file, sys_platform="darwin", platform_machine="x86_64") == linux | older != linux
+    text = (ROOT / file).read_text("utf-8")
+    assert pins.rewritten(text, linux) == text
 
 
 @pytest.mark.parametrize(
