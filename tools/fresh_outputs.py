@@ -4,34 +4,71 @@ A notebook's fingerprint covers its code cells with their outputs, and the code 
 can use. As in the book's cache, a comment or docstring elsewhere counts only if the notebook reads
 source files. For example, a docstring in chapter 4 does not run chapter 5, but a constant does.
 Players quote the source too, but their saved text does not.
+
+A fresh clone has no fingerprints, so it computes them from the commit that it started from. CI has
+checked that commit's outputs.
 """
 
 from __future__ import annotations
 
+import io
 import json
+import subprocess
+import tempfile
+import zipfile
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
 import nbformat
-from kcm_book.cache import FIRST_PART, read_inputs, shown_sources
+from kcm_book.cache import shown_sources
 
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
 
+FOLDERS = ("kcm_lite", "examples", "book/data", "book/cases")
 TOOLS = ("requirements.txt", "tools/outputs.py", "_ext/kcm_book/*.py")
 
 
 def inputs_of(root: Path) -> dict[str, bytes]:
     """Return everything that the saved outputs depend on. The name of code ends with ``.py``."""
-    inputs = read_inputs(root)
-    # These two change with any docstring, so the cells themselves take their place.
-    del inputs[FIRST_PART], inputs["kcm_lite/_editions/current.json"]
+    inputs = {
+        path.relative_to(root).as_posix(): path.read_bytes()
+        for pattern in (*(f"{folder}/**/*" for folder in FOLDERS), *TOOLS)
+        for path in sorted(root.glob(pattern))
+        if path.is_file() and "__pycache__" not in path.parts
+    }
+    # This file changes with any docstring, so the cells themselves take its place.
+    inputs.pop("kcm_lite/_editions/current.json", None)
     for cell in read_cells(root / "book"):
         if cell.module:
             inputs[f"{cell.filename} {cell.module}.py"] = cell.source.encode()
-    for pattern in TOOLS:
-        inputs |= {str(path): path.read_bytes() for path in sorted(root.glob(pattern))}
     return inputs
+
+
+def start_from_git(root: Path, file: Path, paths: Sequence[Path]) -> str:
+    """Record the notebooks as they were before any local work, and return that commit, if any."""
+    # Without a remote, local commits cannot be told from the others.
+    commit = _git(root, "merge-base", "HEAD", "origin/HEAD") or _git(root, "rev-parse", "HEAD")
+    name = commit.decode().strip()
+    if not name or not (root / ".git").exists():
+        return ""
+    if not (archive := _git(root, "archive", "--format=zip", "-0", name)):
+        return ""
+    with tempfile.TemporaryDirectory() as folder, zipfile.ZipFile(io.BytesIO(archive)) as files:
+        files.extractall(folder)
+        fresh = FreshOutputs(file, inputs_of(Path(folder)))
+        for path in paths:
+            if (committed := folder / path.relative_to(root)).exists():
+                fresh.add(path, committed)
+    return name
+
+
+def _git(root: Path, *arguments: str) -> bytes:
+    """Return git's output, which is empty if git is missing or fails."""
+    with suppress(OSError, subprocess.CalledProcessError):
+        return subprocess.check_output(["git", *arguments], cwd=root, stderr=subprocess.DEVNULL)
+    return b""
 
 
 class FreshOutputs:
@@ -60,9 +97,9 @@ class FreshOutputs:
     def __contains__(self, path: Path) -> bool:
         return self._fingerprints.get(str(path)) == self._fingerprint(path)
 
-    def add(self, path: Path) -> None:
-        """Record that a notebook's saved outputs are up to date."""
-        self._fingerprints[str(path)] = self._fingerprint(path)
+    def add(self, path: Path, version: Path | None = None) -> None:
+        """Record that the saved outputs of a notebook, or of another version of it, are current."""
+        self._fingerprints[str(path)] = self._fingerprint(version or path)
         self._file.parent.mkdir(parents=True, exist_ok=True)
         content = {"notebooks": self._fingerprints, "parsed": self._parsed}
         self._file.write_text(json.dumps(content), encoding="utf-8")

@@ -39,7 +39,7 @@ from kcm_book.execute import MAX_KERNELS, Execution  # noqa: E402
 from kcm_book.kernels import kernel_managers  # noqa: E402
 
 from tools import figure_images  # noqa: E402
-from tools.fresh_outputs import FreshOutputs, inputs_of  # noqa: E402
+from tools.fresh_outputs import FreshOutputs, inputs_of, start_from_git  # noqa: E402
 
 WITH_OUTPUTS = (*NOTEBOOKS, "kubernetes/00a_follow_the_calls", "guides/use_the_python_library")
 TIMEOUT = 600  # seconds for a cell
@@ -207,9 +207,14 @@ def main() -> int:
     parser.add_argument("--all", action="store_true", help="run the unchanged notebooks too")
     parser.add_argument("--redraw", action="store_true", help="run all, and draw all images again")
     options = parser.parse_args()
-    fresh = FreshOutputs(ROOT / "_build/saved_outputs.json", inputs_of(ROOT))
+    runs_all = options.all or options.redraw
     paths = [ROOT / "book" / f"{name}.ipynb" for name in WITH_OUTPUTS]
-    paths = [path for path in paths if options.all or options.redraw or path not in fresh]
+    record = ROOT / "_build/saved_outputs.json"
+    if not runs_all and not record.exists() and (commit := start_from_git(ROOT, record, paths)):
+        print(f"Assuming that the outputs in commit {commit[:8]} are up to date.")
+        print("To refresh all of them, run: python tools/outputs.py --all")
+    fresh = FreshOutputs(record, inputs_of(ROOT))
+    paths = [path for path in paths if runs_all or path not in fresh]
     if not paths:
         return 0
     print(f"Running {', '.join(path.stem for path in paths)}", flush=True)

@@ -143,3 +143,29 @@ def test_the_wheel_has_the_chapters_without_their_outputs():
             for cell in expected["cells"]:
                 cell.get("outputs", []).clear()
             assert json.loads(wheel.read(f"kcm_lite/chapters/{name}.ipynb")) == expected
+
+
+@pytest.mark.slow
+def test_a_fresh_clone_runs_only_what_local_work_can_affect(path, tmp_path_factory):
+    def git(folder, command):
+        words = ["git", "-c", "user.name=a", "-c", "user.email=a@b", *command.split()]
+        subprocess.run(words, cwd=folder, check=True, capture_output=True)
+
+    def stale():
+        record = tmp_path_factory.mktemp("build") / "record.json"
+        outputs.start_from_git(clone, record, paths)
+        fresh = outputs.FreshOutputs(record, outputs.inputs_of(clone))
+        return [each for each in paths if each not in fresh]
+
+    clone = tmp_path_factory.mktemp("clone")
+    paths = [clone / path.name, clone / "other.ipynb"]
+    path.with_name("other.ipynb").write_bytes(path.read_bytes())
+    path.with_name("requirements.txt").write_text("a==1")
+    assert not outputs.start_from_git(path.parent, path.with_name("record.json"), [path])
+    for command in ("init", "add .", "commit --no-gpg-sign -m a", f"clone . {clone}"):
+        git(path.parent, command)
+    paths[0].write_text(path.read_text().replace("draw()", "draw(1)"))
+    assert stale() == paths[:1]
+    (clone / "requirements.txt").write_text("a==2")
+    git(clone, "commit --no-gpg-sign -am b")
+    assert stale() == paths
