@@ -84,6 +84,7 @@ parts:
           - file: book/guides/test_with_pytest
           - file: book/guides/run_on_a_real_api_server
           - file: book/guides/upgrade
+          - file: book/guides/upgrade_from_0_4
       - file: book/reference/index
         sections:
           - file: book/reference/command_line
