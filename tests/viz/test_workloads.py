@@ -112,6 +112,7 @@ def test_a_rollout_has_its_revisions_limits_and_counts(manager):
     last = {trace.name: trace.y[-1] for trace in plot(cluster, WEB).data}
     assert last.pop("terminating") == 1
     limits = {"max pods": 5, "min available": 3}
+    assert {label.text: label.y for label in plot(cluster, WEB).layout.annotations} == limits
     assert (
         last == {"revision 1": 0, "revision 2": 4, "existing": 4, "ready": 4, "desired": 4} | limits
     )

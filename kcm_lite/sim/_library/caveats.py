@@ -29,9 +29,7 @@ def caveats(cluster: Cluster, obj: Any) -> Iterator[str]:
         yield from _coming_exits(cluster, pods)
         yield from _rollout_caveats(cluster, obj)
     if missing := assumptions_of(cluster, _pods=pods)["missing"]:
-        remedy = "apply the missing objects to check them"
-        if any(name.startswith(("Secret/", "ConfigMap/")) for name in missing):
-            remedy += "; to simulate their absence, apply and delete them before the workload"
+        remedy = "apply it first" if len(missing) == 1 else "apply them first"
         yield f"needs {', '.join(missing)}, which the simulator assumed to exist; {remedy}"
     images = sorted({c.image for p in pods for c in (*p.spec.init_containers, *p.spec.containers)})
     for override in cluster.kubelets.profile.overrides:
