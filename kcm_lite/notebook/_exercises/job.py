@@ -53,7 +53,7 @@ def _check_delays(function: Answer, parallelism: int) -> Feedback:
     actual, problem = _run_failing_job(function, parallelism)
     series = {
         label: [(second, wave * parallelism) for wave, second in enumerate(waves, start=1)]
-        for label, waves in (("Kubernetes", expected), ("your function", actual))
+        for label, waves in (("full manager", expected), ("your function", actual))
     }
     caption = f"A Job with parallelism {parallelism} whose pods fail after {POD_LIFETIME} s."
     plot = Plot.lines(series, caption, x="time (s)", y="pods created")

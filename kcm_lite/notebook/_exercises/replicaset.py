@@ -89,7 +89,7 @@ def _explain_count(pods: list[Pod], count: object) -> str:
 
 
 def check_count(function: Answer) -> Feedback:
-    """Let the reader's count decide how many pods the real controller creates."""
+    """Let the reader's count decide how many pods the full controller creates."""
     plot = _count_replicas(function, 4, ("deleted", "Failed", "Succeeded"), pause=3)
     # Several pods are in each state, and one is deleted before it starts.
     fates = ("deleted", "Failed", "deleted", "Succeeded", "Failed", "Succeeded", "deleted")

@@ -142,7 +142,7 @@ def sentence(step: Moment, names: Names, has_tasks: bool) -> str:
 
 def name_of(agent: str) -> str:
     """Name a writer other than the reader's manager, at the start of a sentence."""
-    return AGENTS.get(agent, f"Kubernetes' {agent}")
+    return AGENTS.get(agent, f"The full manager's {agent}")
 
 
 def _write(step: Moment, names: Names, manager: str) -> str:
