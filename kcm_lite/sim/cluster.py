@@ -60,9 +60,9 @@ from kcm_lite.sim._arguments import (
     warn,
     with_job_duration,
 )
+from kcm_lite.sim._guesses import REMEDIES
 from kcm_lite.sim._kubelet.kubelet import EXIT_HINTS, Kubelets
 from kcm_lite.sim._kubelet.startchecks import allowable_sysctls
-from kcm_lite.sim._library.guesses import REMEDIES
 from kcm_lite.sim._manifests.kinds import Unknown, controllers_named, resource_named
 from kcm_lite.sim._manifests.reading import (
     Inert,

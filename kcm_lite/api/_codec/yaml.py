@@ -367,6 +367,19 @@ def _unmarked(start: bytes) -> str:
     return "utf-16-be" if len(start) >= 2 and start[0] == 0 != start[1] else "utf-8"
 
 
+def dump_as(subclass: type, plain: type) -> None:
+    """Let a user's own calls of PyYAML write a subclass as a plain type, such as ``dict``."""
+    import yaml
+
+    # PyYAML looks up the exact type of a value, and each dumper can have its own table.
+    pending = [yaml.representer.SafeRepresenter]
+    while pending:
+        each = pending.pop()
+        pending += each.__subclasses__()
+        if "yaml_representers" in vars(each):
+            each.add_representer(subclass, lambda dumper, data: dumper.represent_data(plain(data)))
+
+
 # --- errors caused by unrendered templates -------------------------------------------------------
 
 

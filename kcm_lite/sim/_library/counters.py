@@ -11,7 +11,8 @@ from __future__ import annotations
 from typing import Any
 
 import msgspec
-from yaml.representer import SafeRepresenter
+
+from kcm_lite.api._codec.yaml import dump_as
 
 
 class Status(dict[str, Any]):
@@ -64,13 +65,5 @@ class _Zero(int):
         return False
 
 
-def _register(representer: type[SafeRepresenter]) -> None:
-    """PyYAML looks up the exact type of a value, and each dumper can have its own table."""
-    if "yaml_representers" in vars(representer):
-        representer.add_representer(Status, lambda dumper, data: dumper.represent_data({**data}))
-        representer.add_representer(_Zero, SafeRepresenter.represent_int)
-    for subclass in representer.__subclasses__():
-        _register(subclass)
-
-
-_register(SafeRepresenter)
+dump_as(Status, dict)
+dump_as(_Zero, int)
