@@ -78,7 +78,7 @@ def visit(browser: Browser, url: str, selector: str, pause: float | None) -> Vis
         root.scroll_into_view_if_needed()
         page.wait_for_function(NEARBY_PLOTS_ARE_DRAWN)
         if pause is not None:
-            root.locator("textarea").first.press("Control+End")
+            root.get_by_role("textbox").first.press("Control+End")
             page.keyboard.type(" ")
             page.wait_for_timeout(1000 * pause)
         sent.clear()

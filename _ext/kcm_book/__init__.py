@@ -21,6 +21,7 @@
 - ``search``: the ranking of search results
 - ``light``: what a page need not load
 - ``live``: Python in the reader's browser
+- ``analysis``: what the editor knows about the reader's code
 - ``bundle``: the ES modules in ``web/``, bundled with their libraries
 - ``npm``: packages of the npm registry, for what the site serves itself
 """
@@ -142,7 +143,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.connect("build-finished", light.lighten, priority=950)  # when every page is there
     return {
         "version": "1",
-        "env_version": 1,
+        "env_version": 2,
         "parallel_read_safe": True,
         "parallel_write_safe": True,
     }

@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 from docutils import nodes
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
 from kcm_book import part_one
+from kcm_book.analysis import listing
 from kcm_lite._workbook.modules import assemble
 
 MARKER = "<!-- finished-files -->"
 """An HTML comment, so that JupyterLab shows nothing in its place."""
-INTRODUCTION = "Here are the finished files of this page, without your edits:"
+INTRODUCTION = (
+    "<p>Here are the finished files of this page, "
+    '<span class="kcm-with-edits">without your edits</span>:</p>'
+)
+"""Where scripts run, ``web/files`` adds the edits, and changes these words."""
 
 
 class ShowFinishedFiles(SphinxPostTransform):
@@ -29,15 +35,25 @@ class ShowFinishedFiles(SphinxPostTransform):
                 raw.replace_self(_listings(Path(self.env.srcdir), chapter))
 
 
+def write_data(source: Path, folder: Path) -> None:
+    """Write each chapter's files for ``web/files``, so that only edits need Python."""
+    cells = part_one.cells_of(source)
+    for chapter in {cell.chapter for cell in cells}:
+        files = listing.files([cell for cell in cells if cell.chapter <= chapter], {})
+        (folder / f"files-{chapter}.json").write_text(json.dumps(files), encoding="utf-8")
+
+
 def _listings(source: Path, chapter: int) -> nodes.container:
     cells = [cell for cell in part_one.cells_of(source) if cell.chapter <= chapter]
     modules = assemble(cells)
     changed = assemble(cell for cell in cells if cell.chapter == chapter)
-    listings = nodes.container("", nodes.paragraph("", INTRODUCTION), classes=["kcm-files"])
+    introduction = nodes.raw(text=INTRODUCTION, format="html")
+    listings = nodes.container("", introduction, classes=["kcm-files"])
     for name in changed:
         text = modules[name].source().rstrip("\n")
         label = f"<code>{name}.py</code> · {len(text.splitlines())} lines"
-        listings += nodes.raw(text=f"<details><summary>{label}</summary>", format="html")
+        start = f'<details data-module="{name}"><summary>{label}</summary>'
+        listings += nodes.raw(text=start, format="html")
         listings += nodes.literal_block(text, text, language="python")
         listings += nodes.raw(text="</details>", format="html")
     return listings

@@ -31,7 +31,7 @@ from sphinx.transforms.post_transforms import SphinxPostTransform
 from sphinx.util.docutils import SphinxDirective
 
 import kcm_lite
-from kcm_book import bundle, npm, part_one
+from kcm_book import bundle, finished_files, npm, part_one
 from kcm_book.folding import EXPORT
 from kcm_book.progress import report
 from kcm_lite._workbook import editions
@@ -57,14 +57,6 @@ RUNTIME = (
     "python_stdlib.zip",
 )
 """What a browser needs of it."""
-
-PRISM = npm.Package(
-    "prismjs",
-    "1.30.0",
-    "sha512-DEvV2ZF2r2/63V+tK8hQvrR2ZGn10srHbXviTlcv7Kpzw8jWiNTqbVgjO3IY8RxrrOUF8VPMQQFysYYYv0YZxw==",
-)
-"""Highlights a cell while the reader edits it."""
-PRISM_FILES = ("LICENSE", "components/prism-core.min.js", "components/prism-python.min.js")
 
 PLATFORM = ("--platform=pyemscripten_2026_0_wasm32", "--python-version=3.14", "--abi=cp314")
 MSGSPEC = (
@@ -105,9 +97,13 @@ RARE_IN_STDLIB = re.compile(
 """Matches the paths of large modules that neither Pyodide nor the book imports."""
 
 PAGES = "kcm_live"
-"""The key under which Sphinx remembers the scripts of a page that runs Python."""
-SCRIPTS = {"kcm-paste": ["kcm_paste.js"], "tag_live": ["kcm_editor.js", "kcm_cells.js"]}
-"""The scripts for the form and for live cells, by CSS class."""
+"""The key under which Sphinx remembers which `SCRIPTS` a page needs."""
+SCRIPTS = {
+    "kcm-paste": ["kcm_paste.js"],
+    "tag_live": ["live/editor.js", "kcm_cells.js"],
+    "chapter": part_one.SCRIPTS,
+}
+"""The scripts for the form and for live cells, by CSS class, and those for the first part."""
 WITHOUT = (
     "This copy of the site was built without Python for the browser. The command line does the "
     "same: save the manifest as shop.yaml and run the command below."
@@ -153,8 +149,6 @@ def collect(build: Path, site: Path) -> bool:
     contents = json.dumps({"sizes": sizes, "modules": modules})
     (target / "contents.json").write_text(contents, encoding="utf-8")
     bundle.write(packages, target)
-    if prism := npm.fetch(PRISM, build):
-        write_highlighter(prism, target / "prism.mjs")
     return True
 
 
@@ -200,6 +194,7 @@ def pack(wheel: Path, target: Path) -> None:
             (HERE / "in_page.py", "in_page.py"),
             # Without its __init__.py, which needs Sphinx, kcm_book is a namespace package.
             *_files(HERE, [HERE / name for name in IN_BROWSER]),
+            *_files(HERE, HERE.glob("analysis/*.py")),
         ]:
             archive.write(path, name)
         changed = mirrors.PRECOMPUTED.relative_to(package.parent).as_posix()
@@ -238,13 +233,6 @@ def split(archive: Path, pattern: re.Pattern[str], name: str) -> list[str]:
             if is_rare:
                 modules.append(path.removesuffix("/__init__").replace("/", "."))
     return modules
-
-
-def write_highlighter(prism: Path, target: Path) -> None:
-    """Write Prism and its Python grammar as one module that leaves the page's other code alone."""
-    notice, *scripts = ((prism / name).read_text(encoding="utf-8") for name in PRISM_FILES)
-    parts = [f"/*! {notice} */", "window.Prism = {manual: true}", *scripts, "export default Prism"]
-    target.write_text(";\n".join(parts), encoding="utf-8")
 
 
 def precompile(archive: Path, runtime: Path, cache: Path) -> None:
@@ -297,9 +285,9 @@ def remember(app: Sphinx, doctree: nodes.document) -> None:
     """Remember whether a page has the form or a cell to run."""
     classes = {name for node in doctree.findall(nodes.container) for name in node["classes"]}
     if app.env.docname in part_one.PAGES:
-        app.env.metadata[app.env.docname][PAGES] = part_one.SCRIPTS
-    elif scripts := [script for name in SCRIPTS if name in classes for script in SCRIPTS[name]]:
-        app.env.metadata[app.env.docname][PAGES] = scripts
+        app.env.metadata[app.env.docname][PAGES] = ["chapter"]
+    elif kinds := [name for name in SCRIPTS if name in classes]:
+        app.env.metadata[app.env.docname][PAGES] = kinds
 
 
 def prepare(app: Sphinx, env: BuildEnvironment) -> list[str]:
@@ -308,6 +296,7 @@ def prepare(app: Sphinx, env: BuildEnvironment) -> list[str]:
     site = Path(app.outdir)
     if pages and app.builder.format == "html" and collect(site.parent, site):
         part_one.pack(Path(app.srcdir), site / FOLDER / "chapters.zip")
+        finished_files.write_data(Path(app.srcdir), site / FOLDER)
         (site / FOLDER / "calls.html").write_text(calls_page.html(None), encoding="utf-8")
         (site / FOLDER / "library.whl").write_bytes(library.build())
     return pages
@@ -371,7 +360,8 @@ def add_script(
 ) -> None:
     """Give script and style to the pages that run Python."""
     if PAGES in app.env.metadata.get(pagename, {}) and is_there(app):
-        for script in ("kcm_live.js", *app.env.metadata[pagename][PAGES]):
+        scripts = [name for kind in app.env.metadata[pagename][PAGES] for name in SCRIPTS[kind]]
+        for script in ("kcm_live.js", *scripts):
             app.add_js_file(script, loading_method="defer")
         app.add_css_file("kcm_live.css")
 

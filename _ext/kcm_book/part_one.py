@@ -25,7 +25,8 @@ from kcm_lite.viz.film.page import Film
 
 PAGES = tuple(f"book/{name}" for name in NOTEBOOKS)
 SCRIPTS = [
-    f"kcm_{name}.js" for name in ("editor", "cells", "changes", "widget", "chapter", "edits")
+    "live/editor.js",
+    *(f"kcm_{name}.js" for name in ("cells", "changes", "widget", "chapter", "edits")),
 ]
 NEEDS_KERNEL = "runs on Binder or with <code>make lab</code>, but not in this page"
 LAB = "its controls work here; to edit its code, use Binder or <code>make lab</code>"

@@ -35,7 +35,7 @@ def prerequisites(
                 tree = ast.parse(cell.source, cell.filename)
             except SyntaxError as error:  # an unfinished exercise must not block the chapter
                 errors[index], tree = error, _parse_if_valid(book[index])
-            shared += [(index, node) for node in tree.body if _is_shared(node)]
+            shared += [(index, node) for node in tree.body if is_shared(node)]
     names = {"*", *in_package} | _uses(ast.parse(cells[position].source, cells[position].filename))
     while True:
         needed = [(index, node) for index, node in shared if names & defined_names(node)]
@@ -50,7 +50,7 @@ def prerequisites(
 
 def shared_names(cell: Cell) -> set[str]:
     """Return the names that an example gives to the later ones."""
-    shared = filter(_is_shared, _parse_if_valid(cell).body)
+    shared = filter(is_shared, _parse_if_valid(cell).body)
     return {name for node in shared for name in defined_names(node)}
 
 
@@ -61,7 +61,8 @@ def _parse_if_valid(cell: Cell) -> ast.Module:
         return ast.Module([], [])
 
 
-def _is_shared(node: ast.stmt) -> bool:
+def is_shared(node: ast.stmt) -> bool:
+    """Return whether later examples see the names that a statement binds."""
     if isinstance(node, ast.Assign | ast.AnnAssign):
         return all(name.isupper() for name in defined_names(node))
     return isinstance(node, Import | Definition)

@@ -146,7 +146,7 @@ def test_an_edit_changes_the_plot_and_a_broken_edit_blocks_no_exercise(shared_ce
     assert edited != shipped
 
     exported.code.fill(f"{original}\ndef broken(:")
-    last_line = exported.root.locator(".kcm-editor-gutter").inner_text().split()[-1]
+    last_line = exported.editor.locator(".cm-lineNumbers").inner_text().split()[-1]
     assert f'"<exported cell>", line {last_line}\n' in experiment.run()
     assert exported.output() == "", "the plot of the previous edit is removed"
     assert "Passed:" in cell.run(solved(CHAPTER, tagged(CHAPTER, "exercise")[0]))
@@ -180,9 +180,9 @@ def test_files_load_on_demand_and_markup_stays_text(watched):
     cell = Cell(watched.page, tagged(CHAPTER, "exercise")[0])
 
     def loaded():
-        return [url.rpartition("/")[2] for url in urls if "/live/" in url or "worker" in url]
+        return [re.sub(r".*/|\?.*", "", url) for url in urls if re.search("/live/|worker", url)]
 
-    assert loaded() == []
+    assert loaded() == ["editor.js"]
     markup = "<img src=x>"
     cell.code.fill(
         "from kcm_lite.notebook import plot_steps\n"
@@ -228,6 +228,7 @@ def test_a_draft_survives_a_reload_and_a_reset_can_be_undone(page, cell):
 
     cell.button("Reset").click()
     assert cell.code.input_value() == original
+    cell.open_editor()
     cell.code.press("ControlOrMeta+z")
     assert cell.code.input_value() == "mine = 1"
 
@@ -295,6 +296,7 @@ def test_the_keyboard_indents_and_is_never_trapped(page, cell):
     assert after("Tab") == original
     expect(cell.code).not_to_be_focused()
 
+    cell.open_editor()
     cell.code.fill("")
     page.keyboard.type("def f(x):  # why\nif x == '#':\nreturn 1\n")
     typed = "def f(x):  # why\n    if x == '#':\n        return 1\n"
@@ -309,19 +311,18 @@ def test_the_keyboard_indents_and_is_never_trapped(page, cell):
     expect(cell.code).not_to_be_focused()
 
 
-def test_the_caret_stays_on_the_highlighted_text_in_a_long_line(page, cell):
+def test_a_long_line_does_not_widen_the_page(page, cell):
     """A tablet scrolls to the caret, and a phone wraps the line."""
-    overflow = "(f) => [f.scrollWidth - f.clientWidth, f.scrollHeight - f.clientHeight]"
+    cell.open_editor()
     for width, scrolls in ((700, True), (380, False)):
         page.set_viewport_size({"width": width, "height": 800})
         cell.code.fill("x = 1\n" * 30 + "        y = 1" + " + 1" * 30 + " + 777")
         page.keyboard.type(" + 2")
-        assert cell.code.evaluate(overflow) == [0, 0]
-        scroller = cell.root.locator(".kcm-editor-scroller")
-        assert scroller.evaluate("(s) => s.scrollLeft > 0") == scrolls
+        scroller = cell.editor.locator(".cm-scroller")
+        assert scroller.evaluate("(s) => s.scrollWidth > s.clientWidth") == scrolls
         assert page.evaluate("document.documentElement.scrollWidth") <= width
 
-    cell.code.blur()  # the line now has a hanging indent, which moves its words
+    page.reload()  # a click in the wrapped preview must find its place in the text
     cell.root.locator(".kcm-editor .mi", has_text="777").click()
     page.keyboard.type("0")
     assert cell.code.input_value().endswith((" + 7077 + 2", " + 7707 + 2"))

@@ -245,10 +245,12 @@ def test_a_replacement_is_marked_and_a_temporary_edit_is_flagged(reader):
     reader.show_book_version()
     cell = reader.cell("slow-start")
 
+    cell.open_editor()
+
     def marks():
-        numbers = cell.root.locator(".kcm-editor-gutter").inner_text().split("\n")
-        marked = [number.endswith("+") for number in numbers if number != "\N{MINUS SIGN}"]
-        assert cell.root.locator(".kcm-changed").count() == sum(marked)
+        lines = cell.editor.locator(".cm-line")
+        marked = lines.evaluate_all("(lines) => lines.map((line) => line.matches('.kcm-changed'))")
+        assert cell.editor.locator(".kcm-plus").count() == sum(marked)
         return marked
 
     before = marks()

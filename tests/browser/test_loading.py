@@ -21,7 +21,7 @@ WASM = "pyodide.asm.wasm"
 
 
 class Visit:
-    """A page, and the files that it has requested for Python."""
+    """A page, and the files that it has requested for Python and the editor."""
 
     def __init__(self, watched):
         self.page, self.origin, self.check = watched.page, watched.origin, watched.check
@@ -32,7 +32,7 @@ class Visit:
         self.page.on("request", lambda request: self._record(request.url))
 
     def _record(self, url):
-        if re.search(r"/live/(?!prism)|worker", url):
+        if re.search(r"/live/(?!\w+\.js\b|highlight)|worker", url):
             self.files.append(url.rpartition("/")[2])
 
     def open(self, path=CHAPTER):
@@ -68,11 +68,11 @@ def visit(watched):
     return Visit(watched)
 
 
-def test_reading_does_not_load_python(visit):
+def test_reading_loads_neither_python_nor_the_editor(visit):
     page = visit.page
     visit.open()
     page.locator("article p:visible").first.click(click_count=3)
-    visit.cell.code.hover()
+    visit.cell.editor.hover()
     page.mouse.wheel(0, 2000)
     visit.cell.code.focus()
     for key in ["Tab"] * 12 + ["Shift+Tab"] * 14:
@@ -111,10 +111,10 @@ def test_a_swipe_does_not_load_python_but_a_tap_does(browser, address):
 
 def test_a_click_loads_all_that_the_run_needs_and_moves_nothing(visit):
     visit.open()
-    visit.cell.code.scroll_into_view_if_needed()
+    visit.cell.editor.scroll_into_view_if_needed()
     height = visit.cell.root.bounding_box()["height"]
     with visit.loading():
-        visit.cell.code.click()
+        visit.cell.editor.click()
         expect(visit.progress).to_have_attribute("aria-valuenow", re.compile(r"^[1-9]\d$"))
         expect(visit.progress).to_be_in_viewport()
         assert visit.cell.root.bounding_box()["height"] == height

@@ -73,16 +73,23 @@ def test_unchanged_lines_are_folded_until_the_reader_needs_them(reader, width):
     reader.page.set_viewport_size({"width": width, "height": 800})
     reader.open(6)
     first, second = reader.cell("expecting-worker"), reader.cell("expect-changes")
+    original = second.code.input_value()
     for cell in first, second:
         assert cell.root.locator(".kcm-folded").count() >= 4
         assert cell.root.locator(".kcm-changed.kcm-folded").count() == 0
     first.root.locator(".kcm-fold").first.click()
     assert first.root.locator(".kcm-folded").count() == 0
     second.root.locator(".kcm-line", has_text="def newer_than").click(position={"x": 60, "y": 8})
-    assert second.root.locator(".kcm-folded").count() == 0
-    before = second.code.evaluate("(field) => field.value.slice(0, field.selectionStart)")
+    second.editor.locator(".cm-content .kcm-fold").first.wait_for()
+    reader.page.keyboard.type("§")
+    before = second.code.input_value().partition("§")[0]
     assert "def newer_than(obj".startswith(before.rpartition("\n")[2])
-    assert before.count("\n") == second.code.input_value().partition("def newer")[0].count("\n")
+    assert before.count("\n") == original.partition("def newer")[0].count("\n")
+
+    second.code.press("ControlOrMeta+Home")
+    for _ in range(3 * original.count("\n")):  # a line can wrap
+        reader.page.keyboard.press("ArrowDown")
+    assert second.editor.locator(".kcm-fold").count() == 0
 
 
 def test_a_chapter_ends_with_its_finished_files(reader):

@@ -2,7 +2,29 @@
 
 from urllib.parse import urlsplit
 
+from playwright.sync_api import Locator
+
 from kcm_lite._workbook.cells import NOTEBOOKS
+
+
+class Code(Locator):
+    """A cell's text box, which is a textarea until CodeMirror has loaded."""
+
+    def __init__(self, editor):
+        super().__init__(editor.get_by_role("textbox")._impl_obj)
+        self._editor = editor
+
+    def input_value(self):
+        """CodeMirror renders only the lines in view, but the hidden textarea follows it."""
+        return self._editor.locator("textarea").input_value()
+
+    def fill(self, text):
+        self._editor.scroll_into_view_if_needed()
+        self.press("ControlOrMeta+a")
+        if text:
+            self.page.keyboard.insert_text(text)
+        else:
+            self.page.keyboard.press("Delete")
 
 
 class Cell:
@@ -11,12 +33,19 @@ class Cell:
     def __init__(self, page, cell):
         self.page = page
         self.root = page.locator(f'.cell:has([data-id="{cell["id"]}"])')
-        self.code = self.root.get_by_role("textbox")
+        self.editor = self.root.locator(".kcm-editor")
+        self.code = Code(self.editor)
         self.result = self.root.locator(".kcm-result")
         self.notice = self.root.locator(".kcm-notice")
 
     def button(self, name):
         return self.root.get_by_role("button", name=name, exact=True)
+
+    def open_editor(self):
+        """Give the focus to CodeMirror."""
+        self.editor.scroll_into_view_if_needed()
+        self.code.press("ControlOrMeta+Home")
+        self.editor.locator(".cm-content:focus").wait_for()
 
     def output(self):
         """Wait until the run has finished, and return its text."""

@@ -38,8 +38,8 @@ def said(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 def sources(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[list[str]]:
     """A Pyodide of empty files, a pip that writes a wheel, a Node; returns how they were called."""
     runtime = tmp_path / "pyodide"
-    (runtime / "components").mkdir(parents=True)
-    for name in (*live.RUNTIME, *live.PRISM_FILES, "console.html"):
+    runtime.mkdir()
+    for name in (*live.RUNTIME, "console.html"):
         (runtime / name).write_text(name, encoding="utf-8")
     with zipfile.ZipFile(runtime / "python_stdlib.zip", "w") as stdlib:
         for name in ("encodings/cp437.py", "encodings/cp1252.py", "http/__init__.py"):
@@ -81,7 +81,7 @@ def test_the_site_gets_the_runtime_and_the_archives(
     stdlib = zipfile.ZipFile(folder / "python_stdlib.zip").namelist()
     assert stdlib == ["encodings/cp437.py", "compiled"]
     archives = {"packages.zip", "more_packages.zip", "more_stdlib.zip", "sources.zip", "zones.zip"}
-    others = {"prism.mjs", "contents.json", "editions.zip"}
+    others = {"contents.json", "editions.zip"}
     assert {path.name for path in folder.iterdir()} == {*live.RUNTIME, *archives, *others}
     modules = json.loads((folder / "contents.json").read_bytes())["modules"]
     assert modules["more_stdlib.zip"] == ["encodings.cp1252", "http"]

@@ -58,9 +58,14 @@
       this.root = controls.closest(".cell");
       this.key = key;
       this.header = header;
-      this.editor = new window.KcmEditor(this.root.querySelector(".cell_input pre"), header.split("\n").length);
-      const { field } = this.editor;
-      this.original = field.value;
+      this.editor = new window.KcmEditor(this.root.querySelector(".cell_input pre"), {
+        id,
+        header,
+        describedBy: `kcm-keys-${id}`,
+        onChange: () => this.#edited(),
+        onRun: () => this.running || this.runOrStop(),
+      });
+      this.original = this.editor.value;
 
       this.runButton = make("button", action);
       this.resetButton = make("button", "Reset", "kcm-secondary");
@@ -70,8 +75,6 @@
       this.result = make("div", undefined, "kcm-result");
       this.result.setAttribute("aria-live", "polite");
       const keys = Object.assign(make("p", KEYS, "kcm-keys"), { id: `kcm-keys-${id}` });
-      field.setAttribute("aria-label", "Python code");
-      field.setAttribute("aria-describedby", keys.id);
       this.toolbar = make("div", undefined, "kcm-toolbar", "d-print-none");
       this.toolbar.append(this.runButton, this.resetButton, this.status, keys);
       controls.append(this.toolbar, this.notice, this.result);
@@ -79,18 +82,12 @@
       this.runOrStop = runner(this.runButton, this.status, (started) => this.run(started));
       this.runButton.addEventListener("click", () => this.runOrStop());
       this.resetButton.addEventListener("click", () => this.#resetOrUndo());
-      field.addEventListener("input", () => this.#edited());
-      loadOnTouch(field.parentElement, this.toolbar, () => this.message());
-      field.addEventListener("keydown", (event) => {
-        if (event.key !== "Enter" || event.isComposing || !(event.ctrlKey || event.metaKey || event.shiftKey)) return;
-        event.preventDefault();
-        if (!this.running) this.runOrStop();
-      });
+      loadOnTouch(this.editor.root, this.toolbar, () => this.message());
       // Follow edits in other tabs, or the next keystroke here would overwrite them.
       addEventListener("storage", (event) => [this.key, null].includes(event.key) && this.load());
     }
 
-    get source() { return this.header + this.editor.field.value; }
+    get source() { return this.header + this.editor.value; }
     get running() { return Boolean(this.runButton.dataset.runs); }
     get draft() { return this.#draft; }
     get hint() { return "Edit this code and run it in your browser."; }
@@ -108,7 +105,7 @@
     showDraft() {
       const edited = this.#draft && !this.#draft.reset;
       const code = edited ? this.#draft.code : this.original;
-      if (code !== this.editor.field.value) this.editor.load(code);
+      if (code !== this.editor.value) this.editor.load(code);
       this.say(edited ? "Your edits were restored. Run them to update the output." : this.hint);
       this.showDraftState();
     }
@@ -139,7 +136,7 @@
     }
 
     #edited() {
-      const code = this.editor.field.value;
+      const code = this.editor.value;
       const { base, edition } = this.#draft && !this.#draft.reset ? this.#draft : { base: this.original, edition: this.edition };
       this.save(code === this.original ? undefined : { code, base, edition });
       this.say("Edited. Run to update the output.");

@@ -1,7 +1,7 @@
 // A chapter of the first part. Every run uses the reader's drafts from all chapters.
 (() => {
   "use strict";
-  const { Cell, Widget, ask, make, clear, readDraft, compareLines, hasDefinition } = window.kcmLive;
+  const { Cell, Widget, ask, make, clear, readDraft, hasDefinition } = window.kcmLive;
   const { pages, edition, chapter, cells } = JSON.parse(document.querySelector("#kcm-chapter script").textContent);
   // All runnable cells of the first part, in reading order, and those of this page by ID.
   const index = cells.map(([id, number, kind]) => ({ id, number, kind }));
@@ -73,7 +73,7 @@
       this.notice.after(this.warning);
       this.toolbar.querySelector(".kcm-keys").textContent = "Ctrl+Enter runs. Esc, then Tab leaves the editor.";
       const { before } = this.about;
-      if (before) this.editor.markChanges((lines) => compareLines(before.split("\n"), lines));
+      if (before) this.editor.markChanges(before);
     }
 
     get hint() { return ""; }
@@ -83,7 +83,7 @@
 
     showDraftState() {
       super.showDraftState();
-      const lost = this.about.temporary.filter(({ text }) => !hasDefinition(this.editor.field.value, text));
+      const lost = this.about.temporary.filter(({ text }) => !hasDefinition(this.editor.value, text));
       const text = lost.map(({ name, until }) =>
         `Your edit to ${name} lasts only until ${until} replaces it, so it is not in the download. To keep it, repeat it there.`);
       this.warning.replaceChildren(...(lost.length ? withLinks(text.join(" ")) : []));

@@ -7,6 +7,8 @@
   let worker;
   let count = 0;
   const waiting = new Map();
+  // Questions about code, which do not count as runs.
+  const queries = new Map();
   // While Python loads, how much of it has been downloaded.
   let percent;
   let failed = false;
@@ -48,7 +50,9 @@
       else if ("percent" in data) showProgress(percent === undefined ? undefined : data.percent); // it may be late
       else if ("ready" in data) showProgress(undefined);
       else if ("error" in data) fail(data.error);
+      else if ("answer" in data) answer(id, data.answer);
       else settle(id, "resolve", data.result);
+      if (("ready" in data || "result" in data) && isIdle()) document.dispatchEvent(new Event("kcm-idle"));
     };
     worker.onerror = () => fail("Python could not be loaded.");
   }
@@ -59,6 +63,13 @@
     stop(reason);
   }
 
+  // Starts Python, and prepares it for a request like this one.
+  function load(message) {
+    if (worker) return;
+    start();
+    worker.postMessage(message);
+  }
+
   const MOVES_ON = ["Tab", "Shift", "Control", "Alt", "Meta", "Escape"];
 
   // Starts Python when the reader clicks or types in `area`, and shows the progress in `place`.
@@ -66,10 +77,7 @@
   function loadOnTouch(area, place, message) {
     function touched({ key }) {
       if (MOVES_ON.includes(key) || failed || location.protocol === "file:") return;
-      if (!worker) {
-        start();
-        worker.postMessage(message());
-      }
+      if (!worker) load(message());
       if (percent !== undefined && !firstStatus && badge.parentNode !== place) place.append(badge);
     }
     for (const type of ["click", "keydown", "input"]) area.addEventListener(type, touched);
@@ -82,6 +90,23 @@
     firstStatus = undefined;
     showProgress(undefined);
     for (const id of [...waiting.keys()]) settle(id, "reject", new Error(reason));
+    for (const id of [...queries.keys()]) answer(id, undefined);
+    document.dispatchEvent(new CustomEvent("kcm-stopped", { detail: { failed } }));
+  }
+
+  const isIdle = () => Boolean(worker) && percent === undefined && !waiting.size;
+
+  // Asks kcm_book.analysis. There is no answer unless Python is idle, because a run may never end.
+  async function query(question) {
+    if (!isIdle()) return undefined;
+    const id = ++count;
+    worker.postMessage({ id, question: JSON.stringify(question) });
+    return new Promise((resolve) => queries.set(id, resolve));
+  }
+
+  function answer(id, value) {
+    queries.get(id)?.(value);
+    queries.delete(id);
   }
 
   function ask(message, { started, output }) {
@@ -151,5 +176,5 @@
     node.replaceChildren();
   }
 
-  window.kcmLive = { ask, runner, loadOnTouch, make, makePlot, clear };
+  window.kcmLive = { ask, query, isIdle, load, runner, loadOnTouch, make, makePlot, clear };
 })();

@@ -132,6 +132,16 @@ async function load(message) {
   return python;
 }
 
+// A failed analysis leaves Python usable, so it must not end the reader's next run.
+function answer(python, question) {
+  try {
+    return JSON.parse(python.pyimport("kcm_book.analysis.questions").answer(question));
+  } catch (error) {
+    if (error.pyodide_fatal_error) throw error;
+    console.error(error);
+  }
+}
+
 // The first message starts Python. A message without an ID does nothing else.
 let ready;
 let last = Promise.resolve();
@@ -142,6 +152,7 @@ onmessage = ({ data }) => {
     try {
       const python = await ready;
       if (!("id" in data)) return;
+      if (data.question) return postMessage({ id: data.id, answer: answer(python, data.question) });
       postMessage({ id: data.id, started: true });
       postMessage({ id: data.id, result: await does[data.does](python, data) });
     } catch (error) {
