@@ -1,7 +1,8 @@
 """Stamp the first part's notebooks with their edition, and write it to ``current.json``.
 
 The stamp changes once for each release; see ``kcm_lite/_workbook/editions.py``.
-This script also adds the IDs of their plain cells to ``examples.json``.
+This script also adds the IDs of their plain cells to ``examples.json``, and writes the digests of
+the cells that export nothing to ``unedited.json``.
 
 python tools/stamp.py          # part of make export
 python tools/stamp.py --check  # part of make lint
@@ -13,12 +14,14 @@ import argparse
 import json
 import re
 import sys
+import zipfile
 from pathlib import Path
 
-from kcm_lite._workbook import editions
+from kcm_lite._workbook import editions, loading, transfer
 from kcm_lite._workbook.cells import CHAPTERS, FOLDER, CellError, find_notebook, read_notebook
 from kcm_lite._workbook.editions import Edition
 
+RELEASED = Path(__file__).parents[1] / "tests/data/released"
 GENERATED_ID = re.compile(r"[-0-9a-f]{8,}")
 """An editor has made up such an ID, so the cell is one that a reader has added to their clone."""
 
@@ -78,6 +81,22 @@ def outdated_files(folder: Path, current: Path) -> dict[Path, str]:
     return files
 
 
+def unedited_digests(folder: Path) -> str:
+    """Return the text of ``unedited.json``."""
+    paths = filter(None, (find_notebook(folder, chapter) for chapter in CHAPTERS))
+    contents = [path.read_bytes() for path in paths]
+    for path in RELEASED.glob("first_part-*.zip"):
+        with zipfile.ZipFile(path) as archive:
+            contents += map(archive.read, archive.namelist())
+    digests = set()
+    for notebook in map(json.loads, contents):
+        exported = {cell.id for cell in transfer.code_of(notebook) if cell.module}
+        for cell in notebook["cells"]:
+            if cell["id"] not in exported:
+                digests.add(loading.digest(cell["id"], transfer.source_of(cell)))
+    return f"{json.dumps(sorted(digests), indent=0)}\n"
+
+
 def main() -> int:
     """Write or check the files, and return the exit status."""
     parser = argparse.ArgumentParser(description="Stamp the first part with its edition.")
@@ -88,6 +107,9 @@ def main() -> int:
     except CellError as error:
         print(error, file=sys.stderr)
         return 1
+    digests = unedited_digests(FOLDER)
+    if loading.UNEDITED.read_text(encoding="utf-8") != digests:
+        files[loading.UNEDITED] = digests
     for path, text in files.items():
         if check:
             print(f"{path} has an outdated edition; run make export", file=sys.stderr)

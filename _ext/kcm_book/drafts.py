@@ -22,8 +22,8 @@ from kcm_lite.notebook._chapters import updates
 WITHOUT_STAMPS = ("1", "2", "3")
 """The formats whose drafts have no stamp."""
 REMEDY = (
-    "To move on, copy your edit, choose Reset in that cell, and repeat the edit on the current "
-    "text. If the book has dropped the cell, set the edit aside at the top of this page."
+    "To move on, choose Reset in that cell, and repeat your edit on the current text. My manager "
+    "keeps the edit under Edits, where you can also set it aside if the book has dropped the cell."
 )
 
 

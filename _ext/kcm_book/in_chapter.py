@@ -15,19 +15,20 @@ from typing import Any
 
 import msgspec
 
-from kcm_book import in_cell
+from kcm_book import in_cell, verdicts
 from kcm_book.drafts import Drafts
 from kcm_book.experiments import SiteNotices, changes_in_other_cells
 from kcm_lite._workbook.cells import Cell, CellError, read_cells
 from kcm_lite._workbook.edits import edited_cells, reverted_definitions
 from kcm_lite._workbook.examples import prerequisites, shared_names
 from kcm_lite._workbook.modules import answer_in, defined_names, names_in, split_blank
+from kcm_lite._workbook.starters import starter
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import bindings, blanks, download, figures, package, uses
 from kcm_lite.notebook._chapters.notices import Notices
 from kcm_lite.notebook._chapters.workspace import Workspace
 from kcm_lite.notebook._rules import show as rules
-from kcm_lite.notebook._rules.result import RuleResult
+from kcm_lite.notebook._rules.result import CheckResult, RuleResult
 from kcm_lite.notebook._steps import show as steps
 from kcm_lite.sim._sandbox import closing_sandboxes
 
@@ -41,13 +42,16 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
         request: A JSON object. ``cells`` has the IDs of the cells to run, ``drafts`` has the text
             of the edited cells by ID, ``bases`` has the book's text from which each draft started,
             ``editions`` has each draft's stamp, or null if it is too old to have one,
-            and ``settings`` has a widget's choices by control label.
+            and ``settings`` has a widget's choices by control label. ``notebooks`` has the files of
+            the reader's work, for a download. With ``starter``, the cell does not run.
         send: Receives each item of output, as in `in_cell.run`. An item can also have ``file`` and
             ``content`` (in Base64), and a widget's figure comes with ``question`` and ``controls``.
             An item with ``steps`` has a run for the player.
             An item with ``section`` and ``href`` links to where a failed rule is taught.
             An item with ``merged`` has drafts that now include the book's later changes.
             An item with ``passed`` is the verdict on a blank, and ``warning`` is about an edit.
+            An item with ``groups`` has the verdicts of the rules, and ``uses`` names an earlier
+            example on which the run depends. ``starter`` is the text for a feature's cell.
     """
     asked, output = json.loads(request), in_cell.Output(send)
     drafts = Drafts(book(), asked["drafts"], asked.get("bases", {}), asked.get("editions", {}))
@@ -59,14 +63,16 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
         workspace = Workspace(namespace, SiteNotices())
         workbook = _workbook(drafts, book()[_position(book(), asked["cells"][0])], output)
         cells.extend(workbook.cells)
-        settings = asked.get("settings", {})
-        with _on_site(output, drafts, settings, workspace.notices), closing_sandboxes():
+        if asked.get("starter"):
+            output.emit(starter=starter(book()[_position(book(), asked["cells"][0])], cells))
+            return
+        with _on_site(output, drafts, asked, workspace.notices), closing_sandboxes():
             for cell_id in asked["cells"]:
                 reached = _position(cells, cell_id)
                 if not cells[reached].module:
                     for warning in blanks.failed_answers(cells[:reached]):
                         output.emit(warning=warning)
-                await _run_cell(workbook, reached, workspace, namespace)
+                await _run_cell(workbook, reached, workspace, namespace, output)
                 if cells[reached].target:
                     output.emit(passed=(passed := blanks.report(cells[reached])))
                     if answer_in(cells[reached]) and not passed:
@@ -96,7 +102,11 @@ def _position(cells: Sequence[Cell], cell_id: str) -> int:
 
 
 async def _run_cell(
-    workbook: Workbook, position: int, workspace: Workspace, namespace: dict[str, Any]
+    workbook: Workbook,
+    position: int,
+    workspace: Workspace,
+    namespace: dict[str, Any],
+    output: in_cell.Output,
 ) -> None:
     cells, cell, exported = workbook.cells, workbook.cells[position], workbook.exported(position)
     workspace.experiments.clear()
@@ -118,7 +128,7 @@ async def _run_cell(
     names_read = uses.names_read(tree)
     try:
         with workspace.notices.collected():  # this cell does not start those experiments
-            _run_prerequisites(workbook, position, redefinable, workspace, namespace)
+            _run_prerequisites(workbook, position, redefinable, workspace, namespace, output)
         elsewhere = changes_in_other_cells(book(), cells, cell)
         workspace.start_cell(cell, is_example=True, elsewhere=elsewhere)
         code = bindings.rewritten(tree, workspace)
@@ -133,9 +143,11 @@ def _run_prerequisites(
     redefinable: set[str],
     workspace: Workspace,
     namespace: dict[str, Any],
+    output: in_cell.Output,
 ) -> None:
     cells = workbook.cells
     for index, node in prerequisites(book(), cells, position, redefinable):
+        output.emit(uses=cells[index].id)
         workspace.start_cell(cells[index], is_example=True)
         names, above = defined_names(node) & redefinable, workbook.exported(index)
         is_replaced = not all(workspace.is_from(name, above) for name in names)
@@ -150,9 +162,9 @@ def _run_prerequisites(
 
 @contextmanager
 def _on_site(
-    output: in_cell.Output, drafts: Drafts, settings: Mapping[str, str], notices: Notices
+    output: in_cell.Output, drafts: Drafts, asked: Mapping[str, Any], notices: Notices
 ) -> Iterator[None]:
-    """Send widgets, steps, failed rules and downloads to the page."""
+    """Send widgets, steps, the results of rules and downloads to the page."""
 
     def offer(path: Path) -> None:
         output.emit(file=path.name, content=base64.b64encode(path.read_bytes()).decode())
@@ -163,15 +175,27 @@ def _on_site(
         if failure.plot:
             failure.plot.show()
 
+    def record(manager: object, result: CheckResult) -> None:
+        if package.cells_of(manager):  # a cell can also check kcm_lite.mini
+            output.emit(groups=verdicts.groups_in(result))
+
+    def notebooks() -> dict[str, bytes]:
+        return {name: text.encode() for name, text in asked.get("notebooks", {}).items()}
+
+    reader_notebooks = download.reader_notebooks
+    download.reader_notebooks = notebooks
+    rules.record = record
     rules_renderer = rules.renderer
     rules.renderer = show_failure
     before = figures.renderer, steps.renderer, download.reader_workbook, download.offer
-    figures.renderer = partial(_show_widget, output, settings, notices)
+    figures.renderer = partial(_show_widget, output, asked.get("settings", {}), notices)
     steps.renderer = lambda run: output.emit(steps=msgspec.to_builtins(run))
     download.reader_workbook, download.offer = drafts.for_download, offer
     try:
         yield
     finally:
+        download.reader_notebooks = reader_notebooks
+        rules.record = None
         rules.renderer = rules_renderer
         figures.renderer, steps.renderer, download.reader_workbook, download.offer = before
 
@@ -213,7 +237,7 @@ def _explain_missing(name: str, above: Sequence[Cell]) -> str:
         if name in shared_names(originals.get(cell.id, cell)) - shared_names(cell):
             return (
                 f"\nThe book defines `{name}` in {cell.filename}, but your version of that cell "
-                "does not. Copy your edit, choose Reset in that cell, and repeat the edit.\n"
+                "does not. Choose Reset in that cell, and repeat your edit, which My manager keeps.\n"
             )
     if any(f"\n{name} = " in f"\n{cell.source}" for cell in above):
         return (

@@ -17,11 +17,13 @@ from kcm_lite.notebook import _exercises, _export, _live, _plots
 from kcm_lite.notebook._calls.show import follow_calls
 from kcm_lite.notebook._chapters import blanks as _blanks
 from kcm_lite.notebook._chapters import download as _download
-from kcm_lite.notebook._chapters.download import download_manager, download_project
+from kcm_lite.notebook._chapters.download import download_manager, download_project, download_work
+from kcm_lite.notebook._chapters.features import start_from_my_code
 from kcm_lite.notebook._chapters.figures import explore
 from kcm_lite.notebook._chapters.kernel import open_chapter
 from kcm_lite.notebook._chapters.standalone import load_package
 from kcm_lite.notebook._chapters.stories import both_managers, compare_stories
+from kcm_lite.notebook._chapters.upload import load_work
 from kcm_lite.notebook._chapters.workloads import workload
 from kcm_lite.notebook._live import modules as _modules
 from kcm_lite.notebook._live.kernel import enable_live_cells
@@ -43,15 +45,18 @@ __all__ = [
     "compare_stories",
     "download_manager",
     "download_project",
+    "download_work",
     "enable_live_cells",
     "explore",
     "export_package",
     "follow_calls",
     "load_package",
+    "load_work",
     "manager_rules",
     "open_chapter",
     "plot_steps",
     "restore",
+    "start_from_my_code",
     "step_through",
     "workload",
 ]

@@ -12,12 +12,11 @@ from typing import Any
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.edits import header
 from kcm_lite._workbook.modules import answer_in
+from kcm_lite._workbook.transfer import UNUSED_ANSWERS
 from kcm_lite.notebook._chapters import package
 
-SET_ASIDE = Path(".unused-answers")
-"""A button cannot edit a cell, so this folder has a copy of each answer that is not to be used."""
 folder = Path()
-"""The folder of the notebooks, which has `SET_ASIDE`. Opening a chapter sets it."""
+"""The folder of the notebooks, which has `UNUSED_ANSWERS`. Opening a chapter sets it."""
 evaluate: Callable[[str, Any], Any] | None = None
 """Returns a checker's feedback. `kcm_lite.notebook` sets it, as the checkers import this folder."""
 RUN_AGAIN = "To see the controls, run the cell again."
@@ -111,7 +110,7 @@ def show_in_jupyter(blank: Cell, book_version: Cell) -> None:
 
 
 def _path(blank: Cell) -> Path:
-    return folder / SET_ASIDE / f"{blank.target}.txt"
+    return folder / UNUSED_ANSWERS / f"{blank.target}.txt"
 
 
 def _is_set_aside(blank: Cell) -> bool:

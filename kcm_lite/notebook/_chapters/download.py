@@ -1,4 +1,4 @@
-"""Give readers their package or their project, and tell them which of their edits it has."""
+"""Give readers their notebooks, package or project, and tell them which of their edits it has."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, SHIPPED_CHAPTERS, Cell
+from kcm_lite._workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, SHIPPED_CHAPTERS, Cell
 from kcm_lite._workbook.edits import (
     edited_cells,
     lost_edits,
@@ -22,7 +22,16 @@ from kcm_lite._workbook.edits import (
 )
 from kcm_lite._workbook.modules import answer_in, assemble
 from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import blanks, kernel, package, project, toolkit, wheel
+from kcm_lite.notebook._chapters import (
+    archives,
+    blanks,
+    kernel,
+    package,
+    project,
+    saving,
+    toolkit,
+    wheel,
+)
 from kcm_lite.notebook._chapters.folder import Folder
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH
@@ -33,7 +42,7 @@ class DownloadLink:
 
     def __init__(self, path: Path) -> None:
         try:  # the browser resolves a link from the notebook, wherever the kernel is
-            self._path = Path(os.path.relpath(path, _folder().path))
+            self._path = Path(os.path.relpath(path, reader_folder().path))
         except ValueError:  # it is on another drive
             self._path = path
 
@@ -44,6 +53,37 @@ class DownloadLink:
         name = escape(self._path.name)
         url = quote(self._path.as_posix(), safe="/+")
         return f'<a href="{url}" download="{name}">Download {name}</a>'
+
+
+def download_work(directory: str | os.PathLike[str] = "dist") -> Path:
+    """Put the nine notebooks of the first part into ``my-work.zip``, and show a link to it.
+
+    Save your notebooks first. None of their code runs, so this also works if it is broken. To
+    continue elsewhere, give the file to `load_work`, or choose *Load* on the site.
+
+    Args:
+        directory: Where to write the file.
+
+    Returns:
+        The path of the file.
+
+    Raises:
+        FileNotFoundError: No chapter is open, and the working directory has none.
+    """
+    if reader_notebooks is _notebooks_in_jupyter:
+        folder = reader_folder()
+        if not kernel.opened and not any(map(folder.find, CHAPTERS)):
+            raise FileNotFoundError(
+                f"{folder.path} has no chapter; call this in the folder that has your notebooks"
+            )
+        print(*folder.describe(len(NOTEBOOKS)), sep="\n")
+        print("After any further edit, choose File > Save All, and run this cell again.")
+    files = {f"my-work/{name}": content for name, content in reader_notebooks().items()}
+    path = Path(directory, "my-work.zip")
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(archives.zipped(files, compress=True))
+    offer(path)
+    return path
 
 
 def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
@@ -87,8 +127,8 @@ def download_project(
     """Build a ZIP file with a project for your operator, including your edits from all chapters.
 
     It has ``my_manager`` with the operator and its toolkit, tests, a Dockerfile, manifests and a
-    README. It also has a wheel of kcm-lite, which only the tests need. In JupyterLab, save the
-    other chapters first.
+    README. It also has your notebooks, and a wheel of kcm-lite, which only the tests need. In
+    JupyterLab, save the other chapters first.
 
     Args:
         directory: Where to write the file.
@@ -108,7 +148,9 @@ def download_project(
     """
     workbook = _checked_workbook(len(NOTEBOOKS), own_edition)
     names = {"name": name, "group": group, "namespace": namespace}
-    path = project.build(workbook.cells, Path(directory), _warn, workbook.edition, **names)
+    path = project.build(
+        workbook.cells, Path(directory), _warn, workbook.edition, reader_notebooks(), **names
+    )
     _print_edits(workbook)
     print(f"Unpack {path.name}, and start with {path.stem}/README.md.")
     offer(path)
@@ -169,10 +211,11 @@ def _warn(text: str) -> None:
 
 def _in_clone() -> bool:
     """Return whether saving a notebook overwrites the book's, as it does on Binder."""
-    return _folder().path == FOLDER.resolve()
+    return reader_folder().path == FOLDER.resolve()
 
 
-def _folder() -> Folder:
+def reader_folder() -> Folder:
+    """Return the folder of the open chapter, or else the working directory."""
     return kernel.opened.folder if kernel.opened else Folder(Path.cwd())
 
 
@@ -197,16 +240,20 @@ def _workbook_in_jupyter(last: int, own_edition: bool) -> Workbook:
     chapter = kernel.opened
     if chapter:
         chapter.follow_file()
-    print(*_folder().describe(last), sep="\n")
+    print(*reader_folder().describe(last), sep="\n")
     for name, experiment in chapter.workspace.experiments.items() if chapter else ():
         _warn(
             f"your experiment with {name} is not in the download. To keep it, put it into "
             f"{experiment.place}."
         )
-    workbook = _folder().for_download(chapter.page if chapter else None, last, own_edition)
+    workbook = reader_folder().for_download(chapter.page if chapter else None, last, own_edition)
     if _in_clone() and workbook.edition == editions.current():
         workbook.book = _committed_cells()
     return workbook
+
+
+def _notebooks_in_jupyter() -> dict[str, bytes]:
+    return saving.notebook_files(reader_folder(), kernel.opened.page if kernel.opened else None)
 
 
 def _offer_in_jupyter(path: Path) -> None:
@@ -218,5 +265,7 @@ def _offer_in_jupyter(path: Path) -> None:
 
 reader_workbook: Callable[[int, bool], Workbook] = _workbook_in_jupyter
 """Returns the reader's cells, for a download up to a chapter. The static site replaces it."""
+reader_notebooks: Callable[[], dict[str, bytes]] = _notebooks_in_jupyter
+"""Returns the files of the reader's folder of notebooks. The static site replaces it."""
 offer: Callable[[Path], None] = _offer_in_jupyter
 """Lets the reader save a file. The static site replaces it."""

@@ -19,6 +19,11 @@ from kcm_lite.notebook._chapters.callbacks import Callbacks
 from kcm_lite.notebook._chapters.workspace import NO_CELL, Workspace
 from kcm_lite.notebook._live.kernel import call_of
 
+WITHOUT_PACKAGE = re.compile(
+    r"^(open_chapter|(\w+ *= *)?(download_work|load_work))\(", re.MULTILINE
+)
+"""Matches a cell that has to run even if the reader's package does not load."""
+
 
 class Request(NamedTuple):
     """A cell to run. JupyterLab also sends the IDs of the cells that it has just deleted."""
@@ -124,7 +129,7 @@ class Hooks(ast.NodeTransformer):
         is_pending, self._is_pending = self._is_pending, False
         if not self.chapter or not self.is_running:
             return node
-        if re.search(r"^open_chapter\(", self.request.source, re.MULTILINE):
+        if WITHOUT_PACKAGE.search(self.request.source):
             return node
         self._tables_modified |= uses.tables_modified(node)
         if not is_pending:  # a magic such as %%time runs part of the cell

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import importlib
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 from kcm_lite._workbook.cells import Cell, CellError
@@ -30,6 +30,7 @@ def build(
     directory: Path,
     warn: Callable[[str], None] = print,
     edition: Edition | None = None,
+    notebooks: Mapping[str, bytes] | None = None,
     **chosen: str | None,
 ) -> Path:
     """Write the project as a ZIP file, and return its path.
@@ -39,6 +40,7 @@ def build(
         directory: Where to write the file.
         warn: Receives each warning.
         edition: The edition of the cells, which supplies the other files.
+        notebooks: The files of the reader's folder of notebooks, by their paths.
         chosen: The ``name``, ``group`` and ``namespace``, if they differ from those in the cells.
 
     Raises:
@@ -79,6 +81,7 @@ def build(
                 "Define it in a cell of page 8, or reset that cell."
             )
     files |= {name: wheel.license_text(name).encode() for name in wheel.LICENSES}
+    files |= {f"notebooks/{name}": content for name, content in (notebooks or {}).items()}
     files[f"wheels/{library.NAME}"] = library.build()
     directory.mkdir(parents=True, exist_ok=True)
     path = directory / f"{values['name']}.zip"

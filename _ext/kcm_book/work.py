@@ -1,0 +1,32 @@
+"""What the site needs to save and load a reader's work; the scripts are in ``web/work/``."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+from kcm_lite._workbook import editions, transfer
+from kcm_lite._workbook.cells import CHAPTERS, read_cells
+from kcm_lite.notebook._chapters import archives
+
+RELEASED = Path(__file__).parents[2] / "tests/data/released"
+"""Has each release's notebooks. They show which cells of an old notebook the reader has edited."""
+
+
+def pack(book: Path, target: Path) -> None:
+    """Write the notebooks of each edition into a new folder, and a list that starts with ours."""
+    notebooks = {
+        name: transfer.without_outputs(json.loads((book / name).read_bytes()))
+        for name in map(transfer.file_name, CHAPTERS)
+    }
+    files = {name: transfer.encode(notebook) for name, notebook in notebooks.items()}
+    target.mkdir()
+    (target / "current.zip").write_bytes(archives.zipped(files, compress=True))
+    stamp = transfer.stamp_of(notebooks[transfer.file_name(1)])
+    listed = [{"id": editions.edition_id(read_cells(book)), "stamp": stamp, "file": "current.zip"}]
+    for edition in reversed(editions.released()):
+        name = f"{edition.release}.zip"
+        shutil.copyfile(RELEASED / f"first_part-{name}", target / name)
+        listed.append({"id": edition.id, "stamp": edition.stamp, "file": name})
+    (target / "editions.json").write_text(json.dumps(listed), encoding="utf-8")

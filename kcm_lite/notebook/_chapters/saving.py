@@ -1,0 +1,55 @@
+"""Collect a reader's notebooks in Jupyter, as text. Nothing here runs or parses their code."""
+
+from __future__ import annotations
+
+from kcm_lite._workbook import transfer
+from kcm_lite._workbook.cells import CHAPTERS, CellError, book_notebook
+from kcm_lite._workbook.page import Page
+from kcm_lite._workbook.transfer import UNUSED_ANSWERS, Json
+from kcm_lite.notebook._chapters.folder import Folder
+
+
+def notebook_files(folder: Folder, page: Page | None) -> dict[str, bytes]:
+    """Return the chapters without outputs, and the unused answers, by their paths.
+
+    Args:
+        folder: The reader's notebooks. The book supplies those that it lacks.
+        page: The open chapter, whose cells may have run since it was saved.
+    """
+    files = {}
+    for chapter in CHAPTERS:
+        path = folder.find(chapter) or book_notebook(chapter)
+        if not path.exists():
+            continue
+        content = path.read_bytes()
+        if notebook := transfer.decode(content):
+            if page and page.chapter == chapter and _is_newer(page, folder):
+                _add_unsaved_edits(notebook, page)
+            content = transfer.encode(transfer.without_outputs(notebook))
+        else:
+            print(f"Warning: {path.name} is damaged. Repair or remove it before you load the file.")
+        files[transfer.file_name(chapter)] = content
+    for path in sorted((folder.path / UNUSED_ANSWERS).glob("*.txt")):
+        files[f"{UNUSED_ANSWERS}/{path.name}"] = path.read_bytes()
+    return files
+
+
+def _is_newer(page: Page, folder: Folder) -> bool:
+    """Return whether the notebook is unchanged since the kernel last read it."""
+    try:
+        return page.saved == folder.read(page.chapter)
+    except CellError:
+        return False
+
+
+def _add_unsaved_edits(notebook: Json, page: Page) -> None:
+    cells = notebook["cells"]
+    saved = [cell for cell in cells if cell["cell_type"] == "code"]
+    by_id = {ours.id: cell for ours, cell in zip(page.saved.cells, saved, strict=True)}
+    position = 0
+    for cell in page.cells:
+        if cell.id not in by_id:
+            by_id[cell.id] = {"cell_type": "code", "id": cell.id, "metadata": {}}
+            cells.insert(position, by_id[cell.id])
+        by_id[cell.id]["source"] = cell.source.splitlines(keepends=True)
+        position = cells.index(by_id[cell.id]) + 1

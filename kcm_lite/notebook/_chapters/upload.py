@@ -1,0 +1,134 @@
+"""Load saved work into the reader's folder of notebooks, and say what has changed."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import sys
+import tempfile
+from collections.abc import Mapping
+from html import escape
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+from kcm_lite._workbook import loading, transfer
+from kcm_lite._workbook.transfer import REPLACED, UNUSED_ANSWERS, SavedWork, WorkError
+from kcm_lite.notebook._chapters import blanks, download
+from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.viz._plotting.jupyter import current_shell
+
+RELOAD = (
+    "If one of these notebooks is open, choose File > Reload Notebook from Disk there.\n"
+    "Do not save it first, because that would overwrite what you have loaded."
+)
+BUTTON_LIMIT = "For a file over 10 MB, drag it into the file browser, and call load_work(path)."
+"""Jupyter Server drops a larger message from a widget."""
+
+
+def load_work(path: str | os.PathLike[str] | None = None) -> None:
+    """Load saved chapters into this notebook's folder. None of their code runs.
+
+    A cell that is unedited in the file never replaces an edit. Each notebook that changes is first
+    copied to the folder ``replaced-notebooks``.
+
+    Args:
+        path: The ZIP file from `download_work` or from *Save my work*, a project, a folder or one
+            notebook. Without a path, a button lets you choose a file on your computer.
+
+    Raises:
+        ValueError: The file is damaged, is over 50 MB unpacked, is from a later release, has no
+            chapter, or has two versions of one. Nothing has changed.
+    """
+    if sys.platform == "emscripten":
+        raise WorkError("load_work is for Jupyter. On the site, choose My manager, and then Load.")
+    folder = download.reader_folder()
+    if path is not None:
+        print(load(transfer.read_work(Path(path).expanduser()), folder))
+    elif current_shell() is None:
+        raise WorkError('The button needs Jupyter. Pass a path, as in load_work("my-work.zip").')
+    else:
+        _show_button(folder)
+
+
+def load(work: SavedWork, folder: Folder) -> str:
+    """Write the chapters that have something new, and return a report."""
+    lines = []
+    files: dict[Path, bytes | None] = {}
+    for chapter, notebook in sorted(work.notebooks.items()):
+        path = folder.find(chapter) or folder.path / transfer.file_name(chapter)
+        existing = transfer.decode(path.read_bytes()) if path.exists() else None
+        edited = loading.edited_ids(notebook, chapter)
+        for blank in transfer.code_of(notebook):
+            if blank.target and blank.id in edited:
+                choice = folder.path / UNUSED_ANSWERS / f"{blank.target}.txt"
+                answer = work.unused_answers.get(blank.target)
+                if answer != (choice.read_bytes() if choice.exists() else None):
+                    files[choice] = answer
+                    version = "the book's version" if answer else "your version"
+                    lines.append(f"Your package now uses {version} of {blank.target}.")
+        left_out: list[str] = []
+        if existing:
+            if not loading.is_edited(notebook, chapter):
+                continue
+            notebook, left_out = loading.combine(notebook, existing, chapter)
+            if transfer.texts_of(notebook) == transfer.texts_of(existing):
+                continue
+        files[path] = transfer.encode(notebook)
+        lines.append(f"Loaded {path.name}. Edited cells: {', '.join(edited) or 'none'}")
+        if left_out:
+            lines.append(f"  Your earlier edits are now only in the copy: {', '.join(left_out)}")
+    lines += [f"Skipped {name}, which is not a chapter." for name in work.skipped]
+    if not files:
+        return "\n".join([*lines, f"Nothing has changed, because {folder.path} has every edit."])
+    if copies := _replace(files, folder.path):
+        lines.append(f"The replaced files have a copy in {copies}")
+    return "\n".join([*lines, RELOAD])
+
+
+def _replace(files: Mapping[Path, bytes | None], folder: Path) -> Path | None:
+    """Write or remove files, and return the new folder with their earlier versions, if any."""
+    numbered = (folder / REPLACED / str(number) for number in count(1))
+    copies = next(path for path in numbered if not path.exists())
+    # Everything that needs disk space comes first, so that a full disk changes no notebook.
+    with tempfile.TemporaryDirectory(prefix=".", dir=folder) as staging:
+        for path, content in files.items():
+            if content is not None:
+                Path(staging, path.name).write_bytes(content)
+            if path.exists():
+                copy = copies / path.relative_to(folder)
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy2(path, copy)
+        for path, content in files.items():
+            if content is None:
+                path.unlink()
+            else:
+                path.parent.mkdir(exist_ok=True)
+                Path(staging, path.name).replace(path)
+    return copies if copies.exists() else None
+
+
+def _show_button(folder: Folder) -> None:
+    import ipywidgets
+    from IPython.display import display
+
+    button = ipywidgets.FileUpload(
+        accept=".zip,.ipynb", description="Load my work", layout={"width": "12rem"}
+    )
+    report = ipywidgets.HTML(BUTTON_LIMIT)
+
+    def uploaded(change: Any) -> None:
+        for file in change["new"]:
+            with tempfile.TemporaryDirectory() as scratch:
+                path = Path(scratch, Path(file["name"]).name)
+                try:
+                    path.write_bytes(file["content"])
+                    text = load(transfer.read_work(path), folder)
+                except (WorkError, OSError) as error:
+                    text = f"Nothing was loaded. {error}"
+            style = "line-height: 1.4; white-space: pre-wrap"
+            report.value = f'<pre style="{style}">{escape(text)}</pre>'
+
+    button.observe(uploaded, "value")
+    box = ipywidgets.Box([button, report], layout={"flex_flow": "column"})
+    display(box._repr_mimebundle_() | {"text/plain": blanks.RUN_AGAIN}, raw=True)
