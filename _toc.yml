@@ -87,6 +87,7 @@ parts:
           - file: book/guides/upgrade_from_0_4
       - file: book/reference/index
         sections:
+          - file: book/reference/cells_and_saved_work
           - file: book/reference/command_line
           - file: book/reference/python_library
           - file: book/reference/scenario_file

@@ -7,6 +7,7 @@
 - ``cells``: the badge of exported cells; plotly figures and Explorers as HTML
 - ``folding``: which code is folded, and the labels of the folds
 - ``part_one``: the badges and controls of the first part's cells
+- ``checks``, ``work``: the checks of a reader's code, and the notebooks that carry their work
 - ``finished_files``: the listings at the end of its chapters
 - ``appendix``: a section that is folded
 - ``opening``: a copy of a chapter's main Explorer at the top of its page
@@ -43,6 +44,7 @@ from kcm_book import (
     appendix,
     cache,
     cells,
+    checks,
     execute,
     finished_files,
     folding,
@@ -111,6 +113,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
         render.load_mime_renders().append(cells.FigureMime)
     app.add_post_transform(opening.RepeatOpening)
     app.add_post_transform(folding.FoldCode)
+    app.add_post_transform(checks.DropStoredVerdicts)
     app.add_post_transform(part_one.MarkChapter)
     app.add_post_transform(finished_files.ShowFinishedFiles)
     app.add_post_transform(appendix.FoldAppendix)

@@ -18,7 +18,7 @@ from kcm_book import npm
 
 WEB = Path(__file__).with_name("web")
 
-EAGER = {"editor": "editor/main.mjs"}
+EAGER = {"editor": "editor/main.mjs", "work": "work/page.mjs"}
 """The entry points in ``web/`` that load with a page, as ``live/NAME.js``.
 
 They become classic scripts, because a page that is opened from a file cannot import modules.
@@ -27,6 +27,8 @@ They become classic scripts, because a page that is opened from a file cannot im
 LAZY = {
     "codemirror": "editor/codemirror.mjs",
     "highlight": "editor/highlight.mjs",
+    "panel": "work/panel.mjs",
+    "transfer": "work/transfer.mjs",
     "files": "files/main.mjs",
 }
 """The entry points that a script imports when it needs them, as ``live/NAME.mjs``."""

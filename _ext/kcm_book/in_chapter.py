@@ -237,7 +237,7 @@ def _explain_missing(name: str, above: Sequence[Cell]) -> str:
         if name in shared_names(originals.get(cell.id, cell)) - shared_names(cell):
             return (
                 f"\nThe book defines `{name}` in {cell.filename}, but your version of that cell "
-                "does not. Choose Reset in that cell, and repeat your edit, which My manager keeps.\n"
+                "does not. Choose Reset in that cell, and repeat your edit. My manager keeps it.\n"
             )
     if any(f"\n{name} = " in f"\n{cell.source}" for cell in above):
         return (

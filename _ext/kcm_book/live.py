@@ -73,6 +73,7 @@ IN_BROWSER = (
     "in_cell.py",
     "in_chapter.py",
     "on_demand.py",
+    "verdicts.py",
     "warm_up.py",
 )
 RARE_IN_PACKAGE = re.compile(
@@ -100,7 +101,8 @@ PAGES = "kcm_live"
 """The key under which Sphinx remembers which `SCRIPTS` a page needs."""
 SCRIPTS = {
     "kcm-paste": ["kcm_paste.js"],
-    "tag_live": ["live/editor.js", "kcm_cells.js"],
+    "tag_live": ["live/editor.js", "live/work.js", "kcm_cells.js"],
+    "home": ["live/work.js"],
     "chapter": part_one.SCRIPTS,
 }
 """The scripts for the form and for live cells, by CSS class, and those for the first part."""
@@ -286,6 +288,8 @@ def remember(app: Sphinx, doctree: nodes.document) -> None:
     classes = {name for node in doctree.findall(nodes.container) for name in node["classes"]}
     if app.env.docname in part_one.PAGES:
         app.env.metadata[app.env.docname][PAGES] = ["chapter"]
+    elif part_one.is_home(app.env):
+        app.env.metadata[app.env.docname][PAGES] = ["home"]
     elif kinds := [name for name in SCRIPTS if name in classes]:
         app.env.metadata[app.env.docname][PAGES] = kinds
 
@@ -364,6 +368,7 @@ def add_script(
         for script in ("kcm_live.js", *scripts):
             app.add_js_file(script, loading_method="defer")
         app.add_css_file("kcm_live.css")
+        app.add_css_file("kcm_work.css")
 
 
 def setup(app: Sphinx) -> None:

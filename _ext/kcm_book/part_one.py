@@ -10,14 +10,17 @@ from pathlib import Path
 from typing import Any
 
 from docutils import nodes
+from sphinx.environment import BuildEnvironment
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
 import kcm_lite
+from kcm_book import checks, work
 from kcm_book.cells import data_html
 from kcm_lite._workbook.cells import BOOK_VERSION, NOTEBOOKS, Cell, read_cells
 from kcm_lite._workbook.editions import edition_id
 from kcm_lite._workbook.edits import header, replacements
 from kcm_lite._workbook.modules import Statement
+from kcm_lite._workbook.starters import functions_to_replace
 from kcm_lite.notebook._chapters import toolkit, wheel
 from kcm_lite.notebook._steps.show import LABEL
 from kcm_lite.viz.film.beats import Beat, Run
@@ -26,10 +29,23 @@ from kcm_lite.viz.film.page import Film
 PAGES = tuple(f"book/{name}" for name in NOTEBOOKS)
 SCRIPTS = [
     "live/editor.js",
-    *(f"kcm_{name}.js" for name in ("cells", "changes", "widget", "chapter", "edits")),
+    "live/work.js",
+    *(f"kcm_{name}.js" for name in ("cells", "changes", "widget", "chapter")),
 ]
 NEEDS_KERNEL = "runs on Binder or with <code>make lab</code>, but not in this page"
-LAB = "its controls work here; to edit its code, use Binder or <code>make lab</code>"
+LAB = (
+    "its controls work here, with the book's code; for your own, "
+    '<a href="#save-your-work">save your work</a> and '
+    '<a href="guides/edit_and_export_the_code.html#load-it-again">load it in Jupyter</a>'
+)
+SAVE_MARKER = "<!-- save-work -->"
+"""An HTML comment, so that JupyterLab shows nothing in its place."""
+SAVE_TEXT = (
+    "<p>Your edits are only in this browser, which can delete them. Save them as a file, which you "
+    'can <a href="guides/edit_and_export_the_code.html#load-it-again">load</a> here or in Jupyter.'
+    "</p>"
+)
+SAVE_BUTTONS = '<p class="kcm-save-work d-print-none"></p>'
 
 Replacements = Sequence[tuple[Statement, Statement]]
 
@@ -37,6 +53,11 @@ Replacements = Sequence[tuple[Statement, Statement]]
 def cells_of(source: Path) -> list[Cell]:
     """Return the cells of a book's first part, if it has one."""
     return read_cells(source / "book") if (source / f"{PAGES[0]}.ipynb").exists() else []
+
+
+def is_home(env: BuildEnvironment) -> bool:
+    """Return whether the current document is the home page of a book that has a first part."""
+    return env.docname == "book/index" and PAGES[0] in env.found_docs
 
 
 def digest(source: Path) -> str:
@@ -61,6 +82,7 @@ def pack(source: Path, target: Path) -> None:
             archive.writestr(f"{folder}/{name}.py", text)
         for name in wheel.LICENSES:
             archive.writestr(f"kcm_lite/{name}", wheel.license_text(name))
+    work.pack(source / "book", target.with_name("notebooks"))
     # After a run, the page fills this player with the data of the reader's steps.
     player = Film([Run("steps", "", [], [Beat(0)])], "manager", LABEL)
     target.with_name("steps.html").write_text(player._repr_html_(), encoding="utf-8")
@@ -93,6 +115,8 @@ class MarkChapter(SphinxPostTransform):
 
     def run(self, **kwargs: object) -> None:
         """Do so if the document is a chapter of the first part."""
+        if is_home(self.env):
+            self._add_work(0)
         if self.env.docname not in PAGES:
             return
         cells = cells_of(Path(self.env.srcdir))
@@ -115,13 +139,28 @@ class MarkChapter(SphinxPostTransform):
                 node.insert(0, _badge(" · ".join(_facts(cell, replaced))))
             elif "needs-kernel" in cell.tags:
                 node.insert(0, _badge(LAB if "interact" in cell.tags else NEEDS_KERNEL))
+        self._add_work(PAGES.index(self.env.docname) + 1)
+
+    def _add_work(self, chapter: int) -> None:
+        """Add the place for Save and Load, and what ``web/work/`` needs to know about the book."""
+        for raw in list(self.document.findall(nodes.raw)):
+            if raw.astext().strip() == SAVE_MARKER:
+                raw.replace_self(_html(SAVE_TEXT + SAVE_BUTTONS if chapter else SAVE_BUTTONS))
+        cells = cells_of(Path(self.env.srcdir))
         index = {
+            "titles": [self.env.titles[page].astext() for page in PAGES],
+            "checks": list(checks.checks_in(cells)),
             "pages": NOTEBOOKS,
             "edition": edition_id(cells),
-            "chapter": PAGES.index(self.env.docname) + 1,
-            "cells": [[c.id, c.chapter, _kind(c)] for c in cells if is_runnable(c)],
+            "chapter": chapter,
+            "cells": index_of(cells),
         }
         self.document.append(_html(f'<div id="kcm-chapter" hidden>{data_html(index)}</div>'))
+
+
+def index_of(cells: Sequence[Cell]) -> list[tuple[str, int, str]]:
+    """Return the ID, the chapter and the kind of each cell that runs on the site."""
+    return [(cell.id, cell.chapter, _kind(cell)) for cell in cells if is_runnable(cell)]
 
 
 def _kind(cell: Cell) -> str:
@@ -146,6 +185,10 @@ def _controls(cells: Sequence[Cell], cell: Cell, replaced: Replacements) -> str:
             if old.cell == cell
         ],
     }
+    if checks.gives_verdict(cell):
+        data["check"] = True
+    if functions_to_replace(cell):
+        data["starter"] = True
     return (
         f'<div class="kcm-live-cell kcm-compact" data-id="{escape(cell.id)}"'
         f' data-header="{escape(header(cell))}" data-about="{escape(json.dumps(data))}"></div>'

@@ -52,7 +52,7 @@ def edition_of(notebook: Json, chapter: int) -> Edition:
 
 
 def combine(loaded: Json, existing: Json, chapter: int) -> tuple[Json, list[str]]:
-    """Return the loaded notebook with the existing one's other edits, and the IDs of those it lacks.
+    """Return the loaded notebook with the existing one's other edits, and the IDs left out.
 
     An edit to an exported cell stays out if the editions have different texts for that cell,
     because the loaded notebook's stamp would then misdescribe which lines are the reader's.

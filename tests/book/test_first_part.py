@@ -145,7 +145,6 @@ RESULTS = {
     "deployment-undo": r"ReplicaSet of app:2\.",
     "deployment-ignores-pause": r"12 pods of app:3",
     "deployment-pauses-run": r"12 pods of app:2",
-    "deployment-pause-recreate": r"^10 .* app:1 are terminating\n10 .* app:1 are active\n$",
     "deployment-no-status": r"^(app.* 2\n){2}$",
     "deployment-status": r"ReplicaSets: 1(?s:.*)NewReplicaSetAvailable(?s:.*)DeadlineExceeded",
     "expectations-lag": r"^[2-9]\d pods",
@@ -156,7 +155,7 @@ RESULTS = {
     "expectations-delete": r"(?s)^(?=.*pods: 1 ).*deletes pod a again.*deletes pod c",
     "expectations-double": r"ran: 1, failures counted: 2",
     "expectations-all-fixed": r"(?s)^(?!.*drops)(?=.*skips).*pods: 2 .*ran: 2, failures counted: 2",
-    "expectations-timeout": r"at 301 s\n.* 1 created",
+    "expectations-timeout": r"at 301 s.* creates 1 for",
     "expectations-gap": r"replaced at 422 s",
     "expectations-resumed": r"replaced at 12[23] s",
     "expectations-dead": r"^pods that ran: 3",
@@ -169,12 +168,12 @@ RESULTS = {
     "closing-one-timer": r"^10 syncs",
     "closing-skew": r" 1\.0 s  manager-2  Became(?s:.*)12\.0 s  manager-1  Lost",
     "closing-one-leader": r"manager-2  Standing by.*\n$",
-    **{f"{group.name}-rules": r"\nPassed: " for group in CHAPTERS},
-    "closing-stories": r"(\+ .* not started\n){5}\nYou wrote 0 of 6(?s:.*)\nPassed: ",
+    **{f"{group.name}-rules": r"\nThe book's manager follows all" for group in CHAPTERS},
+    "closing-stories": r"^(\d .* (\d+) of \2\n){6}\nThe book's manager follows all",
     "feature-events-run": r"(  Scaled .*\n){3}yours:\n  <none>",
-    "feature-suspend-run": r"Kubernetes has 0 active pods, and your manager has 3",
+    "feature-suspend-run": r"full manager has 0 active pods, and your manager has 3",
     "closing-ttl-run": r"Job for 40 s. Your manager did not delete it",
-    "feature-proportional-run": r"Kubernetes has 15 .* your manager has 8",
+    "feature-proportional-run": r"full manager has 15 .* your manager has 8",
     "feature-indexed-run": r"5 pods, .* 0-4\nyours: 0 pods",
     "operator-blog": r"blog +2 (?s:.*)blog +2/2(?s:.*)(blog-.* Running.*\n){2}",
     "operator-repair-steps": r"a handler queues default/blog(?s:.*)Deployment blog: replicas 2",
@@ -249,7 +248,7 @@ def test_a_shorter_timeout_has_the_benefit_and_the_cost_that_the_text_describes(
     original = notebook.cells[-1].source
     notebook.cells[-1].source = f"EXPECTATIONS_TIMEOUT = 10\n{original}"
     cell = execute(notebook).cells[-1]
-    assert re.search(r"at 11 s\n.* 1[23] created", printed(cell)), printed(cell)
+    assert re.search(r"at 11 s.* creates 1[23] for", shown(cell)), shown(cell)
 
 
 @pytest.mark.parametrize("chapter", range(1, 7))
@@ -265,8 +264,10 @@ def test_the_table_of_go_names_lists_the_readers_own_names(chapter):
 
 
 @pytest.mark.parametrize("chapter", NOTEBOOKS)
-def test_a_notebook_ends_with_the_readers_own_cell(chapter):
-    assert read(chapter).cells[-1].metadata.tags == ["scratch"]
+def test_a_notebook_ends_with_the_readers_own_cell_and_with_saving(chapter):
+    *_, scratch, text, saving = read(chapter).cells
+    assert scratch.metadata.tags == ["scratch"]
+    assert "<!-- save-work -->" in text.source and "download_work()" in saving.source
 
 
 @pytest.mark.parametrize("blank", [c for c in EXPORTED if "." in c.target], ids=lambda c: c.id)

@@ -152,7 +152,7 @@ def test_every_controller_has_its_line() -> None:
 
 @pytest.mark.parametrize("page", NOTEBOOKS)
 def test_a_page_opens_itself_and_says_how_long_it_takes(page: str) -> None:
-    opening = f"\n<!-- launch-links -->\n\n{JUPYTER_NOTICE}\n\n"
+    opening = f"\n<!-- launch-links -->\n\n{JUPYTER_NOTICE}"
     texts = [f"\n{text}\n\n" for text in cells(page, "markdown")]
     if page == "index":  # its animation may come first, and it takes no time to read
         assert opening in "".join(texts[:2])

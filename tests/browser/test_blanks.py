@@ -92,18 +92,20 @@ def test_a_reader_who_writes_nothing_needs_no_python(reader):
     expect(reader.cell("work-queue").root).to_be_visible()
     reader.page.wait_for_timeout(1000)
     assert not reader.page.workers and not [url for url in requests if "/live/" in url]
-    assert reader.notice.is_hidden()
+    assert reader.unsaved.is_hidden()
     assert reader.page.locator('.cell .copybtn:not([tabindex="-1"])').count() == 0
 
 
 def test_an_edit_to_a_cell_that_no_longer_exists_is_shown(reader):
     reader.open(8)
-    assert reader.page.locator(".kcm-orphans").count() == 0
     for cell_id in "replicaset-exercise-waste", "ensure", "slow-start":
         draft = json.dumps({"code": f"mine = '<b>{cell_id}'", "base": ""})
         key = f"kcm-draft:{reader.folder}#{cell_id}"
         reader.page.evaluate("(args) => localStorage.setItem(...args)", [key, draft])
     reader.page.reload()
-    reader.page.get_by_text("You have edited 2 cells that are no longer in the book").click()
+    dropped = reader.choose("Edits").locator("ul", has_text="Set this edit aside")
+    for button in dropped.get_by_role("button", name="Show").all():
+        button.click()
+    assert "slow-start" not in dropped.inner_text()
     for cell_id in "replicaset-exercise-waste", "ensure":
         expect(reader.page.get_by_text(f"mine = '<b>{cell_id}'")).to_be_visible()

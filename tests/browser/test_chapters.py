@@ -47,33 +47,33 @@ def move(widget, label, key):
 
 def test_an_edit_in_chapter_3_reaches_chapter_5_and_the_download(reader, tmp_path):
     reader.open(3)
-    assert reader.notice.is_hidden()
+    assert reader.unsaved.is_hidden()
     cell = reader.edit("slow-start", *ONE_TOO_FEW)
     assert cell.run(), "the next example's result is shown below the cell"
     expect(cell.result).to_be_in_viewport()
 
     reader.open(5)
-    assert "slow-start (chapter 3)" in reader.notice.inner_text()
+    assert "slow-start (chapter 3)" in reader.choose("Edits").inner_text()
     example, widget = reader.cell("deployment-why"), reader.cell("deployment-widget")
     assert "{'app:1': 10}" in example.root.locator(".cell_output").inner_text()
     assert example.run() == "{'app:1': 9}\n"
     assert "The rollout is stuck" in move(widget, "maxSurge", "ArrowRight")
 
-    reader.notice.get_by_role("button", name="Reset all").click()
+    reader.choose("Edits", "Reset all")
     assert "The rollout took" in widget.root.locator("figcaption").inner_text()
     assert example.run() == "{'app:1': 10}\n"
-    reader.notice.get_by_role("button", name="Undo reset").click()
+    reader.choose("Undo reset")
 
     reader.open(7)
     wheel, output = reader.cell("closing-download").download(tmp_path)
     assert "chapter 3, cell slow-start in pods.py" in output
 
-    reader.notice.get_by_role("link", name="slow-start").click()
+    reader.choose("Edits").get_by_role("link", name="slow-start").click()
     reader.page.wait_for_url("**/3_replicaset.html#cell-slow-start")  # it scrolls again on load
     expect(reader.cell("slow-start").root).to_be_in_viewport()
     reader.cell("slow-start").button("Reset").click()
     assert ONE_TOO_FEW[0] in reader.cell("slow-start").code.input_value()
-    assert reader.notice.is_hidden()
+    assert reader.unsaved.is_hidden()
 
     assert pods_for_three_replicas(install(wheel, tmp_path / "venv"), tmp_path) == 2
 
@@ -172,10 +172,9 @@ def test_a_draft_of_a_dropped_cell_stops_its_page_until_it_is_set_aside(reader, 
     for module in ("desired", "pods"):
         assert "MINE = 1" in (project / f"my_manager/{module}.py").read_text()
 
-    reader.page.get_by_text("no longer in the book").click()
-    reader.page.get_by_role("button", name="Set this edit aside").click()
+    reader.choose("Edits", "Set this edit aside").get_by_role("button", name="Show").first.click()
     assert "Running" in reader.cell("operator-blog").run()
-    assert reader.page.locator(".kcm-orphans pre").inner_text().endswith("MINE = 1")
+    assert reader.panel.locator("pre").inner_text().endswith("MINE = 1")
 
 
 def test_a_new_draft_has_its_edition_and_can_redefine_a_function_of_the_package(reader):
@@ -227,7 +226,9 @@ def test_a_widget_shows_errors_in_place_and_follows_its_own_edits(reader):
     link = widget.result.get_by_role("link", name="chapter 3, cell deletion-rank")
     assert link.get_attribute("href") == "3_replicaset.html#cell-deletion-rank"
 
-    reader.notice.get_by_role("button", name="Reset all").click()
+    widget.button("Use the book's version of deletion-rank").click()
+    assert widget.output() == "" and widget.root.locator(".kcm-plot").is_visible()
+    reader.choose("Edits", "Use my version", "Reset all")
     move(widget, "maxSurge", "End")
     assert widget.root.get_by_role("status").first.inner_text() == "", "the figure is a stored one"
     stored = widget.root.locator("figcaption").inner_text()

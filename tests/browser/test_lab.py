@@ -21,7 +21,7 @@ from tests.support.go_server import go_server
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 from tests.support.plots import TRACES, wait_until
 from tests.support.tools import ROOT, code, text, write_notebook
-from tests.support.trials import SKIPPED_CHECKS, chosen
+from tests.support.trials import CHECKS, SKIPPED_CHECKS, chosen
 
 pytestmark = pytest.mark.book
 
@@ -319,6 +319,10 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
             assert "your package has the book's version" in second[0]["stdout"]
         elif "interact" in cell.metadata.get("tags", ()):  # the site has its own controls
             assert [MIME in output.data for output in cell.outputs] == [True]
+        elif "_work()" in cell.source:  # test_work.py uses the link and the button
+            assert outputs
+        elif cell.id.endswith("-broken-rule"):  # the book's build skips this experiment
+            assert second[0]["stdout"].startswith("FAIL")
         elif "download" in cell.metadata.get("tags", ()):  # the book's build skips this cell
             name = "my-operator.zip" if "download_project" in cell.source else "my_manager-"
             with page.expect_download() as download:
@@ -327,7 +331,11 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
                 assert any(entry.endswith("my_manager/job.py") for entry in archive.namelist())
         elif cell.id == "feature-all":  # the book's build skips this cell too
             assert "Passed: " in second[-1]["stdout"]
-        elif cell.id not in SKIPPED_CHECKS:
+        elif cell.id in CHECKS:  # only the verdict differs, because ours is about the book's code
+            if cell.id not in SKIPPED_CHECKS:
+                assert second[0]["stdout"].startswith(first[0]["stdout"].partition("\n\n")[0])
+                assert "Passed: " in second[-1]["stdout"]
+        else:
             assert first == second, f"cell {cell.id}: the output depends on chance"
     check_markup_and_answers(page)
     check_controls(page, name)

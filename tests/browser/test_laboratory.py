@@ -59,7 +59,7 @@ def test_a_control_changes_the_figure_with_and_without_python(reader, chapter, c
     if chapter in chosen([1, 3, 4], usual=[4]):
         stored = caption.inner_text()
         assert cell.run() == "" and caption.inner_text() == stored
-    assert reader.notice.is_hidden(), "trying a value is not an edit"
+    assert reader.unsaved.is_hidden(), "trying a value is not an edit"
 
 
 @pytest.mark.parametrize("chapter", chosen(range(1, 7), usual=[4, 6]))
@@ -90,7 +90,8 @@ def test_the_readers_own_cell(reader):
     expect(slider).to_be_focused()
 
     reader.page.reload()
-    assert cell.code.input_value() == OWN_WIDGET and reader.notice.is_hidden()
+    assert cell.code.input_value() == OWN_WIDGET
+    assert reader.page.locator(".kcm-affected").count() == 0
 
 
 def built_cells(site, name):

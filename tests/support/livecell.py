@@ -79,13 +79,35 @@ class Reader:
     def __init__(self, watched):
         self.page, self.origin = watched.page, watched.origin
         self.folder = urlsplit(f"{self.origin}book/").path
-        self.notice = self.page.locator(".kcm-edits")
+        self.panel = self.page.get_by_role("complementary", name="My manager")
+        self.unsaved = self.page.locator(".kcm-opener.kcm-unsaved")
 
     def open(self, chapter):
         self.page.goto(f"{self.origin}book/{NOTEBOOKS[chapter - 1]}.html")
 
     def cell(self, cell_id):
         return Cell(self.page, {"id": cell_id})
+
+    def choose(self, *names):
+        """Press some buttons of the panel, and return it."""
+        if self.panel.is_hidden():
+            self.page.get_by_role("button", name="My manager").click()
+        for name in names:
+            self.panel.get_by_role("button", name=name, exact=True).click()
+        return self.panel
+
+    def save_work(self, path):
+        with self.page.expect_download() as download:
+            self.choose("Save my work")
+        download.value.save_as(path)
+        return path
+
+    def load_work(self, *paths):
+        """Load some files, and return the report."""
+        with self.page.expect_file_chooser() as chooser:
+            self.choose("Edits", "Load")
+        chooser.value.set_files(paths)
+        return self.panel.locator(".kcm-report", has_text="loaded").inner_text()
 
     def show_book_version(self):
         self.page.get_by_role("button", name="Show the book's version").click()

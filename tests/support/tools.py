@@ -11,9 +11,10 @@ import yaml
 
 ROOT = Path(__file__).parents[2]
 JUPYTER_NOTICE = (
-    '<p class="kcm-jupyter">In JupyterLab, start with <b>Run &gt; Run All Cells</b>. Binder stops '
-    "the kernel after 10 idle minutes. To continue after that, choose "
-    "<b>Kernel &gt; Restart Kernel and Run All Cells</b>.</p>"
+    '<p class="kcm-jupyter">In JupyterLab, start with <b>Run &gt; Run All Cells</b>. On Binder, '
+    "reading counts as idle. After 10 idle minutes you must restart the kernel, and after 20 "
+    "<b>your files are deleted</b>. The <b>Download</b> button above can still rescue an open "
+    "notebook, so keep the tab open."
 )
 
 
@@ -46,7 +47,7 @@ def text(cell_id: str, source: str) -> dict[str, Any]:
 PAGE = [
     text(
         "t0",
-        f"# A page\n\n<!-- launch-links -->\n\n{JUPYTER_NOTICE}\n\n5 minutes\n\n"
+        f"# A page\n\n<!-- launch-links -->\n\n{JUPYTER_NOTICE}</p>\n\n5 minutes\n\n"
         "Math $\\frac{a}{b}$ and\n\n$$2^n$$",
     ),
     code("c1", "#| export room.thing\n\n\ndef exported() -> int:\n    return 1 < 2"),

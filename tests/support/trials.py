@@ -26,5 +26,6 @@ def evenly_spaced(cases, *, usual):
 
 
 _CHAPTERS = "startup", "options", "replicaset", "job", "deployment", "expectations"
-SKIPPED_CHECKS = trials([*(f"{name}-rules" for name in _CHAPTERS), "closing-stories"], full=[])
+CHECKS = [*(f"{name}-rules" for name in _CHAPTERS), "closing-stories"]
+SKIPPED_CHECKS = trials(CHECKS, full=[])
 """The IDs of the cells that a test of a whole page leaves out, because they repeat the rules."""

@@ -16,7 +16,7 @@ from kcm_lite.notebook._chapters import library
 from kcm_lite.sim import _sandbox
 from tests.notebook.support import read
 from tests.support.tools import ROOT
-from tests.support.trials import SKIPPED_CHECKS, chosen
+from tests.support.trials import CHECKS, SKIPPED_CHECKS, chosen
 from tests.workbook.support import BOOK, released_source, save, tried_editions
 
 sys.path.append(str(ROOT / "_ext"))
@@ -56,6 +56,9 @@ def test_every_cell_prints_what_it_prints_in_the_notebook(name):
         items = [item for item in saved.outputs if "text/markdown" not in item.get("data", ())]
         texts = [item.get("text") or f"{item.data['text/plain']}\n" for item in items]
         expected = "".join(text for text in texts if not PLOT_OR_PLAYER.search(text))
+        if cell.id in CHECKS:  # the stored verdict is about the book's code
+            assert output["verdict"] and output["text"].startswith(expected.partition("\n\n")[0])
+            continue
         assert output["text"] == expected, cell.filename
         assert ("controls" in output) == ("widget" in cell.tags)
     assert set(_sandbox._open) <= before  # a check closes the failed runs of the one before

@@ -3,7 +3,8 @@
 (() => {
   "use strict";
   const { ask, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
-  const NOT_SAVED = "This browser cannot save your edits. Copy them before you leave the page.";
+  const { store, cells, listVersions } = window.kcmWork;
+  const NOT_SAVED = "This browser cannot save your edits. Choose Download the notebook, at the top, before you leave the page.";
   const OUTDATED = "The book's version of this cell has changed since you edited it. "
     + "Reset shows the new version, and you can undo that.";
   const KEYS = "Ctrl+Enter or Shift+Enter runs the code. Tab indents. To leave the editor, press Esc and then Tab.";
@@ -14,22 +15,11 @@
   // Moves a draft that was saved under one of the page's old addresses.
   function adoptDraft(key, oldKeys) {
     try {
-      const old = !readDraft(key) && oldKeys.find(readDraft);
+      const old = !store.read(key) && oldKeys.find((each) => store.read(each));
       if (!old) return;
       localStorage.setItem(key, localStorage.getItem(old));
       localStorage.removeItem(old);
     } catch { /* storage is blocked */ }
-  }
-
-  // Returns {code, base, edition, reset}: the reader's text, the book's text and edition that it
-  // started from, and whether Reset has set it aside. Only the first part has editions,
-  // which one release stored as a format.
-  function readDraft(key) {
-    const text = localStorage.getItem(key);
-    try {
-      const draft = JSON.parse(text);
-      return typeof draft?.code === "string" ? { edition: draft.format, ...draft } : undefined;
-    } catch { /* the entry is corrupt */ }
   }
 
   // The markup is the site's own. The reader's run is only data, which the tree inserts as text.
@@ -51,11 +41,14 @@
     // An exported cell and its experiment are each other's partner, and always run together.
     partner;
     #draft;
-    #saved = true;
+    #isReplacing = false;
+    #versions = make("div", undefined, "d-print-none");
+    #versionsButton = make("button", "Earlier versions", "kcm-secondary");
 
     constructor(controls, key, action = "Run") {
       const { id, header } = controls.dataset;
       this.root = controls.closest(".cell");
+      this.id = id;
       this.key = key;
       this.header = header;
       this.editor = new window.KcmEditor(this.root.querySelector(".cell_input pre"), {
@@ -76,13 +69,22 @@
       this.result.setAttribute("aria-live", "polite");
       const keys = Object.assign(make("p", KEYS, "kcm-keys"), { id: `kcm-keys-${id}` });
       this.toolbar = make("div", undefined, "kcm-toolbar", "d-print-none");
-      this.toolbar.append(this.runButton, this.resetButton, this.status, keys);
-      controls.append(this.toolbar, this.notice, this.result);
+      this.toolbar.append(this.runButton, this.resetButton, this.#versionsButton, this.status, keys);
+      controls.append(this.toolbar, this.notice, this.#versions, this.result);
 
       this.runOrStop = runner(this.runButton, this.status, (started) => this.run(started));
       this.runButton.addEventListener("click", () => this.runOrStop());
       this.resetButton.addEventListener("click", () => this.#resetOrUndo());
       loadOnTouch(this.editor.root, this.toolbar, () => this.message());
+      this.#versionsButton.addEventListener("click", () => this.#showVersions(!this.#versions.firstChild));
+      document.addEventListener("kcm-replaced", () => {
+        if (JSON.stringify(store.read(this.key)) === JSON.stringify(this.#draft)) return;
+        this.discardResults();
+        this.load();
+      });
+      // The Back button can restore this page from memory, after edits on another page.
+      addEventListener("pageshow", ({ persisted }) => persisted && this.load());
+      cells.push(this);
       // Follow edits in other tabs, or the next keystroke here would overwrite them.
       addEventListener("storage", (event) => [this.key, null].includes(event.key) && this.load());
     }
@@ -95,10 +97,8 @@
     get baseAfterReset() { return this.original; }
 
     load() {
-      try {
-        this.#draft = readDraft(this.key);
-        if (this.#draft?.code === this.original) this.save(undefined); // the book has the edit now
-      } catch { /* storage is blocked */ }
+      this.#draft = store.read(this.key);
+      if (this.#draft?.code === this.original) this.save(undefined); // the book has the edit now
       this.showDraft();
     }
 
@@ -111,23 +111,34 @@
     }
 
     save(draft) {
-      this.#draft = draft;
-      try {
-        if (draft) localStorage.setItem(this.key, JSON.stringify(draft));
-        else localStorage.removeItem(this.key);
-        this.#saved = true;
-      } catch {
-        this.#saved = false;
-      }
+      store.write(this.key, draft);
+      this.#draft = store.read(this.key);
       this.showDraftState();
+    }
+
+    // Sets the text as a change that Ctrl+Z can undo, and keeps the draft that it replaces.
+    replaceDraft(draft) {
+      store.replace(this.key, draft);
+      this.#draft = store.read(this.key);
+      this.#isReplacing = true;
+      this.editor.replaceAll(draft.reset ? this.original : draft.code);
+      this.#isReplacing = false;
+      this.showDraftState();
+    }
+
+    #showVersions(isOpen) {
+      this.#versionsButton.setAttribute("aria-expanded", isOpen);
+      this.#versions.replaceChildren(...(isOpen ? [listVersions(store, this.key, () => this.runButton.focus())] : []));
     }
 
     showDraftState() {
       const draft = this.#draft;
+      this.#versionsButton.hidden = !store.versions(this.key).length;
+      this.#showVersions(false);
       this.resetButton.disabled = !draft;
       this.resetButton.textContent = draft?.reset ? "Undo reset" : "Reset";
       if (!draft || draft.reset) this.notice.textContent = "";
-      else if (!this.#saved) this.notice.textContent = NOT_SAVED;
+      else if (!store.isStored(this.key)) this.notice.textContent = NOT_SAVED;
       else this.notice.textContent = draft.base === this.original ? "" : this.outdated;
     }
 
@@ -136,23 +147,27 @@
     }
 
     #edited() {
+      if (this.#isReplacing) return;
       const code = this.editor.value;
-      const { base, edition } = this.#draft && !this.#draft.reset ? this.#draft : { base: this.original, edition: this.edition };
+      const continues = this.#draft && (!this.#draft.reset || this.#draft.code === code); // Ctrl+Z undoes Reset
+      const { base, edition } = continues ? this.#draft : { base: this.original, edition: this.edition };
       this.save(code === this.original ? undefined : { code, base, edition });
       this.say("Edited. Run to update the output.");
     }
 
     #resetOrUndo() {
       const { code, edition, reset } = this.#draft;
-      const base = this.baseAfterReset; // replacing the text counts as an edit
-      this.editor.replaceAll(reset ? code : this.original);
-      this.save({ code, base, edition, reset: !reset });
+      this.discardResults();
+      this.replaceDraft({ code, base: this.baseAfterReset, edition, reset: !reset });
       this.resetButton.focus();
+      this.say(reset ? "Your edits were restored." : "Reset to the book's code.");
+    }
+
+    discardResults() {
       for (const cell of [this, this.partner]) {
         if (cell?.running) cell.runButton.click();
         cell?.clearResult();
       }
-      this.say(reset ? "Your edits were restored." : "Reset to the book's code.");
     }
 
     clearResult() {
@@ -166,13 +181,15 @@
       return { does: "cell", exported: exported?.source ?? "", code: cell?.source ?? "" };
     }
 
+    startRun() { return this.message(); }
+
     async run(started) {
       this.toolbar.scrollIntoView({ block: "nearest" });
       // Keep the height during the run, so that the page below does not jump twice.
       this.result.style.minHeight = `${this.result.offsetHeight}px`;
       this.result.setAttribute("aria-busy", "true");
       try {
-        const finished = await ask(this.message(), {
+        const finished = await ask(this.startRun(), {
           started: () => {
             started();
             this.partner?.clearResult();
@@ -228,5 +245,5 @@
     if (previous?.header && cell.root.matches(".tag_experiment")) [cell.partner, previous.partner] = [previous, cell];
     previous = cell;
   }
-  Object.assign(window.kcmLive, { Cell, readDraft });
+  Object.assign(window.kcmLive, { Cell });
 })();

@@ -1,28 +1,17 @@
 // A chapter of the first part. Every run uses the reader's drafts from all chapters.
 (() => {
   "use strict";
-  const { Cell, Widget, ask, make, clear, readDraft, hasDefinition } = window.kcmLive;
-  const { pages, edition, chapter, cells } = JSON.parse(document.querySelector("#kcm-chapter script").textContent);
+  const { Cell, Widget, ask, make, clear, runner, hasDefinition } = window.kcmLive;
+  const { store, work, verdicts, importBundle, showVerdict, offerBookVersions } = window.kcmWork;
+  const { pages, edition, chapter } = work.book;
   // All runnable cells of the first part, in reading order, and those of this page by ID.
-  const index = cells.map(([id, number, kind]) => ({ id, number, kind }));
+  const { index } = work;
   const here = new Map();
-  const keyOf = (id) => `kcm-draft:${new URL(".", location.href).pathname}#${id}`;
   const OUTDATED = "The book's version of this cell has changed since you edited it. The next run combines both "
-    + "changes, unless they affect the same line. If this notice stays, copy your edit, choose Reset, and repeat it.";
-  const announce = () => document.dispatchEvent(new Event("kcm-drafts"));
-
-  function draftOf(id) {
-    if (here.has(id)) return here.get(id).draft;
-    try { return readDraft(keyOf(id)); } catch { /* storage is blocked */ }
-  }
-
-  function storedIds() {
-    try {
-      return Object.keys(localStorage).filter((key) => key.startsWith(keyOf(""))).map((key) => key.slice(keyOf("").length));
-    } catch {
-      return []; // storage is blocked
-    }
-  }
+    + "changes, unless they affect the same line. If this notice stays, choose Reset, and repeat your edit. My manager keeps its text.";
+  const draftOf = (id) => store.read(work.keyOf(id));
+  let isLoaded = false;
+  const announce = () => isLoaded && document.dispatchEvent(new Event("kcm-drafts"));
 
   // The edits that affect this page. Answers and the reader's own cell are not edits to the book's code.
   const isEdited = ({ id }) => draftOf(id) && !draftOf(id).reset;
@@ -55,23 +44,31 @@
     }
   }
 
-  function store(id, draft) {
-    const cell = here.get(id);
-    if (!cell) return localStorage.setItem(keyOf(id), JSON.stringify(draft));
-    cell.save(draft);
-    cell.showDraft();
-  }
-
   class ChapterCell extends Cell {
+    // What the last run has sent, which earlier examples it has used, and what its check has found.
     #sent = {};
+    #uses = new Set();
+    #checkUses = [];
+    #groups = {};
+    #passed;
+    #notebooks;
+    #verdict = make("p", "", "kcm-remembered");
 
     constructor(controls, { id, kind }) {
-      super(controls, keyOf(id), kind === "download" ? "Download" : "Run");
-      this.id = id;
+      super(controls, work.keyOf(id), kind === "download" ? "Download" : "Run");
       this.about = JSON.parse(controls.dataset.about);
       this.warning = make("p", "", "kcm-notice");
       this.notice.after(this.warning);
       this.toolbar.querySelector(".kcm-keys").textContent = "Ctrl+Enter runs. Esc, then Tab leaves the editor.";
+      if (this.about.check) {
+        this.result.before(this.#verdict);
+        document.addEventListener("kcm-drafts", () => this.#showVerdict());
+      }
+      if (this.about.starter) {
+        const start = make("button", "Start from my code", "kcm-secondary", "kcm-starter");
+        start.addEventListener("click", runner(start, this.status, (started) => this.#startFromMyCode(started)));
+        this.runButton.before(start);
+      }
       const { before } = this.about;
       if (before) this.editor.markChanges(before);
     }
@@ -92,19 +89,97 @@
 
     message(chosen) {
       // A draft counts even if the book has dropped its cell, because a download must not lose it.
-      const edited = [...new Set([...index.map(({ id }) => id), ...storedIds()])].filter((id) => isEdited({ id }));
+      const edited = [...work.drafts().keys()].filter((id) => isEdited({ id }));
       const each = (field) => Object.fromEntries(edited.map((id) => [id, draftOf(id)[field] ?? null]));
-      const drafts = this.#sent = each("code");
+      const drafts = each("code");
       const ids = [this.id, this.about.example].filter(Boolean);
       const settings = chosen ?? here.get(ids.at(-1)).widget?.settings;
-      const request = JSON.stringify({ cells: ids, drafts, bases: each("base"), editions: each("edition"), settings });
+      const request = JSON.stringify({ cells: ids, drafts, bases: each("base"), editions: each("edition"), settings, notebooks: this.#notebooks });
       const needsEditions = edited.some((id) => draftOf(id).edition !== edition);
       return { does: "chapter", request, needsEditions, needsLibrary: this.source.includes("download_project") };
     }
 
-    async run(started) {
-      const failure = await super.run(started);
+    // The editor asks for messages too, so only this method records what a run has used.
+    startRun() {
+      const message = this.message();
+      this.#sent = JSON.parse(message.request).drafts;
+      this.#uses.clear();
+      this.#notebooks = undefined;
+      return message;
+    }
+
+    // The edited cells, apart from this one, on which the last run depended.
+    get #earlierEdits() {
+      const position = index.indexOf(work.entryOf(this.id));
+      return Object.keys(this.#sent).filter((id) => {
+        const entry = work.entryOf(id);
+        if (!entry) return this.result.textContent.includes(`cell ${id}`); // the book has dropped it
+        return this.#uses.has(id) || (index.indexOf(entry) < position && ["package", "blank"].includes(entry.kind));
+      });
+    }
+
+    offerWayOut() {
+      const output = this.result.textContent;
+      const isOwnTypo = /^(Syntax|Indentation)Error/m.test(output) && output.includes(`cell ${this.id}"`);
+      if (isOwnTypo || !this.#earlierEdits.length) return;
+      this.result.append(offerBookVersions(work, this.#earlierEdits, output, () => {
+        this.runButton.focus({ preventScroll: true });
+        this.runOrStop();
+      }));
+    }
+
+    #rememberVerdicts() {
+      const check = this.about.check ? this : here.get(this.about.example); // a feature runs the check below it
+      if (!check?.about.check) return;
+      // An edited check can patch the package, so it does not speak for a chapter or a feature.
+      const results = check.id in this.#sent ? {} : { ...this.#groups };
+      const passed = this.#passed;
+      if (passed !== undefined) results[check.id] = { passed, summary: passed ? "passed" : "not yet" };
+      verdicts.remember({ cell: check.id, results, uses: this.#checkUses }, this.#sent);
+      if (check !== this && !check.running) check.clearResult();
+    }
+
+    #showVerdict() {
+      const { kind } = work.entryOf(this.id);
+      const isAnswer = work.book.checks.some(({ name }) => name === this.id);
+      const verdict = isAnswer && !isEdited(this) ? undefined : verdicts.of(this.id);
+      const hasEdits = kind === "example" && this.root.matches(".kcm-affected");
+      const isRunning = this.result.hasAttribute("aria-busy");
+      showVerdict(this.#verdict, isRunning ? undefined : verdict, this.root.matches(".kcm-has-result"), hasEdits);
+      this.root.classList.toggle("kcm-has-verdict", Boolean(this.#verdict.textContent));
+    }
+
+    // Python assembles the text from the cells above, without running this one.
+    async #startFromMyCode(started) {
+      const message = this.startRun();
+      message.request = JSON.stringify({ ...JSON.parse(message.request), starter: true });
+      let code;
+      clear(this.result);
+      await ask(message, { started, output: (item) => (item.starter ? (code = item.starter) : this.show(item)) });
       this.linkCells();
+      if (!code) {
+        this.offerWayOut();
+        return "Failed. See the error below.";
+      }
+      this.replaceDraft({ code, base: this.original, edition });
+      this.root.scrollIntoView({ block: "start" });
+      return "These are your current versions. Change them, and run the cell.";
+    }
+
+    async run(started) {
+      this.#groups = {};
+      this.#passed = undefined;
+      this.#verdict.textContent = "";
+      const needsNotebooks = /download_(project|work)/.test(this.source);
+      const collected = needsNotebooks ? await (await importBundle("transfer")).collect(work) : undefined;
+      this.#notebooks = collected?.files;
+      const failure = await super.run(started);
+      for (const warning of collected?.warnings ?? []) this.show({ warning });
+      this.linkCells();
+      const hasFailedRule = this.#passed === false && Object.keys(this.#groups).length > 0;
+      if (hasFailedRule || this.result.querySelector(".kcm-problem")) this.offerWayOut();
+      this.#rememberVerdicts();
+      announce();
       if (failure || !this.header) return failure;
       if (this.result.querySelector(".kcm-notice")) return "The package loads, but see the warning below.";
       return this.about.example ? "The package loads. The result of the next example is below." : "Checked. The syntax is valid, and every name is defined.";
@@ -112,9 +187,19 @@
 
     show(item) {
       if (item.merged) {
-        const unchanged = Object.entries(item.merged).filter(([id]) => isEdited({ id }) && draftOf(id).code === this.#sent[id]);
-        return unchanged.forEach(([id, draft]) => store(id, draft));
+        for (const [id, draft] of Object.entries(item.merged)) {
+          if (!isEdited({ id }) || draftOf(id).code !== this.#sent[id]) continue;
+          store.replace(work.keyOf(id), draft);
+          this.#sent[id] = draft.code;
+          here.get(id)?.load();
+        }
+        return;
       }
+      if (item.uses) return this.#uses.add(item.uses);
+      if (item.groups) this.#groups = item.groups;
+      if ("verdict" in item) this.#passed = item.verdict && this.#passed !== false;
+      if ("verdict" in item || item.groups) this.#checkUses = [...this.#uses]; // a blank goes on to an example
+      if (item.groups) return;
       if (item.warning) return this.result.appendChild(make("p", undefined, "kcm-notice")).append(...withLinks(item.warning));
       if (item.section) return this.result.appendChild(make("p")).append("See ", Object.assign(make("a", item.section), { href: item.href }), ".");
       if (item.steps) return showSteps(item.steps, this.result.appendChild(make("div")));
@@ -246,7 +331,7 @@
 
     #followEdits() {
       const now = JSON.stringify(edits(this.upToHere).map(({ id }) => [id, draftOf(id).code]));
-      if (now === this.#edits) return;
+      if (now === this.#edits) return this.say(this.status.textContent || this.hint);
       this.#edits = now;
       if (now === "[]") this.clearResult();
       this.say(this.hint);
@@ -270,7 +355,7 @@
       let finished;
       do { // the reader may move a control again during a run
         this.#moved = false;
-        finished = await ask(this.message(), {
+        finished = await ask(this.startRun(), {
           started: () => {
             started();
             clear(this.result);
@@ -280,28 +365,29 @@
       } while (this.#moved);
       this.linkCells();
       classList.toggle("kcm-outdated", !finished);
+      if (!finished) this.offerWayOut();
       if (!finished) return "Failed. Fix the error below, and then move a control.";
       return edits(this.upToHere).length ? "Computed with your edits." : "Computed in your browser.";
     }
   }
 
+  document.addEventListener("kcm-drafts", () => {
+    const [first] = edits();
+    const affected = new Set(first ? index.slice(index.indexOf(first)).map(({ id }) => id) : []);
+    for (const [id, cell] of here) cell.root.classList.toggle("kcm-affected", affected.has(id));
+  });
+  // After a load or a choice in the panel, any result may be from code that is no longer in use.
+  document.addEventListener("kcm-replaced", () => here.forEach((cell) => cell.running || cell.clearResult()));
   for (const controls of document.querySelectorAll(".kcm-live-cell")) {
     const entry = index.find(({ id }) => id === controls.dataset.id);
     const isWidget = entry.kind === "widget" && controls.closest(".cell").querySelector(".kcm-explorer");
     here.set(entry.id, new (isWidget ? WidgetCell : entry.kind === "blank" ? BlankCell : ChapterCell)(controls, entry));
   }
   for (const cell of here.values()) cell.load();
-  addEventListener("storage", announce);
+  isLoaded = true;
+  announce();
   // With a keyboard, one copies from the editor itself, so these buttons would only add tab stops.
   addEventListener("load", () => document.querySelectorAll(".cell .copybtn").forEach((button) => { button.tabIndex = -1; }));
-  // The Back button can restore this page from memory, after edits in another chapter.
-  addEventListener("pageshow", ({ persisted }) => persisted && here.forEach((cell) => cell.load()));
 
-  // Sets a draft aside, or brings it back.
-  function setReset(id, reset) {
-    const draft = draftOf(id);
-    if (draft) store(id, { ...draft, reset });
-  }
-
-  window.kcmChapter = { index, edits, draftOf, storedIds, link, setReset, announce, cells: here };
+  window.kcmChapter = { index, draftOf, link, cells: here };
 })();

@@ -22,7 +22,7 @@ from kcm_lite.notebook._rules.result import (
 from kcm_lite.notebook._rules.rule import Group, Rule
 from kcm_lite.sim import Sandbox, _sandbox
 from kcm_lite.viz._plotting.jupyter import current_shell
-from kcm_lite.viz.show import WIDTH
+from kcm_lite.viz.show import WIDTH, is_static
 
 MAX_LISTED = 10
 """One bug can break most rules, and a long list would push its explanation out of sight."""
@@ -60,7 +60,7 @@ def group_line(group: Group, results: Sequence[RuleResult], status: str) -> None
 def blanks(run: object) -> None:
     """Say which blanks the reader has written, if the manager comes from their cells."""
     found = [c for c in package.cells_of(run) if c.target and c.chapter < SHIPPED_CHAPTERS]
-    if not found:
+    if not found or is_static():
         return
     written = [cell.target for cell in found if answer_in(cell)]
     names = f": {', '.join(written)}" if written else ""
@@ -79,9 +79,13 @@ def verdict(result: CheckResult, rules: Sequence[Rule]) -> None:
         return
     if not result.failures:
         count = statuses.count(PASSED)
-        print(
-            f"\nPassed: your manager follows {'this rule' if count == 1 else f'all {count} rules'}."
-        )
+        amount = "this rule" if count == 1 else f"all {count} rules"
+        print()
+        if is_static():  # a stored output knows nothing about the reader's code
+            print(f"The book's manager follows {amount}. Run this cell to check yours.")
+            return
+        _exercises.show_verdict(True)
+        print(f"Passed: your manager follows {amount}.")
         return
     if result.passed:
         print("\nThe six chapters pass, but a feature is unfinished.")

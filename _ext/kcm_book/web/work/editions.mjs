@@ -1,0 +1,41 @@
+// The book's own notebooks, now and in each release, which work.py puts into the site.
+import { strFromU8, unzipSync } from "fflate";
+
+/**
+ * @import { Notebook } from "./notebooks.mjs"
+ * @typedef {{ id: string, stamp: string, file: string }} Edition
+ */
+
+export class Editions {
+  /** @type {Map<Edition, Map<number, Notebook>>} */
+  #notebooks = new Map();
+  #download;
+
+  /** @param {(name: string) => Promise<Uint8Array>} download */
+  static async open(download) {
+    return new Editions(JSON.parse(strFromU8(await download("editions.json"))), download);
+  }
+
+  /** @param {Edition[]} all Newest first. @param {(name: string) => Promise<Uint8Array>} download */
+  constructor(all, download) {
+    this.all = all;
+    this.current = all[0];
+    this.#download = download;
+  }
+
+  /** Returns the editions that a draft's or a notebook's stamp can mean. @param {string} stamp */
+  withStamp(stamp) {
+    return this.all.filter((edition) => stamp === edition.id || stamp === edition.stamp);
+  }
+
+  /** Returns an edition's notebooks by chapter. @param {Edition} edition */
+  async notebooks(edition) {
+    let notebooks = this.#notebooks.get(edition);
+    if (!notebooks) {
+      const files = Object.entries(unzipSync(await this.#download(edition.file)));
+      notebooks = new Map(files.map(([name, content]) => [parseInt(name), JSON.parse(strFromU8(content))]));
+      this.#notebooks.set(edition, notebooks);
+    }
+    return notebooks;
+  }
+}

@@ -1,0 +1,200 @@
+// The lazy entry point for the My manager panel. It is not modal, so that the reader can write a
+// cell while they read their files.
+import { EditList } from "./edits.mjs";
+import { announceReplacement, button, counted, element } from "./elements.mjs";
+import { listProgress } from "./progress.mjs";
+
+/**
+ * @typedef {object} Context
+ * @property {import("./work.mjs").Work} work
+ * @property {import("./verdicts.mjs").Verdicts} verdicts
+ * @property {(name: string) => Promise<any>} importBundle
+ * @typedef {{ lines: string[], warnings: string[] }} Report
+ */
+
+const FOCUSABLE = "a, button, [tabindex]";
+
+/** Changes the layout, and keeps what the reader is looking at in its place. @param {() => void} change */
+function keepingPlace(change) {
+  const blocks = [...document.querySelectorAll("article :is(h1, p, .cell)")];
+  const anchor = document.activeElement?.closest(".cell") ?? blocks.find((block) => block.getBoundingClientRect().bottom > 60);
+  const top = anchor?.getBoundingClientRect().top ?? 0;
+  change();
+  if (anchor) scrollBy({ top: anchor.getBoundingClientRect().top - top, behavior: "instant" });
+  dispatchEvent(new Event("resize")); // for the plots
+}
+
+export class Panel {
+  #context;
+  #opener;
+  #edits;
+  #tabs;
+  #tab = "Progress";
+  #isScheduled = false;
+  /** @type {Element | null} */
+  #returnTo = null;
+  #root = element("aside", "kcm-panel d-print-none");
+  #unsaved = element("p", "kcm-saved-state");
+  #report = element("div", "kcm-report");
+  #list = element("div", "kcm-panel-list");
+  #files = element("div", "kcm-panel-files");
+  #undo = button("Undo the last load", () => this.#undoLoad());
+
+  /** @param {Context} context @param {HTMLElement} opener @param {HTMLInputElement} picker */
+  constructor(context, opener, picker) {
+    this.#context = context;
+    this.#opener = opener;
+    this.#edits = new EditList(context.work, () => this.#schedule());
+    const names = context.work.book.chapter ? ["Progress", "Edits", "Files"] : ["Progress", "Edits"];
+    this.#tabs = names.map((name) => button(name, () => {
+      this.#report.replaceChildren();
+      this.open(name);
+    }));
+    const save = button("Save my work", () => this.save());
+    save.classList.add("kcm-primary");
+    this.#report.setAttribute("role", "status");
+    this.#report.tabIndex = 0; // it can scroll
+    this.#root.hidden = true;
+    this.#root.tabIndex = -1;
+    this.#root.setAttribute("aria-label", "My manager");
+    this.#root.append(
+      element("div", "kcm-panel-title", element("h2", "", "My manager"), button("Close", () => this.#close())),
+      element("div", "kcm-actions", save, button("Load", () => picker.click()), this.#undo),
+      this.#unsaved,
+      this.#report,
+      element("div", "kcm-tabs", ...this.#tabs),
+      this.#list,
+      this.#files,
+    );
+    this.#root.addEventListener("keydown", (event) => {
+      if (event.key === "Escape" && !event.defaultPrevented) this.#close();
+    });
+    document.body.append(this.#root);
+    document.addEventListener("kcm-drafts", () => this.#schedule());
+  }
+
+  toggle() {
+    if (this.#root.hidden) this.open(this.#tab);
+    else this.#close();
+  }
+
+  /** @param {string} tab @param {unknown} [target] What the view of the files is to show. */
+  open(tab, target) {
+    this.#tab = tab;
+    if (this.#root.hidden) {
+      this.#returnTo = document.activeElement;
+      this.#setOpen(true);
+      this.#root.focus({ preventScroll: true });
+    }
+    this.#draw();
+    if (tab !== "Files") return;
+    this.#context.importBundle("files").then(
+      ({ showFiles }) => showFiles(this.#files, target),
+      (error) => this.#show({ lines: [], warnings: [error.message] }),
+    );
+  }
+
+  save() {
+    this.open(this.#tab);
+    return this.#transfer("Saving …", "Nothing was saved.", async ({ saveWork }) => {
+      const { count, warnings } = await saveWork(this.#context.work);
+      document.dispatchEvent(new Event("kcm-drafts"));
+      const lines = [`Saved the nine notebooks with ${counted(count, "edit")} as my-work.zip, in your downloads.`];
+      return { lines, warnings };
+    });
+  }
+
+  /** @param {File[]} files */
+  load(files) {
+    const { work } = this.#context;
+    this.open("Edits");
+    return this.#transfer("Loading …", "Nothing was loaded.", async ({ loadWork }) => {
+      const { taken, warnings } = await loadWork(work, files);
+      if (!taken.length) return { lines: ["Loaded no new edits, so nothing has changed."], warnings };
+      announceReplacement();
+      const lines = [`Loaded ${counted(taken.length, "edit")}. None of that code has run.`];
+      for (const [i, title] of work.book.titles.entries()) {
+        const edits = taken.filter(({ chapter }) => chapter === i + 1);
+        const names = edits.filter(({ draft }) => !draft.note).map(({ id }) => id);
+        if (names.length < edits.length) names.push(`${counted(edits.length - names.length, "cell")} for Jupyter only`);
+        if (edits.length) lines.push(`${title}: ${names.join(", ")}`);
+      }
+      return { lines, warnings };
+    });
+  }
+
+  #undoLoad() {
+    this.#root.focus(); // the button disappears
+    try {
+      this.#context.work.undoLoad();
+      this.#show({ lines: ["The load is undone. Earlier versions has the text that it brought."], warnings: [] });
+    } catch (error) {
+      this.#show({ lines: [], warnings: [/** @type {Error} */ (error).message] });
+    }
+    announceReplacement();
+  }
+
+  /**
+   * @param {string} progress
+   * @param {string} failure
+   * @param {(transfer: typeof import("./transfer.mjs")) => Promise<Report>} action
+   */
+  async #transfer(progress, failure, action) {
+    this.#show({ lines: [progress], warnings: [] });
+    try {
+      this.#show(await action(await this.#context.importBundle("transfer")));
+    } catch (error) {
+      this.#show({ lines: [], warnings: [`${failure} ${/** @type {Error} */ (error).message}`] });
+    }
+  }
+
+  /** @param {Report} report */
+  #show({ lines, warnings }) {
+    const paragraphs = lines.map((line) => element("p", "", line));
+    // Warnings follow the summary, because a long list of chapters would push them out of sight.
+    paragraphs.splice(1, 0, ...warnings.map((line) => element("p", "kcm-notice", line)));
+    this.#report.replaceChildren(...paragraphs);
+  }
+
+  #close() {
+    this.#setOpen(false);
+    this.#report.replaceChildren();
+    if (this.#returnTo instanceof HTMLElement) this.#returnTo.focus({ preventScroll: true });
+  }
+
+  /** @param {boolean} isOpen */
+  #setOpen(isOpen) {
+    this.#opener.setAttribute("aria-expanded", String(isOpen));
+    keepingPlace(() => {
+      this.#root.hidden = !isOpen;
+      document.documentElement.classList.toggle("kcm-has-panel", isOpen);
+    });
+  }
+
+  /** One action announces the draft of every cell, and needs only one redraw. */
+  #schedule() {
+    if (this.#isScheduled || this.#root.hidden) return;
+    this.#isScheduled = true;
+    queueMicrotask(() => {
+      this.#isScheduled = false;
+      this.#draw();
+    });
+  }
+
+  #draw() {
+    const { work } = this.#context;
+    const unsaved = work.countUnsaved();
+    this.#unsaved.textContent = unsaved ? `${counted(unsaved, "unsaved edit")}. A browser can delete its storage, so save before you leave.` : "No unsaved edits.";
+    this.#unsaved.classList.toggle("kcm-unsaved", unsaved > 0);
+    this.#undo.hidden = !work.canUndoLoad;
+    for (const tab of this.#tabs) tab.setAttribute("aria-pressed", String(tab.textContent === this.#tab));
+    this.#files.hidden = this.#tab !== "Files";
+    this.#list.hidden = this.#tab === "Files";
+    if (this.#list.hidden) return;
+    const focused = [...this.#list.querySelectorAll(FOCUSABLE)].findIndex((each) => each === document.activeElement);
+    this.#list.replaceChildren(...(this.#tab === "Edits" ? this.#edits.list() : listProgress(this.#context)));
+    if (focused < 0) return;
+    const successor = this.#list.querySelectorAll(FOCUSABLE)[focused] ?? this.#root;
+    /** @type {HTMLElement} */ (successor).focus({ preventScroll: true });
+  }
+}

@@ -1,0 +1,33 @@
+// Remembers the section that the reader is in, for the home page's Continue link.
+import { element } from "./elements.mjs";
+
+/** @import { Work } from "./work.mjs" */
+
+/** @param {Work} work */
+export function followReader({ store, folder, book: { chapter } }) {
+  const key = `kcm-place:${folder}`;
+  function remember() {
+    const headings = [...document.querySelectorAll("article section[id] > :is(h2, h3)")];
+    const heading = headings.findLast((each) => each.getClientRects().length && each.getBoundingClientRect().top < innerHeight / 2);
+    store.set(key, { chapter, anchor: heading?.parentElement?.id, section: heading?.textContent?.replace(/#$/, "") });
+  }
+  if (store.get(key)?.chapter !== chapter) remember();
+  let timer = 0;
+  addEventListener("scroll", () => {
+    clearTimeout(timer);
+    timer = window.setTimeout(remember, 200);
+  }, { passive: true });
+}
+
+/** Returns the link, unless the reader is new. After a load, it leads to their last edit. @param {Work} work */
+export function continueLink(work) {
+  const drafts = work.drafts();
+  const last = work.index.findLast(({ id }) => drafts.has(id));
+  const place = work.store.get(`kcm-place:${work.folder}`) ?? { chapter: last?.number, anchor: `cell-${last?.id}` };
+  const page = work.book.pages[place.chapter - 1];
+  if (!page) return undefined;
+  const where = [work.book.titles[place.chapter - 1], place.section].filter(Boolean).join(" › ");
+  const link = element("a", "", `Continue: ${where}`);
+  link.href = `${page}.html${place.anchor ? `#${place.anchor}` : ""}`;
+  return link;
+}

@@ -1,0 +1,135 @@
+// A reader's work on the first part: their drafts and notes, and which of them are in a saved file.
+import { digest } from "./digest.mjs";
+
+/**
+ * @import { Draft, Store } from "./store.mjs"
+ * @typedef {{ id: string, number: number, kind: string }} Entry A cell that runs on the site.
+ * @typedef {{ kind: string, name: string, label: string, cell: string }} Check
+ * @typedef {object} Book What part_one.py puts into each page.
+ * @property {string[]} pages
+ * @property {string[]} titles
+ * @property {string} edition
+ * @property {number} chapter This page's number, which is 0 for the home page.
+ * @property {[string, number, string][]} cells
+ * @property {Check[]} checks
+ */
+
+export class Work {
+  /**
+   * @param {Store} store
+   * @param {string} folder The path of the pages, because one host can serve several books.
+   * @param {Book} book
+   */
+  constructor(store, folder, book) {
+    this.store = store;
+    this.folder = folder;
+    this.book = book;
+    /** @type {Entry[]} */
+    this.index = book.cells.map(([id, number, kind]) => ({ id, number, kind }));
+  }
+
+  /** @param {string} id */
+  keyOf(id) {
+    return `kcm-draft:${this.folder}#${id}`;
+  }
+
+  /** @param {string} name */
+  noteKeyOf(name) {
+    return `kcm-note:${this.folder}#${name}`;
+  }
+
+  /** @param {string} id */
+  entryOf(id) {
+    return this.index.find((entry) => entry.id === id);
+  }
+
+  /** Returns the drafts by cell ID, even those of cells that the book has dropped. */
+  drafts() {
+    return this.#all(this.keyOf(""));
+  }
+
+  /** Returns the loaded cells that the site only keeps, such as Markdown. */
+  notes() {
+    return this.#all(this.noteKeyOf(""));
+  }
+
+  /** Sets a draft aside, or brings it back. @param {string} key @param {boolean} reset */
+  setReset(key, reset) {
+    const draft = this.store.read(key);
+    if (draft) this.store.replace(key, { ...draft, reset });
+  }
+
+  /** Returns whether a saved file has a draft. @param {string} id @param {Draft} draft */
+  travels(id, draft) {
+    return !draft.reset || this.entryOf(id)?.kind === "blank";
+  }
+
+  /** Returns the digest of everything that a saved file would have, by key. */
+  digests() {
+    const drafts = [...this.drafts()].filter(([id, draft]) => this.travels(id, draft));
+    const notes = [...this.notes()].filter(([, note]) => !note.reset);
+    const keys = [...drafts.map(([id]) => this.keyOf(id)), ...notes.map(([name]) => this.noteKeyOf(name))];
+    return new Map(keys.map((key) => [key, this.#digestOf(key)]));
+  }
+
+  countUnsaved() {
+    const saved = this.store.get(`kcm-saved:${this.folder}`) ?? {};
+    return [...this.digests()].filter(([key, value]) => saved[key] !== value).length;
+  }
+
+  /** @param {Map<string, number>} digests */
+  markSaved(digests) {
+    const key = `kcm-saved:${this.folder}`;
+    this.store.set(key, { ...this.store.get(key), ...Object.fromEntries(digests) });
+  }
+
+  /**
+   * Stores loaded drafts, and returns the keys of those that differ from the browser's.
+   * @param {Map<string, Draft>} loaded
+   */
+  load(loaded) {
+    const changes = new Map([...loaded].filter(([key, draft]) => {
+      const old = this.store.read(key);
+      return old?.code !== draft.code || Boolean(old.reset) !== Boolean(draft.reset);
+    }));
+    const before = [...changes.keys()].map((key) => [key, this.store.read(key)]);
+    this.#replaceAll(changes);
+    if (changes.size) this.store.set(`kcm-before-load:${this.folder}`, before);
+    this.markSaved(new Map([...loaded.keys()].map((key) => [key, this.#digestOf(key)])));
+    return new Set(changes.keys());
+  }
+
+  get canUndoLoad() {
+    return Array.isArray(this.store.get(`kcm-before-load:${this.folder}`));
+  }
+
+  undoLoad() {
+    /** @type {[string, Draft | null][]} */
+    const before = this.store.get(`kcm-before-load:${this.folder}`) ?? [];
+    this.#replaceAll(new Map(before.map(([key, draft]) => [key, draft ?? undefined])));
+    this.store.set(`kcm-before-load:${this.folder}`, undefined);
+  }
+
+  /** @param {Map<string, Draft | undefined>} drafts */
+  #replaceAll(drafts) {
+    if (this.store.replaceAll(drafts)) return;
+    throw new Error("This browser's storage for the site is full or blocked. Use another browser, or continue in Jupyter.");
+  }
+
+  /** @param {string} key */
+  #digestOf(key) {
+    const draft = this.store.read(key);
+    return digest([draft?.code, Boolean(draft?.reset)]);
+  }
+
+  /** @param {string} prefix */
+  #all(prefix) {
+    /** @type {Map<string, Draft>} */
+    const found = new Map();
+    for (const key of this.store.keys(prefix)) {
+      const draft = this.store.read(key);
+      if (draft) found.set(key.slice(prefix.length), draft);
+    }
+    return found;
+  }
+}

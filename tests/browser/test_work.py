@@ -1,0 +1,200 @@
+"""A reader's work outlasts a visit, and moves between the site and JupyterLab."""
+
+import functools
+import json
+import re
+import threading
+import zipfile
+
+import pytest
+from playwright.sync_api import expect
+
+from kcm_lite._workbook import transfer
+from tests.browser.conftest import QuietHandler, Watched
+from tests.browser.test_blanks import RIGHT
+from tests.notebook.support import copy_repository, read
+from tests.support.browser import FileServer, new_context
+from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
+from tests.support.livecell import Reader
+from tests.work.support import MINE, add_cell, chapter, text_of
+
+pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
+
+DROP = """(target, [name, text]) => {
+  const dataTransfer = new DataTransfer();
+  dataTransfer.items.add(new File([text], name));
+  target.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
+}"""
+SOURCE = "() => jupyterapp.shell.currentWidget.content.activeCell.model.sharedModel.source"
+
+
+@pytest.fixture
+def reader(watched):
+    yield Reader(watched)
+    watched.check()
+
+
+def downloaded(page, link, path):
+    with page.expect_download() as download:
+        page.get_by_role("link", name=link).click()
+    download.value.save_as(path)
+    return path
+
+
+def package_in(project):
+    folder = zipfile.Path(project, "my-operator/my_manager/")
+    return {file.name: file.read_text(encoding="utf-8") for file in folder.iterdir()}
+
+
+def work_in(path):
+    work = transfer.read_work(path)
+    return [*map(transfer.texts_of, work.notebooks.values()), work.unused_answers]
+
+
+def continue_in_jupyter(page, work, folder):
+    """Load some work, start a feature, and return the saved work and the project."""
+
+    def run(cell_id, old="", new=""):
+        return page.evaluate(RUN_CELL, [cell_id, old, new])
+
+    page.evaluate(OPEN, "index.ipynb")
+    page.wait_for_function(READY, arg="index.ipynb")
+    run("home-load")
+    with page.expect_file_chooser() as chooser:
+        page.get_by_role("button", name="Load my work").click()
+    chooser.value.set_files(work)
+    page.get_by_text("Loaded 5_deployment.ipynb").wait_for()
+    page.evaluate(CLOSE)
+
+    page.evaluate(OPEN, "7_run_your_manager.ipynb")
+    page.wait_for_function(READY, arg="7_run_your_manager.ipynb")
+    run("closing-setup")
+    run("feature-events", text_of(chapter(7), "feature-events"), 'start_from_my_code("events")')
+    assert "On the site, set the size" in page.evaluate(SOURCE)
+    run("feature-events", "Take one step", "In Jupyter, take one step")
+    run("closing-scratch", "# Write", "# In Jupyter, write")
+    run("closing-save")
+    work = downloaded(page, "Download my-work.zip", folder / "jupyter.zip")
+    run("closing-project")
+    return work, downloaded(page, "Download my-operator.zip", folder / "project.zip")
+
+
+def test_work_goes_to_jupyter_and_returns_to_an_empty_browser(reader, browser, address, tmp_path):
+    reader.open(5)
+    reader.edit("scale-only", "Set the size", "On the site, set the size")
+    reader.edit("deployment-exercise-undo", "raise NotImplementedError", "return ((")
+    unused = reader.edit("your-rolling-update", "raise NotImplementedError", "while True: pass")
+    unused.button("Use the book's version").click()
+    reader.open(6)
+    reader.cell("your-expectations").code.fill(RIGHT)
+    reader.page.reload()
+    expect(reader.choose()).to_contain_text("4 unsaved edits")
+    work = reader.save_work(tmp_path / "site.zip")
+    expect(reader.unsaved).to_be_hidden()
+    assert not reader.page.workers, "saving needs no Python"
+
+    (home := tmp_path / "home").mkdir()
+    copy_repository(home)
+    with started_lab(home) as lab, opened_lab(browser, lab) as page:
+        work, project = continue_in_jupyter(page, work, tmp_path)
+
+    with new_context(browser) as context:
+        reader = Reader(Watched(context.new_page(), address))
+        reader.page.goto(f"{address}book/index.html")
+        assert "Loaded 6 edits" in reader.load_work(work)
+        assert "no new edits" in reader.load_work(project)
+        reader.page.get_by_role("link", name="Continue: Run your manager").click()
+        assert "In Jupyter" in reader.cell("closing-scratch").code.input_value()
+        from_site, _ = reader.cell("closing-project").download(tmp_path)
+    assert work_in(from_site) == work_in(work) == work_in(project)
+    package = package_in(from_site)
+    assert package == package_in(project)
+    assert "my_wait" in package["expectations.py"] and "while True" not in package["rollout.py"]
+    assert "On the site" in package["rollout.py"] and "In Jupyter" in package["rollout.py"]
+
+
+def test_text_outlasts_a_reset_a_key_a_link_and_a_drop(reader):
+    reader.open(4)
+    cell = reader.edit("job-exercise-time", "raise NotImplementedError", "return 42")
+    answer = cell.code.input_value()
+    cell.button("Reset").click()
+    reader.page.reload()
+    cell.code.press("Space")
+    reader.page.goto(f"{reader.page.url}?shared#explorer=backoff&backoffLimit=6")
+    cell.button("Earlier versions").click()
+    cell.button("Restore this version").click()
+    assert cell.code.input_value() == answer
+
+    notebook = add_cell(chapter(4, "job-exercise-time"), 2, "note", "<img src=x>")
+    cell.editor.evaluate(DROP, ["<b>4_job (1).ipynb", json.dumps(notebook)])
+    expect(reader.panel).to_contain_text("<img src=x> (chapter 4)")
+    assert cell.code.input_value().endswith(MINE) and not reader.page.workers
+    reader.page.reload()
+    reader.choose("Undo the last load")
+    assert cell.code.input_value() == answer
+
+
+@pytest.mark.parametrize(
+    ("path", "cell_id"),
+    [
+        ("4_job", "your-three-writes"),
+        ("kubernetes/08_work_queue", "59496664"),
+        ("guides/use_the_python_library", "library-rollout"),
+    ],
+)
+def test_a_downloaded_notebook_has_the_pages_edits(reader, tmp_path, path, cell_id):
+    reader.page.goto(f"{reader.origin}book/{path}.html")
+    cell = reader.cell(cell_id)
+    cell.code.fill(cell.code.input_value() + MINE)
+    saved = downloaded(reader.page, "Download the notebook", tmp_path / "page.ipynb")
+    expected = [(c.cell_type, c.source + MINE * (c.id == cell_id)) for c in read(path).cells]
+    assert transfer.texts_of(json.loads(saved.read_bytes())) == expected
+    assert reader.page.locator(".tag_exercise .cell_output").count() == 0
+
+
+@pytest.fixture
+def under_a_sub_path(context, site):
+    handler = functools.partial(QuietHandler, directory=str(site.parent))
+    with FileServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        watched = Watched(context.new_page(), f"http://127.0.0.1:{server.server_port}/{site.name}/")
+        yield Reader(watched)
+        server.shutdown()
+    watched.check()
+
+
+def test_a_whole_check_is_remembered_until_its_code_changes(under_a_sub_path):
+    reader = under_a_sub_path
+    reader.open(6)
+    blank = reader.cell("your-expectations")
+    assert blank.run(RIGHT).startswith("Passed")
+    reader.page.reload()
+    expect(blank.root.locator(".kcm-pass")).to_be_visible()
+
+    reader.open(7)
+    assert "follows" not in reader.cell("closing-stories").root.inner_text()
+    feature = reader.cell("feature-events")
+    feature.code.fill("# My first attempt")
+    feature.button("Start from my code").click()
+    feature.button("Earlier versions").wait_for()
+    assert "async def roll_out" in feature.code.input_value()
+    solution = text_of(chapter(7), "feature-events-solution")
+    feature.code.fill(re.search(r"(?s)mini.rollout\n(.*?)\n```", solution)[1])
+    check = reader.cell("feature-all")
+    reader.page.set_default_timeout(600_000)
+    assert "You wrote 1 of 6" in check.run()
+    expect(check.result.locator(".kcm-passed")).to_contain_text("Passed")
+
+    reader.open(5)
+    progress = reader.choose("Progress")
+    expect(progress.locator(".kcm-pass")).to_have_count(8)  # the blank, six chapters and Events
+    broken = reader.edit("scale-only", "return True", "return False")
+    expect(progress.get_by_text("changed since")).to_have_count(8)
+    assert "follows" not in reader.cell("deployment-rules").root.inner_text()
+    broken.button("Reset").click()
+    expect(progress.locator(".kcm-pass")).to_have_count(8)
+
+    reader.page.wait_for_function('Object.values(localStorage).some((v) => /"Pause"/.test(v))')
+    reader.page.goto(f"{reader.origin}book/index.html")
+    reader.page.get_by_role("link", name="Continue: 5. Deployment").click()
+    expect(reader.page.locator("#pause > h2")).to_be_in_viewport()

@@ -1,0 +1,65 @@
+// Stands in for a browser: runs the site's store, saving and loading under Node. Each line of the
+// input is a call, as a JSON array, and each line of the output is its result.
+import { readFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import process from "node:process";
+import { createInterface } from "node:readline";
+import { Editions } from "../../_ext/kcm_book/web/work/editions.mjs";
+import { loadFiles } from "../../_ext/kcm_book/web/work/load.mjs";
+import { notebookFiles } from "../../_ext/kcm_book/web/work/save.mjs";
+import { Store } from "../../_ext/kcm_book/web/work/store.mjs";
+import { Verdicts } from "../../_ext/kcm_book/web/work/verdicts.mjs";
+import { Work } from "../../_ext/kcm_book/web/work/work.mjs";
+
+const folder = process.argv[2];
+const book = JSON.parse(readFileSync(join(folder, "book.json"), "utf-8"));
+const editions = await Editions.open(async (name) => readFileSync(join(folder, name)));
+let quota = Infinity;
+
+const storage = Object.create({
+  getItem: (/** @type {string} */ key) => storage[key] ?? null,
+  removeItem: (/** @type {string} */ key) => delete storage[key],
+  /** @param {string} key @param {string} text */
+  setItem(key, text) {
+    if (quota < Infinity && JSON.stringify({ ...storage, [key]: text }).length > quota) throw new Error("full");
+    storage[key] = text;
+  },
+});
+const open = () => new Work(new Store(() => storage), "/book/", book);
+let work = open();
+
+/** @type {Record<string, (...values: any[]) => unknown>} */
+const calls = {
+  reload() {
+    work = open();
+  },
+  clear() {
+    Object.keys(storage).forEach(storage.removeItem);
+    quota = Infinity;
+    work = open();
+  },
+  leave_room(room) {
+    quota = JSON.stringify(storage).length + room;
+  },
+  storage: () => storage,
+  write: (id, draft) => work.store.write(work.keyOf(id), draft),
+  set_reset: (id, reset) => work.setReset(work.keyOf(id), reset),
+  restore: (id, position) => work.store.replace(work.keyOf(id), work.store.versions(work.keyOf(id))[position]),
+  drafts: () => Object.fromEntries(work.drafts()),
+  versions: (id) => work.store.versions(work.keyOf(id)).map(({ code }) => code),
+  unsaved: () => work.countUnsaved(),
+  files: (only) => notebookFiles(work, editions, only),
+  load: (...paths) => loadFiles(work, editions, paths.map((path) => new File([readFileSync(path)], basename(path)))),
+  undo_load: () => work.undoLoad(),
+  remember: (run, texts) => new Verdicts(work).remember(run, texts),
+  verdict: (name) => new Verdicts(work).of(name),
+};
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const [name, ...values] = JSON.parse(line);
+  try {
+    console.log(JSON.stringify({ result: await calls[name](...values) }));
+  } catch (error) {
+    console.log(JSON.stringify({ error: String(error) }));
+  }
+}
