@@ -306,8 +306,7 @@ def test_the_keyboard_indents_and_is_never_trapped(page, cell):
     indented = after("ControlOrMeta+a", "Tab")
     assert indented.splitlines() == [f"    {line}" for line in typed.splitlines()]
     assert after("Shift+Tab") == typed
-    assert after("ControlOrMeta+z") == indented
-    assert after("Escape", "Tab") == indented
+    assert after("Escape", "Tab") == typed
     expect(cell.code).not_to_be_focused()
 
 

@@ -79,17 +79,23 @@ def test_unchanged_lines_are_folded_until_the_reader_needs_them(reader, width):
         assert cell.root.locator(".kcm-changed.kcm-folded").count() == 0
     first.root.locator(".kcm-fold").first.click()
     assert first.root.locator(".kcm-folded").count() == 0
-    second.root.locator(".kcm-line", has_text="def newer_than").click(position={"x": 60, "y": 8})
-    second.editor.locator(".cm-content .kcm-fold").first.wait_for()
+    line = second.editor.locator(".kcm-line, .cm-line", has_text="def newer_than")
+    line.hover()
+    top = line.bounding_box()["y"]
+    line.click(position={"x": 60, "y": 8})
+    second.editor.locator(".cm-content").wait_for()
+    assert line.bounding_box()["y"] == pytest.approx(top, abs=1)
     reader.page.keyboard.type("§")
     before = second.code.input_value().partition("§")[0]
     assert "def newer_than(obj".startswith(before.rpartition("\n")[2])
     assert before.count("\n") == original.partition("def newer")[0].count("\n")
 
     second.code.press("ControlOrMeta+Home")
-    for _ in range(3 * original.count("\n")):  # a line can wrap
-        reader.page.keyboard.press("ArrowDown")
-    assert second.editor.locator(".kcm-fold").count() == 0
+    fold = second.editor.locator(".kcm-fold").first.element_handle()
+    for _ in original.split("\n"):
+        if fold.is_visible():
+            reader.page.keyboard.press("ArrowDown")
+    assert fold.is_hidden()
 
 
 def test_a_chapter_ends_with_its_finished_files(reader):

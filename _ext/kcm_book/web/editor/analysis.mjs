@@ -1,5 +1,5 @@
 // Asks kcm_book.analysis about an editor's code.
-import { syntaxTree } from "@codemirror/language";
+import { ensureSyntaxTree, syntaxTree } from "@codemirror/language";
 import { Facet } from "@codemirror/state";
 import { draftsOf, page } from "./page.mjs";
 
@@ -9,6 +9,8 @@ import { draftsOf, page } from "./page.mjs";
  * @typedef {{signature: string, doc: string, place: Place | null}} Description
  * @typedef {import("@codemirror/state").EditorState} EditorState
  */
+
+export const PARSE_TIME = 500; // milliseconds; a busy phone needs more than CodeMirror allows itself
 
 /** @type {Facet<Cell, Cell>} */
 export const cellFacet = Facet.define({ combine: ([cell]) => cell });
@@ -34,8 +36,17 @@ export function ask(asks, state, position = 0) {
  * @param {EditorState} state
  * @param {number} position
  */
+export function nodeBefore(state, position) {
+  const tree = ensureSyntaxTree(state, state.doc.length, PARSE_TIME) ?? syntaxTree(state);
+  return tree.resolveInner(position, -1);
+}
+
+/**
+ * @param {EditorState} state
+ * @param {number} position
+ */
 export function isInText(state, position) {
-  return ["String", "FormatString", "Comment", "Number"].includes(syntaxTree(state).resolveInner(position, -1).name);
+  return ["String", "FormatString", "Comment", "Number"].includes(nodeBefore(state, position).name);
 }
 
 /**

@@ -2,10 +2,10 @@
 import { closeCompletion } from "@codemirror/autocomplete";
 import { defaultKeymap, history, historyKeymap, indentLess, indentMore, isolateHistory } from "@codemirror/commands";
 import { pythonLanguage } from "@codemirror/lang-python";
-import { bracketMatching, indentService, indentUnit, syntaxHighlighting } from "@codemirror/language";
+import { bracketMatching, forceParsing, indentService, indentUnit, syntaxHighlighting } from "@codemirror/language";
 import { EditorState } from "@codemirror/state";
-import { EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
-import { cellFacet } from "./analysis.mjs";
+import { BlockType, EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
+import { cellFacet, PARSE_TIME } from "./analysis.mjs";
 import { acceptFirst, completion } from "./completion.mjs";
 import { diffMarks } from "./diff_marks.mjs";
 import { folding } from "./folding.mjs";
@@ -27,6 +27,8 @@ import { wrapping } from "./wrapping.mjs";
  * @property {() => boolean} tabIndents
  * @property {(text: string) => void} onChange
  */
+
+const SCROLL_ROUNDS = 5;
 
 const indentation = indentService.of((context, position) => {
   if (context.simulatedBreak === null) return undefined;
@@ -64,6 +66,7 @@ export class CodeMirror {
     const ends = [field.selectionStart, field.selectionEnd];
     const [anchor, head] = field.selectionDirection === "backward" ? ends.reverse() : ends;
     this.view = new EditorView({ state: state.update({ selection: { anchor, head } }).state });
+    forceParsing(this.view, state.doc.length, PARSE_TIME); // or the colors would disappear for a moment
     for (const name of ["aria-label", "aria-describedby"]) this.view.contentDOM.setAttribute(name, field.getAttribute(name) ?? "");
   }
 
@@ -75,6 +78,26 @@ export class CodeMirror {
   /** @param {string} text */
   replaceAll(text) {
     this.view.dispatch(replacement(this.view.state, text));
+  }
+
+  /**
+   * Scrolls the page until a line is where it was before CodeMirror took over. That can take several
+   * rounds, because CodeMirror only estimates the height of wrapped lines that are out of view.
+   * @param {number} position
+   * @param {number} top
+   */
+  keepLineAt(position, top) {
+    const { view } = this;
+    for (let round = 0; round < SCROLL_ROUNDS; round++) {
+      view.requestMeasure();
+      view.coordsAtPos(position); // measures immediately
+      const block = view.lineBlockAt(position);
+      const parts = Array.isArray(block.type) ? block.type : [block]; // with removed lines
+      const line = parts.find(({ type }) => type === BlockType.Text) ?? block;
+      const distance = view.documentTop + line.top - top;
+      if (Math.abs(distance) < 1) return;
+      scrollBy(0, distance);
+    }
   }
 
   closeHints() {

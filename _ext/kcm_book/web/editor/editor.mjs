@@ -223,7 +223,9 @@ export class Editor {
 
     const field = this.#field;
     const { scrollLeft } = this.#pre.hidden ? field : this.#scroller;
-    const { scrollY } = window;
+    const hasFocus = document.activeElement === field;
+    const position = field.selectionStart;
+    const top = this.#topOfLine(this.value.slice(0, position).split("\n").length - 1);
     this.#codeMirror = new bundle.CodeMirror(field, {
       cell: { id: this.#options.id, header: this.#options.header },
       firstLine: this.#firstLine,
@@ -237,10 +239,17 @@ export class Editor {
     const { view } = this.#codeMirror;
     this.root.prepend(view.dom);
     this.#pre.hidden = true;
-    if (document.activeElement === field) view.focus();
+    if (hasFocus) view.focus();
     field.hidden = true;
     this.#pre.textContent = `${this.value}\n`;
     view.scrollDOM.scrollLeft = scrollLeft;
-    if (window.scrollY !== scrollY) scrollTo({ top: scrollY, behavior: "instant" });
+    if (hasFocus && top !== undefined) this.#codeMirror.keepLineAt(position, top);
+  }
+
+  /** @param {number} index */
+  #topOfLine(index) {
+    if (!this.#pre.hidden) return this.#pre.querySelectorAll(".kcm-line")[index]?.getClientRects()[0]?.top;
+    const { paddingTop, lineHeight } = getComputedStyle(this.#field);
+    return this.#field.getBoundingClientRect().top + parseFloat(paddingTop) + index * parseFloat(lineHeight);
   }
 }

@@ -1,8 +1,7 @@
 // Shows a name's signature and docstring: under the pointer, in a call, and on request.
-import { syntaxTree } from "@codemirror/language";
 import { Prec, StateEffect, StateField } from "@codemirror/state";
 import { closeHoverTooltips, EditorView, hoverTooltip, keymap, showTooltip } from "@codemirror/view";
-import { describe } from "./analysis.mjs";
+import { describe, nodeBefore } from "./analysis.mjs";
 import { goTo } from "./definition.mjs";
 import { make, page } from "./page.mjs";
 
@@ -51,7 +50,7 @@ function tooltip(description, pos) {
 function callStart(state) {
   const { head } = state.selection.main;
   /** @type {import("@lezer/common").SyntaxNode | null} */
-  let node = syntaxTree(state).resolveInner(state.sliceDoc(0, head).trimEnd().length, -1);
+  let node = nodeBefore(state, state.sliceDoc(0, head).trimEnd().length);
   for (; node; node = node.parent) {
     const hasEnded = node.lastChild?.name === ")" && node.to <= head;
     if (node.name === "ArgList" && !hasEnded) return node.from;
