@@ -19,7 +19,7 @@ from kcm_book import in_cell, verdicts
 from kcm_book.drafts import Drafts
 from kcm_book.experiments import SiteNotices, changes_in_other_cells
 from kcm_lite._workbook.cells import Cell, CellError, read_cells
-from kcm_lite._workbook.edits import edited_cells, reverted_definitions
+from kcm_lite._workbook.edits import edited_cells, unused_definitions
 from kcm_lite._workbook.examples import prerequisites, shared_names
 from kcm_lite._workbook.modules import answer_in, defined_names, names_in, split_blank
 from kcm_lite._workbook.starters import starter
@@ -77,7 +77,7 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
                     output.emit(passed=(passed := blanks.report(cells[reached])))
                     if answer_in(cells[reached]) and not passed:
                         break  # the next experiment can look fine, and would hide the failing case
-            for warning in reverted_definitions(book(), cells[: reached + 1]):
+            for warning in unused_definitions(book(), cells[: reached + 1]):
                 output.emit(warning=warning)
 
     return await in_cell.capture(work, output, lambda error: _explain(error, cells[: reached + 1]))

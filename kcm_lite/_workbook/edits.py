@@ -8,7 +8,14 @@ from dataclasses import replace
 from difflib import SequenceMatcher
 
 from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.modules import Statement, assemble, parse, replaced_by_answer
+from kcm_lite._workbook.modules import (
+    Statement,
+    assemble,
+    imported_from,
+    names_in,
+    parse,
+    replaced_by_answer,
+)
 
 
 def header(cell: Cell) -> str:
@@ -69,3 +76,34 @@ def reverted_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[st
         for actual in modules[new.cell.module].body
         if actual.name == new.name and actual.cell.id in ids[: ids.index(new.cell.id)]
     ]
+
+
+def misplaced_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:
+    """Return a warning for each replacement that is in the wrong module, where nothing uses it."""
+    modules = assemble(cells)
+    original = {(cell.module, name) for cell in book if cell.module for name in names_in(cell)}
+    homes = {
+        statement.name: statement.cell
+        for name, module in modules.items()
+        for statement in module.body
+        if (name, statement.name) in original
+    }
+    warnings = []
+    for name, module in modules.items():
+        for statement in module.body:
+            home = homes.get(statement.name)
+            if not home or (name, statement.name) in original:
+                continue
+            others = (other.uses for other in module.statements if other is not statement)
+            if statement.name not in imported_from(modules, name).union(*others):
+                warnings.append(
+                    f"{statement.cell.filename} adds {statement.name} to {name}.py, where nothing "
+                    f"uses it. The package still uses the one in {home.module}.py, so make your "
+                    f"change in {home.filename}."
+                )
+    return warnings
+
+
+def unused_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:
+    """Return the warnings about code that seems to replace a definition, but does not."""
+    return reverted_definitions(book, cells) + misplaced_definitions(book, cells)

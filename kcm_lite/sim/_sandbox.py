@@ -147,6 +147,9 @@ class Sandbox(Cluster):
         process = Process(self.clock, self.transport, "user")
         return self.clock.run(self._run(lambda c: function(c, *args), process, "user"))
 
+    def _keep_message(self, identity: str, record: logging.LogRecord) -> None:
+        self.log.append((self.now, identity, record.getMessage()))
+
     def _has_only_manager_timers(self) -> bool:
         """Return whether neither the user nor a kubelet has scheduled anything."""
         delivered = self.now + 2 * self.transport.latency.watch  # bookmarks may be on their way
@@ -383,7 +386,7 @@ def _capture(record: logging.LogRecord) -> bool:
     if connection is None:
         return True
     sandbox = connection.sandbox
-    sandbox.log.append((sandbox.now, connection.identity, record.getMessage()))
+    sandbox._keep_message(connection.identity, record)
     if record.exc_info and (error := record.exc_info[1]):
         asyncio.get_running_loop().call_soon(_raise, sandbox, error)
     return False

@@ -11,8 +11,9 @@ from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import check_manager
 from kcm_lite.notebook._chapters import blanks, package
+from kcm_lite.notebook._guard import watchdog
 from kcm_lite.notebook._rules import __main__ as command
-from kcm_lite.notebook._rules import catalog, story, traffic, watchdog
+from kcm_lite.notebook._rules import catalog, story, traffic
 from tests.notebook.support import read
 from tests.rules.support import check, edited, in_one_line
 
@@ -51,7 +52,7 @@ def test_further_failures_are_only_listed_and_point_to_their_common_function(cap
 
 @pytest.fixture
 def low_limits(monkeypatch):
-    monkeypatch.setattr(watchdog, "CPU_SECONDS", 0.1)
+    monkeypatch.setattr(watchdog, "LOOKS", 30)
     monkeypatch.setattr(story, "MAX_STEPS", 5000)
     monkeypatch.setattr(traffic, "MAX_REQUESTS", 100)
     check_manager(run, new_config, rule=FIRST, show=False)  # an import must not look like a loop
@@ -154,3 +155,4 @@ def test_the_command_checks_saved_notebooks(tmp_path, monkeypatch, capsys, body,
     if status < 2:
         assert "You wrote 1 of 6 blanks: create_pods." in output
         assert "  count_pods (chapter 4)\n" in output
+        assert output.endswith("Written: 1 of 6 blanks. Other edited cells: 0.\n")

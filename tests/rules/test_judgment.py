@@ -1,11 +1,13 @@
 """The rules reject broken managers, and accept correct ones."""
 
+import asyncio
 import re
 
 import pytest
 
+from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import check_manager, manager_rules
-from kcm_lite.notebook._rules.catalog import RULES
+from kcm_lite.notebook._rules.catalog import FEATURES, RULES
 from tests.notebook.support import read
 from tests.rules import full_manager
 from tests.rules.support import CELLS, check, edited, failed
@@ -25,6 +27,21 @@ def test_the_full_manager_passes_except_where_kubernetes_differs():
     result = check_manager(full_manager.run, full_manager.new_config)
     assert failed(result) == list(NOT_IN_KUBERNETES)
     assert set(result.features.values()) == {"passed"}
+
+
+NEED_NO_MANAGER = {
+    "options.rejects_invalid_flags": "It calls only new_config.",
+    "options.reports_all_problems": "It calls only new_config.",
+}
+
+
+def test_a_manager_that_does_nothing_fails_every_rule_that_runs_it(monkeypatch):
+    async def run(connection, config):
+        await asyncio.Event().wait()
+
+    for feature in FEATURES:
+        monkeypatch.setattr(feature, "is_started", lambda start: True)
+    assert RULES.keys() - failed(check_manager(run, new_config)) == NEED_NO_MANAGER.keys()
 
 
 FIXES = {
@@ -84,6 +101,17 @@ BUGS = {
         '+ suffix, obj | {"metadata": obj["metadata"] | {"resourceVersion": ""}})',
     ),
     "expectations.recreate_waits_for_unseen_pods": ("and is_current and", "and"),
+    "replicaset.reports_its_pods": (
+        'update(changed(obj, "status", **fields)',
+        'update(obj["status"].update(fields) or obj',
+    ),
+    "deployment.numbers_its_revisions": ("old), default=0)", "old), default=0, key=str)"),
+    "deployment.prunes_its_history": ("key=revision", "key=lambda rs: str(revision(rs))"),
+    "deployment.recreate_never_runs_two_versions": (
+        "all(has_stopped(",
+        "not old or any(has_stopped(",
+    ),
+    "job.backs_off": ('get("containerStatuses", [])', 'get("containerStatuses", [])[:1]'),
 }
 """For rules that no earlier version of the finished manager breaks."""
 
@@ -91,6 +119,18 @@ BUGS = {
 @pytest.mark.parametrize("rule", BUGS)
 def test_a_rule_catches_its_bug(rule):
     assert failed(check(edited(*BUGS[rule]), rule=rule)) == [rule]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "chapter", "function"),
+    [
+        ("add(key_of(obj))", 'add("default/" + obj["metadata"]["name"])', 1, "Controller.enqueue"),
+        ('= owner["metadata"].get("namespace", "")', '= "default"', 3, "new_pod."),
+    ],
+)
+def test_a_fixed_namespace_is_blamed_on_its_function(old, new, chapter, function):
+    first = check(edited(old, new), chapter=chapter).failures[0]
+    assert f"this is the work of {function}" in first.explanation
 
 
 CONSTANTS = [

@@ -18,7 +18,7 @@ from kcm_lite._workbook.edits import (
     edited_cells,
     lost_edits,
     rearranged_cells,
-    reverted_definitions,
+    unused_definitions,
 )
 from kcm_lite._workbook.modules import answer_in, assemble
 from kcm_lite._workbook.workbook import Workbook
@@ -183,7 +183,7 @@ def _print_edits(workbook: Workbook) -> None:
             f"your edit to {old.name} in {old.cell.filename} is not in the package, "
             f"because {new.cell.filename} replaces that definition. Repeat the edit there."
         )
-    for warning in reverted_definitions(book, cells):
+    for warning in unused_definitions(book, cells):
         _warn(warning)
     for warning in blanks.check_answers(cells, toolkit.folder_of(workbook.edition)):
         _warn(warning)

@@ -30,7 +30,7 @@ from kcm_lite._workbook.cells import (
     find_notebook,
     last_needed,
 )
-from kcm_lite._workbook.edits import lost_edits, reverted_definitions
+from kcm_lite._workbook.edits import lost_edits, unused_definitions
 from kcm_lite._workbook.modules import assemble, names_in, parse
 from kcm_lite._workbook.page import Page, is_same_text
 from kcm_lite._workbook.workbook import Workbook, check_directives
@@ -258,7 +258,7 @@ class Chapter:
         elif BOOK_VERSION not in cell.tags:  # that would give the answer away
             _print_changes(cells[: index + 1])
         with suppress(SyntaxError, CellError):  # a later cell is broken, and says so when it runs
-            for warning in reverted_definitions(workbook.book, cells[: index + 1]):
+            for warning in unused_definitions(workbook.book, cells[: index + 1]):
                 print(f"Warning: {warning}")
             for old, new in lost_edits(self._at_start, cells):
                 if old.cell == cells[index]:

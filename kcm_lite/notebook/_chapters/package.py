@@ -27,7 +27,7 @@ from kcm_lite._workbook.modules import (
     needed_at_load,
     replaced_by_answer,
 )
-from kcm_lite.notebook._chapters import toolkit
+from kcm_lite.notebook._chapters import toolkit, traps
 from kcm_lite.notebook._chapters.patches import Patch, Snapshot, is_simple
 from kcm_lite.notebook._live.patching import MISSING
 from kcm_lite.notebook._live.source import undefined_globals
@@ -310,14 +310,23 @@ class _Loader(importlib.abc.Loader):
         _register(module.__file__, source.source())
         values = {e.name: e.value for e in self.experiments if e.origin and e.origin.module == name}
         for cell, node in source.imports():
-            exec(_compile_node(cell, node), namespace)
+            try:
+                exec(_compile_node(cell, node), namespace)
+            except ImportError as error:
+                if "partially initialized" in str(error):
+                    traps.reject_circular_import(self.cells, self.modules)
+                raise
         namespace.update(values)  # after a cell is split, only the experiment defines its name
         for statement in source.body:
             if isinstance(update := statement.node, ast.AugAssign) and (
                 getattr(update.target, "id", "") in values
             ):
                 continue  # it would modify the reader's value
-            exec(_compile(statement.cell, statement.node)[0], namespace)
+            try:
+                exec(_compile(statement.cell, statement.node)[0], namespace)
+            except NameError as error:
+                traps.reject_use_of_replaced(statement, error.name, source)
+                raise
             if answer := source.answers.get(statement.name):
                 _use_answer(module, statement, answer)
             if statement.name in values:
@@ -395,7 +404,7 @@ def _check_names(name: str, modules: dict[str, Module], defined: Collection[str]
             if used not in defined and "*" not in defined:
                 raise CellError(
                     f"{statement.cell.filename}, line {line}: {used!r} is not defined in "
-                    f"{name}.py. {_advice(used, defined, modules)}"
+                    f"{name}.py. {_advice(used, name, defined, modules)}"
                 )
 
 
@@ -411,10 +420,12 @@ def _compile_node(cell: Cell, node: ast.stmt) -> CodeType:
     return compile(ast.Module([node], []), filename, "exec", dont_inherit=True)
 
 
-def _advice(name: str, defined: Collection[str], modules: dict[str, Module]) -> str:
+def _advice(name: str, user: str, defined: Collection[str], modules: dict[str, Module]) -> str:
     for other, module in modules.items():
         if any(statement.name == name for statement in module.body):
             origin = other.replace("__init__", "")
+            if traps.imports(modules, other, user):
+                return traps.import_later(f"from .{origin} import {name}", other, user)
             return f"Add `from .{origin} import {name}` to the cell."
     if "names" in modules and (file := toolkit.module_of(name)):
         return f"Add `from .{file} import {name}` to the cell."

@@ -13,7 +13,7 @@ import textwrap
 import traceback
 import warnings
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from itertools import pairwise
 from pathlib import Path
@@ -21,6 +21,7 @@ from typing import Any
 
 from kcm_lite._edits import EDITED_MODULES
 from kcm_lite.api.errors import StatusError
+from kcm_lite.notebook._guard.watchdog import TURN, Endless, watchdog
 from kcm_lite.notebook._live import SESSION
 from kcm_lite.notebook._plots import Plot
 from kcm_lite.viz._plotting.jupyter import current_shell
@@ -28,6 +29,7 @@ from kcm_lite.viz.show import WIDTH
 
 CHAPTERS = ("deployment", "expectations", "job", "mini", "options", "replicaset", "startup")
 MAX_CALLS = 100_000
+MAX_LINES = 5
 UNANSWERED = "replace `raise NotImplementedError` with your code."
 UNREGISTERED = (
     'CONTROLLERS has no "ttl-after-finished" entry. Register your builder under that name.'
@@ -94,10 +96,11 @@ def evaluate(name: str, function: Answer) -> Feedback:
         raise TypeError(
             f"got {function!r}; pass the function itself to check(), without calling it"
         )
+    is_watched = name.startswith("mini.")
     if not EDITED_MODULES:
-        return _run(checker, function)
+        return _run(checker, function, is_watched)
     with SESSION.shipped_code():  # an earlier edit must not make a correct answer fail
-        return _run(checker, function)
+        return _run(checker, function, is_watched)
 
 
 def _find_checker(name: str) -> Checker:
@@ -112,16 +115,22 @@ def _find_checker(name: str) -> Checker:
     return checkers[name]
 
 
-def _run(checker: Checker, function: Answer) -> Feedback:
+def _run(checker: Checker, function: Answer, is_watched: bool) -> Feedback:
     """Put each warning, such as that of a missing `await`, once below the diagnosis."""
-    lines: list[str] = []
-    with warnings.catch_warnings(action="always", category=RuntimeWarning):
+    lines: dict[str, None] = {}
+    with TURN, warnings.catch_warnings(action="always", category=RuntimeWarning):
         # Keep only the text, because a recorded warning would keep the whole simulation alive.
-        warnings.showwarning = lambda message, *_, **__: lines.append(f"Warning: {message}")
-        feedback = _feedback_of(checker, function)
+        warnings.showwarning = lambda message, *_, **__: lines.setdefault(f"Warning: {message}")
+        try:
+            with watchdog() if is_watched else nullcontext():
+                feedback = _feedback_of(checker, function)
+        except Endless as error:
+            error.release()
+            quoted = "\n".join(map(str, error.lines[-MAX_LINES:]))
+            feedback = Feedback(False, f"your code {error}.", traceback=quoted)
         if feedback.traceback:
             gc.collect()  # a coroutine warns when it is freed, and an exception can still hold it
-    return replace(feedback, message="\n".join([feedback.message, *dict.fromkeys(lines)]))
+    return replace(feedback, message="\n".join([feedback.message, *lines]))
 
 
 def _feedback_of(checker: Checker, function: Answer) -> Feedback:

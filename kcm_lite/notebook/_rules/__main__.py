@@ -9,13 +9,16 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from kcm_lite._workbook.cells import CHAPTERS, NOTEBOOKS, SHIPPED_CHAPTERS
+from kcm_lite._workbook.edits import edited_cells
+from kcm_lite._workbook.modules import answer_in
+from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import blanks, package, toolkit
 from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.notebook._guard.watchdog import watchdog
 from kcm_lite.notebook._rules.check import check_manager
-from kcm_lite.notebook._rules.watchdog import watchdog
 
 
-def load(folder: Folder) -> None:
+def load(folder: Folder) -> Workbook:
     """Load the manager without the operator, whose mistakes are not the subject."""
     print(*folder.describe(SHIPPED_CHAPTERS), "", sep="\n")
     blanks.folder = folder.path
@@ -24,8 +27,20 @@ def load(folder: Folder) -> None:
         print(f"Warning: {warning}")
     count = sum(cell.chapter <= SHIPPED_CHAPTERS for cell in workbook.cells)
     cells = workbook.exported(count - 1)
-    with watchdog(lambda: None):
+    with watchdog(lambda frame: None):
         package.load(cells, toolkit.folder_of(workbook.edition))
+    return workbook
+
+
+def authorship(workbook: Workbook) -> str:
+    """Say how much of the manager is the student's, because the book's code passes by itself."""
+    cells = [cell for cell in workbook.cells if cell.chapter <= SHIPPED_CHAPTERS]
+    found = [cell for cell in cells if cell.target]
+    written = sum(bool(answer_in(cell)) for cell in found)
+    edited = sum(not cell.target for cell in edited_cells(workbook.book, cells))
+    if not written and not edited:
+        return "Nothing written: this manager is the book's code, without any answer or edit."
+    return f"Written: {written} of {len(found)} blanks. Other edited cells: {edited}."
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -34,17 +49,20 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("folder", metavar="NOTEBOOKS", type=Path, help="the saved notebooks")
     folder = Folder(parser.parse_args(arguments).folder.expanduser().resolve())
     if not any(map(folder.find, CHAPTERS[:SHIPPED_CHAPTERS])):
-        remedy = f"pass the folder that has {NOTEBOOKS[0]}.ipynb"
+        remedy = f"pass the folder that has {NOTEBOOKS[0]}.ipynb, or use kcm-lite check-notebooks"
         print(f"NOTEBOOKS: {folder.path} has no chapter; {remedy}", file=sys.stderr)
         return 2
     try:
-        load(folder)
+        workbook = load(folder)
         run = importlib.import_module(f"{package.NAME}.manager").run
         new_config = importlib.import_module(f"{package.NAME}.options").new_config
     except (Exception, SystemExit) as error:
         print(f"The package does not load.\n{package.describe(error)}", end="", file=sys.stderr)
+        print("To grade the other answers, use kcm-lite check-notebooks.", file=sys.stderr)
         return 2
-    return 0 if check_manager(run, new_config).passed else 1
+    result = check_manager(run, new_config)
+    print(f"\n{authorship(workbook)}")
+    return 0 if result.passed else 1
 
 
 if __name__ == "__main__":

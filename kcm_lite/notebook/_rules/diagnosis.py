@@ -4,20 +4,22 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Iterable, Iterator
+from itertools import groupby
 
+from kcm_lite.notebook._guard.lines import Line, raising_lines, waiting_lines
+from kcm_lite.notebook._guard.watchdog import Endless
 from kcm_lite.notebook._rules.expected import Broken, in_words
-from kcm_lite.notebook._rules.lines import Line, raising_lines, waiting_lines
-from kcm_lite.notebook._rules.rule import Rule
+from kcm_lite.notebook._rules.output import Output
+from kcm_lite.notebook._rules.rule import Group, Rule
 from kcm_lite.notebook._rules.show import fill
 from kcm_lite.notebook._rules.story import Exited, Story
 from kcm_lite.notebook._rules.timeline import last_steps
-from kcm_lite.notebook._rules.watchdog import Endless
 
 MAX_LINES = 5
 """How many of the reader's calls, and of the lines that they have printed, are shown."""
 
 
-def explain(rule: Rule, story: Story | None, error: BaseException, printed: str) -> str:
+def explain(rule: Rule, story: Story | None, error: BaseException, output: Output) -> str:
     """Return the rule, its story, what has gone wrong, and where to look."""
     lines = [fill(rule.sentence, "Not yet: "), "", fill(rule.story, "Story: ")]
     if story and story.case:
@@ -25,13 +27,43 @@ def explain(rule: Rule, story: Story | None, error: BaseException, printed: str)
     lines += ["", *_finding(story, error)]
     if story:
         lines += _history(story, error)
-    if printed.strip():
-        last = printed.strip().splitlines()[-MAX_LINES:]
-        lines += ["", "Your code has last printed:", *(fill(line[:400], "  ") for line in last)]
-    if isinstance(error, Broken | Endless) and rule.functions:
-        hint = f"In the book, this is the work of {', '.join(rule.functions)}."
-        lines += ["", fill(hint)]
+    lines += _clues(story, output)
+    functions = story.functions if story and story.functions else rule.functions
+    if isinstance(error, Broken | Endless) and functions:
+        lines += ["", fill(f"In the book, this is the work of {', '.join(functions)}.")]
     return "\n".join(lines)
+
+
+def explain_absence(
+    group: Group, story: Story | None, obstacle: Broken | None, output: Output
+) -> str:
+    """Say why a feature counts as not started, with anything that could be a failed attempt."""
+    if obstacle:
+        problem = (
+            "Your manager fails before the story reaches this feature. To find out why, check the "
+            "six chapters with check_manager(run, new_config)."
+        )
+        lines = [fill(problem, "Not started: "), "", *_finding(story, obstacle)]
+    else:
+        lines = [fill(group.first_sign, "Not started: ")]
+    return "\n".join([*lines, *_clues(story, output)])
+
+
+def _clues(story: Story | None, output: Output) -> Iterator[str]:
+    if story:
+        rejections = story.traffic.invalid
+        yield from _last("The API server has rejected:", map(str, rejections))
+        errors = {str(sent.error) for sent in story.traffic.sent if sent.error and sent.is_write}
+        errors |= {each.message for each in rejections}
+        news = [text for text in story.messages if not text.endswith(tuple(filter(None, errors)))]
+        yield from _last("Your manager has logged:", news)
+    yield from _last("Python has warned:", output.warnings)
+    yield from _last("Your code has last printed:", output.printed.strip().splitlines())
+
+
+def _last(heading: str, texts: Iterable[str]) -> list[str]:
+    last = [text for text, _ in groupby(texts)][-MAX_LINES:]
+    return ["", heading, *(fill(text[:400], "  ") for text in last)] if last else []
 
 
 def _time(story: Story, error: BaseException) -> float:
@@ -77,7 +109,7 @@ def _history(story: Story, error: BaseException) -> Iterator[str]:
     has_acted = any(each.is_write and each.resource != "leases" for each in story.traffic.sent)
     if isinstance(error, Broken) and not has_acted:
         yield "\nNo controller has written anything."
-        if story.log:
+        if story.log and not story.messages:
             yield fill(story.log[-1][2], "The last log message: ")
         stacks = filter(None, map(waiting_lines, story.clock._tasks))
         if waiting := list(dict.fromkeys(stack[-1] for stack in stacks)):

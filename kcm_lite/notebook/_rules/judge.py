@@ -2,27 +2,45 @@
 
 from __future__ import annotations
 
-import io
-import warnings
+import traceback
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing, contextmanager, redirect_stderr, redirect_stdout
+from contextlib import closing, contextmanager
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
-from kcm_lite.notebook._rules.diagnosis import explain
+from kcm_lite.notebook._guard.lines import DEBUGGERS
+from kcm_lite.notebook._guard.watchdog import (
+    TURN,
+    Endless,
+    OutOfMemory,
+    watchdog,
+    without_real_sleep,
+)
+from kcm_lite.notebook._rules.diagnosis import explain, explain_absence
 from kcm_lite.notebook._rules.expected import Broken
+from kcm_lite.notebook._rules.output import captured
 from kcm_lite.notebook._rules.result import NOT_RUN, NOT_STARTED, NOT_YET, PASSED, RuleResult
 from kcm_lite.notebook._rules.rule import Group, Rule
 from kcm_lite.notebook._rules.show import fill
 from kcm_lite.notebook._rules.story import Run, Start, Story
-from kcm_lite.notebook._rules.watchdog import Endless, watchdog
 
 MAX_ENDLESS = 3
 """Each endless loop takes seconds to detect, so a check ends after this many."""
 ERRORS = Exception, SystemExit, BaseExceptionGroup
 
-_failed_stories: list[Story] = []
+_open_stories: list[Story] = []
 """They stay open until the next check, so that the reader can continue them."""
+
+
+class Absence(NamedTuple):
+    """Why some rules do not have to run."""
+
+    status: str
+    explanation: str
+    story: Story | None = None
+
+
+POINTLESS = Absence(NOT_RUN, "Not run, because of an earlier failure.")
 
 
 class Judge:
@@ -32,81 +50,96 @@ class Judge:
         self._run = run
         self._new_config = new_config
         self._endless = 0
+        self._has_ended = False
         self._crashes: set[str] = set()
         with self._guarded():
-            while _failed_stories:
-                _failed_stories.pop().close()
+            while _open_stories:
+                _open_stories.pop().close()
 
     def results(self, group: Group, rules: Sequence[Rule]) -> Iterator[RuleResult]:
         """Yield the result of each of some rules in a group, as soon as it is known."""
         absence = self._absence(group)
         for rule in rules:
-            if absence == NOT_STARTED:
-                yield _result(rule, NOT_STARTED, fill(group.first_sign, "Not started: "))
-            elif absence or self._endless >= MAX_ENDLESS:
-                yield _result(rule, NOT_RUN, "Not run, because of an earlier failure.")
+            if self._has_ended:
+                absence = POINTLESS
+            if absence:
+                result = _result(rule, absence.status, absence.explanation)
+                yield replace(result, sandbox=absence.story)
             else:
                 yield self._play(rule)
 
-    def _absence(self, group: Group) -> str | None:
-        """Return the status of all rules of a feature, unless they have to run."""
-        if not group.is_started or self._endless >= MAX_ENDLESS:
+    def _absence(self, group: Group) -> Absence | None:
+        """Return the result of all rules of a feature, unless they have to run."""
+        if not group.is_started or self._has_ended:
             return None
-        with self._guarded() as (start, _):
+        with self._guarded() as start:
+            obstacle = None
             try:
-                return None if group.is_started(start) else NOT_STARTED
-            except Broken:  # the story needs a controller that the manager lacks
-                return NOT_STARTED
+                if group.is_started(start):
+                    return None
+            except Broken as error:  # the story needs a controller that the manager lacks
+                obstacle = error
             except ERRORS as error:
+                _end(start, error)
                 # An error that a chapter's rule has already met says nothing about the feature.
-                return NOT_RUN if repr(error) in self._crashes else None
+                return POINTLESS if repr(error) in self._crashes else None
+            explanation = explain_absence(group, start.story, obstacle, start.output)
+            return Absence(NOT_STARTED, explanation, _keep_open(start))
 
     def _play(self, rule: Rule) -> RuleResult:
-        with self._guarded() as (start, printed):
+        with self._guarded() as start:
             try:
                 rule.play(start)
             except ERRORS as error:
-                return self._failure(rule, start, error, printed.getvalue())
+                return self._failure(rule, start, error)
         return _result(rule, PASSED, fill(rule.sentence, "Passed: "))
 
-    def _failure(self, rule: Rule, start: Start, error: BaseException, printed: str) -> RuleResult:
+    def _failure(self, rule: Rule, start: Start, error: BaseException) -> RuleResult:
         story = start.story
-        result = _result(rule, NOT_YET, explain(rule, story, error, printed))
-        if not isinstance(error, Broken):
-            self._endless += isinstance(error, Endless)
-            self._crashes.add(repr(error))
-            return replace(result, sandbox=story)
-        if story:
-            story.lift_limits()
-            _failed_stories.append(story)
-            start.story = None
-        return replace(result, sandbox=story, plot=error.plot)
+        result = _result(rule, NOT_YET, explain(rule, story, error, start.output))
+        if isinstance(error, Broken):
+            return replace(result, sandbox=_keep_open(start), plot=error.plot)
+        self._endless += isinstance(error, Endless)
+        self._has_ended = self._endless >= MAX_ENDLESS or _is_final(error)
+        self._crashes.add(repr(error))
+        _end(start, error)
+        if isinstance(error, OutOfMemory):
+            return result  # its sandbox could hold that memory
+        return replace(result, sandbox=story)
 
     @contextmanager
-    def _guarded(self) -> Iterator[tuple[Start, io.StringIO]]:
-        """Keep what the manager prints, such as the warning about a missing ``await``."""
-        start = Start(self._run, self._new_config)
-        printed = io.StringIO()
+    def _guarded(self) -> Iterator[Start]:
+        """Keep what the manager prints, and interrupt it if it would never finish."""
 
-        def progress() -> object:
+        def progress(_: object) -> object:
             story = start.story
             return story and (id(story), story.now, len(story.traffic.sent))
 
-        with (
-            redirect_stdout(printed),
-            redirect_stderr(printed),
-            warnings.catch_warnings(action="default"),
-            watchdog(progress),
-            closing(start),
-        ):
-            warnings.showwarning = _print_warning
-            yield start, printed
+        with TURN, captured() as output:
+            start = Start(self._run, self._new_config, output)
+            with watchdog(progress), without_real_sleep(), closing(start):
+                yield start
 
 
-def _print_warning(
-    message: object, category: type, filename: str, lineno: int, *_: object, **__: object
-) -> None:
-    print(f"{filename}, line {lineno}: {category.__name__}: {message}")
+def _is_final(error: BaseException) -> bool:
+    """Another story could take more memory, or open the debugger that the reader has just quit."""
+    *_, (innermost, _) = traceback.walk_tb(error.__traceback__)
+    return isinstance(error, OutOfMemory) or innermost.f_globals.get("__name__") in DEBUGGERS
+
+
+def _end(start: Start, error: BaseException) -> None:
+    start.close()
+    if isinstance(error, Endless):
+        error.release()
+
+
+def _keep_open(start: Start) -> Story | None:
+    story = start.story
+    if story:
+        story.lift_limits()
+        _open_stories.append(story)
+        start.story = None
+    return story
 
 
 def _result(rule: Rule, status: str, explanation: str) -> RuleResult:

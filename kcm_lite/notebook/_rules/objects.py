@@ -32,6 +32,13 @@ def deployment(replicas: int, **spec: Any) -> Json:
     return workload("Deployment", "web", replicas=replicas, **spec)
 
 
+def with_sidecar(manifest: Json, **fields: Any) -> Json:
+    """Add a second container to a workload's template, and return the workload."""
+    sidecar = {"name": "sidecar", "image": "sidecar:1", **fields}
+    manifest["spec"]["template"]["spec"]["containers"].append(sidecar)
+    return manifest
+
+
 def rolling(surge: int | str, unavailable: int | str) -> Json:
     limits = {"maxSurge": surge, "maxUnavailable": unavailable}
     return {"type": "RollingUpdate", "rollingUpdate": limits}

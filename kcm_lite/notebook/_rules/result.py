@@ -25,8 +25,8 @@ class RuleResult:
         explanation: The story, what it has expected, and what has happened.
         link: The section that teaches the rule, such as ``4_job.ipynb#Three-writes``.
         plot: The count that has crossed its limit, if one has.
-        sandbox: The cluster of a failed run. Unless the manager has crashed, you can advance its
-            time until the next check.
+        sandbox: The cluster of a failed run, or of the run that has found no sign of a feature.
+            Unless the manager has crashed, you can advance its time until the next check.
     """
 
     name: str
@@ -63,8 +63,12 @@ class CheckResult:
 
     @property
     def sandbox(self) -> Sandbox | None:
-        """The cluster in which the first rule has failed."""
-        return self.failures[0].sandbox if self.failures else None
+        """The cluster in which the first rule has failed, or the selected feature was missing."""
+        if self.failures:
+            return self.failures[0].sandbox
+        if self.passed:
+            return None
+        return next((each.sandbox for each in self.rules.values()), None)
 
     def __bool__(self) -> bool:
         return self.passed

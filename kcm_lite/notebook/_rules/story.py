@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 import inspect
+import logging
 import sys
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
+from functools import partial
 from itertools import chain, repeat
 from typing import Any
 
 from kcm_lite.notebook._chapters.stories import is_active
+from kcm_lite.notebook._guard.lines import Line, running_lines
+from kcm_lite.notebook._guard.watchdog import Endless
 from kcm_lite.notebook._plots import Plot
 from kcm_lite.notebook._rules.expected import Broken, Range, at_least, at_most
-from kcm_lite.notebook._rules.lines import Line, running_lines
-from kcm_lite.notebook._rules.objects import DEPLOYMENT, NEVER_READY, Json, image_of
+from kcm_lite.notebook._rules.objects import DEPLOYMENT, NEVER_READY, Json, image_of, rejected
+from kcm_lite.notebook._rules.output import Output
 from kcm_lite.notebook._rules.traffic import RecordingTransport, Sent, Traffic
-from kcm_lite.notebook._rules.watchdog import Endless
 from kcm_lite.sim import Sandbox
 from kcm_lite.trace import ApiWrite
 
@@ -41,9 +44,11 @@ class Start:
 
     Attributes:
         story: The latest one. Each story ends when the next one starts.
+        output: What the manager has printed in them.
     """
 
-    def __init__(self, run: Run, new_config: Callable[..., Any]) -> None:
+    def __init__(self, run: Run, new_config: Callable[..., Any], output: Output) -> None:
+        self.output = output
         self.run = run
         self.new_config = new_config
         self.story: Story | None = None
@@ -106,6 +111,8 @@ class Story(Sandbox):
 
     Attributes:
         case: What sets this story apart from the rule's others.
+        functions: The likely culprits, if this story narrows down those of its rule.
+        messages: What the managers have logged, apart from the progress of their startup.
         may_exit: Whether a manager has a reason to exit.
         exits: The times at which managers have exited.
     """
@@ -113,6 +120,8 @@ class Story(Sandbox):
     def __init__(self, case: str, **options: Any) -> None:
         super().__init__(**options)
         self.case = case
+        self.functions: Sequence[str] = ()
+        self.messages: dict[str, None] = {}
         self.may_exit = False
         self.exits: list[float] = []
         self.traffic = Traffic(self.transport)
@@ -124,6 +133,7 @@ class Story(Sandbox):
 
     async def supervise(self, connection: Any, run: Run, config: Any) -> None:
         """Run a manager, and end the story if it exits without a reason."""
+        connection.request = partial(self.traffic.noting_rejections, connection.request)
         main = run(connection, config)
         if not inspect.isawaitable(main):
             raise TypeError("run has returned nothing to await; define it with `async def`")
@@ -137,6 +147,13 @@ class Story(Sandbox):
         if connection.is_alive and not self.may_exit:
             raise Exited([Line(frame.f_code, frame.f_lineno)] if frame else [])
         self.exits.append(self.now)
+
+    def _keep_message(self, identity: str, record: logging.LogRecord) -> None:
+        super()._keep_message(identity, record)
+        writes = (sent for sent in self.traffic.sent if sent.is_write and sent.resource != "leases")
+        has_started = any(sent.request.agent == identity for sent in writes)
+        if not record.exc_info and (has_started or record.levelno >= logging.WARNING):
+            self.messages[record.getMessage()] = None
 
     def lift_limits(self) -> None:
         """Let the reader continue this run for as long as they like."""
@@ -165,6 +182,11 @@ class Story(Sandbox):
         """Change a status, as a kubelet or another controller would."""
         resource, namespace, name = self.locate(ref)
         self.server.patch(resource.type, namespace, name, {"status": fields}, subresource="status")
+
+    def reject_updates(self, resource: str, seconds: float) -> None:
+        """Start an outage. A manager that modifies its cache does not repeat these writes."""
+        for verb in "update", "patch":
+            self.inject(rejected(verb, resource) | {"for": seconds})
 
     def roll_out(self, *images: str, seconds: float = 60) -> None:
         """Give the Deployment each image in turn, for some seconds."""
@@ -297,10 +319,10 @@ class Story(Sandbox):
 def _find_busy_loop() -> Iterator[None]:
     """Allow a few more steps to see which of the reader's lines they run, and end the story."""
     stacks: list[list[Line]] = [[]]
-    profiler = sys.getprofile()
-    sys.setprofile(lambda frame, *_: stacks.append(running_lines(frame)))
+    tracer = sys.gettrace()  # a profiler such as cProfile could not be put back
+    sys.settrace(lambda frame, *_: stacks.append(running_lines(frame)))
     try:
         yield from repeat(None, 20)
     finally:
-        sys.setprofile(profiler)
+        sys.settrace(tracer)
     raise Endless("is in a busy loop", max(stacks, key=len))

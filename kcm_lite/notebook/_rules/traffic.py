@@ -5,8 +5,9 @@ from __future__ import annotations
 import math
 import sys
 from collections import Counter
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
@@ -14,13 +15,14 @@ from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.client.transport import Watch
-from kcm_lite.notebook._rules.lines import Line, running_lines
-from kcm_lite.notebook._rules.watchdog import Endless
+from kcm_lite.notebook._guard.lines import Line, running_lines
+from kcm_lite.notebook._guard.watchdog import Endless
 from kcm_lite.sim.faults.wire import FaultyWire
 
 MAX_REQUESTS = 1500
 """No story needs half of this, so a manager that exceeds it is in a loop."""
 WRITES = "create", "update", "patch", "delete"
+INVALID = 400, 405, 422
 
 
 @dataclass
@@ -53,16 +55,28 @@ class Sent:
         return self.request.verb in WRITES
 
 
+class Invalid(NamedTuple):
+    """A request that the API server has rejected because of its content."""
+
+    request: str
+    message: str
+
+    def __str__(self) -> str:
+        return f"{self.request}: {self.message}"
+
+
 @dataclass
 class Traffic:
     """The requests of all managers in a story.
 
     Attributes:
+        invalid: This also has the requests that could not be decoded, which ``sent`` lacks.
         unreachable: The number of a manager, and a resource for which its requests fail.
     """
 
     wire: FaultyWire
     sent: list[Sent] = field(default_factory=list)
+    invalid: list[Invalid] = field(default_factory=list)
     unreachable: tuple[int, str] | None = None
     is_limited: bool = True
 
@@ -77,6 +91,16 @@ class Traffic:
         before = objects.get(key_of(request.namespace, request.name))
         self.sent.append(Sent(manager, now, request, running_lines(sys._getframe()), before))
         return self.sent[-1]
+
+    async def noting_rejections(
+        self, send: Callable[..., Awaitable[Any]], method: str, path: str, body: object = None
+    ) -> Any:
+        """Send a connection's request, and keep a rejection that the manager might swallow."""
+        response = await send(method, path, body)
+        code = response.get("code")
+        if code in INVALID or (method, code) == ("POST", 404):
+            self.invalid.append(Invalid(f"{method} {path}", response["message"]))
+        return response
 
 
 @dataclass

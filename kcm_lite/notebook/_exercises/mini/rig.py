@@ -4,7 +4,7 @@ import asyncio
 import inspect
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from copy import deepcopy
 from functools import partial
 from typing import Any
@@ -24,6 +24,8 @@ from kcm_lite.notebook._exercises import (
 from kcm_lite.sim import Sandbox
 
 FLAGS = "--leader-elect=false", "--kube-api-qps=1000"
+MAX_DEPTH = 10
+"""No answer has more tasks that await each other in turn."""
 BUSY = "Sync only after a watch event, or at a known time with `queue.add_after`."
 TIGHTENED = "If your notebook's task does not ask for this, the exercise has since been tightened."
 
@@ -106,10 +108,29 @@ def tightened() -> Iterator[None]:
         raise Mistake(f"{mistake}\n{TIGHTENED}") from None
 
 
-def new_sandbox(**options: Any) -> closing[Sandbox]:
+@contextmanager
+def new_sandbox(**options: Any) -> Iterator[Sandbox]:
     sandbox = Sandbox(**options)
     sandbox.clock._limit_steps = 50_000  # the default takes a minute to reach in a browser
-    return closing(sandbox)
+    with closing(sandbox):
+        try:
+            yield sandbox
+        except SystemExit:  # such as the watchdog's
+            _unwind(sandbox)
+            raise
+
+
+def _unwind(sandbox: Sandbox) -> None:
+    """End all tasks. A `SystemExit` stops the event loop again in each task that it reaches."""
+    tasks = list(sandbox.clock._tasks)
+    for task in tasks:
+        task.cancel()
+    for _ in range(MAX_DEPTH):
+        with suppress(BaseException):
+            sandbox.clock.run_for(0)
+    for task in tasks:
+        if task.done() and not task.cancelled():
+            task.exception()  # or else asyncio would log it
 
 
 def guarded(sync: Answer, max_syncs: int) -> Answer:

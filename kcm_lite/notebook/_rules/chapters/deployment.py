@@ -21,6 +21,7 @@ from kcm_lite.notebook._rules.objects import (
     image_of,
     is_serving,
     rolling,
+    with_sidecar,
 )
 from kcm_lite.notebook._rules.rule import Group
 from kcm_lite.notebook._rules.story import Start, Story
@@ -89,6 +90,14 @@ def has_a_replica_set_for_each_template(start: Start) -> None:
         story.expect(f"the {HASH} in a ReplicaSet's selector", selected, labeled or "a hash")
         hashes.add(selected)
     story.expect("the number of different hashes", len(hashes), 2)
+
+    case = "Instead, a second container's arguments change, and then an annotation of the template."
+    story = deploy(start, with_sidecar(deployment(0)), case=case)
+    story.apply(with_sidecar(deployment(0), args=["--verbose"]))
+    story.run_for(3)
+    story.patch(DEPLOYMENT, {"spec": {"template": {"metadata": {"annotations": {"edit": "1"}}}}})
+    story.run_for(3)
+    story.expect("the number of ReplicaSets", len(story.read_all("replicasets")), 3)
 
 
 @rule("One ReplicaSet for each version", "sync_deployment", "new_replica_set")
@@ -171,12 +180,12 @@ def rolls_forward(start: Start) -> None:
 def recreate_never_runs_two_versions(start: Start) -> None:
     """Recreate starts no new pod until the last old pod has stopped.
 
-    A Deployment of two pods gets a new image at 60 s, and its first image again at 120 s. Pods 2
-    and 4 need 20 seconds to stop.
+    A Deployment of two pods gets new images at 60 s and 120 s, and then its first image again. Pods
+    2, 4 and 6 need 20 seconds to stop.
     """
-    pods = {number: {"terminationGrace": 20} for number in (2, 4)}
+    pods = {number: {"terminationGrace": 20} for number in (2, 4, 6)}
     story = deploy(start, deployment(2, strategy=RECREATE), pods=pods)
-    story.roll_out("app:2", "app:1")
+    story.roll_out("app:2", "app:3", "app:1")
     expect_one_version(story)
 
 
@@ -226,7 +235,7 @@ def numbers_its_revisions(start: Start) -> None:
         actual = {image: revision_of(each) for image, each in story.replica_sets().items()}
         story.expect("the revision of each image's ReplicaSet", actual, expected)
         own = revision_of(story.read(DEPLOYMENT))
-        story.expect("the Deployment's revision", own, max(expected.values()))
+        story.expect("the Deployment's revision", own, max(expected.values(), key=int))
 
     story = deploy(start, deployment(1))
     story.roll_out("app:2", "app:broken", seconds=20)
@@ -235,6 +244,10 @@ def numbers_its_revisions(start: Start) -> None:
     story.run_for(10)
     story.expect_sizes({"app:1": 0, "app:2": 1, "app:broken": 0})
     expect_revisions({"app:1": "1", "app:2": "4", "app:broken": "3"})
+
+    story = deploy(start, deployment(0), case="Instead, the images are app:1 to app:11.")
+    story.roll_out(*(f"app:{number}" for number in range(2, 12)), seconds=2)
+    expect_revisions({f"app:{number}": str(number) for number in range(1, 12)})
 
 
 @rule("Revisions", "promote")
@@ -307,6 +320,13 @@ def scales_before_it_rolls_out(start: Start) -> None:
         story.apply(deployment(4, strategy=strategy, image="app:broken"))
         story.run_for(30)
         story.expect_sizes({"app:1": old, "app:broken": new})
+
+    case = "Instead, it is scaled from 0 to 1, while updates of ReplicaSets fail for a second."
+    story = deploy(start, deployment(0), case=case)
+    story.reject_updates("replicasets", 1)
+    story.scale(DEPLOYMENT, 1)
+    story.run_while(lambda: story.sizes() != {"app:1": 1}, 100)
+    story.expect_sizes({"app:1": 1})
 
 
 @rule("Pause", "scale_only", "resize", "report_unsupported")
@@ -445,6 +465,11 @@ def prunes_its_history(start: Start) -> None:
     story.patch(DEPLOYMENT, {"spec": {"revisionHistoryLimit": 0}})
     story.run_for(3)
     story.expect_sizes({"app:4": 1})
+
+    case = "Instead, the limit is 1, and the images are app:1 to app:11."
+    story = deploy(start, deployment(0, revisionHistoryLimit=1), case=case)
+    story.roll_out(*(f"app:{number}" for number in range(2, 12)), seconds=2)
+    story.expect_sizes({"app:10": 0, "app:11": 0})
 
 
 @rule(STATUS, "sync_deployment", "prune_history")

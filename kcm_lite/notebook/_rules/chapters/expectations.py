@@ -196,6 +196,8 @@ def does_not_overwrite_newer_objects(start: Start) -> None:
     story.run_for(3)
     labels = story.read("pod/orphan")["metadata"].get("labels", {})
     story.expect("the pod's label team", labels.get("team"), "shop")
+    story.run_while(lambda: not story.writes("pods"), 20)
+    story.expect("the number of attempts to adopt it", len(story.writes("pods")), at_least(1))
 
 
 def lose_a_pod(start: Start) -> Story:

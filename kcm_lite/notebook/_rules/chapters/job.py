@@ -25,6 +25,7 @@ from kcm_lite.notebook._rules.objects import (
     job,
     orphan,
     rejected,
+    with_sidecar,
 )
 from kcm_lite.notebook._rules.rule import Group
 from kcm_lite.notebook._rules.story import FAST, Start, Story
@@ -74,9 +75,10 @@ def crashing_after_each_write(start: Start, manifest: Json, **options: Any) -> I
 def runs_its_completions(start: Start) -> None:
     """A Job runs pods until it has its completions, within its parallelism.
 
-    A Job needs five completions, two at a time. Each pod succeeds after ten seconds.
+    A Job in the namespace shop needs five completions, two at a time. Each pod succeeds after ten
+    seconds.
     """
-    story = start(job(command="sleep 10", completions=5, parallelism=2))
+    story = start(job(command="sleep 10", completions=5, parallelism=2), namespace="shop")
     story.run_until(5)
     story.expect_active(1, 2)
     story.run_until(45)
@@ -108,6 +110,12 @@ def backs_off(start: Start) -> None:
     first, _, third, *_ = delays(story)
     subject = "the seconds between the third failure and the next pod"
     story.expect(subject, third, at_least(max(1.5, first - 1)))
+
+    manifest = with_sidecar(job(command="exit 1"), command=["sh", "-c", FAILING])
+    story = start(manifest, case="The first of its two containers fails five seconds earlier.")
+    story.functions = ["finished_at"]
+    run_to_pod(story, 2)
+    story.expect("the seconds of delay after the first failure", delays(story)[0], about(first))
 
 
 @rule("Back off after a failure", "BACKOFF_BASE", "BACKOFF_CAP", "job_backoff", "finished_at")
@@ -311,6 +319,14 @@ def reports_its_pods_and_times(start: Start) -> None:
     for name, time in ("startTime", 10), ("completionTime", 22):
         story.expect(f"status.{name}", story.seconds(story.status(JOB).get(name)), about(time))
 
+    case = "Instead, it is created at 0 s, and status updates fail as its pod succeeds at 4 s."
+    story = start(job(command="sleep 3"), case=case)
+    story.run_until(3)
+    story.reject_updates("jobs", 2)
+    story.run_while(lambda: story.true_conditions(JOB) != COMPLETE, 100)
+    story.expect_status(JOB, active=0, succeeded=1)
+    story.expect_created(1)
+
 
 @rule("Know when to stop", "exceeds_backoff_limit", "verdict", "report_job")
 def stops_at_the_backoff_limit(start: Start) -> None:
@@ -352,6 +368,18 @@ def counts_container_restarts(start: Start) -> None:
         story.patch_status(story.pod(1), **status)
         story.run_for(10)
         expect_conditions(story, FAILED if fails else [], "BackoffLimitExceeded")
+
+    manifest = with_sidecar(job(backoffLimit=4, parallelism=2))
+    manifest["spec"]["template"]["spec"]["restartPolicy"] = "OnFailure"
+    case = "Instead, two pods have two containers, and each has restarted once. backoffLimit=4"
+    story = start(manifest, case=case)
+    story.run_for(15)
+    for number in 1, 2:
+        containers = story.status(story.pod(number))["containerStatuses"]
+        restarted = [each | {"restartCount": 1} for each in containers]
+        story.patch_status(story.pod(number), containerStatuses=restarted)
+    story.run_for(10)
+    expect_conditions(story, FAILED, "BackoffLimitExceeded")
 
 
 @rule("Know when to stop", "verdict", "manage_job", "report_job")

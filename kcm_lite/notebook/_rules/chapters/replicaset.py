@@ -14,12 +14,12 @@ from kcm_lite.notebook._rules.objects import (
     REPLICA_SET,
     Json,
     deletion_cost,
-    image_of,
     orphan,
     quota,
     rejected,
     replica_set,
     slow,
+    with_sidecar,
 )
 from kcm_lite.notebook._rules.rule import Group
 from kcm_lite.notebook._rules.story import Start, Story
@@ -42,13 +42,17 @@ def other_owner(**fields: bool) -> list[Json]:
 def builds_pods_from_the_template(start: Start) -> None:
     """A new pod is a copy of the template, and names its controller.
 
-    A ReplicaSet in the namespace shop has a template with an annotation and a finalizer.
+    A ReplicaSet in the namespace shop has a template with an annotation, a finalizer and two
+    containers.
     """
-    manifest = replica_set(1)
+    manifest = with_sidecar(replica_set(1))
     expected = manifest["spec"]["template"]["metadata"]
     expected |= {"annotations": {"team": "shop"}, "finalizers": [KEEP]}
     story = start(manifest, namespace="shop")
     story.run_for(2)
+    story.expect_created(at_least(1))
+    story.functions = ["new_pod"]
+    story.expect("the pod's namespace", story.creations()[0].namespace, "shop")
     pod = story.read(story.pod(1))
     metadata = pod["metadata"]
     copied = {
@@ -57,8 +61,10 @@ def builds_pods_from_the_template(start: Start) -> None:
         "finalizers": metadata.get("finalizers"),
     }
     story.expect("the pod's metadata", copied, expected)
-    story.expect("the pod's image", image_of(pod), "app:1")
+    images = [container["image"] for container in pod["spec"]["containers"]]
+    story.expect("the pod's images", images, ["app:1", "sidecar:1"])
     story.expect("the start of the pod's name", metadata["name"][:4], "web-")
+    story.functions = ()
     owner: Json = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web"}
     owner["uid"] = story.read(REPLICA_SET)["metadata"]["uid"]
     owner |= {"controller": True, "blockOwnerDeletion": True}
@@ -354,6 +360,14 @@ def reports_its_pods(start: Start) -> None:
     story.scale(REPLICA_SET, 0)
     story.run_for(2)
     story.expect_status(REPLICA_SET, replicas=0, readyReplicas=0, observedGeneration=2)
+
+    case = "Instead, its only pod becomes ready at 6 s, while status updates fail for a moment."
+    story = start(replica_set(1), case=case)
+    story.functions = "update_status", "changed", "report_replicas"
+    story.run_until(5)
+    story.reject_updates("replicasets", 2)
+    story.run_while(lambda: not story.status(REPLICA_SET).get("readyReplicas"), 100)
+    story.expect_status(REPLICA_SET, readyReplicas=1)
 
 
 @rule("Report the status", "sync_replica_set")

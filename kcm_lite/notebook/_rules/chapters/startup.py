@@ -56,6 +56,13 @@ def follows_changes(start: Start) -> None:
     story.run_for(2)
     story.expect_created(3)
 
+    story = start(case="The ReplicaSet is in the namespace shop.", namespace="shop")
+    story.functions = "Controller.enqueue", "key_of", "path_of"
+    story.run_for(5)
+    story.apply(replica_set(1))
+    story.run_while(lambda: not attempts(story), 10)
+    story.expect("the number of requests for pods", len(attempts(story)), at_least(1))
+
 
 @rule("An informer", "run_informer", "follow", "watch")
 def does_not_poll(start: Start) -> None:
@@ -65,6 +72,7 @@ def does_not_poll(start: Start) -> None:
     """
     story = start(replica_set(1))
     story.run_for(10)
+    story.expect_created(at_least(1))
     for number in range(10):
         story.patch(REPLICA_SET, {"metadata": {"labels": {"edit": str(number)}}})
         story.run_for(10)
@@ -166,6 +174,8 @@ def backs_off(start: Start) -> None:
     story = start(replica_set(1), faults=[rejected("create", "pods")])
     story.run_while(lambda: len(attempts(story)) <= 60, 10)
     story.expect_always("requests for the pod", story.running_total(attempts(story)), at_most(60))
+    story.run_while(lambda: len(attempts(story)) < 2, 200)
+    story.expect("the number of requests for the pod", len(attempts(story)), at_least(2))
 
 
 @rule("Retries with backoff", "RetryQueue.forget", "worker")
@@ -178,6 +188,7 @@ def a_success_resets_the_backoff(start: Start) -> None:
     story = start(replica_set(1), faults=[rejected("create", "pods", until=20)])
     story.run_until(20)
     first = len(attempts(story))
+    story.expect("the attempts in the first outage", first, at_least(1))
     story.run_until(100)
     story.inject(rejected("create", "pods"))
     story.scale(REPLICA_SET, 2)

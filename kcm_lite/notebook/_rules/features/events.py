@@ -16,6 +16,7 @@ from kcm_lite.notebook._rules.objects import (
     deployment,
     lag,
     rejected,
+    replica_set,
     rolling,
 )
 from kcm_lite.notebook._rules.rule import Group
@@ -25,12 +26,48 @@ SECTION = "Record Events"
 
 
 def is_started(start: Start) -> bool:
-    story = deploy(start, deployment(1))
+    if tries_to_record(start):
+        return True
+    # An Event that is never awaited leaves only Python's warning, but so does a mistake in another
+    # function. The warning counts if it comes whenever a Deployment scales, and not otherwise.
+    if suspects := take_missing_awaits(start):
+        run_without_scaling(start)
+        suspects -= take_missing_awaits(start)
+        tries_to_record(start)
+        if suspects & start.output.warnings.keys():
+            return True
+    assert start.story
+    start.story.expect_sizes({"app:1": 0, "app:2": 2})
+    return False
+
+
+def tries_to_record(start: Start) -> bool:
+    """Return whether a manager sends such an Event, even if that is invalid."""
+    story = start(deployment(1))
+    story.run_for(10)
     story.scale(DEPLOYMENT, 2)
-    story.run_for(5)
-    story.roll_out("app:2", seconds=20)
-    subjects = [sent.request.body.involved_object.kind for sent in story.sent("create", "events")]
-    return any(kind not in ("ReplicaSet", "Pod") for kind in subjects)
+    story.run_for(10)
+    story.roll_out("app:2", seconds=30)
+    for sent in story.sent("create", "events"):
+        event = sent.request.body
+        is_about_pods = event.involved_object.kind in ("ReplicaSet", "Pod")
+        if not is_about_pods or event.reason == "ScalingReplicaSet":
+            return True
+    return any("/events" in each.request for each in story.traffic.invalid)
+
+
+def run_without_scaling(start: Start) -> None:
+    story = start(deployment(0), replica_set(2, "api"))
+    story.run_for(10)
+    story.scale("replicaset/api", 1)
+    story.roll_out("app:2", seconds=10)
+
+
+def take_missing_awaits(start: Start) -> set[str]:
+    found = {text for text in start.output.warnings if "never awaited" in text}
+    for text in found:
+        del start.output.warnings[text]
+    return found
 
 
 GROUP = Group(
@@ -107,6 +144,14 @@ def records_nothing_else(start: Start) -> None:
     story.roll_out("app:broken", seconds=30)
     story.scale(DEPLOYMENT, 3)
     story.run_for(30)
+    expect_an_event_for_each_change(story)
+
+    case = "Instead, updates fail for a second while a Deployment scales, and while it recreates."
+    story = deploy(start, deployment(1, strategy=RECREATE), case=case)
+    for image in "app:1", "app:2":
+        story.reject_updates("replicasets", 1)
+        story.apply(deployment(2, strategy=RECREATE, image=image))
+        story.run_for(20)
     expect_an_event_for_each_change(story)
 
 

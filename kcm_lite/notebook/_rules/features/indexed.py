@@ -9,6 +9,8 @@ from kcm_lite.api._codec.serial import encode
 from kcm_lite.notebook._chapters.stories import is_active
 from kcm_lite.notebook._rules.chapters.job import (
     COMPLETE,
+    FAILED,
+    FAILING,
     INDEX,
     crashing_after_each_write,
     delays,
@@ -25,6 +27,7 @@ from kcm_lite.notebook._rules.objects import (
     exits,
     job,
     lag,
+    with_sidecar,
 )
 from kcm_lite.notebook._rules.rule import Group
 from kcm_lite.notebook._rules.story import Start, Story
@@ -77,23 +80,26 @@ def expect_completed(story: Story, *expected: int) -> None:
 def tells_each_pod_its_index(start: Start) -> None:
     """Each pod has its index in an annotation, and in JOB_COMPLETION_INDEX.
 
-    A Job has five completions and a parallelism of two. Its template has an annotation and an
-    environment variable of its own.
+    A Job has five completions and a parallelism of two. Its template has an annotation and two
+    containers. The first has an environment variable of its own.
     """
-    manifest = indexed(5, 2)
+    manifest = with_sidecar(indexed(5, 2))
     template = manifest["spec"]["template"]
     template["metadata"]["annotations"] = {"team": "shop"}
     template["spec"]["containers"][0]["env"] = [{"name": "MODE", "value": "fast"}]
-    story = start(manifest)
+    story = start(manifest, namespace="shop")
     story.run_for(5)
     expect_runs(story, 0, 1)
     for pod in story.read_all("pods"):
         annotations = pod["metadata"]["annotations"]
         story.expect("the template's annotation", annotations.get("team"), "shop")
-        environment = pod["spec"]["containers"][0].get("env", [])
-        actual = sorted(f"{each['name']}={_value(each, pod)}" for each in environment)
-        expected = [f"JOB_COMPLETION_INDEX={annotations[INDEX]}", "MODE=fast"]
-        story.expect("the container's environment", actual, expected)
+        for container in pod["spec"]["containers"]:
+            environment = container.get("env", [])
+            actual = sorted(f"{each['name']}={_value(each, pod)}" for each in environment)
+            expected = [f"JOB_COMPLETION_INDEX={annotations[INDEX]}"]
+            if container["name"] == "app":
+                expected.append("MODE=fast")
+            story.expect(f"the {container['name']} container's environment", actual, expected)
 
 
 def _value(variable: Json, pod: Json) -> object:
@@ -112,7 +118,9 @@ def runs_each_index_once(start: Start) -> None:
     A Job has 11 completions and a parallelism of four. Its first pod takes longest.
     """
     story = start(indexed(11, 4, command="sleep 3"), pods={1: exits(40)})
-    story.run_for(35)
+    story.run_for(3)
+    expect_runs(story, 0, 1, 2, 3)
+    story.run_until(35)
     story.expect_always("active pods", story.history("pods", is_active), at_most(4))
     expect_completed(story, *range(1, 11))
     expect_conditions(story, [])
@@ -120,6 +128,13 @@ def runs_each_index_once(start: Start) -> None:
     expect_runs(story, *range(11))
     expect_completed(story, *range(11))
     expect_conditions(story, COMPLETE)
+
+    story = start(indexed(11, 4), case="Its parallelism drops to two at 10 s.")
+    story.run_for(10)
+    story.patch(JOB, {"spec": {"parallelism": 2}})
+    story.run_for(10)
+    story.expect("the number of active pods", len(story.active_pods()), 2)
+    story.expect_status(JOB, succeeded=0, failed=0)
 
 
 @rule(SECTION)
@@ -135,6 +150,17 @@ def retries_a_failed_index(start: Start) -> None:
     expect_runs(story, 0, 0, 0, 0, 1)
     story.expect("the delay after the third failure", delays(story)[2], at_least(1.5))
     story.expect_status(JOB, succeeded=2, failed=3)
+
+    story = start(indexed(2, 1, command=FAILING, backoffLimit=1), case="Its backoffLimit is 1.")
+    run_to_pod(story, 2)
+    story.run_for(60)
+    expect_runs(story, 0, 0)
+    expect_conditions(story, FAILED, "BackoffLimitExceeded")
+
+    case = "Instead, two of three indexes run together, and only the first pod fails."
+    story = start(indexed(3, 2), pods={1: exits(5, 1)}, case=case)
+    run_to_pod(story, 3)
+    story.expect("the index of the third pod", indexes(story)[2], indexes(story)[0])
 
 
 @rule(SECTION)

@@ -13,9 +13,11 @@ from kcm_lite.notebook._rules.expected import (
 )
 from kcm_lite.notebook._rules.objects import (
     DEPLOYMENT,
+    NEVER_READY,
     crash,
     deployment,
     lag,
+    rolling,
 )
 from kcm_lite.notebook._rules.rule import Group
 from kcm_lite.notebook._rules.story import Start, Story
@@ -53,17 +55,18 @@ GROUP = Group(
 rule = GROUP.rule
 
 
-def scale_and_expect_shares(story: Story, replicas: int) -> None:
+def scale_and_expect_shares(story: Story, replicas: int, surge: int | None = None) -> None:
     """Each ReplicaSet may round its share either way, as long as the sum is right."""
+    total = maximum(replicas) if surge is None else replicas + surge
     before = story.sizes()
     story.scale(DEPLOYMENT, replicas)
     story.run_for(20)
     expected: dict[str, int | Range] = {}
     for image, size in before.items():
-        share, remainder = divmod(size * maximum(replicas), sum(before.values()))
+        share, remainder = divmod(size * total, sum(before.values()))
         expected[image] = between(share, share + 1) if remainder else share
     story.expect_sizes(expected)
-    story.expect("the replicas in all", sum(story.sizes().values()), maximum(replicas))
+    story.expect("the replicas in all", sum(story.sizes().values()), total)
 
 
 @rule(SECTION)
@@ -88,6 +91,13 @@ def scales_during_a_pause(start: Start) -> None:
         story.rollout.pause(DEPLOYMENT)
         for replicas in others:
             scale_and_expect_shares(story, replicas)
+
+    case = "Instead, maxSurge is 2, and three ReplicaSets are active. The replicas are 4, 10."
+    pods = dict.fromkeys(range(6, 20), NEVER_READY)
+    story = deploy(start, deployment(4, strategy=rolling(2, 0)), pods=pods, case=case)
+    story.roll_out("app:2", "app:broken", seconds=20)
+    story.rollout.pause(DEPLOYMENT)
+    scale_and_expect_shares(story, 10, surge=2)
 
 
 @rule(SECTION)
@@ -114,7 +124,9 @@ def drops_old_pods_when_saturated(start: Start) -> None:
     story = deploy(start, deployment(1))
     story.roll_out("app:2", seconds=3)
     story.rollout.pause(DEPLOYMENT)
-    story.run_for(20)
+    story.run_for(2)
+    story.expect_sizes({"app:1": 1, "app:2": 1})
+    story.run_for(18)
     story.expect_sizes({"app:1": 0, "app:2": 1})
 
 

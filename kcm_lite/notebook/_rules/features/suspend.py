@@ -45,11 +45,12 @@ def set_suspended(story: Story, suspend: bool, seconds: float) -> None:
 def waits_until_it_is_resumed(start: Start) -> None:
     """A Job that is created suspended gets its pods when it is resumed.
 
-    The Job is resumed at 20 s.
+    The Job is in the namespace shop, has activeDeadlineSeconds=15, and is resumed at 20 s.
     """
-    story = start(job(command="sleep 5", suspend=True))
+    story = start(job(command="sleep 5", suspend=True, activeDeadlineSeconds=15), namespace="shop")
     story.run_for(20)
     story.expect_created(0)
+    expect_conditions(story, ["Suspended"])
     set_suspended(story, False, 20)
     story.expect_created(1)
     story.expect_status(JOB, succeeded=1)

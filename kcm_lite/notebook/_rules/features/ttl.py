@@ -7,6 +7,7 @@ from typing import Any
 from kcm_lite.notebook._rules.chapters.job import FAILING
 from kcm_lite.notebook._rules.expected import (
     Range,
+    at_least,
     at_most,
     between,
     in_words,
@@ -77,6 +78,15 @@ def deletes_on_time(start: Start) -> None:
         expect_deletion(story, after(6 + ttl))
         story.expect("the number of pods that remain", len(story.read_all("pods")), 0)
 
+    case = (
+        "Instead, it is in the namespace shop, and exceeds its deadline at 10 s. It fails when its "
+        "pod has stopped at 30 s, and its TTL is 20."
+    )
+    manifest = expiring(20, command="", activeDeadlineSeconds=10)
+    story = start(manifest, case=case, pods={1: {"terminationGrace": 20}}, namespace="shop")
+    story.run_for(60)
+    expect_deletion(story, after(50))
+
 
 @rule(SECTION)
 def keeps_other_jobs(start: Start) -> None:
@@ -95,6 +105,7 @@ def keeps_other_jobs(start: Start) -> None:
         story = start(manifest, case=case, pods={1: {"terminationGrace": 25}})
         story.run_for(25)
         expect_deletion(story, None)
+        story.expect_created(at_least(1))
 
 
 @rule(SECTION)
@@ -103,10 +114,11 @@ def follows_a_new_ttl(start: Start) -> None:
 
     The Job finishes at 6 s, and its TTL changes at 15 s.
     """
-    for old, new in (20, 60), (1000, 20), (None, 20), (20, None):
+    for old, new in (20, 60), (86_405, 20), (None, 20), (20, None):
         case = f"The TTL changes from {in_words(old)} to {in_words(new)}."
         story = start(expiring(old), case=case)
         story.run_until(15)
+        expect_deletion(story, None)
         story.patch(JOB, {"spec": {TTL: new}})
         story.run_until(80)
         expect_deletion(story, after(6 + new) if new else None)

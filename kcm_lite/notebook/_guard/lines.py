@@ -6,9 +6,17 @@ import asyncio
 import linecache
 import sys
 import traceback
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Iterator
 from types import CodeType, FrameType
 from typing import Any, NamedTuple
+
+DEBUGGERS = "bdb", "pdb", "pydevd", "_pydevd_bundle"
+_CALLERS = {
+    "kcm_lite.eventloop",
+    "kcm_lite.notebook._exercises",
+    "kcm_lite.notebook._grading.attempt",
+    "kcm_lite.notebook._rules.judge",
+}
 
 
 class Line(NamedTuple):
@@ -32,16 +40,26 @@ def is_readers(frame: FrameType) -> bool:
     return package == "__main__" or package not in sys.stdlib_module_names
 
 
+def running_frames(frame: FrameType | None) -> list[FrameType]:
+    """Return the reader's calls that have led from a check to a frame, the outermost first."""
+    return [each for each in _stack(frame) if is_readers(each)][::-1]
+
+
 def running_lines(frame: FrameType | None) -> list[Line]:
-    """Return the calls that have led from the simulator to a frame, the outermost first."""
-    frames = []
+    """Return the places of the `running_frames`."""
+    return _lines((each, each.f_lineno) for each in _stack(frame))[::-1]
+
+
+def is_within(frame: FrameType | None, packages: Collection[str]) -> bool:
+    """Return whether a frame, or one of its callers within the check, is from some packages."""
+    modules = (each.f_globals.get("__name__", "") for each in _stack(frame))
+    return any(module.partition(".")[0] in packages for module in modules)
+
+
+def _stack(frame: FrameType | None) -> Iterator[FrameType]:
     while frame and frame.f_globals.get("__name__") not in _CALLERS:
-        frames.append((frame, frame.f_lineno))
+        yield frame
         frame = frame.f_back
-    return _lines(reversed(frames))
-
-
-_CALLERS = "kcm_lite.eventloop", f"{__package__}.judge"
 
 
 def raising_lines(error: BaseException) -> list[Line]:

@@ -1,0 +1,181 @@
+"""Interrupt a manager that never gives control back to the simulator.
+
+Suppose that a batch in ``create_pods`` is empty. Its loop then never waits for anything, so
+virtual time stands still, and no limit within the simulation can end the run. A timer for CPU time
+therefore looks at the simulation every 10 ms. It raises `Endless` in the manager's own frame if
+nothing has moved for three seconds, or if the memory is filling up. A busy machine cannot trigger
+it, because it counts the looks.
+
+A browser, Windows and a second thread have no such timer, so there the iterations of the manager's
+loops trigger the looks instead. That needs Python 3.12.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import signal
+import sys
+import threading
+import time
+import traceback
+import warnings
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from types import FrameType
+
+from kcm_lite.notebook._guard import memory
+from kcm_lite.notebook._guard.lines import (
+    DEBUGGERS,
+    Line,
+    is_readers,
+    is_within,
+    running_frames,
+    running_lines,
+)
+from kcm_lite.sim._sandbox import current_connection
+
+INTERVAL = 0.01
+LOOKS = 300
+"""The manager is stuck if this many looks in a row find the same state."""
+FINALIZERS = "warnings", "_py_warnings"
+"""Python ignores an exception while it warns that a coroutine was never awaited."""
+
+TURN = threading.RLock()
+"""A check replaces settings of the whole process, so checks in several threads take turns."""
+
+Progress = Callable[[FrameType | None], object]
+Look = Callable[[FrameType | None], None]
+
+
+class Endless(SystemExit):
+    """The manager would never finish. Neither a worker nor asyncio catches a `SystemExit`."""
+
+    def __init__(self, problem: str, lines: list[Line]) -> None:
+        super().__init__(problem)
+        self.lines = lines
+
+    def release(self) -> None:
+        """Free the loop's variables, which a failed sandbox would keep through this exception."""
+        with warnings.catch_warnings(action="ignore"):  # they can be a million coroutines
+            traceback.clear_frames(self.__traceback__)
+            gc.collect()
+
+
+class OutOfMemory(Endless):
+    """The manager would fill the memory."""
+
+
+def current_call(frame: FrameType | None) -> object:
+    """Outside a story, it is progress if the reader's function returns or virtual time passes."""
+    connection = current_connection()
+    return running_frames(frame)[:1], connection and connection.sandbox.now
+
+
+class _Watch:
+    """What the looks at one block have found."""
+
+    def __init__(self, progress: Progress) -> None:
+        self._progress = progress
+        self._state: object = None
+        self._repeats = 0
+        self._allowance = memory.Allowance()
+        self._interrupted: dict[FrameType, Endless] = {}
+
+    def look(self, frame: FrameType | None) -> None:
+        frames = running_frames(frame)
+        if not frames or is_within(frame, DEBUGGERS):
+            return
+        state = self._progress(frame), len(sys.modules)  # a first import can take seconds
+        self._repeats = self._repeats + 1 if state == self._state else 0
+        self._state = state
+        if is_within(frame, FINALIZERS):
+            return
+        if frames[0] in self._interrupted:  # a bare `except` has caught the exception
+            raise self._interrupted[frames[0]]
+        if self._repeats >= LOOKS:
+            error = Endless("is in an endless loop that never waits", running_lines(frame))
+        elif self._allowance.is_exceeded(is_stalled=self._repeats > 1):
+            problem = "is filling the memory, probably in an endless loop"
+            error = OutOfMemory(problem, running_lines(frame))
+        else:
+            return
+        self._interrupted[frames[0]] = error
+        # The manager's other tasks still have to clean up.
+        self._repeats = 0
+        self._allowance = memory.Allowance()
+        raise error
+
+
+@contextmanager
+def watchdog(progress: Progress = current_call) -> Iterator[None]:
+    """Raise `Endless` in a block that fills the memory, or whose ``progress`` stops changing."""
+    with TURN, _periodically(_Watch(progress).look):
+        yield
+
+
+def _periodically(look: Look) -> AbstractContextManager[None]:
+    has_timer = sys.platform not in ("emscripten", "win32")
+    if has_timer and threading.current_thread() is threading.main_thread():
+        return _by_cpu_time(look)
+    if hasattr(sys, "monitoring"):
+        return _by_iterations(look)
+    return nullcontext()
+
+
+@contextmanager
+def _by_cpu_time(look: Look) -> Iterator[None]:
+    handler = signal.signal(signal.SIGVTALRM, lambda _, frame: look(frame))
+    timer = signal.setitimer(signal.ITIMER_VIRTUAL, INTERVAL, INTERVAL)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, *timer)
+        signal.signal(signal.SIGVTALRM, handler)
+
+
+@contextmanager
+def _by_iterations(look: Look) -> Iterator[None]:
+    monitoring = vars(sys)["monitoring"]
+    thread = threading.get_ident()
+    next_look = time.monotonic() + INTERVAL
+
+    def on_jump(*_: object) -> object:
+        nonlocal next_look
+        frame = sys._getframe(1)
+        if not is_readers(frame):
+            return monitoring.DISABLE  # so that the simulator runs at full speed
+        if time.monotonic() >= next_look and threading.get_ident() == thread:
+            look(frame)
+            next_look = time.monotonic() + INTERVAL
+        return None
+
+    tool = next(number for number in range(5, -1, -1) if monitoring.get_tool(number) is None)
+    monitoring.use_tool_id(tool, "kcm-lite")
+    monitoring.register_callback(tool, monitoring.events.JUMP, on_jump)
+    monitoring.set_events(tool, monitoring.events.JUMP)
+    try:
+        yield
+    finally:
+        monitoring.set_events(tool, 0)
+        monitoring.register_callback(tool, monitoring.events.JUMP, None)
+        monitoring.free_tool_id(tool)
+
+
+@contextmanager
+def without_real_sleep() -> Iterator[None]:
+    """A backoff that uses `time.sleep` would take hours, and no CPU time."""
+    real_sleep = time.sleep
+
+    def sleep(seconds: float) -> None:
+        is_in_task = current_connection() and asyncio._get_running_loop()  # unlike `to_thread`
+        if is_in_task and not is_within(sys._getframe(), DEBUGGERS):
+            problem = "calls time.sleep, which stops all of its tasks; use asyncio.sleep or requeue"
+            raise Endless(problem, running_lines(sys._getframe()))
+        real_sleep(seconds)
+
+    vars(time)["sleep"] = sleep
+    try:
+        yield
+    finally:
+        vars(time)["sleep"] = real_sleep
