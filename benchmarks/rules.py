@@ -1,10 +1,9 @@
-"""Measure the CPU time of `check_manager`, relative to the tests from which its rules came.
+"""Measure the CPU time of `check_manager` and of ``kcm-lite check-notebooks``.
 
     python benchmarks/rules.py
 
-It needs a clone, from which it takes ten files of tests as release 0.5.0 has them. Their time
-leaves out pytest's startup and collection. Each figure is the fastest of three runs. The exit
-status is 1 if the check costs more than those tests.
+It needs a clone, from which it takes release 0.6.0. The exit status is 1 if the whole check costs
+more than 1.15 times that release's, or if ten students cost more than 11 times one.
 
 See book/reference/performance.md for results.
 """
@@ -15,57 +14,59 @@ import os
 import subprocess
 import sys
 import tempfile
-import time
 from pathlib import Path
+from statistics import mean
 
+ROOT = Path(__file__).parents[1]
+RELEASE = "a73d37d5"
+CHECK = """
+import time
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import check_manager
 
-RELEASE = "a7e47658"
-SUBJECTS = [
-    "informer",
-    "workqueue",
-    "leaderelection",
-    "manager",
-    "watches",
-    "replicaset",
-    "ownership",
-    "job",
-    "deployment",
-    "expectations",
-]
+before = time.process_time()
+assert check_manager(run, new_config, show=False).passed
+print(time.process_time() - before)
+"""
 
 
-def pytest_seconds(folder: str, *options: str) -> float:
-    files = [f"tests/mini/test_{subject}.py" for subject in SUBJECTS]
-    command = [sys.executable, "-m", "pytest", "-m", "not slow", *options, *files]
-    before = os.times().children_user
-    subprocess.run(command, cwd=folder, check=True, stdout=subprocess.DEVNULL)
-    return os.times().children_user - before
+def check_seconds(checkout: Path) -> float:
+    return float(subprocess.check_output([sys.executable, "-c", CHECK], cwd=checkout))
 
 
-def check_seconds(chapter: int | None = None) -> float:
-    before = time.process_time()
-    if not check_manager(run, new_config, chapter=chapter, show=False).passed:
-        sys.exit("The small manager must pass, or else the check ends early.")
-    return time.process_time() - before
+def save_student(folder: Path) -> None:
+    """Save the notebooks with a harmless edit, because the rules do not run without one."""
+    folder.mkdir(parents=True)
+    for path in ROOT.glob("book/[1-9]_*.ipynb"):
+        edited = path.read_bytes().replace(b"batch = 2 * batch", b"batch *= 2")
+        (folder / path.name).write_bytes(edited)
+
+
+def grading_seconds(folder: Path) -> float:
+    command = [sys.executable, "-m", "kcm_lite", "check-notebooks", str(folder)]
+    before = os.times()
+    subprocess.run(command, cwd=ROOT, check=True, capture_output=True)
+    after = os.times()
+    user = after.children_user - before.children_user
+    return user + after.children_system - before.children_system
 
 
 def main() -> int:
-    archive = subprocess.check_output(["git", "archive", RELEASE], cwd=Path(__file__).parents[1])
-    with tempfile.TemporaryDirectory() as folder:
+    archive = subprocess.check_output(["git", "archive", RELEASE], cwd=ROOT)
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
         subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
-        runs = [
-            (pytest_seconds(folder, "--collect-only"), pytest_seconds(folder), check_seconds())
-            for _ in range(3)
-        ]
-    collection, tests, check = map(min, zip(*runs, strict=True))
-    ratio = check / (tests - collection)
-    print(f"check: {check:.1f} s, tests: {tests - collection:.1f} s, ratio: {ratio:.2f}")
-    for chapter in range(1, 7):
-        print(f"chapter {chapter}: {min(check_seconds(chapter) for _ in range(3)):.1f} s")
-    return int(ratio > 1)
+        runs = [(check_seconds(folder), check_seconds(ROOT)) for _ in range(5)]
+        released, current = map(min, zip(*runs, strict=True))
+        print(f"check: {current:.1f} s, 0.6.0: {released:.1f} s, ratio: {current / released:.2f}")
+        for number in range(10):
+            save_student(folder / f"class/{number}")
+        first = grading_seconds(folder / "class/0")
+        ten = grading_seconds(folder / "class")
+        one = mean([first, grading_seconds(folder / "class/0")])
+        print(f"ten students: {ten:.1f} s, one: {one:.1f} s, ratio: {ten / one:.1f}")
+    return int(current > 1.15 * released or ten > 11 * one)
 
 
 if __name__ == "__main__":

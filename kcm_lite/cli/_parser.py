@@ -152,7 +152,40 @@ def parser() -> argparse.ArgumentParser:
     )
     examples.set_defaults(run=partial(run_command, "examples"))
     _add(examples, "--write DIR", "copy the examples to this directory so that you can edit them")
+    notebooks = commands.add_parser(
+        "check-notebooks",
+        help="grade students' notebooks from the book's first part",
+        description="Grade the blanks, exercises, rules and features in each student's notebooks. "
+        "This runs their code with your permissions, so use a container or a virtual machine.",
+    )
+    notebooks.set_defaults(run=partial(run_command, "checknotebooks"))
+    _add_notebook_options(notebooks)
     return top
+
+
+def _add_notebook_options(command: argparse.ArgumentParser) -> None:
+    command.add_argument(
+        "paths",
+        metavar="PATH",
+        nargs="+",
+        type=Path,
+        help="a student's folder, clone, notebook or ZIP file from Save my work, or a class's "
+        "folder with a folder or a ZIP file for each student",
+    )
+    _add(command, "--csv FILE", "write the table to this CSV file, or to standard output for -")
+    _add(
+        command,
+        "--timeout SECONDS",
+        "time limit for each student (default: 300)",
+        _timeout,
+        default=300.0,
+    )
+
+
+def _timeout(text: str) -> float:
+    if not 0 < _real_number(text) <= 86400:
+        raise ValueError(f'got "{text}", want a number of seconds above 0, up to 86400')
+    return float(text)
 
 
 def _add(

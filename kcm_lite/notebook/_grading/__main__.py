@@ -1,0 +1,57 @@
+"""The process of one student. Its arguments are their work, and the file for the grade."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+from contextlib import suppress
+from dataclasses import asdict
+from pathlib import Path
+
+from kcm_lite._files import write_file
+from kcm_lite._workbook.transfer import WorkError, read_work
+from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook._grading.attempt import Failure
+from kcm_lite.notebook._grading.grade import Grade
+from kcm_lite.notebook._grading.grader import Grader
+from kcm_lite.notebook._grading.submissions import has_chapter
+from kcm_lite.notebook._guard.watchdog import without_real_sleep
+
+MAX_BYTES = 900 * 2**20
+
+
+def limit_memory() -> None:
+    """The watchdog cannot interrupt a single operation, such as ``[pod] * 10**9``."""
+    if sys.platform == "linux":
+        import resource
+
+        with suppress(ValueError):  # the teacher has set a lower limit
+            resource.setrlimit(resource.RLIMIT_DATA, (MAX_BYTES, MAX_BYTES))
+
+
+def main(path: Path, result: Path) -> None:
+    grade = Grade()
+
+    def save(step: str) -> None:
+        grade.step = step
+        write_file(str(result), json.dumps(asdict(grade)))
+
+    limit_memory()
+    os.chdir(result.parent)  # an answer may write files
+    try:
+        if not (path.is_dir() and has_chapter(path)):
+            work = read_work(path)
+            path = result.parent / "notebooks"
+            work.write(path)
+        with without_real_sleep():  # early enough for `from time import sleep`
+            Grader(path, grade, save).check_all()
+    except (WorkError, Failure) as error:
+        grade.error = str(error)
+    except Exception as error:
+        grade.error = f"The check of {grade.step} has failed: {package.describe(error)}"
+    save("")
+
+
+if __name__ == "__main__":
+    main(*map(Path, sys.argv[1:]))
