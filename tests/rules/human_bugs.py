@@ -8,8 +8,8 @@ with the solutions of all five features.
 """
 
 from kcm_lite.notebook import check_manager, manager_rules
+from tests.rules.solutions import FEATURES, solved
 from tests.rules.support import edited, manager_of
-from tests.rules.test_features import FEATURES, solved
 
 FIRST = {
     "enqueue ignores updates": ("if obj := new or old:", "if (obj := new) and not old:"),

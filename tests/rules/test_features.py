@@ -11,27 +11,11 @@ from kcm_lite._workbook.modules import names_in
 from kcm_lite.notebook._rules.chapters.job import INDEX
 from kcm_lite.notebook._rules.features.indexed import indexed
 from kcm_lite.sim import Sandbox
-from tests.notebook.support import read, solve_exercises
+from tests.rules.solutions import FEATURES, solved
 from tests.rules.support import CELLS, check, edited, in_one_line, manager_of
 from tests.support.trials import trials
 
 pytestmark = pytest.mark.slow
-
-FEATURES = {
-    "events": ["feature-events"],
-    "suspend": ["feature-suspend"],
-    "ttl": ["closing-ttl", "closing-register"],
-    "proportional": ["feature-proportional"],
-    "indexed": ["feature-indexed"],
-}
-PAGE = read("7_run_your_manager")
-solve_exercises(PAGE)
-
-
-def solved(*features):
-    ids = {cell_id for feature in features for cell_id in FEATURES[feature]}
-    sources = {cell.id: cell.source for cell in PAGE.cells if cell.id in ids}
-    return [replace(cell, source=sources.get(cell.id, cell.source)) for cell in CELLS]
 
 
 @pytest.mark.parametrize("feature", FEATURES)

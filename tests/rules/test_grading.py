@@ -21,7 +21,7 @@ from kcm_lite.notebook._grading.process import grade_in_process
 from kcm_lite.notebook._guard import watchdog
 from kcm_lite.notebook._rules import catalog
 from tests.notebook.support import read, solve_exercises
-from tests.workbook.test_blanks import BLANKS, book_answer
+from tests.workbook.answers import BLANKS, book_answer
 
 STARTER = "raise NotImplementedError"
 

@@ -1,27 +1,16 @@
 """An answer in a blank is checked, and takes the place of the book's function from there on."""
 
-import ast
 import gc
-import textwrap
 
 import pytest
 
-from kcm_lite._workbook.cells import CellError, read_cells
+from kcm_lite._workbook.cells import CellError
 from kcm_lite._workbook.edits import header, lost_edits, reverted_definitions, with_drafts
 from kcm_lite._workbook.modules import assemble
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook import download_manager
 from kcm_lite.notebook._chapters import blanks, download, package
-
-BOOK = read_cells()
-BLANKS = {cell.chapter if cell.chapter <= 6 else cell.target: cell for cell in BOOK if cell.target}
-
-
-def book_answer(chapter):
-    blank = BLANKS[chapter]
-    source, name = BOOK[BOOK.index(blank) + 1].source, blank.target.rpartition(".")[2]
-    (node,) = (n for n in ast.walk(ast.parse(source)) if getattr(n, "name", "") == name)
-    return textwrap.dedent(ast.get_source_segment(source, node, padded=True))
+from tests.workbook.answers import BLANKS, BOOK, book_answer
 
 
 def answered(chapter, code):

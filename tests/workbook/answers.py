@@ -1,0 +1,16 @@
+"""The blanks, and the book's version of each as an answer."""
+
+import ast
+import textwrap
+
+from kcm_lite._workbook.cells import read_cells
+
+BOOK = read_cells()
+BLANKS = {cell.chapter if cell.chapter <= 6 else cell.target: cell for cell in BOOK if cell.target}
+
+
+def book_answer(chapter):
+    blank = BLANKS[chapter]
+    source, name = BOOK[BOOK.index(blank) + 1].source, blank.target.rpartition(".")[2]
+    (node,) = (n for n in ast.walk(ast.parse(source)) if getattr(n, "name", "") == name)
+    return textwrap.dedent(ast.get_source_segment(source, node, padded=True))
