@@ -39,4 +39,4 @@ function tooltipSpace() {
   return { top: HEADER_HEIGHT, left: 0, right: clientWidth, bottom: clientHeight };
 }
 
-export const theme = [styles, tooltips({ tooltipSpace })];
+export const theme = [styles, tooltips({ tooltipSpace }), EditorView.cursorScrollMargin.of({ x: 5, y: HEADER_HEIGHT })];

@@ -28,15 +28,19 @@ export class FileBrowser {
   #modules = document.createElement("select");
   #names = document.createElement("select");
   #caption = make("span");
-  #toEnd = make("button", "Show the end of this page");
+  #toEnd = make("button", "Show it at the end of this page");
   #scroller = make("div", "", "highlight");
   #pre = make("pre");
   #notices = make("div");
   #source = new Source(this.root, (listing, status) => {
     this.#files = listing?.files ?? [];
     showNotices(this.#notices, listing, status);
-    this.#render();
+    if (this.#target) this.#goTo(this.#target);
+    else this.#render();
+    this.#target = undefined;
   });
+  /** @type {Target | undefined} Where to go when the files arrive. */
+  #target;
   /** @type {import("./source.mjs").File[]} */
   #files = [];
   #module = nearestModule();
@@ -65,10 +69,10 @@ export class FileBrowser {
   }
 
   /** @param {Target} [target] */
-  async show(target) {
+  show(target) {
     this.#source.at = target?.at;
-    await this.#source.update();
-    if (target) this.#goTo(target);
+    this.#target = target;
+    return this.#source.update();
   }
 
   /** @param {Target} target */

@@ -50,7 +50,10 @@ export class Source {
       timer = window.setTimeout(() => this.#root.checkVisibility() && this.update(), TYPING_PAUSE);
     };
     document.addEventListener("kcm-drafts", follow);
-    document.addEventListener("kcm-idle", follow);
+    document.addEventListener("kcm-idle", () => {
+      this.#hasFailed = false;
+      follow();
+    });
     document.addEventListener("kcm-stopped", (event) => {
       this.#hasFailed = /** @type {CustomEvent} */ (event).detail.failed;
       follow();
