@@ -1,6 +1,7 @@
 """Measure a reader's first Run on the site, with and without an earlier edit.
 
     python -m benchmarks.first_run [--repeat 3] [--site _build/html] [--update]
+    python -m benchmarks.first_run --baseline SITE   # also compare with another build
 
 Each visit has an empty browser cache. The time is from the click until the run has finished, and
 the bytes are those of Python's files that the server sent. Requires Unix, the built book and
@@ -13,6 +14,9 @@ import argparse
 import os
 import re
 import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import partial
 from http.server import SimpleHTTPRequestHandler
 from pathlib import Path
@@ -100,25 +104,64 @@ def row(browser: Browser, url: str, selector: str, repeat: int) -> list[str]:
     return [*firsts, f"{median(v.second for visits in rounds for v in visits):.1f} s"]
 
 
+def time_saving(browser: Browser, address: str) -> tuple[float, float]:
+    """Return the seconds of a first Save my work, and of the shortest chapter's rules."""
+    with browser.new_context() as context:
+        page = context.new_page()
+        page.goto(f"{address}/book/2_options_to_config.html")
+        scratch = page.locator("#cell-options-scratch")
+        scratch.get_by_role("textbox").press("#")
+        scratch.evaluate(RUN)  # so that the rules do not wait for Python
+        rules = page.locator("#cell-options-rules").evaluate(RUN)
+        button = page.get_by_role("button", name="Save my work").element_handle()
+        begun = time.perf_counter()
+        with page.expect_download() as download:
+            button.dispatch_event("click")
+        download.value.path()
+        return time.perf_counter() - begun, rules
+
+
+def compare(browser: Browser, address: str, baseline: str, repeat: int) -> None:
+    """Print each first run as a multiple of the baseline's. The two sites alternate."""
+    for name, (path, selector) in PAGES.items():
+        ratios = []
+        for _ in range(repeat):
+            ours = visit(browser, f"{address}/book/{path}.html", selector, None)
+            theirs = visit(browser, f"{baseline}/book/{path}.html", selector, None)
+            ratios.append(ours.first / theirs.first)
+        print(f"{name}: {median(ratios):.2f} times the baseline", flush=True)
+
+
+@contextmanager
+def served(site: str) -> Iterator[str]:
+    with FileServer(("127.0.0.1", 0), partial(Handler, directory=site)) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}"
+        server.shutdown()
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0])
     parser.add_argument("--repeat", type=int, default=3, help="visits for each figure")
     parser.add_argument("--site", default=str(ROOT / "_build/html"), help="the built book")
     parser.add_argument("--update", action="store_true", help=f"write the table to {RESULTS.name}")
+    parser.add_argument("--baseline", help="the built book of another version, to compare with")
     arguments = parser.parse_args()
     lines = [HEADER, "| --- " * (len(PAUSES) + 2) + "|"]
     print(*lines, sep="\n")
-    handler = partial(Handler, directory=arguments.site)
-    with FileServer(("127.0.0.1", 0), handler) as server, sync_playwright() as playwright:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+    with served(arguments.site) as address, sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=chromium(), args=FLAGS)
         for name, (path, selector) in PAGES.items():
-            url = f"http://127.0.0.1:{server.server_port}/book/{path}.html"
+            url = f"{address}/book/{path}.html"
             lines.append(
                 f"| {name} | {' | '.join(row(browser, url, selector, arguments.repeat))} |"
             )
             print(lines[-1], flush=True)
-        server.shutdown()
+        saving, rules = time_saving(browser, address)
+        print(f"Saving: {saving:.2f} s, or {saving / rules:.2f} times the rules of chapter 2")
+        if arguments.baseline:
+            with served(arguments.baseline) as baseline:
+                compare(browser, address, baseline, arguments.repeat)
     lines += ["", f"Visits per figure: {arguments.repeat}. Load average: {os.getloadavg()[1]:.0f}."]
     print(*lines[-2:], sep="\n")
     if arguments.update:

@@ -1,11 +1,14 @@
-"""Save the README's plots from the built book. This needs Chromium; run `make book` first."""
+"""Save the README's pictures from the built book. This needs Chromium; run `make book` first."""
 
 from __future__ import annotations
 
 import sys
+import threading
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from playwright.sync_api import sync_playwright
+from playwright.sync_api import Browser, sync_playwright
 
 from tools.figure_images import NO_BROWSER, find_browser
 
@@ -18,8 +21,38 @@ PICTURES = {
 """The page and the anchor of each picture in book/images."""
 
 
+class QuietHandler(SimpleHTTPRequestHandler):
+    """Serves the site without a line for each request."""
+
+    def log_message(self, format: str, *args: object) -> None:
+        """Print nothing."""
+
+
+def save_editor(browser: Browser, path: Path) -> None:
+    """Take a screenshot of a feature that is being written, beside the reader's files."""
+    handler = partial(QuietHandler, directory=str(ROOT / "_build/html"))
+    with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        page = browser.new_page(viewport={"width": 1280, "height": 560}, device_scale_factor=1.5)
+        page.goto(f"http://127.0.0.1:{server.server_port}/book/7_run_your_manager.html")
+        page.get_by_role("button", name="My manager").click()
+        cell = page.locator("#cell-feature-events")
+        cell.get_by_role("button", name="Start from my code").click()
+        cell.get_by_text("These are your current versions").wait_for()
+        page.get_by_role("button", name="Files").click()
+        cell.get_by_role("textbox").press("Control+Home")
+        cell.locator(".cm-line", has_text="await client.update").first.click()
+        page.keyboard.press("End")
+        page.keyboard.type("\nawait client.c", delay=100)
+        page.get_by_role("option", name="create").first.wait_for()
+        page.wait_for_timeout(2000)  # the files follow after a pause in typing
+        page.get_by_label("Definition", exact=True).select_option(label="resize")
+        page.screenshot(path=path)
+        server.shutdown()
+
+
 def main() -> int:
-    """Take a screenshot of each plot."""
+    """Take a screenshot of each plot, and of the editor."""
     if not (program := find_browser()):
         sys.exit(NO_BROWSER)
     with sync_playwright() as playwright:
@@ -31,6 +64,8 @@ def main() -> int:
             plot = page.locator(f"#{anchor} .kcm-plot[data-drawn]")
             plot.screenshot(path=ROOT / "book/images" / name)
             print(f"wrote book/images/{name}")
+        save_editor(browser, ROOT / "book/images/editor.png")
+        print("wrote book/images/editor.png")
     return 0
 
 

@@ -8,6 +8,7 @@ from dataclasses import replace
 from difflib import SequenceMatcher
 
 from kcm_lite._workbook.cells import Cell
+from kcm_lite._workbook.merge import merge
 from kcm_lite._workbook.modules import (
     Statement,
     assemble,
@@ -55,6 +56,7 @@ def lost_edits(book: Sequence[Cell], cells: Sequence[Cell]) -> list[tuple[Statem
     """Return the `replacements` and the answers that discard an edit."""
     original = {(cell.id, s.text) for cell in book if cell.module for s in parse(cell)}
     lost = [pair for pair in replacements(cells) if (pair[0].cell.id, pair[0].text) not in original]
+    lost = [(old, new) for old, new in lost if not _is_repeated(book, old, new)]
     return lost + [
         (owner, answer)
         for module in assemble(cells).values()
@@ -62,6 +64,13 @@ def lost_edits(book: Sequence[Cell], cells: Sequence[Cell]) -> list[tuple[Statem
         if (answer := module.answers.get(owner.name))
         and not any(replaced_by_answer(owner, answer) in text for _, text in original)
     ]
+
+
+def _is_repeated(book: Sequence[Cell], old: Statement, new: Statement) -> bool:
+    """Return whether a replacement has the edit too, as after *Start from my code*."""
+    cells = [cell for cell in book if cell.id == old.cell.id and cell.module]
+    bases = [each.text for cell in cells for each in parse(cell) if each.name == old.name]
+    return any(merge(base, old.text, new.text) == new.text for base in bases)
 
 
 def reverted_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:

@@ -174,15 +174,15 @@ def test_the_readmes_script_plots_what_is_shown(tmp_path, monkeypatch):
 def test_ci_runs_the_quick_start():
     script = (ROOT / ".ci/run").read_text(encoding="utf-8")
     _, quick_start = guides.blocks(README)[0]
-    install, build, lab = (line.partition("#")[0].strip() for line in quick_start.splitlines())
+    install, build, serve = (line.partition("#")[0].strip() for line in quick_start.splitlines())
     assert re.search(r"^ *(\w+=\S+ )*timed make book$", script, re.MULTILINE)
     if not shutil.which("make"):
         unavailable("make is not on PATH")
-    command = ["make", "--dry-run", "--always-make", "--assume-old=.venv/pyvenv.cfg", "book", "lab"]
+    command = ["make", "--dry-run", "--always-make", "--assume-old=.venv/pyvenv.cfg", "serve"]
     steps = subprocess.check_output(command, cwd=ROOT, text=True)
     steps = steps.replace("python tools/install.py", "pip install -r")
     assert re.findall(r"pip install.*", steps) == [install]
-    assert f"/{build} " in steps and f"/{lab} " in steps
+    assert f"/{build} " in steps and f"/{serve}\n" in steps
 
 
 @pytest.mark.parametrize(
@@ -210,19 +210,13 @@ def test_the_readme_reports_the_recorded_results():
     passed = {name: [*conformance[key].values()].count("passed") for name, key in TESTS_OF.items()}
     readme = " ".join(README.read_text(encoding="utf-8").split())
     for claim in (
-        f"In {total('kcm-lite', 'stories')} random stories",
-        f"of {generated['kcm_lite']} matched",
-        f"step in {total('kcm-lite', 'agrees')}, and differed in {total('kcm-lite', 'race')},",
-        f"Job counts in {total('mini', 'agrees')}. It differed in {total('mini', 'event')} because",
-        f"that it lacks, and in {total('mini', 'race')} because of a race",
-        f"{sum(on_time)} of {len(on_time)} stories in {timing['kcm_lite']} took",
-        f"{len(conformance['tests'])} tests for",
-        *(f"of {version} passed" for version in conformance["kcm_lite"].values()),
-        f"passed {passed['full']}, and the small one {passed['small']}.",
+        f"in {total('kcm-lite', 'agrees')} of {total('kcm-lite', 'stories')} random",
+        f"Of {len(on_time)} simulated workloads, {sum(on_time)} took",
+        f"passed {passed['full']} of Kubernetes' {len(conformance['tests'])} tests",
     ):
         assert claim in readme
     other_endings = [run["stall"] + run["differs"] for run in generated["runs"]]
-    assert not any(other_endings), "the README must account for every story"
+    assert not any(other_endings), "Fidelity must account for every story"
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 
 from kcm_lite._workbook import editions, loading, transfer
 from kcm_lite._workbook.cells import CHAPTERS, CellError, read_cells
-from kcm_lite._workbook.edits import with_drafts
+from kcm_lite._workbook.edits import lost_edits, with_drafts
 from kcm_lite._workbook.modules import assemble
 from kcm_lite._workbook.starters import functions_to_replace, starter
 from kcm_lite.notebook import download_work, load_work
@@ -145,6 +145,16 @@ def test_a_feature_starts_from_the_readers_code_and_changes_nothing():
         )
     with pytest.raises(CellError, match=r"rollout\.py has no resize"):
         starter(features[0], with_drafts(cells, {"scale-only": ""}))
+
+
+def test_an_edit_that_a_feature_has_taken_over_is_not_reported_as_lost():
+    book = list(CELLS.values())
+    edit = draft("scale-only", "")["code"].replace("Set the size", "I set the size")
+    cells = with_drafts(book, {"scale-only": edit})
+    for origin, expected in (cells, []), (book, ["resize"]):
+        text = starter(CELLS["feature-events"], origin).replace("count = ", "count = {} | ")
+        lost = lost_edits(book, with_drafts(cells, {"feature-events": text}))
+        assert [old.name for old, _ in lost] == expected
 
 
 @pytest.mark.slow

@@ -146,6 +146,7 @@
       const hasEdits = kind === "example" && this.root.matches(".kcm-affected");
       const isRunning = this.result.hasAttribute("aria-busy");
       showVerdict(this.#verdict, isRunning ? undefined : verdict, this.root.matches(".kcm-has-result"), hasEdits);
+      if (verdict && !verdict.isCurrent && /^(Passed|Not yet)/.test(this.status.textContent)) this.say("");
       this.root.classList.toggle("kcm-has-verdict", Boolean(this.#verdict.textContent));
     }
 
@@ -162,7 +163,7 @@
         return "Failed. See the error below.";
       }
       this.replaceDraft({ code, base: this.original, edition });
-      this.root.scrollIntoView({ block: "start" });
+      this.root.scrollIntoView({ block: "start", behavior: "instant" });
       return "These are your current versions. Change them, and run the cell.";
     }
 
