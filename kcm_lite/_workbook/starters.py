@@ -39,7 +39,7 @@ def starter(feature: Cell, cells: Sequence[Cell]) -> str:
         for module in assemble(above).values()
         for statement in module.body
     }
-    parts = [feature.source[len(header(feature)) :]]
+    parts = []
     for name in functions_to_replace(feature):
         if name not in texts:
             raise CellError(

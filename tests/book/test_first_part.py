@@ -155,7 +155,7 @@ RESULTS = {
     "expectations-delete": r"(?s)^(?=.*pods: 1 ).*deletes pod a again.*deletes pod c",
     "expectations-double": r"ran: 1, failures counted: 2",
     "expectations-all-fixed": r"(?s)^(?!.*drops)(?=.*skips).*pods: 2 .*ran: 2, failures counted: 2",
-    "expectations-timeout": r"at 301 s.* creates 1 for",
+    "expectations-timeout": r"at 301 s.* watch: 1\.",
     "expectations-gap": r"replaced at 422 s",
     "expectations-resumed": r"replaced at 12[23] s",
     "expectations-dead": r"^pods that ran: 3",
@@ -248,7 +248,7 @@ def test_a_shorter_timeout_has_the_benefit_and_the_cost_that_the_text_describes(
     original = notebook.cells[-1].source
     notebook.cells[-1].source = f"EXPECTATIONS_TIMEOUT = 10\n{original}"
     cell = execute(notebook).cells[-1]
-    assert re.search(r"at 11 s.* creates 1[23] for", shown(cell)), shown(cell)
+    assert re.search(r"at 11 s.* watch: 1[23]", shown(cell)), shown(cell)
 
 
 @pytest.mark.parametrize("chapter", range(1, 7))

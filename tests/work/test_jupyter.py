@@ -1,5 +1,6 @@
 """Saving and loading in a folder of notebooks."""
 
+import ast
 import random
 import zipfile
 
@@ -136,10 +137,8 @@ def test_a_feature_starts_from_the_readers_code_and_changes_nothing():
     assert len(features) == 4 and "I set the size" in starter(features[0], cells)
     for feature in features:
         text = starter(feature, with_drafts(cells, {feature.id: "(", "objects": "("}))
-        assert text.count("\ndef ") + text.count("\nasync def ") == len(
-            functions_to_replace(feature)
-        )
-        started = with_drafts(cells, {feature.id: text.partition("\n")[2]})
+        assert len(ast.parse(text).body) == len(functions_to_replace(feature))
+        started = with_drafts(cells, {feature.id: text})
         assert (
             assemble(started)[feature.module].source() == assemble(cells)[feature.module].source()
         )

@@ -291,3 +291,12 @@ def test_the_cache_depends_on_exported_cells_of_every_chapter(tmp_path):
 
     (tmp_path / "book").mkdir()
     assert digest() == digest("'early'", "'first'") != digest("return 1", "return 3")
+
+
+@pytest.mark.slow
+def test_a_hint_names_no_function_of_a_later_chapter():
+    wait = "await informer.synced.wait()"
+    (cell,) = (cell for cell in read_cells() if cell.chapter == 1 and wait in cell.source)
+    output = run("startup-rules", **{cell.id: cell.source.partition("\n")[2].replace(wait, "pass")})
+    assert "work of run_controllers" in output["text"] and "start_informers" not in output["text"]
+    assert output["groups"]["1"]["passed"] is False

@@ -180,6 +180,10 @@
       const hasFailedRule = this.#passed === false && Object.keys(this.#groups).length > 0;
       if (hasFailedRule || this.result.querySelector(".kcm-problem")) this.offerWayOut();
       this.#rememberVerdicts();
+      for (const cell of here.values()) { // the reader may correct a cell, and run only a later one
+        const isCorrected = !failure && cell.#sent[cell.id] !== this.#sent[cell.id];
+        if (isCorrected && !cell.running && cell.result.querySelector(".kcm-problem")) cell.clearResult();
+      }
       announce();
       if (failure || !this.header) return failure;
       if (this.result.querySelector(".kcm-notice")) return "The package loads, but see the warning below.";

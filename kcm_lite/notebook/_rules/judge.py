@@ -8,6 +8,8 @@ from contextlib import closing, contextmanager
 from dataclasses import replace
 from typing import Any, NamedTuple
 
+from kcm_lite._workbook.modules import names_in
+from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._guard.lines import DEBUGGERS
 from kcm_lite.notebook._guard.watchdog import (
     TURN,
@@ -96,6 +98,7 @@ class Judge:
 
     def _failure(self, rule: Rule, start: Start, error: BaseException) -> RuleResult:
         story = start.story
+        rule = _without_later_functions(rule, self._run)
         result = _result(rule, NOT_YET, explain(rule, story, error, start.output))
         if isinstance(error, Broken):
             return replace(result, sandbox=_keep_open(start), plot=error.plot)
@@ -119,6 +122,13 @@ class Judge:
             start = Start(self._run, self._new_config, output)
             with watchdog(progress), without_real_sleep(), closing(start):
                 yield start
+
+
+def _without_later_functions(rule: Rule, run: Run) -> Rule:
+    """A chapter's hint must not name a function that only a later chapter defines."""
+    names = {name for cell in package.cells_of(run) for name in names_in(cell)}
+    known = tuple(name for name in rule.functions if name.partition(".")[0] in names)
+    return replace(rule, functions=known or rule.functions)
 
 
 def _is_final(error: BaseException) -> bool:

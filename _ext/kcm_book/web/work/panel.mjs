@@ -87,6 +87,8 @@ export class Panel {
       this.#root.focus({ preventScroll: true });
     }
     this.#draw();
+    const heading = this.#list.querySelectorAll("h3")[this.#context.work.book.chapter - 1];
+    this.#list.scrollTop = tab === "Progress" && heading ? heading.offsetTop - this.#list.offsetTop : 0;
     if (tab !== "Files") return;
     this.#context.importBundle("files").then(
       ({ showFiles }) => showFiles(this.#files, target),
