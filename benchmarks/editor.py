@@ -17,11 +17,14 @@ from statistics import median
 
 from playwright.sync_api import Locator, Page, sync_playwright
 
-from benchmarks.first_run import NEARBY_PLOTS_ARE_DRAWN, ROOT, RUN, Handler
+from kcm_lite._workbook.cells import NOTEBOOKS
+from tests.browser.conftest import QuietHandler
 from tests.support.browser import FLAGS, FileServer, new_context
+from tests.support.livecell import NEARBY_PLOTS_ARE_DRAWN, TIMED_RUN
 from tests.support.programs import chromium
+from tests.support.tools import ROOT
 
-CHAPTERS = ("3_replicaset", "4_job", "5_deployment")
+CHAPTERS = NOTEBOOKS[:6]
 BUDGET = 0.1
 CODE = "async def sync(controller, key):\n" + "    print(controller.cache.get(key))\n" * 88
 START_TIMER = """(root) => {
@@ -52,12 +55,12 @@ def measure(page: Page, name: str, repeat: int) -> tuple[float, float]:
     cell = page.locator(f"#cell-{name}-scratch")
     rules = page.locator(f"#cell-{name}-rules")
     cell.locator(".kcm-editor").click()
-    rules.evaluate(RUN)
+    rules.evaluate(TIMED_RUN)
     completions = []
     runs = []
     for number in range(repeat):
         completions.append(completion_seconds(page, cell, number))
-        runs.append(rules.evaluate(RUN))
+        runs.append(rules.evaluate(TIMED_RUN))
     return median(completions), median(runs)
 
 
@@ -67,14 +70,14 @@ def main() -> int:
     parser.add_argument("--site", default=str(ROOT / "_build/html"), help="the built book")
     arguments = parser.parse_args()
     ratios = []
-    handler = partial(Handler, directory=arguments.site)
+    handler = partial(QuietHandler, directory=arguments.site)
     with FileServer(("127.0.0.1", 0), handler) as server, sync_playwright() as playwright:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         browser = playwright.chromium.launch(executable_path=chromium(), args=FLAGS)
         page = new_context(browser).new_page()
         for chapter in CHAPTERS:
             page.goto(f"http://127.0.0.1:{server.server_port}/book/{chapter}.html")
-            completion, rules = measure(page, chapter.partition("_")[2], arguments.repeat)
+            completion, rules = measure(page, chapter.split("_")[1], arguments.repeat)
             ratios.append(completion / rules)
             times = f"completion {1000 * completion:.0f} ms, rules {rules:.1f} s"
             print(f"{chapter}: {times}, ratio {ratios[-1]:.3f}", flush=True)

@@ -26,6 +26,7 @@ from typing import NamedTuple
 from playwright.sync_api import Browser, sync_playwright
 
 from tests.support.browser import FLAGS, FileServer
+from tests.support.livecell import NEARBY_PLOTS_ARE_DRAWN, TIMED_RUN
 from tests.support.programs import chromium
 
 ROOT = Path(__file__).parent.parent
@@ -38,18 +39,6 @@ PAGES = {
 }
 PAUSES = {"No edit": None, "Edit 3 s earlier": 3, "Edit 10 s earlier": 10}
 HEADER = f"| Page | {' | '.join(PAUSES)} | Second run |"
-RUN = """(root) => new Promise((resolve) => {
-  const button = root.querySelector(".kcm-toolbar button, .kcm-go button");
-  const begun = performance.now();
-  button.click();
-  new MutationObserver(() => button.dataset.runs || resolve((performance.now() - begun) / 1000))
-    .observe(button, { attributes: true });
-})"""
-# The site draws each plot that comes within 400 px of the window, which would compete with the run.
-NEARBY_PLOTS_ARE_DRAWN = """() => [...document.querySelectorAll(".kcm-plot")].every((plot) => {
-  const { top, bottom } = plot.getBoundingClientRect();
-  return plot.dataset.drawn || !plot.checkVisibility() || bottom < -400 || top > innerHeight + 400;
-})"""
 
 sent: list[int] = []
 
@@ -86,12 +75,12 @@ def visit(browser: Browser, url: str, selector: str, pause: float | None) -> Vis
             page.keyboard.type(" ")
             page.wait_for_timeout(1000 * pause)
         sent.clear()
-        first = root.evaluate(RUN)
+        first = root.evaluate(TIMED_RUN)
         status = root.get_by_role("status").first.inner_text()
         if not status.startswith(("Done", "The package loads")):
             raise SystemExit(f"{url}: {status}")
         megabytes = sum(sent) / 1e6
-        return Visit(first, root.evaluate(RUN), megabytes)
+        return Visit(first, root.evaluate(TIMED_RUN), megabytes)
 
 
 def row(browser: Browser, url: str, selector: str, repeat: int) -> list[str]:
@@ -111,8 +100,8 @@ def time_saving(browser: Browser, address: str) -> tuple[float, float]:
         page.goto(f"{address}/book/2_options_to_config.html")
         scratch = page.locator("#cell-options-scratch")
         scratch.get_by_role("textbox").press("#")
-        scratch.evaluate(RUN)  # so that the rules do not wait for Python
-        rules = page.locator("#cell-options-rules").evaluate(RUN)
+        scratch.evaluate(TIMED_RUN)  # so that the rules do not wait for Python
+        rules = page.locator("#cell-options-rules").evaluate(TIMED_RUN)
         button = page.get_by_role("button", name="Save my work").element_handle()
         begun = time.perf_counter()
         with page.expect_download() as download:

@@ -6,7 +6,7 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
-from tests.support.livecell import Reader
+from tests.support.livecell import ON_DEMAND, Reader
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -91,7 +91,7 @@ def test_a_reader_who_writes_nothing_needs_no_python(reader):
     reader.cell("your-queue-add").button("Show the book's version").click()
     expect(reader.cell("work-queue").root).to_be_visible()
     reader.page.wait_for_timeout(1000)
-    assert not reader.page.workers and not [url for url in requests if "/live/" in url]
+    assert not reader.page.workers and not [url for url in requests if ON_DEMAND.search(url)]
     assert reader.unsaved.is_hidden()
     assert reader.page.locator('.cell .copybtn:not([tabindex="-1"])').count() == 0
 

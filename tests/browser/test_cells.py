@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.support.browser import moved_pages
-from tests.support.livecell import Cell
+from tests.support.livecell import ON_DEMAND, Cell
 from tests.support.tools import ROOT
 from tests.support.trials import chosen
 
@@ -180,9 +180,9 @@ def test_files_load_on_demand_and_markup_stays_text(watched):
     cell = Cell(watched.page, tagged(CHAPTER, "exercise")[0])
 
     def loaded():
-        return [re.sub(r".*/|\?.*", "", url) for url in urls if re.search("/live/|worker", url)]
+        return [url.rpartition("/")[2] for url in urls if ON_DEMAND.search(url)]
 
-    assert loaded() == ["editor.js"]
+    assert loaded() == []
     markup = "<img src=x>"
     cell.code.fill(
         "from kcm_lite.notebook import plot_steps\n"

@@ -283,7 +283,8 @@ def test_the_package_is_visible_and_editable_on_a_phone(reader, chapter):
     if chapter == 7:
         reader.page.get_by_text("Show the appendix").click()
     cells = [cell for cell in read_cells() if cell.chapter == chapter]
-    runnable = [cell for cell in cells if {"setup", "needs-kernel"}.isdisjoint(cell.tags)]
+    without_editor = {"setup", "needs-kernel", "remove-cell"}
+    runnable = [cell for cell in cells if without_editor.isdisjoint(cell.tags)]
     assert reader.page.locator(".kcm-editor").count() == len(runnable)
     visible = reader.page.locator(":is(.kcm-exported, .kcm-blank) textarea:visible")
     assert visible.count() == sum(bool(cell.module) for cell in cells)

@@ -11,7 +11,7 @@ from playwright.sync_api import expect
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from tests.browser.conftest import Watched
 from tests.support.browser import new_context, run, says
-from tests.support.livecell import Cell
+from tests.support.livecell import ON_DEMAND, Cell
 from tests.support.trials import SKIPPED_CHECKS, chosen
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
@@ -32,7 +32,7 @@ class Visit:
         self.page.on("request", lambda request: self._record(request.url))
 
     def _record(self, url):
-        if re.search(r"/live/(?!\w+\.js\b|highlight)|worker", url):
+        if ON_DEMAND.search(url):
             self.files.append(url.rpartition("/")[2])
 
     def open(self, path=CHAPTER):

@@ -5,7 +5,7 @@ from playwright.sync_api import expect
 
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.modules import assemble
-from tests.support.livecell import Reader
+from tests.support.livecell import ON_DEMAND, Reader
 from tests.support.trials import chosen
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
@@ -39,7 +39,7 @@ def test_the_steps_work_on_a_phone_without_python(reader, chapter):
         film.get_by_role("slider").press("End")
         expect(film.locator(".kcm-say")).to_have_text(sentences[-1])
         assert film.evaluate("(film) => film.scrollWidth <= film.clientWidth + 1")
-    assert not [url for url in requests if "/live/" in url]
+    assert not [url for url in requests if ON_DEMAND.search(url)]
 
 
 def test_chapter_1_adds_the_parts_one_by_one(reader):

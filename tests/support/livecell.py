@@ -1,10 +1,26 @@
 """Operate a live cell of the site in a browser."""
 
+import re
 from urllib.parse import urlsplit
 
 from playwright.sync_api import Locator
 
 from kcm_lite._workbook.cells import NOTEBOOKS
+
+ON_DEMAND = re.compile(r"/live/(?!\w+\.js\b|highlight)|worker")
+"""Matches the addresses of the files that only editing or running may download."""
+TIMED_RUN = """(root) => new Promise((resolve) => {
+  const button = root.querySelector(".kcm-toolbar button, .kcm-go button");
+  const begun = performance.now();
+  button.click();
+  new MutationObserver(() => button.dataset.runs || resolve((performance.now() - begun) / 1000))
+    .observe(button, { attributes: true });
+})"""
+# The site draws each plot that comes within 400 px of the window, which would compete with the run.
+NEARBY_PLOTS_ARE_DRAWN = """() => [...document.querySelectorAll(".kcm-plot")].every((plot) => {
+  const { top, bottom } = plot.getBoundingClientRect();
+  return plot.dataset.drawn || !plot.checkVisibility() || bottom < -400 || top > innerHeight + 400;
+})"""
 
 
 class Code(Locator):

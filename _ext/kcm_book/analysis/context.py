@@ -75,7 +75,8 @@ def in_first_part(cells: Sequence[Cell], position: int) -> Context:
         context.examples.names.update(module.names)
     for other in cells[:position]:
         if other.chapter == cell.chapter and not other.module:
-            context.examples.add(filter(is_shared, statements_in(other.source)), other)
+            shared = [node for node in statements_in(other.source) if is_shared(node)]
+            context.examples.add(shared, other)
     context.scope = context.modules[cell.module] if cell.module else context.examples
     return context
 

@@ -100,7 +100,7 @@ class Inference:
             if isinstance(namespace, Loaded):
                 found = dict.fromkeys(dir(namespace.value)) | found
             else:
-                found = namespace | found
+                found = {**namespace, **found}
         return found
 
     def member(self, value: Value, name: str) -> Symbol | None:

@@ -39,6 +39,6 @@ export const completion = autocompletion({
   override: [complete],
   selectOnOpen: false,
   icons: false,
-  activateOnTypingDelay: 20,
+  activateOnTypingDelay: 0,
   interactionDelay: 0,
 });
