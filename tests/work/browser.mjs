@@ -48,6 +48,7 @@ const calls = {
   drafts: () => Object.fromEntries(work.drafts()),
   versions: (id) => work.store.versions(work.keyOf(id)).map(({ code }) => code),
   unsaved: () => work.countUnsaved(),
+  mark_saved: () => work.markSaved(work.digests()),
   files: (only) => notebookFiles(work, editions, only),
   load: (...paths) => loadFiles(work, editions, paths.map((path) => new File([readFileSync(path)], basename(path)))),
   undo_load: () => work.undoLoad(),

@@ -78,7 +78,7 @@ def test_the_file_wins_only_where_it_has_an_edit(folder, tmp_path, capsys):
     cell_of(mine, "job-scratch")["source"][-1] = MINE
     assert transfer.texts_of(chapter(4, folder=folder)) == transfer.texts_of(mine)
     assert (folder / "replaced-notebooks/1/4_job.ipynb").read_bytes() == before
-    assert "only in the copy: job-scratch\n" in capsys.readouterr().out
+    assert "earlier text of: job-scratch\n" in capsys.readouterr().out
     loaded = contents(folder)
     load_work(path)
     assert contents(folder) == loaded and "Nothing has changed" in capsys.readouterr().out

@@ -245,6 +245,23 @@ def test_a_rejected_file_changes_nothing(site, tmp_path, message):
     assert site.storage() == {}
 
 
+def test_an_edit_is_unsaved_unless_the_newest_file_has_it(site):
+    site.write("job-scratch", draft("job-scratch"))
+    site.mark_saved()
+    assert site.unsaved() == 0
+    site.set_reset("job-scratch", True)
+    site.mark_saved()
+    site.set_reset("job-scratch", False)
+    assert site.unsaved() == 1
+
+
+def test_undoing_a_load_leaves_later_typing_alone(site, tmp_path):
+    site.load(written(tmp_path / "4.ipynb", chapter(4, "job-works", "job-scratch")))
+    site.write("job-scratch", later := draft("job-scratch", f"{MINE}\n# later"))
+    assert site.undo_load() == 1
+    assert site.drafts() == {"job-scratch": later}
+
+
 def test_full_storage_rejects_a_load_and_keeps_the_answer_and_can_still_save(site, tmp_path):
     site.write("job-exercise-time", draft("job-exercise-time", "# answer" * 99))
     site.set_reset("job-exercise-time", True)

@@ -20,7 +20,8 @@ from kcm_lite.viz._plotting.jupyter import current_shell
 
 RELOAD = (
     "If one of these notebooks is open, choose File > Reload Notebook from Disk there.\n"
-    "Do not save it first, because that would overwrite what you have loaded."
+    "In a File Changed dialog, choose Revert, because Overwrite would undo the load.\n"
+    "Both discard any edit that you had not saved, so copy such an edit first."
 )
 BUTTON_LIMIT = "For a file over 10 MB, drag it into the file browser, and call load_work(path)."
 """Jupyter Server drops a larger message from a widget."""
@@ -29,8 +30,8 @@ BUTTON_LIMIT = "For a file over 10 MB, drag it into the file browser, and call l
 def load_work(path: str | os.PathLike[str] | None = None) -> None:
     """Load saved chapters into this notebook's folder. None of their code runs.
 
-    A cell that is unedited in the file never replaces an edit. Each notebook that changes is first
-    copied to the folder ``replaced-notebooks``.
+    Save your open notebooks first. A cell that is unedited in the file never replaces an edit. Each
+    notebook that changes is copied to the folder ``replaced-notebooks``.
 
     Args:
         path: The ZIP file from `download_work` or from *Save my work*, a project, a folder or one
@@ -77,7 +78,7 @@ def load(work: SavedWork, folder: Folder) -> str:
         files[path] = transfer.encode(notebook)
         lines.append(f"Loaded {path.name}. Edited cells: {', '.join(edited) or 'none'}")
         if left_out:
-            lines.append(f"  Your earlier edits are now only in the copy: {', '.join(left_out)}")
+            lines.append(f"  The copy has your earlier text of: {', '.join(left_out)}")
     lines += [f"Skipped {name}, which is not a chapter." for name in work.skipped]
     if not files:
         return "\n".join([*lines, f"Nothing has changed, because {folder.path} has every edit."])

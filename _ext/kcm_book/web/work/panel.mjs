@@ -128,8 +128,9 @@ export class Panel {
   #undoLoad() {
     this.#root.focus(); // the button disappears
     try {
-      this.#context.work.undoLoad();
-      this.#show({ lines: ["The load is undone. Earlier versions has the text that it brought."], warnings: [] });
+      const kept = this.#context.work.undoLoad();
+      const warnings = kept ? [`This does not affect the ${counted(kept, "cell")} that you have edited since.`] : [];
+      this.#show({ lines: ["The load is undone. Earlier versions has the text that it brought."], warnings });
     } catch (error) {
       this.#show({ lines: [], warnings: [/** @type {Error} */ (error).message] });
     }

@@ -77,10 +77,9 @@ export class Work {
     return [...this.digests()].filter(([key, value]) => saved[key] !== value).length;
   }
 
-  /** @param {Map<string, number>} digests */
+  /** @param {Iterable<[string, number]>} digests All that the reader's newest file has. */
   markSaved(digests) {
-    const key = `kcm-saved:${this.folder}`;
-    this.store.set(key, { ...this.store.get(key), ...Object.fromEntries(digests) });
+    this.store.set(`kcm-saved:${this.folder}`, Object.fromEntries(digests));
   }
 
   /**
@@ -92,10 +91,12 @@ export class Work {
       const old = this.store.read(key);
       return old?.code !== draft.code || Boolean(old.reset) !== Boolean(draft.reset);
     }));
-    const before = [...changes.keys()].map((key) => [key, this.store.read(key)]);
+    const before = [...changes].map(([key, { code }]) => ({ key, loaded: digest(code), draft: this.store.read(key) }));
     this.#replaceAll(changes);
     if (changes.size) this.store.set(`kcm-before-load:${this.folder}`, before);
-    this.markSaved(new Map([...loaded.keys()].map((key) => [key, this.#digestOf(key)])));
+    const saved = new Map(Object.entries(this.store.get(`kcm-saved:${this.folder}`) ?? {}));
+    for (const key of loaded.keys()) saved.set(key, this.#digestOf(key));
+    this.markSaved(saved);
     return new Set(changes.keys());
   }
 
@@ -103,11 +104,15 @@ export class Work {
     return Array.isArray(this.store.get(`kcm-before-load:${this.folder}`));
   }
 
+  /** Returns the number of cells that stay, because the reader has edited them since the load. */
   undoLoad() {
-    /** @type {[string, Draft | null][]} */
+    /** @type {{ key: string, loaded: number, draft?: Draft }[]} */
     const before = this.store.get(`kcm-before-load:${this.folder}`) ?? [];
-    this.#replaceAll(new Map(before.map(([key, draft]) => [key, draft ?? undefined])));
+    const edited = before.filter(({ key, loaded }) => this.store.read(key) && digest(this.store.read(key)?.code) !== loaded);
+    const undone = before.filter((entry) => !edited.includes(entry));
+    this.#replaceAll(new Map(undone.map(({ key, draft }) => [key, draft])));
     this.store.set(`kcm-before-load:${this.folder}`, undefined);
+    return edited.length;
   }
 
   /** @param {Map<string, Draft | undefined>} drafts */
