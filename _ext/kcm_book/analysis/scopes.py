@@ -10,6 +10,8 @@ from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.modules import Definition
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
+SKIPPED = {ast.Name, ast.Attribute, ast.Constant, ast.Load, ast.Store}
+"""Most nodes have these types, and hardly ever contain a binding."""
 
 
 @dataclass(eq=False)
@@ -58,6 +60,8 @@ class Scope:
     def add(self, nodes: Iterable[ast.AST], cell: Cell | None) -> None:
         """Bind the names in some nodes. A later binding replaces an earlier one."""
         for node in nodes:
+            if type(node) in SKIPPED:
+                continue
             if isinstance(node, Definition):
                 self.names[node.name] = Binding(node.name, node, self, cell)
             elif isinstance(node, ast.Import | ast.ImportFrom):
