@@ -7,16 +7,11 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.support.livecell import ON_DEMAND, Reader
+from tests.workbook.answers import CREATIONS_SATISFIED
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
 WRONG = "def creations_satisfied(self, key):\n    return True"
-RIGHT = """def creations_satisfied(self, key):
-    my_wait = self.deadlines.get(key, 0) - asyncio.get_running_loop().time()
-    if my_wait <= 0 or self.creations.get(key, 0) <= 0:
-        return True
-    self.queue.add_after(key, my_wait)
-    return False"""
 
 
 @pytest.fixture
@@ -70,7 +65,9 @@ def test_a_wrong_answer_shows_its_failing_case_and_the_corrected_one_is_download
     blank.button("Undo reset").click()
     assert blank.code.input_value() == WRONG
 
-    assert blank.run(RIGHT).startswith("Passed") and "as desired" in outcome(blank.result)
+    assert blank.run(CREATIONS_SATISFIED).startswith("Passed") and "as desired" in outcome(
+        blank.result
+    )
     assert all(one != other for one, other in zip(failed, verdict_style(blank), strict=True))
     expect(blank.result.get_by_role("button", name="queue", exact=True)).to_have_css(
         "background-color", "rgba(0, 0, 0, 0)"

@@ -11,12 +11,12 @@ from playwright.sync_api import expect
 
 from kcm_lite._workbook import transfer
 from tests.browser.conftest import QuietHandler, Watched
-from tests.browser.test_blanks import RIGHT
 from tests.notebook.support import copy_repository, read
 from tests.support.browser import FileServer, new_context
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 from tests.support.livecell import Reader
 from tests.work.support import MINE, add_cell, chapter, text_of
+from tests.workbook.answers import CREATIONS_SATISFIED
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -86,7 +86,7 @@ def test_work_goes_to_jupyter_and_returns_to_an_empty_browser(reader, browser, a
     unused = reader.edit("your-rolling-update", "raise NotImplementedError", "while True: pass")
     unused.button("Use the book's version").click()
     reader.open(6)
-    reader.cell("your-expectations").code.fill(RIGHT)
+    reader.cell("your-expectations").code.fill(CREATIONS_SATISFIED)
     reader.page.reload()
     expect(reader.choose()).to_contain_text("4 unsaved edits")
     work = reader.save_work(tmp_path / "site.zip")
@@ -167,7 +167,7 @@ def test_a_whole_check_is_remembered_until_its_code_changes(under_a_sub_path):
     reader = under_a_sub_path
     reader.open(6)
     blank = reader.cell("your-expectations")
-    assert blank.run(RIGHT).startswith("Passed")
+    assert blank.run(CREATIONS_SATISFIED).startswith("Passed")
     reader.page.reload()
     expect(blank.root.locator(".kcm-pass")).to_be_visible()
 

@@ -14,3 +14,11 @@ def book_answer(chapter):
     source, name = BOOK[BOOK.index(blank) + 1].source, blank.target.rpartition(".")[2]
     (node,) = (n for n in ast.walk(ast.parse(source)) if getattr(n, "name", "") == name)
     return textwrap.dedent(ast.get_source_segment(source, node, padded=True))
+
+
+CREATIONS_SATISFIED = """def creations_satisfied(self, key):
+    my_wait = self.deadlines.get(key, 0) - asyncio.get_running_loop().time()
+    if my_wait <= 0 or self.creations.get(key, 0) <= 0:
+        return True
+    self.queue.add_after(key, my_wait)
+    return False"""
