@@ -112,12 +112,10 @@ def shared_cell(shared):
 
 def test_an_exercise_is_solved_first_wrongly_and_then_correctly(shared_cell):
     cell = shared_cell
-    static = cell.root.locator(".cell_output")
-    assert static.is_visible()
+    assert cell.root.locator(".cell_output").count() == 0, "it would judge code that has not run"
     starter = cell.code.input_value()
     output = cell.run(starter.replace("raise NotImplementedError", "return None"))
     assert "Not yet:" in output and "Passed" not in output
-    assert not static.is_visible()
 
     line = starter.partition("raise NotImplementedError")[0].count("\n") + 1
     output = cell.run(starter.replace("raise NotImplementedError", "return 1 / 0"))

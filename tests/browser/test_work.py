@@ -181,8 +181,9 @@ def test_a_whole_check_is_remembered_until_its_code_changes(under_a_sub_path):
     solution = text_of(chapter(7), "feature-events-solution")
     feature.code.fill(re.search(r"(?s)mini.rollout\n(.*?)\n```", solution)[1])
     check = reader.cell("feature-all")
-    reader.page.set_default_timeout(600_000)
-    assert "You wrote 1 of 6" in check.run()
+    check.button("Run").click()
+    check.button("Run").wait_for(timeout=600_000)
+    assert "You wrote 1 of 6" in check.output()
     expect(check.result.locator(".kcm-passed")).to_contain_text("Passed")
 
     reader.open(5)
