@@ -8,6 +8,7 @@ which of those it tests for 0.
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Any
 
 import msgspec
@@ -20,6 +21,7 @@ class Status(dict[str, Any]):
 
     def __init__(self, *args: Any) -> None:
         super().__init__(*args)
+        _allow_dumping()
         self._counters: set[str] = set()
         self._read: dict[str, int] = {}
         self.has_supplied_zero = False
@@ -65,5 +67,8 @@ class _Zero(int):
         return False
 
 
-dump_as(Status, dict)
-dump_as(_Zero, int)
+@cache
+def _allow_dumping() -> None:
+    """Importing this module must not import PyYAML, so the first status registers both types."""
+    dump_as(Status, dict)
+    dump_as(_Zero, int)

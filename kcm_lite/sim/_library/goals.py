@@ -18,6 +18,7 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import Resource
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
 from kcm_lite.sim._kubelet.containers import exit_of
+from kcm_lite.sim._library.counters import Status
 from kcm_lite.sim._loader.whatif import LONG_RUNNING, WORKLOADS
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
@@ -101,8 +102,6 @@ class Goal:
         return self._satisfies(self.condition, obj)
 
     def _satisfies(self, function: Callable[[dict[str, Any]], Any], obj: Any) -> bool:
-        from kcm_lite.sim._library.counters import Status  # only a function needs PyYAML
-
         encoded = encode(obj)
         typed = getattr(obj, "status", None)
         status = Status()
