@@ -48,7 +48,9 @@ def python(folder, *arguments):
 @pytest.mark.slow
 def test_a_renamed_project_has_no_other_names_and_passes_its_tests(project, capsys):
     folder = project(**NAMES)
-    text = "".join(path.read_text() for path in folder.rglob("*") if path.is_file())
+    # The notebooks are the reader's work as they saved it, so they keep the book's names.
+    files = [path for path in folder.rglob("*") if path.is_file() and path.suffix != ".ipynb"]
+    text = "".join(path.read_text() for path in files)
     assert folder.name == "shop" and "Warning" not in capsys.readouterr().out
     assert "example.com" not in text and "my-operator" not in text
     assert "kubectl -n platform create token shop" in text
