@@ -1,5 +1,6 @@
 """The downloaded project works outside the checkout, as its README and the book describe it."""
 
+import filecmp
 import re
 import shlex
 import shutil
@@ -16,7 +17,8 @@ from importlib.metadata import PathDistribution, distribution
 import pytest
 
 from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import library, package, project
+from kcm_lite.notebook._chapters import library, package, project, saving
+from kcm_lite.notebook._chapters.folder import Folder
 from tests.book import guides
 from tests.notebook.support import read, solve_exercises
 from tests.support.programs import require
@@ -197,5 +199,7 @@ def test_the_wheel_of_kcm_lite_is_complete(folder):
 def test_an_installed_kcm_lite_gives_the_same_download(folder, tmp_path):
     code = f"from kcm_lite.notebook import download_project; download_project({str(tmp_path)!r})"
     shell(f"{folder}/.venv/bin/python -c {shlex.quote(code)}", tmp_path)
-    here = project.build(read_cells(), tmp_path / "here")
-    assert here.read_bytes() == (tmp_path / "my-operator.zip").read_bytes()
+    notebooks = saving.notebook_files(Folder(ROOT / "book"), None)
+    here = project.build(read_cells(), tmp_path / "here", notebooks=notebooks)
+    # In CI, pytest would take more than half an hour to show how megabytes differ.
+    assert filecmp.cmp(here, tmp_path / "my-operator.zip", shallow=False)
