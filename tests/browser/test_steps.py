@@ -109,10 +109,14 @@ def test_a_chapter_ends_with_its_finished_files(reader):
 def test_a_diff_shows_indented_and_removed_lines(reader):
     reader.open(5)
     cell = reader.cell("deployment-pauses")
-    expect(cell.root.locator(".kcm-changed", has_text="await roll_out")).to_be_visible()
-    expect(cell.root.locator('.kcm-removed[data-text^="    await roll_out"]')).to_be_visible()
+    indented = cell.editor.locator(".kcm-indented", has_text="await roll_out")
+    expect(indented).to_be_visible()
+    expect(cell.root.locator('.kcm-removed[data-text*="await roll_out"]')).to_have_count(0)
+    expect(cell.root.locator('.kcm-removed[data-text*="await stop_old_pods"]')).to_be_visible()
+    cell.open_editor()
+    expect(indented).to_be_visible()
     reader.edit("deployment-pauses", "    old = [rs for rs in sets if rs not in new]\n", "")
-    cell.root.get_by_text("Removed lines: 11").click()
+    cell.root.get_by_text("Removed lines: 3").click()
     expect(cell.root.locator(".kcm-removed-list")).to_contain_text("old = [rs for")
 
 

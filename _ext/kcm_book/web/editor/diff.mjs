@@ -5,31 +5,47 @@ const SHORTEST_FOLD = 4;
 /**
  * @typedef {{next: number, text: string}} Removal An old line, and the index of the line after it.
  * @typedef {{first: number, length: number}} Fold
- * @typedef {{changed: boolean[], removed: Removal[]}} Diff
+ * @typedef {object} Diff
+ * @property {boolean[]} changed
+ * @property {boolean[]} indented Which of the changed lines differ only in their indentation.
+ * @property {Removal[]} removed
  */
 
 /**
- * Finds the lines that are missing from the longest common subsequence.
+ * Returns the value of pairing two lines, which is higher if their indentation is the same too.
+ * @param {string} old
+ * @param {string | undefined} line
+ */
+function similarity(old, line) {
+  if (!old || old.trimStart() !== line?.trimStart()) return 0;
+  return old === line ? 2 : 1;
+}
+
+/**
+ * Finds the lines that are missing from the most valuable common subsequence.
  * @param {string} before If it is empty, the cell replaces nothing, and has no marks.
  * @param {string} text
  * @returns {Diff}
  */
 export function compare(before, text) {
-  if (!before) return { changed: [], removed: [] };
+  if (!before) return { changed: [], indented: [], removed: [] };
   const old = before.split("\n");
   const now = text.split("\n");
   const common = Array.from({ length: old.length + 1 }, () => new Uint16Array(now.length + 1));
   for (let i = old.length - 1; i >= 0; i--) {
     for (let j = now.length - 1; j >= 0; j--) {
-      if (old[i] && old[i] === now[j]) common[i][j] = common[i + 1][j + 1] + 1;
-      else common[i][j] = Math.max(common[i + 1][j], common[i][j + 1]);
+      const paired = common[i + 1][j + 1] + similarity(old[i], now[j]);
+      common[i][j] = Math.max(paired, common[i + 1][j], common[i][j + 1]);
     }
   }
   const changed = now.map(Boolean);
+  const indented = now.map(() => false);
   const removed = [];
   for (let i = 0, j = 0; i < old.length;) {
-    if (old[i] && old[i] === now[j]) {
-      changed[j] = false;
+    const value = similarity(old[i], now[j]);
+    if (value && common[i][j] === common[i + 1][j + 1] + value) {
+      indented[j] = old[i] !== now[j];
+      changed[j] = indented[j];
       i++;
       j++;
     } else if (j < now.length && common[i + 1][j] < common[i][j + 1]) {
@@ -39,7 +55,7 @@ export function compare(before, text) {
       i++;
     }
   }
-  return { changed, removed };
+  return { changed, indented, removed };
 }
 
 /**

@@ -6,6 +6,7 @@ import { RowWidget } from "./row_widget.mjs";
 import { removedRow } from "./rows.mjs";
 
 const band = Decoration.line({ class: "kcm-changed" });
+const edge = Decoration.line({ class: "kcm-changed kcm-indented" });
 const plus = new (class extends GutterMarker {
   elementClass = "kcm-plus";
 })();
@@ -26,8 +27,10 @@ function removedLine(doc, { next, text }) {
  */
 export function diffMarks(before, removed) {
   /** @param {import("@codemirror/state").EditorState} state */
-  const starts = ({ doc }) => compare(before, doc.toString()).changed
-    .flatMap((isChanged, i) => (isChanged ? [doc.line(i + 1).from] : []));
+  function changedLines({ doc }) {
+    const { changed, indented } = compare(before, doc.toString());
+    return changed.flatMap((isChanged, i) => (isChanged ? [{ start: doc.line(i + 1).from, mark: indented[i] ? edge : band }] : []));
+  }
   const removedLines = StateField.define({
     create: ({ doc }) => Decoration.set(removed.map((removal) => removedLine(doc, removal)), true),
     update(rows, { changes }) {
@@ -41,7 +44,7 @@ export function diffMarks(before, removed) {
   });
   return [
     removedLines,
-    EditorView.decorations.compute(["doc"], (state) => Decoration.set(starts(state).map((start) => band.range(start)))),
-    gutterLineClass.compute(["doc"], (state) => RangeSet.of(starts(state).map((start) => plus.range(start)))),
+    EditorView.decorations.compute(["doc"], (state) => Decoration.set(changedLines(state).map(({ start, mark }) => mark.range(start)))),
+    gutterLineClass.compute(["doc"], (state) => RangeSet.of(changedLines(state).map(({ start }) => plus.range(start)))),
   ];
 }

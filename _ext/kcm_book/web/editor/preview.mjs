@@ -91,10 +91,11 @@ export class Preview {
   }
 
   #markLines() {
-    const { changed } = compare(this.#before, this.#pre.textContent);
+    const { changed, indented } = compare(this.#before, this.#pre.textContent);
     this.#lines.forEach((line, i) => {
       line.dataset.number = String(this.#firstLine + i);
       line.classList.toggle("kcm-changed", Boolean(changed[i]));
+      line.classList.toggle("kcm-indented", Boolean(indented[i]));
     });
   }
 }
