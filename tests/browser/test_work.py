@@ -85,12 +85,14 @@ def test_work_goes_to_jupyter_and_returns_to_an_empty_browser(reader, browser, a
     reader.edit("deployment-exercise-undo", "raise NotImplementedError", "return ((")
     unused = reader.edit("your-rolling-update", "raise NotImplementedError", "while True: pass")
     unused.button("Use the book's version").click()
+    reader.edit("deployment-pauses", "Move one", "Bring one").button("Reset").click()
     reader.open(6)
     reader.cell("your-expectations").code.fill(CREATIONS_SATISFIED)
     reader.page.reload()
     expect(reader.choose()).to_contain_text("4 unsaved edits")
     work = reader.save_work(tmp_path / "site.zip")
     expect(reader.unsaved).to_be_hidden()
+    expect(reader.panel).to_contain_text("Only this browser has the 1 edit that you have reset")
     assert not reader.page.workers, "saving needs no Python"
 
     (home := tmp_path / "home").mkdir()

@@ -102,6 +102,8 @@ export class Panel {
       const { count, warnings } = await saveWork(this.#context.work);
       document.dispatchEvent(new Event("kcm-drafts"));
       const lines = [`Saved the nine notebooks with ${counted(count, "edit")} as my-work.zip, in your downloads.`];
+      const leftOut = this.#context.work.countLeftOut();
+      if (leftOut) lines.push(`Only this browser has the ${counted(leftOut, "edit")} that you have reset or set aside.`);
       return { lines, warnings };
     });
   }

@@ -72,6 +72,11 @@ export class Work {
     return new Map(keys.map((key) => [key, this.#digestOf(key)]));
   }
 
+  /** Returns the number of edits that are set aside, and that a saved file does not have. */
+  countLeftOut() {
+    return this.drafts().size + this.notes().size - this.digests().size;
+  }
+
   countUnsaved() {
     const saved = this.store.get(`kcm-saved:${this.folder}`) ?? {};
     return [...this.digests()].filter(([key, value]) => saved[key] !== value).length;
