@@ -19,9 +19,9 @@ class BuildWithoutOutputs(build_py):
     def run(self) -> None:
         """Copy the files, and then rewrite the copies of the notebooks."""
         super().run()
-        without_outputs = runpy.run_path("kcm_lite/_outputs.py")["without_outputs"]
+        file_without_outputs = runpy.run_path("kcm_lite/_outputs.py")["file_without_outputs"]
         for path in Path(self.build_lib, "kcm_lite/chapters").glob("*.ipynb"):
-            path.write_bytes(without_outputs(path.read_bytes()))
+            path.write_bytes(file_without_outputs(path.read_bytes()))
 
 
 setup(

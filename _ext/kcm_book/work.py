@@ -6,6 +6,7 @@ import json
 import shutil
 from pathlib import Path
 
+from kcm_lite._outputs import without_outputs
 from kcm_lite._workbook import editions, transfer
 from kcm_lite._workbook.cells import CHAPTERS, read_cells
 from kcm_lite.notebook._chapters import archives
@@ -17,7 +18,7 @@ RELEASED = Path(__file__).parents[2] / "tests/data/released"
 def pack(book: Path, target: Path) -> None:
     """Write the notebooks of each edition into a new folder, and a list that starts with ours."""
     notebooks = {
-        name: transfer.without_outputs(json.loads((book / name).read_bytes()))
+        name: without_outputs(json.loads((book / name).read_bytes()))
         for name in map(transfer.file_name, CHAPTERS)
     }
     files = {name: transfer.encode(notebook) for name, notebook in notebooks.items()}

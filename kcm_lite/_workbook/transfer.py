@@ -89,15 +89,6 @@ def stamp_of(notebook: Json) -> str:
     return str(ours.get("edition", ours.get("format", NO_STAMP)))
 
 
-def without_outputs(notebook: Json) -> Json:
-    """Return a notebook as it was before any cell ran."""
-    cleared: Json = {"outputs": [], "execution_count": None}
-    cells = [cell | cleared if cell["cell_type"] == "code" else cell for cell in notebook["cells"]]
-    metadata = dict(notebook.get("metadata", {}))
-    metadata.pop("widgets", None)
-    return notebook | {"cells": cells, "metadata": metadata}
-
-
 def encode(notebook: Json) -> bytes:
     """Return a notebook's file, as Jupyter writes it."""
     text = json.dumps(notebook, indent=1, sort_keys=True, ensure_ascii=False)

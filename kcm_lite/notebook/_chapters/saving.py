@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kcm_lite._outputs import without_outputs
 from kcm_lite._workbook import transfer
 from kcm_lite._workbook.cells import CHAPTERS, CellError, book_notebook
 from kcm_lite._workbook.page import Page
@@ -25,7 +26,7 @@ def notebook_files(folder: Folder, page: Page | None) -> dict[str, bytes]:
         if notebook := transfer.decode(content):
             if page and page.chapter == chapter and _is_newer(page, folder):
                 _add_unsaved_edits(notebook, page)
-            content = transfer.encode(transfer.without_outputs(notebook))
+            content = transfer.encode(without_outputs(notebook))
         else:
             print(f"Warning: {path.name} is damaged. Repair or remove it before you load the file.")
         files[transfer.file_name(chapter)] = content
