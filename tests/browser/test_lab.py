@@ -330,11 +330,11 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
             with zipfile.ZipFile(download.value.path()) as archive:
                 assert any(entry.endswith("my_manager/job.py") for entry in archive.namelist())
         elif cell.id == "feature-all":  # the book's build skips this cell too
-            assert "Passed: " in second[-1]["stdout"]
+            assert "Passed: " in second[0]["stdout"]
         elif cell.id in CHECKS:  # only the verdict differs, because ours is about the book's code
             if cell.id not in SKIPPED_CHECKS:
                 assert second[0]["stdout"].startswith(first[0]["stdout"].partition("\n\n")[0])
-                assert "Passed: " in second[-1]["stdout"]
+                assert "Passed: " in second[0]["stdout"]
         else:
             assert first == second, f"cell {cell.id}: the output depends on chance"
     check_markup_and_answers(page)
