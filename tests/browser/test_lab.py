@@ -319,8 +319,8 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
             assert "your package has the book's version" in second[0]["stdout"]
         elif "interact" in cell.metadata.get("tags", ()):  # the site has its own controls
             assert [MIME in output.data for output in cell.outputs] == [True]
-        elif "_work()" in cell.source:  # test_work.py uses the link and the button
-            assert outputs
+        elif re.search(r"\b(download|load)_work\(\)", cell.source):
+            assert outputs, cell.id  # test_work.py uses the link and the button
         elif cell.id.endswith("-broken-rule"):  # the book's build skips this experiment
             assert second[0]["stdout"].startswith("FAIL")
         elif "download" in cell.metadata.get("tags", ()):  # the book's build skips this cell
