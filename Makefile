@@ -125,7 +125,7 @@ lint: style $(VENV)/dev-ready
 	$(STRIP) --verify --keep-output $(WITH_OUTPUTS)
 	$(BIN)/mypy
 	$(BIN)/python tools/check_project.py
-	$(BIN)/lint-imports --no-logo
+	PYTHONPATH=_ext $(BIN)/lint-imports --no-logo
 
 export: $(VENV)/dev-ready
 	$(STRIP) $(WITHOUT_OUTPUTS)

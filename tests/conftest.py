@@ -39,7 +39,8 @@ settings.load_profile("same")
 
 # Frequent garbage collections are expensive in a process that has imported every test.
 gc.set_threshold(200_000)
-os.environ["PYTHONSTARTUP"] = str(ROOT / "_ext/kcm_book/in_kernel.py")  # the same for kernels
+# The same for kernels.
+os.environ["PYTHONSTARTUP"] = str(ROOT / "_ext/kcm_book/kernel/in_kernel.py")
 
 
 def pytest_itemcollected(item):

@@ -15,7 +15,7 @@ from typing import Any
 ROOT = Path(__file__).resolve().parent.parent
 sys.path.append(str(ROOT / "_ext"))
 
-from kcm_book.folding import EXPORT, summary  # noqa: E402
+from kcm_book.pages.folding import EXPORT, summary  # noqa: E402
 
 
 def should_collapse(cell: dict[str, Any]) -> bool:

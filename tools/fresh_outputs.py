@@ -21,13 +21,13 @@ from contextlib import suppress
 from pathlib import Path
 
 import nbformat
-from kcm_book.cache import shown_sources
+from kcm_book.execution.cache import shown_sources
 
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
 
 FOLDERS = ("kcm_lite", "examples", "book/data", "book/cases")
-TOOLS = ("requirements.txt", "tools/outputs.py", "_ext/kcm_book/*.py")
+TOOLS = ("requirements.txt", "tools/outputs.py", "_ext/kcm_book/**/*.py")
 
 
 def inputs_of(root: Path) -> dict[str, bytes]:

@@ -34,9 +34,9 @@ ROOT = Path(__file__).resolve().parent.parent
 sys.path += [str(ROOT), str(ROOT / "_ext")]
 
 from kcm_book import KERNEL_ENVIRONMENT  # noqa: E402
-from kcm_book.cells import EXPLORER, PLOTLY, join_streams, starting_point  # noqa: E402
-from kcm_book.execute import MAX_KERNELS, Execution  # noqa: E402
-from kcm_book.kernels import kernel_managers  # noqa: E402
+from kcm_book.execution.execute import MAX_KERNELS, Execution  # noqa: E402
+from kcm_book.execution.kernels import kernel_managers  # noqa: E402
+from kcm_book.pages.cells import EXPLORER, PLOTLY, join_streams, starting_point  # noqa: E402
 
 from tools import figure_images  # noqa: E402
 from tools.fresh_outputs import FreshOutputs, inputs_of, start_from_git  # noqa: E402

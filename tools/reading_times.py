@@ -15,7 +15,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 sys.path.append(str(ROOT / "_ext"))
 
-from kcm_book.folding import summary  # noqa: E402
+from kcm_book.pages.folding import summary  # noqa: E402
 
 FOLDER = ROOT / "book" / "kubernetes"
 OVERVIEW = FOLDER / "00_overview.ipynb"

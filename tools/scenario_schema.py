@@ -5,6 +5,6 @@ from pathlib import Path
 
 if __name__ == "__main__":
     sys.path.append(str(Path(__file__).parents[1] / "_ext"))
-    from kcm_book.scenario_format import SCHEMA_FILE, schema_text
+    from kcm_book.reference.scenario_format import SCHEMA_FILE, schema_text
 
     SCHEMA_FILE.write_text(schema_text(), encoding="utf-8")

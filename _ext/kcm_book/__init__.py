@@ -1,30 +1,6 @@
 """The book's Sphinx extension: pages that need neither a kernel nor another site.
 
-- ``execute``, ``client``, ``kernels``, ``kernel_template``, ``in_kernel``: running notebooks
-- ``in_lab``: the figures behind the controls of a lab
-- ``cache``: which notebooks run again after a change
-- ``progress``: progress messages
-- ``cells``: the badge of exported cells; plotly figures and Explorers as HTML
-- ``folding``: which code is folded, and the labels of the folds
-- ``part_one``: the badges and controls of the first part's cells
-- ``checks``, ``work``: the checks of a reader's code, and the notebooks that carry their work
-- ``finished_files``: the listings at the end of its chapters
-- ``appendix``: a section that is folded
-- ``opening``: a copy of a chapter's main Explorer at the top of its page
-- ``moved``: old addresses of pages
-- ``navigation``: the list of pages in the sidebar
-- ``mathml``: formulas as MathML, which browsers draw themselves
-- ``repository``: where the project lives in public, and the launch links that follow from it
-- ``reference``: the API reference
-- ``source_pages``: the links on the pages of source code
-- ``manual``, ``scenario_format``: the generated reference pages and the scenario schema
-- ``go_names``: the table of Go names, and the cells that it links to
-- ``search``: the ranking of search results
-- ``light``: what a page need not load
-- ``live``: Python in the reader's browser
-- ``analysis``: what the editor knows about the reader's code
-- ``bundle``: the ES modules in ``web/``, bundled with their libraries
-- ``npm``: packages of the npm registry, for what the site serves itself
+``_ext/README.md`` says what each folder is for, and where its code runs.
 """
 
 from __future__ import annotations
@@ -40,35 +16,32 @@ from sphinx.application import Sphinx
 from sphinx.config import Config
 
 import kcm_lite
-from kcm_book import (
+from kcm_book import progress
+from kcm_book.assets import light
+from kcm_book.execution import cache, execute
+from kcm_book.pages import (
     appendix,
-    cache,
     cells,
     checks,
-    execute,
     finished_files,
     folding,
-    light,
     live,
-    manual,
     mathml,
     moved,
     navigation,
     opening,
     part_one,
-    progress,
-    reference,
     repository,
     search,
-    source_pages,
 )
+from kcm_book.reference import api, manual, source_pages
 
 HERE = Path(__file__).parent
 KERNEL_ENVIRONMENT = {
     "KCM_STATIC_BOOK": "1",  # an Explorer then computes all of its figures
     "PLOTLY_RENDERER": "plotly_mimetype",  # whichever renderer the reader has chosen
     "PYTHON_COLORS": "0",  # newer Pythons color messages that some cells parse
-    "PYTHONSTARTUP": str(HERE / "in_kernel.py"),
+    "PYTHONSTARTUP": str(HERE / "kernel/in_kernel.py"),
 }
 
 
@@ -122,9 +95,9 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_html_math_renderer("kcm_mathml", (mathml.inline, None), (mathml.block, None))
     app.add_post_transform(repository.LaunchLinks)
     app.setup_extension("sphinx.ext.autodoc")
-    app.add_autodocumenter(reference.StructDocumenter)
-    app.connect("autodoc-process-signature", reference.readable)
-    app.add_directive("public-api", reference.PublicApi)
+    app.add_autodocumenter(api.StructDocumenter)
+    app.connect("autodoc-process-signature", api.readable)
+    app.add_directive("public-api", api.PublicApi)
     for script in ("kcm_book.js", "kcm_code.js", "kcm_lines.js", "kcm_link.js", "kcm_names.js"):
         app.add_js_file(script, loading_method="defer")
     app.add_css_file("kcm_book.css")

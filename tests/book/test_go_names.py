@@ -12,7 +12,7 @@ from kcm_lite.notebook._calls.names import ROOT_CALLERS, SOURCE, go_functions
 from tests.notebook import support
 from tests.support.tools import ROOT
 
-from kcm_book import go_names  # isort: skip (importing support puts it on the path)
+from kcm_book.reference import go_names  # isort: skip (importing support puts it on the path)
 
 pytestmark = pytest.mark.slow
 

@@ -38,7 +38,7 @@ def test_every_live_cell_is_self_contained():
     output = subprocess.check_output(
         [sys.executable, "-c", RUN],
         input=json.dumps(cells | {"planted": "import pandas", "table": TABLE}),
-        cwd=ROOT / "_ext/kcm_book",
+        cwd=ROOT / "_ext/kcm_book/browser",
         text=True,
     )
     failures = json.loads(output)

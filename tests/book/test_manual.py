@@ -17,7 +17,7 @@ from tests.book import guides
 
 sys.path.append(str(guides.BOOK.parent / "_ext"))
 
-from kcm_book import manual, scenario_format
+from kcm_book.reference import manual, scenario_format
 
 pytestmark = pytest.mark.slow
 

@@ -20,7 +20,7 @@ from tests.book import guides
 ROOT = Path(__file__).parents[2]
 sys.path.append(str(ROOT / "_ext"))
 
-from kcm_book import scenario_format  # noqa: E402
+from kcm_book.reference import scenario_format  # noqa: E402
 
 pytestmark = pytest.mark.slow
 

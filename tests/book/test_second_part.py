@@ -60,7 +60,7 @@ def test_supporting_code_rebinds_no_name_of_an_experiment(name):
 
 @pytest.mark.parametrize("name", EXPORTING)
 def test_each_open_cell_links_to_a_go_function(name):
-    from kcm_book import go_names
+    from kcm_book.reference import go_names
 
     for cell in filter(support.is_exported, support.lesson(PAGES[name])):
         module = cell.source.split()[2]

@@ -89,7 +89,9 @@ def without_sources(checkout, target):
     """Unpack and compile the package as the site does for the browser."""
     target.mkdir()
     zipfile.ZipFile(target / "empty.zip", "w").close()
-    pack = "import sys; from kcm_book.live import Path, pack; pack(*map(Path, sys.argv[1:]))"
+    pack = (
+        "import sys; from kcm_book.assets.runtime import Path, pack; pack(*map(Path, sys.argv[1:]))"
+    )
     python(checkout, "-c", pack, target / "empty.zip", target / "packages.zip")
     shutil.unpack_archive(target / "packages.zip", target)
     python(target, "-m", "compileall", "-qb", "kcm_lite")

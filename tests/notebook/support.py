@@ -94,7 +94,7 @@ def solve_exercises(notebook):
 @cache
 def kernel_factory():
     """Fork this process's kernels from one template, as the build does, to share their imports."""
-    from kcm_book.kernels import kernel_managers
+    from kcm_book.execution.kernels import kernel_managers
 
     stack = ExitStack()
     atexit.register(stack.close)
@@ -103,7 +103,8 @@ def kernel_factory():
 
 def execute(notebook, cwd=ROOT / "book", **options):
     """Run a notebook in a new kernel."""
-    from kcm_book.client import new_client  # it imports Sphinx, which the quick tests do not need
+    # It imports Sphinx, which the quick tests do not need.
+    from kcm_book.execution.client import new_client
 
     kernel = kernel_factory()()
     with tempfile.TemporaryDirectory() as sockets:

@@ -19,8 +19,9 @@ import kcm_lite
 from tests.support.tools import INDEX, PAGE, ROOT, build_book, code, lay_book, text, write_notebook
 
 sys.path.append(str(ROOT / "_ext"))
-from kcm_book import cells, reference, repository
-from kcm_book.navigation import share_navigation
+from kcm_book.pages import cells, repository
+from kcm_book.pages.navigation import share_navigation
+from kcm_book.reference import api
 
 pytestmark = pytest.mark.slow
 
@@ -412,14 +413,14 @@ def test_a_struct_is_shown_by_its_fields_whatever_they_are_annotated_with() -> N
         labels: dict[str, str] = msgspec.field(default_factory=dict)
         last: str
 
-    documenter = reference.StructDocumenter.__new__(reference.StructDocumenter)
+    documenter = api.StructDocumenter.__new__(api.StructDocumenter)
     documenter.object = Thing
     assert documenter.format_signature() == "(name, kind, size=3, labels=dict(), last)"
 
 
 def test_a_signature_is_one_that_sphinx_can_parse() -> None:
     def shown(signature: str | None) -> tuple[str | None, str]:
-        return reference.readable(None, "class", "Thing", None, None, signature, "~a.B")
+        return api.readable(None, "class", "Thing", None, None, signature, "~a.B")
 
     assert shown("(clock: ~a.Clock, waits: ~a.W = <factory>)") == (
         "(clock: ~a.Clock, waits: ~a.W = ...)",

@@ -13,7 +13,7 @@ from tests.notebook.support import NOTEBOOKS, read
 from tests.support.tools import ROOT, build_book, code, lay_book, text, write_notebook
 
 sys.path.append(str(ROOT / "_ext"))
-from kcm_book import cache
+from kcm_book.execution import cache
 
 pytestmark = pytest.mark.slow
 

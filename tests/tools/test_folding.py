@@ -11,7 +11,7 @@ import pytest
 from tests.notebook.support import NOTEBOOKS, read
 
 sys.path.append(str(Path(__file__).parents[2] / "_ext"))
-from kcm_book.folding import summary
+from kcm_book.pages.folding import summary
 
 
 @pytest.mark.parametrize("name", NOTEBOOKS)

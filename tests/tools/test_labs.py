@@ -9,7 +9,7 @@ import pytest
 from tests.support.tools import ROOT
 
 sys.path.append(str(ROOT / "_ext"))
-from kcm_book import in_lab
+from kcm_book.kernel import in_lab
 
 
 def test_coarser_steps_keep_the_ends_and_the_required_values_within_the_limit():

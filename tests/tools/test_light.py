@@ -10,7 +10,7 @@ from plotly.offline import get_plotlyjs_version
 from tests.support.tools import ROOT
 
 sys.path.append(str(ROOT / "_ext"))
-from kcm_book import light
+from kcm_book.assets import light
 
 
 def test_the_small_plotly_is_the_one_of_the_python_package() -> None:

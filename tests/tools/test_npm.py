@@ -21,7 +21,7 @@ from tests.support.tools import ROOT
 
 sys.path.append(str(ROOT / "_ext"))
 
-from kcm_book import npm
+from kcm_book.assets import npm
 
 pytestmark = pytest.mark.slow
 

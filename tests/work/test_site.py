@@ -33,7 +33,8 @@ from tests.work.support import (
 from tests.workbook.support import released_notebooks, released_source
 
 sys.path.append(str(ROOT / "_ext"))
-from kcm_book import bundle, part_one, work
+from kcm_book.assets import bundle, work
+from kcm_book.pages import part_one
 
 pytestmark = pytest.mark.slow
 each_release = pytest.mark.parametrize("edition", editions.released(), ids=lambda e: e.release)

@@ -12,8 +12,8 @@ from kcm_lite._workbook.modules import assemble
 from tests.support.tools import ROOT
 
 sys.path.append(str(ROOT / "_ext"))
-from kcm_book import folding, part_one
-from kcm_book.analysis import questions
+from kcm_book.browser.analysis import questions
+from kcm_book.pages import folding, part_one
 
 TEXTS = {cell.id: cell.source[len(header(cell)) :] for cell in read_cells()}
 SYNC = "async def sync(controller, client, informers, key):\n    "

@@ -20,7 +20,8 @@ from tests.support.trials import CHECKS, SKIPPED_CHECKS, chosen
 from tests.workbook.support import BOOK, released_source, save, tried_editions
 
 sys.path.append(str(ROOT / "_ext"))
-from kcm_book import folding, in_chapter, part_one
+from kcm_book.browser import in_chapter
+from kcm_book.pages import folding, part_one
 
 PLOT_OR_PLAYER = re.compile(r"^\[Plot\]|\n +\d+\.\d{3} s  ")
 WITHOUT = "This example runs without your experiment with"

@@ -80,7 +80,7 @@ async function start(names) {
   if (unpacked.has("sources.zip")) python.runPython(USE_SOURCES);
   python.runPython(`import sys; sys.path.insert(0, "${FOLDER}")`);
   for (const name of names) delete modules[name];
-  python.pyimport("kcm_book.on_demand").install(JSON.stringify(modules), FOLDER, (name) => unpack(python, name, archiveNow(name)));
+  python.pyimport("kcm_book.browser.on_demand").install(JSON.stringify(modules), FOLDER, (name) => unpack(python, name, archiveNow(name)));
   return python;
 }
 
@@ -97,15 +97,15 @@ const does = {
     if (needsEditions && !unpacked.has("editions.zip")) unpack(python, "editions.zip", await archive("editions.zip"));
     if (needsLibrary) python.FS.writeFile(`${FOLDER}/kcm_lite/library.zip`, new Uint8Array(await archive("library.whl")));
     await zonesFor(python, request);
-    return python.pyimport("kcm_book.in_chapter").run(request, sendTo(id));
+    return python.pyimport("kcm_book.browser.in_chapter").run(request, sendTo(id));
   },
   async cell(python, { id, code, exported }) {
     await zonesFor(python, exported + code);
-    return python.pyimport("kcm_book.in_cell").run(code, exported, sendTo(id));
+    return python.pyimport("kcm_book.browser.in_cell").run(code, exported, sendTo(id));
   },
   async manifest(python, { manifest, options, more, after = "" }) {
     await zonesFor(python, manifest + after);
-    return JSON.parse(python.pyimport("in_page").answer(manifest, JSON.stringify(options), more, after));
+    return JSON.parse(python.pyimport("kcm_book.browser.in_page").answer(manifest, JSON.stringify(options), more, after));
   },
 };
 
@@ -113,7 +113,7 @@ let hasRequest = false;
 
 // The first step imports what every run needs. The others are left out once a run is waiting.
 async function warmUp(python, { does: kind, request }) {
-  const steps = python.pyimport("kcm_book.warm_up")[kind](...(request ? [request] : []));
+  const steps = python.pyimport("kcm_book.browser.warm_up")[kind](...(request ? [request] : []));
   for (const _ of steps) {
     await new Promise((resolve) => setTimeout(resolve)); // lets a message in
     if (hasRequest) break;
@@ -135,7 +135,7 @@ async function load(message) {
 // A failed analysis leaves Python usable, so it must not end the reader's next run.
 function answer(python, question) {
   try {
-    return JSON.parse(python.pyimport("kcm_book.analysis.questions").answer(question));
+    return JSON.parse(python.pyimport("kcm_book.browser.analysis.questions").answer(question));
   } catch (error) {
     if (error.pyodide_fatal_error) throw error;
     console.error(error);

@@ -8,8 +8,8 @@ from pathlib import Path
 from docutils import nodes
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
-from kcm_book import part_one
-from kcm_book.analysis import listing
+from kcm_book.browser.analysis import listing
+from kcm_book.pages import part_one
 from kcm_lite._workbook.modules import assemble
 
 MARKER = "<!-- finished-files -->"

@@ -23,8 +23,8 @@ from sphinx.config import Config
 from sphinx.ext import napoleon
 from sphinx.ext.napoleon.docstring import GoogleDocstring
 
-from kcm_book import go_names, scenario_format
-from kcm_book.scenario_format import Key, Section
+from kcm_book.reference import go_names, scenario_format
+from kcm_book.reference.scenario_format import Key, Section
 from kcm_lite import cli
 from kcm_lite.cli._controllermanager import own_flag_help
 from kcm_lite.cli._simulate import simulate

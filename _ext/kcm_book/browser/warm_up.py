@@ -25,7 +25,7 @@ spec:
 
 def chapter(request: str) -> Iterator[None]:
     """Prepare for a request to `in_chapter.run`."""
-    from kcm_book.in_chapter import book
+    from kcm_book.browser.in_chapter import book
     from kcm_lite.notebook import workload
     from kcm_lite.notebook._chapters import package
     from kcm_lite.sim import Sandbox
@@ -49,7 +49,7 @@ def chapter(request: str) -> Iterator[None]:
 
 def cell() -> Iterator[None]:
     """Prepare for `in_cell.run`."""
-    import_module("kcm_book.in_cell")
+    import_module("kcm_book.browser.in_cell")
     yield
     from kcm_lite.notebook import workload
     from kcm_lite.sim import Cluster
@@ -61,6 +61,6 @@ def cell() -> Iterator[None]:
 
 def manifest() -> Iterator[None]:
     """Prepare for `in_page.answer`."""
-    page = import_module("in_page")
+    page = import_module("kcm_book.browser.in_page")
     yield
     page.answer(MANIFEST, "[]")

@@ -1,8 +1,4 @@
-"""Python in the reader's browser: its files, the page that asks for a manifest, cells to run.
-
-The site serves everything itself, and a page loads it only when its reader asks. Where the files
-are not available the book is built without, and the page leads to the command line instead.
-"""
+"""Python for the reader's browser: download Pyodide, and pack the modules that run in it."""
 
 from __future__ import annotations
 
@@ -17,30 +13,21 @@ import sys
 import tempfile
 import zipfile
 from collections.abc import Iterable, Iterator
-from html import escape
 from importlib.resources import files
 from pathlib import Path
-from typing import Any
 
 import yaml
-from docutils import nodes
-from sphinx.application import Sphinx
-from sphinx.environment import BuildEnvironment
 from sphinx.errors import ExtensionError
-from sphinx.transforms.post_transforms import SphinxPostTransform
-from sphinx.util.docutils import SphinxDirective
 
 import kcm_lite
-from kcm_book import bundle, finished_files, npm, part_one
-from kcm_book.folding import EXPORT
+from kcm_book.assets import bundle, npm
 from kcm_book.progress import report
 from kcm_lite._workbook import editions
-from kcm_lite.notebook._calls import page as calls_page
-from kcm_lite.notebook._chapters import library
 from kcm_lite.reconcile._incremental import mirrors
 from kcm_lite.sim._loader import examples
 
 HERE = Path(__file__).parent
+BROWSER = HERE.with_name("browser")
 FOLDER = "_static/live"  # of the site
 
 PYODIDE = npm.Package(
@@ -67,15 +54,6 @@ TIMEOUT = 300  # seconds
 REQUIRED = "KCM_LITE_REQUIRE_LIVE_CELLS"
 """A build that is to be published sets this variable to 1."""
 
-IN_BROWSER = (
-    "drafts.py",
-    "experiments.py",
-    "in_cell.py",
-    "in_chapter.py",
-    "on_demand.py",
-    "verdicts.py",
-    "warm_up.py",
-)
 RARE_IN_PACKAGE = re.compile(
     r"""kcm_lite/(
         cli/ | remote/ | serve/ | _compat/(?!__init__) | apiserver/_auth/(?!__init__|users)
@@ -96,23 +74,6 @@ RARE_IN_STDLIB = re.compile(
     re.VERBOSE,
 )
 """Matches the paths of large modules that neither Pyodide nor the book imports."""
-
-PAGES = "kcm_live"
-"""The key under which Sphinx remembers which `SCRIPTS` a page needs."""
-SCRIPTS = {
-    "kcm-paste": ["kcm_paste.js"],
-    "tag_live": ["live/editor.js", "live/work.js", "kcm_cells.js"],
-    "home": ["live/work.js"],
-    "chapter": part_one.SCRIPTS,
-}
-"""The scripts for the form and for live cells, by CSS class, and those for the first part."""
-WITHOUT = (
-    "This copy of the site was built without Python for the browser. The command line does the "
-    "same: save the manifest as shop.yaml and run the command below."
-)
-
-
-# --- files --------------------------------------------------------------------------------------
 
 
 def collect(build: Path, site: Path) -> bool:
@@ -193,10 +154,8 @@ def pack(wheel: Path, target: Path) -> None:
         for path, name in [
             *ours.items(),
             *_files(reader, reader.glob("*.py")),
-            (HERE / "in_page.py", "in_page.py"),
             # Without its __init__.py, which needs Sphinx, kcm_book is a namespace package.
-            *_files(HERE, [HERE / name for name in IN_BROWSER]),
-            *_files(HERE, HERE.glob("analysis/*.py")),
+            *_files(BROWSER.parent, BROWSER.rglob("*.py")),
         ]:
             archive.write(path, name)
         changed = mirrors.PRECOMPUTED.relative_to(package.parent).as_posix()
@@ -266,116 +225,3 @@ def _files(package: Path, paths: Iterable[Path]) -> Iterator[tuple[Path, str]]:
     for path in sorted(paths):
         if path.is_file() and "__pycache__" not in path.parts:
             yield path, path.relative_to(package.parent).as_posix()
-
-
-# --- pages --------------------------------------------------------------------------------------
-
-
-class PasteManifest(SphinxDirective):
-    """A field for a manifest, with questions about it; the content is the example in it."""
-
-    has_content = True
-
-    def run(self) -> list[nodes.Node]:
-        """Return the example; `ShowForm` puts the form around it."""
-        text = "\n".join(self.content)
-        example = nodes.literal_block(text, text, language="yaml")
-        return [nodes.container("", example, classes=["kcm-paste"])]
-
-
-def remember(app: Sphinx, doctree: nodes.document) -> None:
-    """Remember whether a page has the form or a cell to run."""
-    classes = {name for node in doctree.findall(nodes.container) for name in node["classes"]}
-    if app.env.docname in part_one.PAGES:
-        app.env.metadata[app.env.docname][PAGES] = ["chapter"]
-    elif part_one.is_home(app.env):
-        app.env.metadata[app.env.docname][PAGES] = ["home"]
-    elif kinds := [name for name in SCRIPTS if name in classes]:
-        app.env.metadata[app.env.docname][PAGES] = kinds
-
-
-def prepare(app: Sphinx, env: BuildEnvironment) -> list[str]:
-    """Collect the files if a page needs them; return these pages, which show whether it worked."""
-    pages = [name for name, about in env.metadata.items() if PAGES in about]
-    site = Path(app.outdir)
-    if pages and app.builder.format == "html" and collect(site.parent, site):
-        part_one.pack(Path(app.srcdir), site / FOLDER / "chapters.zip")
-        finished_files.write_data(Path(app.srcdir), site / FOLDER)
-        (site / FOLDER / "calls.html").write_text(calls_page.html(None), encoding="utf-8")
-        (site / FOLDER / "library.whl").write_bytes(library.build())
-    return pages
-
-
-def is_there(app: Sphinx) -> bool:
-    """Whether the site has the files."""
-    return Path(app.outdir, FOLDER).exists()
-
-
-class ShowForm(SphinxPostTransform):
-    """Put the form in place of the example, or say why there is none."""
-
-    default_priority = 211
-    formats = ("html",)
-
-    def run(self, **kwargs: object) -> None:
-        """Do so for the whole document."""
-        for node in [*self.document.findall(nodes.container)]:
-            if "kcm-paste" not in node["classes"]:
-                continue
-            if is_there(self.app):
-                form = (HERE / "paste.html").read_text(encoding="utf-8")
-                html = form.replace("{example}", escape(node.astext()))
-                node.replace_self(nodes.raw(text=html, format="html"))
-            else:
-                node.append(nodes.paragraph("", WITHOUT))
-
-
-class MarkLiveCells(SphinxPostTransform):
-    """Add the element below a live cell's code that ``kcm_cells.js`` fills with controls."""
-
-    default_priority = 205  # after myst-nb folds cells, before the badge replaces the export line
-    formats = ("html",)
-
-    def run(self, **kwargs: object) -> None:
-        """Give the element the cell's id, its export line, and the page's old addresses."""
-        cells = [c for c in self.document.findall(nodes.container) if "tag_live" in c["classes"]]
-        if not cells or self.env.docname in part_one.PAGES:
-            return
-        # myst-nb does not keep cell ids.
-        notebook = json.loads(Path(self.env.doc2path(self.env.docname)).read_bytes())
-        moved = self.config.kcm_moved
-        folder = posixpath.dirname(self.env.docname)
-        earlier = [posixpath.relpath(o, folder) for o in moved if moved[o] == self.env.docname]
-        for cell in cells:
-            cell_id = notebook["cells"][cell["cell_index"]]["id"]
-            block = next(cell.findall(nodes.literal_block))
-            export = EXPORT.match(block.astext())
-            html = (
-                f'<div class="kcm-live-cell" data-id="{escape(cell_id)}"'
-                f' data-earlier="{escape(json.dumps(earlier))}"'
-                f' data-header="{escape(export[0]) if export else ""}"></div>'
-            )
-            code = block.parent
-            code.parent.insert(code.parent.index(code) + 1, nodes.raw(text=html, format="html"))
-
-
-def add_script(
-    app: Sphinx, pagename: str, templatename: str, context: dict[str, Any], doctree: object
-) -> None:
-    """Give script and style to the pages that run Python."""
-    if PAGES in app.env.metadata.get(pagename, {}) and is_there(app):
-        scripts = [name for kind in app.env.metadata[pagename][PAGES] for name in SCRIPTS[kind]]
-        for script in ("kcm_live.js", *scripts):
-            app.add_js_file(script, loading_method="defer")
-        app.add_css_file("kcm_live.css")
-        app.add_css_file("kcm_work.css")
-
-
-def setup(app: Sphinx) -> None:
-    """Register all this with Sphinx."""
-    app.add_directive("paste-manifest", PasteManifest)
-    app.add_post_transform(ShowForm)
-    app.add_post_transform(MarkLiveCells)
-    app.connect("doctree-read", remember)
-    app.connect("env-updated", prepare)
-    app.connect("html-page-context", add_script)

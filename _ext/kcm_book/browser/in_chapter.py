@@ -15,9 +15,9 @@ from typing import Any
 
 import msgspec
 
-from kcm_book import in_cell, verdicts
-from kcm_book.drafts import Drafts
-from kcm_book.experiments import SiteNotices, changes_in_other_cells
+from kcm_book.browser import in_cell, verdicts
+from kcm_book.browser.drafts import Drafts
+from kcm_book.browser.experiments import SiteNotices, changes_in_other_cells
 from kcm_lite._workbook.cells import Cell, CellError, read_cells
 from kcm_lite._workbook.edits import edited_cells, unused_definitions
 from kcm_lite._workbook.examples import prerequisites, shared_names

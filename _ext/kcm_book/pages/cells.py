@@ -13,8 +13,8 @@ from myst_nb.sphinx_ import HideCodeCellNode
 from nbformat import NotebookNode
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
-from kcm_book import go_names
-from kcm_book.folding import EXPORT
+from kcm_book.pages.folding import EXPORT
+from kcm_book.reference import go_names
 from kcm_lite.notebook._calls.names import GoFunction
 
 PLOTLY = "application/vnd.plotly.v1+json"

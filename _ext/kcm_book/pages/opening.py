@@ -9,7 +9,7 @@ from docutils import nodes
 from sphinx.transforms.post_transforms import SphinxPostTransform
 from sphinx.util import logging
 
-from kcm_book.cells import DATA
+from kcm_book.pages.cells import DATA
 
 TAG, TARGET = "opening", "kcm-opening"
 

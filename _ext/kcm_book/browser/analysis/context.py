@@ -8,8 +8,8 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from kcm_book.analysis.repair import statements_in
-from kcm_book.analysis.scopes import Binding, Function, Scope
+from kcm_book.browser.analysis.repair import statements_in
+from kcm_book.browser.analysis.scopes import Binding, Function, Scope
 from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell, last_needed
 from kcm_lite._workbook.examples import is_shared
 from kcm_lite._workbook.modules import parse

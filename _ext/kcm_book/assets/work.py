@@ -11,7 +11,7 @@ from kcm_lite._workbook import editions, transfer
 from kcm_lite._workbook.cells import CHAPTERS, read_cells
 from kcm_lite.notebook._chapters import archives
 
-RELEASED = Path(__file__).parents[2] / "tests/data/released"
+RELEASED = Path(__file__).parents[3] / "tests/data/released"
 """Has each release's notebooks. They show which cells of an old notebook the reader has edited."""
 
 

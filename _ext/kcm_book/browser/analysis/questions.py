@@ -12,11 +12,11 @@ from dataclasses import asdict
 from functools import cache
 from typing import Any
 
-from kcm_book.analysis import descriptions, listing, problems
-from kcm_book.analysis.context import Context, in_first_part, in_second_part
-from kcm_book.analysis.inference import Inference
-from kcm_book.analysis.repair import indentation, statements_in
-from kcm_book.analysis.scopes import Binding, Scope
+from kcm_book.browser.analysis import descriptions, listing, problems
+from kcm_book.browser.analysis.context import Context, in_first_part, in_second_part
+from kcm_book.browser.analysis.inference import Inference
+from kcm_book.browser.analysis.repair import indentation, statements_in
+from kcm_book.browser.analysis.scopes import Binding, Scope
 from kcm_lite._workbook.cells import Cell, last_needed, read_cells
 from kcm_lite._workbook.edits import with_drafts
 

@@ -15,7 +15,7 @@ import plotly
 import pydata_sphinx_theme
 from sphinx.application import Sphinx
 
-from kcm_book import bundle, npm
+from kcm_book.assets import bundle, npm
 
 PLOTLY = npm.Package(
     "plotly.js-cartesian-dist-min",

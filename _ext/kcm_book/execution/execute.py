@@ -27,16 +27,16 @@ from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernel
 from sphinx.application import Sphinx
 from sphinx.environment import BuildEnvironment
 
-from kcm_book.cache import shown_sources
-from kcm_book.client import new_client
-from kcm_book.kernels import kernel_managers
+from kcm_book.execution.cache import shown_sources
+from kcm_book.execution.client import new_client
+from kcm_book.execution.kernels import kernel_managers
 from kcm_book.progress import report
 from kcm_lite.viz.sweep import cores
 
 ANSI_COLOR = re.compile(r"\x1b\[[\d;]*m")
 WIDGET_STATE = "application/vnd.jupyter.widget-state+json"
 WIDGET_VIEW = "application/vnd.jupyter.widget-view+json"
-IN_LAB = Path(__file__).with_name("in_lab.py")
+IN_LAB = Path(__file__).parents[1] / "kernel/in_lab.py"
 MAX_KERNELS = 4  # limits memory use, because each kernel may start a process per core for a sweep
 
 

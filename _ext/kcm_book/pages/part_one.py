@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import zipfile
 from collections.abc import Iterator, Sequence
 from html import escape
 from pathlib import Path
@@ -13,18 +12,13 @@ from docutils import nodes
 from sphinx.environment import BuildEnvironment
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
-import kcm_lite
-from kcm_book import checks, work
-from kcm_book.cells import data_html
+from kcm_book.pages import checks
+from kcm_book.pages.cells import data_html
 from kcm_lite._workbook.cells import BOOK_VERSION, NOTEBOOKS, Cell, read_cells
 from kcm_lite._workbook.editions import edition_id
 from kcm_lite._workbook.edits import header, replacements
 from kcm_lite._workbook.modules import Statement
 from kcm_lite._workbook.starters import functions_to_replace
-from kcm_lite.notebook._chapters import toolkit, wheel
-from kcm_lite.notebook._steps.show import LABEL
-from kcm_lite.viz.film.beats import Beat, Run
-from kcm_lite.viz.film.page import Film
 
 PAGES = tuple(f"book/{name}" for name in NOTEBOOKS)
 SCRIPTS = [
@@ -63,29 +57,6 @@ def is_home(env: BuildEnvironment) -> bool:
 def digest(source: Path) -> str:
     """Return a hash of the exported cells, on which the outputs of later chapters depend."""
     return edition_id(cells_of(source))
-
-
-def pack(source: Path, target: Path) -> None:
-    """Write the archive that gives the browser the code cells, the toolkit and the licenses."""
-    if not (cells := cells_of(source)):
-        return
-    with zipfile.ZipFile(target, "w", zipfile.ZIP_DEFLATED) as archive:
-        for chapter, name in enumerate(NOTEBOOKS, 1):
-            content = [
-                {"cell_type": "code", "id": c.id, "source": c.source, "metadata": {"tags": c.tags}}
-                for c in cells
-                if c.chapter == chapter
-            ]
-            archive.writestr(f"kcm_lite/chapters/{name}.ipynb", json.dumps({"cells": content}))
-        folder = toolkit.FOLDER.relative_to(Path(kcm_lite.__file__).parents[1]).as_posix()
-        for name, text in toolkit.sources().items():  # the other archives have compiled modules
-            archive.writestr(f"{folder}/{name}.py", text)
-        for name in wheel.LICENSES:
-            archive.writestr(f"kcm_lite/{name}", wheel.license_text(name))
-    work.pack(source / "book", target.with_name("notebooks"))
-    # After a run, the page fills this player with the data of the reader's steps.
-    player = Film([Run("steps", "", [], [Beat(0)])], "manager", LABEL)
-    target.with_name("steps.html").write_text(player._repr_html_(), encoding="utf-8")
 
 
 def is_runnable(cell: Cell) -> bool:

@@ -25,7 +25,8 @@ from sphinx.config import Config
 from sphinx.search.en import SearchEnglish
 from sphinx.util.nodes import traverse_parent
 
-from kcm_book import go_names, part_one
+from kcm_book.pages import part_one
+from kcm_book.reference import go_names
 from kcm_lite.notebook._calls.names import go_functions
 
 GLOSSARY = "book/reference/glossary.md"

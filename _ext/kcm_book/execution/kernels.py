@@ -16,6 +16,8 @@ from jupyter_client.connect import KernelConnectionInfo
 from jupyter_client.manager import AsyncKernelManager
 from jupyter_client.provisioning.local_provisioner import LocalProvisioner
 
+TEMPLATE = Path(__file__).parents[1] / "kernel/kernel_template.py"
+
 
 class ForkedProcess:
     """The part of ``Popen`` that a provisioner needs, for a process that is not our child."""
@@ -44,7 +46,7 @@ def kernel_managers() -> Iterator[Callable[[], AsyncKernelManager]]:
         return
     lock = threading.Lock()
     with subprocess.Popen(
-        [sys.executable, "-P", Path(__file__).with_name("kernel_template.py")],
+        [sys.executable, "-P", TEMPLATE],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,

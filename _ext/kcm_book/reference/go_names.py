@@ -15,7 +15,7 @@ from docutils import nodes
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from kcm_lite.notebook._calls.names import SOURCE, GoFunction, go_functions
 
-BOOK = Path(__file__).parents[2] / "book"
+BOOK = Path(__file__).parents[3] / "book"
 REFERENCE = "book/reference/go_names"
 
 

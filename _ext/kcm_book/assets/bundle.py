@@ -2,7 +2,7 @@
 
 To update the scripts and styles of a site that is already built, run this in the repository::
 
-    PYTHONPATH=_ext python -c "from kcm_book import bundle; bundle.refresh()"
+    PYTHONPATH=_ext python -c "from kcm_book.assets import bundle; bundle.refresh()"
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ from pathlib import Path
 
 from sphinx.errors import ExtensionError
 
-from kcm_book import npm
+from kcm_book.assets import npm
 
-WEB = Path(__file__).with_name("web")
+WEB = Path(__file__).parents[1] / "web"
 
 EAGER = {"editor": "editor/main.mjs", "work": "work/page.mjs"}
 """The entry points in ``web/`` that load with a page, as ``live/NAME.js``.

@@ -8,8 +8,8 @@ from difflib import SequenceMatcher
 from functools import lru_cache
 from typing import Any
 
-from kcm_book.analysis.repair import statements_in
-from kcm_book.analysis.scopes import Scope, class_members
+from kcm_book.browser.analysis.repair import statements_in
+from kcm_book.browser.analysis.scopes import Scope, class_members
 from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell, CellError
 from kcm_lite._workbook.edits import with_drafts
 from kcm_lite._workbook.modules import Module, assemble

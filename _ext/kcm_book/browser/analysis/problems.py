@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from types import CodeType
 
-from kcm_book.analysis.context import Context
+from kcm_book.browser.analysis.context import Context
 from kcm_lite._workbook.cells import Cell
 from kcm_lite.notebook._chapters import toolkit
 

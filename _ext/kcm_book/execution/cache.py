@@ -18,7 +18,7 @@ from sphinx.application import Sphinx
 from sphinx.config import Config
 
 import kcm_lite
-from kcm_book import part_one
+from kcm_book.pages import part_one
 from kcm_lite._workbook.cells import NOTEBOOKS
 from kcm_lite.reconcile._incremental.digests import code_digest
 from kcm_lite.sim._loader import examples

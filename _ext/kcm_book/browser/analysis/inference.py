@@ -12,11 +12,11 @@ import builtins
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from kcm_book.analysis import libraries
-from kcm_book.analysis.context import Context
-from kcm_book.analysis.libraries import Loaded
-from kcm_book.analysis.repair import statements_in
-from kcm_book.analysis.scopes import Binding, Function, Scope, class_members
+from kcm_book.browser.analysis import libraries
+from kcm_book.browser.analysis.context import Context
+from kcm_book.browser.analysis.libraries import Loaded
+from kcm_book.browser.analysis.repair import statements_in
+from kcm_book.browser.analysis.scopes import Binding, Function, Scope, class_members
 from kcm_lite._workbook.modules import Definition
 
 BUILTINS = Loaded("builtins", builtins)

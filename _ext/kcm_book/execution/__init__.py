@@ -1,0 +1,1 @@
+"""Run the notebooks during the build, and cache their outputs."""

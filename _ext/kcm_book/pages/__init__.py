@@ -1,0 +1,1 @@
+"""What becomes of cells and pages on the site."""

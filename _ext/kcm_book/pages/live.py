@@ -1,0 +1,153 @@
+"""The pages that run Python in the reader's browser: the form for a manifest, and live cells.
+
+The site serves everything itself, and a page loads it only when its reader asks. Where the files
+are not available the book is built without, and the page leads to the command line instead.
+"""
+
+from __future__ import annotations
+
+import json
+import posixpath
+from html import escape
+from pathlib import Path
+from typing import Any
+
+from docutils import nodes
+from sphinx.application import Sphinx
+from sphinx.environment import BuildEnvironment
+from sphinx.transforms.post_transforms import SphinxPostTransform
+from sphinx.util.docutils import SphinxDirective
+
+from kcm_book.assets import chapters
+from kcm_book.assets.runtime import FOLDER, collect
+from kcm_book.pages import finished_files, part_one
+from kcm_book.pages.folding import EXPORT
+from kcm_lite.notebook._calls import page as calls_page
+from kcm_lite.notebook._chapters import library
+
+HERE = Path(__file__).parent
+
+PAGES = "kcm_live"
+"""The key under which Sphinx remembers which `SCRIPTS` a page needs."""
+SCRIPTS = {
+    "kcm-paste": ["kcm_paste.js"],
+    "tag_live": ["live/editor.js", "live/work.js", "kcm_cells.js"],
+    "home": ["live/work.js"],
+    "chapter": part_one.SCRIPTS,
+}
+"""The scripts for the form and for live cells, by CSS class, and those for the first part."""
+WITHOUT = (
+    "This copy of the site was built without Python for the browser. The command line does the "
+    "same: save the manifest as shop.yaml and run the command below."
+)
+
+
+class PasteManifest(SphinxDirective):
+    """A field for a manifest, with questions about it; the content is the example in it."""
+
+    has_content = True
+
+    def run(self) -> list[nodes.Node]:
+        """Return the example; `ShowForm` puts the form around it."""
+        text = "\n".join(self.content)
+        example = nodes.literal_block(text, text, language="yaml")
+        return [nodes.container("", example, classes=["kcm-paste"])]
+
+
+def remember(app: Sphinx, doctree: nodes.document) -> None:
+    """Remember whether a page has the form or a cell to run."""
+    classes = {name for node in doctree.findall(nodes.container) for name in node["classes"]}
+    if app.env.docname in part_one.PAGES:
+        app.env.metadata[app.env.docname][PAGES] = ["chapter"]
+    elif part_one.is_home(app.env):
+        app.env.metadata[app.env.docname][PAGES] = ["home"]
+    elif kinds := [name for name in SCRIPTS if name in classes]:
+        app.env.metadata[app.env.docname][PAGES] = kinds
+
+
+def prepare(app: Sphinx, env: BuildEnvironment) -> list[str]:
+    """Collect the files if a page needs them; return these pages, which show whether it worked."""
+    pages = [name for name, about in env.metadata.items() if PAGES in about]
+    site = Path(app.outdir)
+    if pages and app.builder.format == "html" and collect(site.parent, site):
+        if part_one.cells_of(Path(app.srcdir)):
+            chapters.pack(Path(app.srcdir, "book"), site / FOLDER / "chapters.zip")
+        finished_files.write_data(Path(app.srcdir), site / FOLDER)
+        (site / FOLDER / "calls.html").write_text(calls_page.html(None), encoding="utf-8")
+        (site / FOLDER / "library.whl").write_bytes(library.build())
+    return pages
+
+
+def is_there(app: Sphinx) -> bool:
+    """Whether the site has the files."""
+    return Path(app.outdir, FOLDER).exists()
+
+
+class ShowForm(SphinxPostTransform):
+    """Put the form in place of the example, or say why there is none."""
+
+    default_priority = 211
+    formats = ("html",)
+
+    def run(self, **kwargs: object) -> None:
+        """Do so for the whole document."""
+        for node in [*self.document.findall(nodes.container)]:
+            if "kcm-paste" not in node["classes"]:
+                continue
+            if is_there(self.app):
+                form = (HERE / "paste.html").read_text(encoding="utf-8")
+                html = form.replace("{example}", escape(node.astext()))
+                node.replace_self(nodes.raw(text=html, format="html"))
+            else:
+                node.append(nodes.paragraph("", WITHOUT))
+
+
+class MarkLiveCells(SphinxPostTransform):
+    """Add the element below a live cell's code that ``kcm_cells.js`` fills with controls."""
+
+    default_priority = 205  # after myst-nb folds cells, before the badge replaces the export line
+    formats = ("html",)
+
+    def run(self, **kwargs: object) -> None:
+        """Give the element the cell's id, its export line, and the page's old addresses."""
+        cells = [c for c in self.document.findall(nodes.container) if "tag_live" in c["classes"]]
+        if not cells or self.env.docname in part_one.PAGES:
+            return
+        # myst-nb does not keep cell ids.
+        notebook = json.loads(Path(self.env.doc2path(self.env.docname)).read_bytes())
+        moved = self.config.kcm_moved
+        folder = posixpath.dirname(self.env.docname)
+        earlier = [posixpath.relpath(o, folder) for o in moved if moved[o] == self.env.docname]
+        for cell in cells:
+            cell_id = notebook["cells"][cell["cell_index"]]["id"]
+            block = next(cell.findall(nodes.literal_block))
+            export = EXPORT.match(block.astext())
+            html = (
+                f'<div class="kcm-live-cell" data-id="{escape(cell_id)}"'
+                f' data-earlier="{escape(json.dumps(earlier))}"'
+                f' data-header="{escape(export[0]) if export else ""}"></div>'
+            )
+            code = block.parent
+            code.parent.insert(code.parent.index(code) + 1, nodes.raw(text=html, format="html"))
+
+
+def add_script(
+    app: Sphinx, pagename: str, templatename: str, context: dict[str, Any], doctree: object
+) -> None:
+    """Give script and style to the pages that run Python."""
+    if PAGES in app.env.metadata.get(pagename, {}) and is_there(app):
+        scripts = [name for kind in app.env.metadata[pagename][PAGES] for name in SCRIPTS[kind]]
+        for script in ("kcm_live.js", *scripts):
+            app.add_js_file(script, loading_method="defer")
+        app.add_css_file("kcm_live.css")
+        app.add_css_file("kcm_work.css")
+
+
+def setup(app: Sphinx) -> None:
+    """Register all this with Sphinx."""
+    app.add_directive("paste-manifest", PasteManifest)
+    app.add_post_transform(ShowForm)
+    app.add_post_transform(MarkLiveCells)
+    app.connect("doctree-read", remember)
+    app.connect("env-updated", prepare)
+    app.connect("html-page-context", add_script)
