@@ -53,4 +53,5 @@ RELEASE_1_22 = Gates(
     autoscaler=gates.AUTOSCALER_1_22,
     daemon_set=gates.DAEMON_SET_1_22,
     _endpoints=gates.ENDPOINTS_1_22,
+    _node_lifecycle=gates.NODE_LIFECYCLE_1_22,
 )

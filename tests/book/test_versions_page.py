@@ -36,7 +36,7 @@ def test_each_gate_is_listed_under_the_version_that_enabled_it():
 
 
 def test_every_switch_and_every_gate_that_validation_reads_is_listed():
-    subjects = {"autoscaler": "hpa"}
+    subjects = {"autoscaler": "hpa", "nodelifecycle": "node lifecycle"}
     for switch, source in BEHAVIOURS.items():
         if source[0].isdigit():
             name = switch.partition(".")[0].replace("_", "")

@@ -119,12 +119,15 @@ class NodeLifecycleGates:
     Attributes:
         live_lease_check: Read an expired Lease from the API server before marking its node as
             unhealthy (NodeControllerLeaseCircuitBreaker).
+        monitor_grace_period: The default of ``--node-monitor-grace-period``, in seconds.
     """
 
     live_lease_check: bool = False
+    monitor_grace_period: float = 50.0
 
 
 NODE_LIFECYCLE = NodeLifecycleGates()
+NODE_LIFECYCLE_1_22 = NodeLifecycleGates(monitor_grace_period=40.0)
 
 
 @dataclass(frozen=True, slots=True)

@@ -128,7 +128,7 @@ async def create_new_replica_set(
         raise
     name, size = created.metadata.name, wanted(rs)
     if is_new and size > 0:
-        record_scaling_event(dc, d, name, 0, size)
+        record_scaling_event(dc, d, name, 0, size, _created=True)
     if is_new:
         text = f"new pod template; initial replica count {size}"
         decide(dc, d, "create", created, text)
@@ -215,9 +215,16 @@ async def scale_replica_set(
 
 # %% book/kubernetes/14_deployment_status.ipynb#e8c52ff1
 def record_scaling_event(
-    dc: DeploymentController, d: Deployment, name: str, have: int, size: int
+    dc: DeploymentController, d: Deployment, name: str, have: int, size: int, _created: bool = False
 ) -> None:
-    """Record a ScalingReplicaSet event."""
+    """Record a ScalingReplicaSet event; ``_created`` means that the ReplicaSet is new."""
     way = "up" if have < size else "down"
-    since = f"from {have} to {size}" if dc.gates.scaled_from else f"to {size}"
+    # Readers' older notebooks define DeploymentGates without this field.
+    previous_first = getattr(dc.gates, "_previous_count_first", True)
+    if dc.gates.scaled_from and previous_first:
+        since = f"from {have} to {size}"
+    elif dc.gates.scaled_from and not _created:
+        since = f"to {size} from {have}"
+    else:
+        since = f"to {size}"
     dc.recorder.event(d, "Normal", "ScalingReplicaSet", f"Scaled {way} replica set {name} {since}")

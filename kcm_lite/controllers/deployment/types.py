@@ -45,14 +45,18 @@ class DeploymentGates:
         terminating_replicas: The status counts terminating pods (the feature gate
             DeploymentReplicaSetTerminatingReplicas).
         scaled_from: Scaling events include the previous replica count.
+        _previous_count_first: They say "from 1 to 3" instead of "to 3 from 1".
     """
 
     terminating_replicas: bool = True
     scaled_from: bool = True
+    _previous_count_first: bool = True
 
 
 TODAY = DeploymentGates()  # v1.36
-RELEASE_1_22 = DeploymentGates(terminating_replicas=False, scaled_from=False)
+RELEASE_1_22 = DeploymentGates(
+    terminating_replicas=False, scaled_from=False, _previous_count_first=False
+)
 
 # %% book/kubernetes/13_deployment_in_depth.ipynb#532aa9e5
 AGENT = "deployment-controller"

@@ -98,8 +98,10 @@ FLAGS = {
 
 def build(context: ControllerContext) -> Run:
     """Build the node lifecycle controller."""
-    given = context.settings
-    settings = Settings(**{field: given[flag] for flag, field in FLAGS.items() if flag in given})
+    given, gates = context.settings, context.gates.of(NodeLifecycleGates)
+    values = {field: given[flag] for flag, field in FLAGS.items() if flag in given}
+    values.setdefault("monitor_grace_period", gates.monitor_grace_period)
+    settings = Settings(**values)
     loop = ControlLoop(context, AGENT, queue=QUEUE)
     nodes, pods, leases = loop.informer(Node), loop.informer(Pod), loop.informer(Lease)
     nc = NodeLifecycleController(
@@ -115,7 +117,7 @@ def build(context: ControllerContext) -> Run:
         ticks=Ticks(loop.clock, max(settings.monitor_period, SHORTEST_PERIOD)),
         trace=loop.trace,
     )
-    if context.gates.of(NodeLifecycleGates).live_lease_check:
+    if gates.live_lease_check:
         nc._consistency = ConsistencyStore({LEASES: lambda: leases.last_resource_version})
     pods.add_indexers({NODE_NAME_INDEX: index_by_node_name})
     nodes.add_event_handler(

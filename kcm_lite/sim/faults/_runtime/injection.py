@@ -16,6 +16,7 @@ from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import BY_TYPE
 from kcm_lite.apiserver.admission import NOT_READY, UNREACHABLE
 from kcm_lite.apiserver.registry import conflict
+from kcm_lite.controllers._setup.gates import NodeLifecycleGates
 from kcm_lite.controllers.nodelifecycle.types import Settings
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._manifests.kinds import CustomKind
@@ -487,8 +488,8 @@ def fail_node(
         note(f"Node/{name} does not exist or has already failed")
         return
     note(f"Node/{name} dies")
-    kubelets, grace = cluster.kubelets, NODE_LIFECYCLE_DEFAULTS.monitor_grace_period
-    if fault.detected_after == grace:
+    kubelets, grace = cluster.kubelets, cluster._gates.of(NodeLifecycleGates).monitor_grace_period
+    if fault.detected_after == NODE_LIFECYCLE_DEFAULTS.monitor_grace_period:
         kubelets.fall_silent(name)
     else:  # shift the last heartbeat so that the failure is detected at the requested time
         last = cluster.now + fault.detected_after - grace - NODE_LIFECYCLE_DEFAULTS.monitor_period

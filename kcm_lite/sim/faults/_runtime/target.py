@@ -12,6 +12,7 @@ from kcm_lite.api.meta import DeleteOptions
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
+from kcm_lite.controllers.context import Gates
 from kcm_lite.sim._kubelet.kubelet import Kubelets
 from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim.faults.process import ManagerProcess
@@ -31,6 +32,7 @@ class FaultTarget(Protocol):
     kubelets: Kubelets
     transport: FaultyWire
     manager: ManagerProcess
+    _gates: Gates
 
     @property
     def now(self) -> float:
