@@ -24,8 +24,8 @@ SYNC_BATCH_PERIOD = 1.0
 def enqueue_for_pod(jc: JobController, job: Job, *, failed: bool = False) -> None:
     """Enqueue a Job after a pod event.
 
-    The sync is delayed by `SYNC_BATCH_PERIOD`. Up to v1.26 it is immediate, unless a pod has
-    ``failed``, in which case the work queue's backoff applies.
+    The sync is delayed by `SYNC_BATCH_PERIOD`. Without ``pod_failure_backoff`` it is immediate,
+    as in v1.22, unless a pod has ``failed``, in which case the work queue's backoff applies.
     """
     key = object_key(job)
     if jc.gates.pod_failure_backoff:
