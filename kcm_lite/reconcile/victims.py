@@ -58,7 +58,7 @@ def max_container_restarts(pod: Pod) -> tuple[int, int]:
 def logarithmic_rank(age_ns: int) -> int:
     """Return log2 of an age in nanoseconds, rounded down, or -1 if the age is not positive.
 
-    Ages with the same rank count as equal. This randomizes the choice among pods of similar age,
+    The UID decides between different ages of the same rank. This randomizes the choice,
     so that repeated scale-downs do not always delete the youngest pod.
     """
     if age_ns <= 0:

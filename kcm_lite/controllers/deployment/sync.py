@@ -45,7 +45,7 @@ from kcm_lite.reconcile.worker import is_panic
 
 # %% book/kubernetes/13_deployment_in_depth.ipynb#d3d730e4
 async def sync_deployment(dc: DeploymentController, key: str) -> None:
-    """Reconcile one Deployment: make at most one kind of change, and update its status.
+    """Reconcile one Deployment: scale it, roll it back, or take a step of its rollout.
 
     Raises:
         ValueError: The selector or the strategy is invalid.

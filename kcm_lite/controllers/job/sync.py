@@ -169,7 +169,7 @@ async def sync_job(jc: JobController, key: str) -> None:
 
     Raises:
         ConsistencyError: The sync was skipped because the caches are stale.
-        RuntimeError: A pod has failed, and the work queue must apply the backoff (up to v1.26).
+        RuntimeError: A pod has failed, and the work queue must apply the backoff (see `JobGates`).
         Exception: An API request failed.
     """
     stale = None if jc.metrics is None else jc.metrics.counters["stale_sync_skips_total"]

@@ -1,0 +1,236 @@
+"""Counterexamples that limit what pages 09 to 19 of the second part can say."""
+
+import pytest
+
+from kcm_lite import Cluster
+from kcm_lite.api.apps import ReplicaSet
+from kcm_lite.api.core import ConfigMap, Pod
+from kcm_lite.controllers.deployment.limits import by_creation
+from kcm_lite.controllers.deployment.status import find_condition
+from kcm_lite.controllers.job.indexes import completion_index
+from kcm_lite.notebook import workload
+from kcm_lite.sim.input.check import BadInput
+from kcm_lite.trace import ApiWrite, ExpectationChange, SyncStart
+
+BROKEN = {"overrides": [{"match": {"image": "app:broken"}, "neverReady": True}]}
+INDEX_0_FAILS = {
+    "exit": {"after": 5},
+    "overrides": [{"match": {"jobIndex": 0}, "exit": {"after": 5, "code": 1}}],
+}
+SLOW = {"exit": {"after": 500}}
+INDEXED = {"completionMode": "Indexed", "completions": 2}
+RECREATE = {"type": "Recreate"}
+TIMED_OUT = "ProgressDeadlineExceeded"
+
+
+def start(kind, profile=None, **spec):
+    cluster = Cluster(profile=profile, controllers=["replicaset", "deployment", "job"])
+    cluster.apply(workload(kind, "web", **spec))
+    cluster.run_for(10)
+    return cluster
+
+
+def roll_out(cluster, image, seconds=30):
+    cluster.set_image("deploy/web", {"app": image})
+    cluster.run_for(seconds)
+
+
+def sizes(cluster):
+    return [rs.spec.replicas for rs in by_creation(cluster.objects(ReplicaSet))]
+
+
+def first_pod(cluster):
+    return f"pod/{cluster.objects(Pod)[0].metadata.name}"
+
+
+def pod_creations(cluster):
+    return list(cluster.trace.of(ApiWrite, resource="pods", verb="create", subresource=""))
+
+
+def progress(deployment):
+    return find_condition(deployment.status, "Progressing").reason
+
+
+def set_quota(cluster, name, pods):
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": name}}
+    cluster.apply(quota | {"spec": {"hard": {"pods": str(pods)}}})
+
+
+def test_page_09_the_first_error_stays_and_a_pod_event_bypasses_the_backoff():
+    cluster = start("ReplicaSet", replicas=1)
+    set_quota(cluster, "first", 1)
+    cluster.scale("rs/web", 2)
+    cluster.run_for(1)
+    set_quota(cluster, "second", 1)
+    set_quota(cluster, "first", 2)
+    cluster.run_for(200)
+    assert "quota: first" in cluster.object("rs/web").status.conditions[0].message
+    set_quota(cluster, "second", 2)
+    cluster.run_for(1)
+    assert len(cluster.objects(Pod)) == 1
+    cluster.patch(first_pod(cluster), {"metadata": {"annotations": {"seen": "yes"}}})
+    cluster.run_for(1)
+    assert len(cluster.objects(Pod)) == 2
+
+
+def test_page_11_one_failed_index_fails_the_job():
+    cluster = start("Job", INDEX_0_FAILS, **INDEXED, backoffLimitPerIndex=0, maxFailedIndexes=1)
+    cluster.wait("job/web", "Failed")
+    job = cluster.object("job/web")
+    assert job.status.conditions[-1].reason == "FailedIndexes"
+    assert job.status.completed_indexes == "1"
+    assert job.spec.backoff_limit == 2**31 - 1
+
+
+@pytest.mark.parametrize("policy", ["Always", None])
+def test_page_11_a_job_rejects_the_default_restart_policy(policy):
+    job = workload("Job", "web")
+    job["spec"]["template"]["spec"]["restartPolicy"] = policy
+    with pytest.raises(BadInput, match="restartPolicy"):
+        Cluster(controllers=[]).apply(job)
+
+
+def test_page_11_restarts_only_reach_the_limit_and_the_pod_is_deleted():
+    job = workload("Job", "web", command="exit 1", backoffLimit=2)
+    job["spec"]["template"]["spec"]["restartPolicy"] = "OnFailure"
+    cluster = Cluster(controllers=["job"])
+    cluster.apply(job)
+    cluster.run_for(120)
+    (deletion,) = cluster.trace.of(ApiWrite, agent="job-controller", verb="delete")
+    assert deletion.old.status.container_statuses[0].restart_count == 2
+    assert not cluster.objects(Pod)
+
+
+def test_page_12_a_waiting_index_keeps_its_slot():
+    cluster = start("Job", INDEX_0_FAILS, **INDEXED, backoffLimitPerIndex=4)
+    cluster.run_for(300)
+    assert [completion_index(write.new) for write in pod_creations(cluster)] == [0] * 5 + [1]
+
+
+def test_page_12_a_deleted_pod_causes_a_backoff_and_need_not_overlap():
+    cluster = start("Job", SLOW | {"terminationGrace": 2})
+    cluster.delete(first_pod(cluster))
+    cluster.run_for(5)
+    assert not cluster.objects(Pod)
+    cluster.run_for(10)
+    assert len(cluster.objects(Pod)) == 1
+
+
+def test_page_12_a_success_policy_deletes_the_active_pods():
+    profile = SLOW | {"overrides": [{"match": {"jobIndex": 0}, "exit": {"after": 1}}]}
+    policy = {"rules": [{"succeededCount": 1}]}
+    cluster = start("Job", profile, **INDEXED, parallelism=2, successPolicy=policy)
+    assert cluster.created("pods") == 2
+    assert [completion_index(pod) for pod in cluster.objects(Pod)] == [0]
+
+
+def test_page_13_the_first_pass_keeps_eight_unavailable_replicas():
+    cluster = start("Deployment", {"neverReady": True}, replicas=10)
+    roll_out(cluster, "app:2")
+    assert sizes(cluster) == [8, 5]
+
+
+def test_page_13_one_sync_creates_a_replica_set_and_scales_another_down():
+    cluster = start("Deployment", replicas=4)
+    roll_out(cluster, "app:2", seconds=1)
+    syncs = cluster.trace.of(SyncStart, controller="deployment-controller")
+    first, second, *_ = [sync.t for sync in syncs if sync.t > 10]
+    writes = cluster.trace.of(ApiWrite, agent="deployment-controller", resource="replicasets")
+    changes = [
+        (write.verb, write.new.spec.replicas) for write in writes if first < write.t < second
+    ]
+    assert changes == [("create", 1), ("update", 3)]
+
+
+def test_page_13_a_missed_deadline_can_outlast_the_observed_generation():
+    cluster = start("Deployment", BROKEN, strategy=RECREATE, progressDeadlineSeconds=10)
+    roll_out(cluster, "app:broken")
+    roll_out(cluster, "app:2")
+    generation = cluster.object("deploy/web").metadata.generation
+    writes = cluster.trace.of(ApiWrite, resource="deployments", code=200)
+    reasons = [progress(w.new) for w in writes if w.new.status.observed_generation == generation]
+    assert (reasons[0], reasons[-1]) == (TIMED_OUT, "NewReplicaSetAvailable")
+
+
+def test_page_14_the_counts_of_a_stuck_rollout():
+    cluster = start("Deployment", BROKEN | {"terminationGrace": 20}, replicas=10)
+    roll_out(cluster, "app:broken", seconds=5)
+    status = cluster.object("deploy/web").status
+    assert (status.replicas, status.updated_replicas, status.terminating_replicas) == (13, 5, 2)
+    assert (status.available_replicas, status.unavailable_replicas) == (8, 5)
+
+
+def test_page_14_a_stuck_rollout_can_be_unavailable():
+    strategy = {"rollingUpdate": {"maxSurge": 2, "maxUnavailable": 0}}
+    cluster = start("Deployment", BROKEN, replicas=2, strategy=strategy)
+    roll_out(cluster, "app:broken")
+    cluster.scale("deploy/web", 6)
+    cluster.run_for(30)
+    assert find_condition(cluster.object("deploy/web").status, "Available").status == "False"
+
+
+def test_page_15_a_paused_recreate_mixes_versions_after_a_rollback():
+    cluster = start("Deployment", {"terminationGrace": 20}, strategy=RECREATE)
+    roll_out(cluster, "app:2")
+    roll_out(cluster, "app:1")
+    roll_out(cluster, "app:3", seconds=1)
+    cluster.rollout.pause("deploy/web")
+    cluster.run_for(5)
+    assert {pod.spec.containers[0].image for pod in cluster.objects(Pod)} == {"app:1", "app:2"}
+
+
+def test_page_15_a_pause_prunes_the_history_but_keeps_a_missed_deadline():
+    cluster = start("Deployment", BROKEN, revisionHistoryLimit=1, progressDeadlineSeconds=10)
+    roll_out(cluster, "app:2")
+    roll_out(cluster, "app:broken")
+    assert sizes(cluster) == [0, 1, 1]
+    cluster.rollout.pause("deploy/web")
+    cluster.run_for(1)
+    assert sizes(cluster) == [1, 1]
+    assert progress(cluster.object("deploy/web")) == TIMED_OUT
+
+
+def test_page_17_a_job_counts_one_deletion_more_than_once():
+    cluster = start("Job", SLOW, parallelism=2)
+    cluster.patch("job/web", {"spec": {"parallelism": 1}})
+    cluster.run_for(10)
+    assert len(cluster.objects(Pod)) == 1
+    assert len(list(cluster.trace.of(ExpectationChange, op="deletion_observed"))) > 1
+
+
+def test_page_18_a_replica_set_does_not_release_a_terminating_pod():
+    cluster = start("ReplicaSet", {"terminationGrace": 20})
+    pod = first_pod(cluster)
+    cluster.delete(pod)
+    cluster.patch(pod, {"metadata": {"labels": {"app": "debug"}}})
+    cluster.run_for(5)
+    assert cluster.object(pod).metadata.owner_references
+
+
+def test_page_18_a_failed_release_ends_the_sync():
+    cluster = start("ReplicaSet")
+    cluster.inject({"fault": "callError", "error": "internal", "resource": "pods", "verb": "patch"})
+    cluster.patch(first_pod(cluster), {"metadata": {"labels": {"app": "debug"}}})
+    cluster.run_for(5)
+    assert cluster.created("pods") == 1
+
+
+@pytest.mark.parametrize(
+    ("policy", "depth", "lags"),
+    [("Background", 2, 1), ("Background", 3, 2), ("Foreground", 2, 1), ("Foreground", 3, 3)],
+)
+def test_page_19_each_level_adds_one_or_two_watch_events(policy, depth, lags):
+    cluster = Cluster(controllers=["garbage-collector"])
+    kind = {"apiVersion": "v1", "kind": "ConfigMap"}
+    owners = []
+    for name in "abc"[:depth]:
+        cluster.apply(kind | {"metadata": {"name": name, "ownerReferences": owners}})
+        uid = cluster.object(f"configmap/{name}").metadata.uid
+        owners = [kind | {"name": name, "uid": uid, "blockOwnerDeletion": True}]
+    cluster.run_for(10)
+    cluster.inject({"fault": "watchLag", "resource": "configmaps", "seconds": 1})
+    cluster.delete("configmap/a", propagation=policy)
+    cluster.run_for(lags - 0.5)
+    assert cluster.objects(ConfigMap)
+    cluster.run_for(1)
+    assert not cluster.objects(ConfigMap)
