@@ -17,6 +17,7 @@ from kcm_lite._workbook.edits import header
 from tests.support.programs import unavailable
 from tests.support.tools import ROOT
 from tests.support.trials import trials
+from tests.work.released import SAVED_WORK
 from tests.work.support import (
     CELLS,
     MINE,
@@ -99,6 +100,16 @@ def node(tmp_path_factory):
 def site(node):
     node.clear()
     return node
+
+
+@pytest.mark.parametrize("path", SAVED_WORK, ids=lambda path: path.stem)
+def test_released_work_loads(site, path):
+    assert site.load(path)["warnings"] == []
+    drafts = site.drafts()
+    assert drafts.pop("your-rolling-update")["reset"]
+    assert drafts.keys() == SAVED_WORK[path].keys()
+    for cell_id, edit in SAVED_WORK[path].items():
+        assert edit in drafts[cell_id]["code"]
 
 
 def test_an_edit_to_every_cell_travels(site, tmp_path):

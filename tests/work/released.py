@@ -1,0 +1,19 @@
+"""Work that a release has saved, in the first test of tests/browser/test_work.py."""
+
+from tests.support.tools import ROOT
+
+FOLDER = ROOT / "tests/data/released"
+ON_THE_SITE = {
+    "scale-only": "On the site, set the size",
+    "deployment-exercise-undo": "return ((",
+    "your-expectations": "my_wait",
+}
+IN_JUPYTER = {
+    "feature-events": "In Jupyter, take one step",
+    "closing-scratch": "# In Jupyter, write",
+}
+SAVED_WORK = {
+    FOLDER / "my-work-c1e00257-site.zip": ON_THE_SITE,
+    FOLDER / "my-work-c1e00257-jupyter.zip": ON_THE_SITE | IN_JUPYTER,
+}
+"""The edits in each file, by cell. Each also has an unused answer to ``your-rolling-update``."""
