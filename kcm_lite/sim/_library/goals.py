@@ -46,7 +46,8 @@ class Goal:
     Attributes:
         text: Completes the words "waiting for the object to".
         means_health: Whether the outcome suggests that a workload or a pod works.
-        remark: Why the last call of a function did not count, unless it returned false.
+        remark: The error that the last call of a function raised, if any.
+        discarded: Says when a function was first true without counting, if it ever was.
     """
 
     def __init__(
@@ -56,6 +57,7 @@ class Goal:
         self.condition = condition
         self.is_deletion = isinstance(condition, str) and condition.lower() == "delete"
         self.remark = ""
+        self.discarded = ""
         self._last_success = obj.status.last_successful_time if isinstance(obj, CronJob) else None
         is_workload = resource.type in (*WORKLOADS, Pod)
         self.means_health = condition is None
@@ -117,11 +119,11 @@ class Goal:
                 raise
             self.remark = f"the function raised {error!r}"
             return False
-        is_final = verdict_of(obj) in (None, "complete") or has_finished(obj)
-        if result and not is_final and status.is_inconclusive():
-            self.remark = (
-                "the function is true only because its counters are all 0; "
-                "to wait for that, test each of them with == 0"
+        is_rolling_out = not isinstance(obj, Job) and verdict_of(obj) not in (None, "complete")
+        if result and is_rolling_out and status.is_inconclusive():
+            self.discarded = self.discarded or (
+                f"the function was true at {self.cluster.now:.1f} s, but a comparison does not "
+                "count while its counters are all 0; to wait for that, test a pod counter with == 0"
             )
             return False
         return result
