@@ -14,6 +14,7 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import lru_cache
+from itertools import dropwhile
 from typing import NamedTuple
 
 from kcm_lite.sim._kubelet.shell.expansion import (
@@ -47,11 +48,15 @@ class Result(NamedTuple):
 def interpret(
     argv: Sequence[str], variables: Variables | None = None, version: int = 2
 ) -> Result | None:
-    """Return the result of a command line, or None if it is not trivial."""
+    """Return the result of a command line, or None if it is not trivial.
+
+    Without ``variables``, the environment is unknown, and is assumed to have what a script needs.
+    """
     if sum(map(len, argv)) + len(argv) > MAX_LENGTH:
         return None
     if found := script_of(argv):
-        result = _run(*found, tuple((variables or {}).items()), version)
+        known = None if variables is None else (*variables.items(), *_positional_parameters(argv))
+        result = _run(*found, known, version)
     else:
         result = _simple(argv, 0, version)
     return Result(math.inf, 0) if result and result.seconds > LONGEST_SPAN else result
@@ -68,11 +73,18 @@ def script_of(argv: Sequence[str]) -> tuple[str, bool] | None:
     return None
 
 
+def _positional_parameters(argv: Sequence[str]) -> list[tuple[str, str]]:
+    """Return the arguments of ``sh -c`` as variables that are set, but stay unexpanded."""
+    _script, *arguments = dropwhile(SHELL_OPTIONS.fullmatch, argv[1:])
+    return [(str(i), f"${i}" if value else "") for i, value in enumerate(arguments)]
+
+
 @lru_cache(maxsize=128)  # every pod of a template has the same probes and hooks
 def _run(
-    script: str, errexit: bool, variables: tuple[tuple[str, str], ...], version: int
+    script: str, errexit: bool, variables: tuple[tuple[str, str], ...] | None, version: int
 ) -> Result | None:
-    return Shell(dict(variables), errexit=errexit, version=version).run(script)
+    environment = None if variables is None else dict(variables)
+    return Shell(environment, errexit=errexit, version=version).run(script)
 
 
 def program_of(argv: Sequence[str]) -> str:
@@ -128,9 +140,10 @@ class NotTrivial(Exception):
 class Shell:
     """Interprets one script. With ``errexit``, it stops at the first unhandled failure."""
 
-    def __init__(self, variables: Variables, *, errexit: bool, version: int = 2) -> None:
-        self._variables = {name: v for name, v in variables.items() if PLAIN.fullmatch(v)}
-        self._environment = variables
+    def __init__(self, variables: Variables | None, *, errexit: bool, version: int = 2) -> None:
+        self._environment = dict(variables or {})
+        self._variables = {name: v for name, v in self._environment.items() if PLAIN.fullmatch(v)}
+        self._checks_variables = variables is not None and version > 1
         self._errexit = errexit
         self._nounset = False
         self._needs_variable = False
@@ -188,7 +201,7 @@ class Shell:
             if (expanded := expand_word(word, self._variables)) is None:
                 raise NotTrivial
             argv += expanded
-            if self._version > 1 and may_abort(word, self._environment, nounset=self._nounset):
+            if self._checks_variables and may_abort(word, self._environment, nounset=self._nounset):
                 self._needs_variable = True
         if argv[:1] == ["set"]:
             self._nounset |= any(word.startswith("-") and "u" in word for word in argv)

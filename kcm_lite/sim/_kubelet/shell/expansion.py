@@ -31,8 +31,15 @@ PLAIN = re.compile(r"[A-Za-z0-9_.,:/+=@%-]*")
 ARITHMETIC = r"""\$\(\([\w${} +*/%-]*+\)\) | \$\(expr[ ][\w${} +/%-]*+\)"""
 REFERENCE = re.compile(r"\$\$|\$\(([^()$]*+)\)")
 _VARIABLE = re.compile(r"\$\$|\$(\w++)|\$\{(\w++)\}")
-_PARAMETER = re.compile(r"\$\$|\$(\w++)|\$\{#?(\w++)(:?[-=+?])?")
-_ALWAYS_SET = re.compile(r"0|HOME|HOSTNAME|PATH|PWD|RANDOM|KUBERNETES_(PORT|SERVICE_(HOST|PORT))")
+_NAME = re.compile(r"\$\{?#?([A-Za-z_]\w*+)")
+_PARAMETER = re.compile(r"\$\$|\$([0-9]|\w++)|\$\{#?(\w++)(?:(:?[-=+?])([^}]*+))?")
+_SET_OUTSIDE_THE_SPEC = re.compile(
+    r"""0|_|HOME|HOSTNAME|IFS|LINENO|OPTIND|PATH|PPID|PS4|PWD|SHLVL|S?RANDOM|SECONDS|SHELL(OPTS)?
+    |BASH\w*|EPOCH(SECONDS|REALTIME)|E?UID|GROUPS|(HOST|MACH|OS)TYPE|PIPESTATUS|TERM
+    |KUBERNETES_PORT\w*|\w+_SERVICE_(HOST|PORT\w*)""",
+    re.VERBOSE,
+)
+"""The variables of a shell, of the container runtime and of Services."""
 _QUOTED = re.compile(r"""'[^']*'|"[^"]*"|[^'"]+""")
 _EXPR = re.compile(r" *[0-9]+( +[+/%-] +[0-9]+)* *")
 # What Python's parser reads as a shell does. The length bounds the depth of the tree.
@@ -44,6 +51,7 @@ def variables_of(container: Container, job_index: str) -> Variables:
     """Return the environment variables that have a literal value or the pod's completion index.
 
     Any other variable that is certainly set has a reference to itself, so it stays unexpanded.
+    So does one that the command reads, and that ``envFrom`` could supply.
     """
     found: dict[str, str] = {}
     for entry in container.extra.get("env") or ():
@@ -55,20 +63,34 @@ def variables_of(container: Container, job_index: str) -> Variables:
             found[name] = job_index
         elif not any(value_at(ref, "optional") for ref in (source or {}).values()):
             found[name] = f"$({name})"
+    prefixes = tuple(source.get("prefix") or "" for source in container.extra.get("envFrom") or ())
+    for word in [*(container.extra.get("command") or ()), *(container.extra.get("args") or ())]:
+        for name in _NAME.findall(word):
+            if name.startswith(prefixes):
+                found.setdefault(name, f"$({name})")
     return found
 
 
-def may_abort(word: str, variables: Variables, *, nounset: bool) -> bool:
-    """Return whether ``${NAME:?}`` or ``set -u`` can end the shell when it expands a word."""
+def may_abort(word: str, variables: dict[str, str], *, nounset: bool) -> bool:
+    """Return whether ``${NAME:?}`` or ``set -u`` can end the shell when it expands a word.
+
+    A variable that the word assigns with ``${NAME:=default}`` is added to ``variables``.
+    """
     text = " ".join(part for part in _QUOTED.findall(word) if not part.startswith("'"))
-    for bare, braced, operator in _PARAMETER.findall(text):
-        name = bare or braced
-        if not name or _ALWAYS_SET.fullmatch(name):
+    position = 0
+    while found := _PARAMETER.search(text, position):
+        position = found.end()
+        name = found[1] or found[2]
+        operator = found[3] or ""
+        if not name or _SET_OUTSIDE_THE_SPEC.fullmatch(name):
             continue
-        if operator == ":?" and not variables.get(name):
+        is_set = bool(variables.get(name)) if ":" in operator else name in variables
+        if not is_set and ("?" in operator or (nounset and not operator)):
             return True
-        if name not in variables and (operator == "?" or (nounset and not operator)):
-            return True
+        if operator and is_set == ("+" in operator):  # only then is the rest expanded
+            position = found.start(4)
+        if not is_set and "=" in operator:
+            variables[name] = found[4]
     return False
 
 

@@ -82,16 +82,16 @@ def verdict_of(argv: Sequence[str], variables: Variables, *, has_input: bool) ->
         text = f'only "{script}" is the script of {program} -c; put its arguments in the same item'
         return None if has_input and not code else Verdict(Result(0.0, code), text)
     statements = statements_of(rest[0])
-    return _script_verdict(statements, options, variables) if statements else None
+    return _script_verdict(statements, options, rest[1:], variables) if statements else None
 
 
 def _script_verdict(
-    statements: list[Statement], options: str, variables: Variables
+    statements: list[Statement], options: str, arguments: Sequence[str], variables: Variables
 ) -> Verdict | None:
     """Reduce a script to a trivial one, or find an endless command that it must reach."""
 
     def run(script: str) -> Result | None:
-        return interpret(["sh", f"-{options}", script], variables)
+        return interpret(["sh", f"-{options}", script, *arguments], variables)
 
     reduced, strict = "", "e" in options or "u" in options
     for i, (tokens, end) in enumerate(statements):
