@@ -1,4 +1,15 @@
-"""The methods that users expect a cluster to have, and what to call instead."""
+"""The methods and arguments that users expect a cluster to have, and what to use instead."""
+
+from collections.abc import Callable
+from difflib import get_close_matches
+from functools import wraps
+from inspect import Parameter, signature
+from typing import Any, ParamSpec
+
+from kcm_lite.sim.input.check import nearest
+
+_P = ParamSpec("_P")
+_SYNONYMS = {"lag": "latency", "version": "release", "count": "nodes"}
 
 _NO_CONTAINERS = "there is no such call, because pods run no containers; try cluster.explain(ref)"
 _ROLLOUT = ("history", "pause", "restart", "resume", "status", "undo")
@@ -25,3 +36,33 @@ REMEDIES = {
         for prefix in ("", "rollout_")
     },
 }
+
+
+def suggests_arguments(init: Callable[_P, None]) -> Callable[_P, None]:
+    """Make a constructor's error about an unknown argument name the nearest one."""
+    accepted = signature(init).parameters
+
+    @wraps(init)
+    def checked_init(*args: _P.args, **kwargs: _P.kwargs) -> None:
+        for name in kwargs:
+            if name not in accepted:
+                raise TypeError(_unknown_argument(type(args[0]), name))
+        init(*args, **kwargs)
+
+    return checked_init
+
+
+def _unknown_argument(cls: Any, name: str) -> str:
+    known = {
+        parameter.name
+        for base in cls.__mro__
+        for parameter in signature(base.__init__).parameters.values()
+        if parameter.default is not Parameter.empty and not parameter.name.startswith("_")
+    }
+    known.discard(name)  # a subclass has passed its own argument on
+    guesses = get_close_matches(name, known, cutoff=0.8)
+    for word in reversed(name.split("_")):  # the subject comes last, as in kube_api_qps
+        guesses += [guess for guess in (word, _SYNONYMS.get(word, word)) if guess in known]
+    hint = nearest(guesses[0] if guesses else name, known)
+    problem = f"{cls.__name__}() got an unexpected keyword argument {name!r}"
+    return problem + (hint or f"; the arguments are {', '.join(sorted(known))}")

@@ -60,7 +60,7 @@ from kcm_lite.sim._arguments import (
     warn,
     with_job_duration,
 )
-from kcm_lite.sim._guesses import REMEDIES
+from kcm_lite.sim._guesses import REMEDIES, suggests_arguments
 from kcm_lite.sim._kubelet.kubelet import EXIT_HINTS, Kubelets
 from kcm_lite.sim._kubelet.startchecks import allowable_sysctls
 from kcm_lite.sim._manifests.kinds import Unknown, controllers_named, resource_named
@@ -170,6 +170,7 @@ class Cluster:
     _strict = False  # whether pods wait for objects that the input never mentions
     _disabled: Collection[str] = ()  # the components that an outside client provides
 
+    @suggests_arguments
     def __init__(
         self,
         nodes: int = 3,
@@ -322,6 +323,8 @@ class Cluster:
     if not TYPE_CHECKING:  # a type checker would accept every attribute
 
         def __getattr__(self, name: str) -> Any:
+            if inherited := getattr(super(), "__getattr__", None):  # from a subclass's mixin
+                return inherited(name)
             if name not in REMEDIES or hasattr(type(self), name):
                 return super().__getattribute__(name)  # raises the usual error
             problem = f"{type(self).__name__!r} object has no attribute {name!r}"
@@ -441,7 +444,7 @@ class Cluster:
                 ``"Available=False"``, a phase, ``"delete"``, or a function. The function gets the
                 object's dictionary after each change. A counter that the status omits reads as 0,
                 and any other ``KeyError`` counts as false. A comparison between counters that are
-                all 0 counts only once the workload is complete.
+                all 0 does not count during a rollout.
             timeout: The limit in simulated time. The default is an hour, or longer if the manifest
                 has long durations. A Job gets up to a day more while its status keeps changing.
             namespace: Defaults to the cluster's, or else to the only one that has this name.

@@ -44,6 +44,7 @@ def test_runaway_code_is_stopped_within_a_gigabyte_by_the_rules_and_by_its_blank
 def test_checks_in_threads_hide_only_what_their_managers_print(capsys):
     async def talkative(connection, config):
         print("hidden")
+        sys.stderr.writelines(["hidden", "too"])
         bystander = Thread(target=print, args=["visible"])
         bystander.start()
         bystander.join()
@@ -56,7 +57,7 @@ def test_checks_in_threads_hide_only_what_their_managers_print(capsys):
     with ThreadPoolExecutor(4) as pool:
         assert all(pool.map(check, range(4)))
     assert (sys.stdout, sys.stderr) == before
-    assert capsys.readouterr().out == "visible\n" * 4
+    assert capsys.readouterr() == ("visible\n" * 4, "")
 
 
 def test_a_busy_loop_is_found_under_a_profiler(monkeypatch):

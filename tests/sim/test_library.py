@@ -627,3 +627,87 @@ def test_an_object_of_the_official_client_gets_its_conversion():
         with pytest.raises(TypeError, match=r"V1Job.*sanitize_for_serialization"):
             Cluster().apply(what)
     assert len(Cluster().apply(client.ApiClient().sanitize_for_serialization(given))) == 1
+
+
+FROM_SETTINGS = {"configMapRef": {"name": "settings"}}
+
+
+@pytest.mark.parametrize(
+    ("word", "fields", "is_set"),
+    [
+        ("$MODE", {"envFrom": [FROM_SETTINGS]}, True),
+        ("${APP_MODE:?}", {"envFrom": [FROM_SETTINGS | {"prefix": "APP_"}]}, True),
+        ("$MODE", {"envFrom": [FROM_SETTINGS | {"prefix": "APP_"}]}, False),
+        ("$1", {"args": ["name", "first"]}, True),
+        ("$1", {"args": ["name"]}, False),
+        ("${1:?}", {"args": ["name", ""]}, False),
+        ("$SECONDS $UID $BASH_VERSION $DB_SERVICE_HOST", {}, True),
+        ("${MODE:=fast} $MODE", {}, True),
+        ("${MODE:+$MODE}", {}, True),
+        ("${MODE:-$OTHER}", {}, False),
+    ],
+)
+def test_a_strict_script_finds_the_variables_that_are_not_in_env(word, fields, is_set):
+    command = ["bash", "-c", f'set -eu; echo "{word}"; sleep 5']
+    container = {"name": "app", "image": "app:1", "command": command, **fields}
+    settings = "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {MODE: a}}"
+    cluster = new_cluster([settings, with_pod_spec(job(), containers=[container])])
+    if is_set:
+        assert round(cluster.wait(JOB)) == 7
+    else:
+        with pytest.raises(WaitError, match="runs forever"):
+            cluster.wait(JOB)
+
+
+def test_a_strict_hook_keeps_its_duration():
+    hook = {"postStart": {"exec": {"command": ["sh", "-uc", "echo $MODE; sleep 20"]}}}
+    env = [{"name": "MODE", "value": "a"}]
+    container = {"name": "app", "image": "app:1", "env": env, "lifecycle": hook}
+    assert new_cluster(with_pod_spec(web(1), containers=[container])).wait(WEB) > 20
+
+
+@pytest.mark.parametrize("base", [Cluster, Sandbox])
+def test_a_mixin_can_supply_attributes(base):
+    class Tables:
+        def __getattr__(self, name):
+            if name not in ("pods", "deployments"):
+                raise AttributeError(name)
+            return self.read_all(name)
+
+    class Mine(base, Tables):
+        pass
+
+    cluster = Mine()
+    assert cluster.pods == cluster.deployments == []
+    assert not hasattr(cluster, "other")
+
+
+def has_ended(obj):
+    return any(each["type"] in ("Complete", "Failed") for each in obj["status"]["conditions"])
+
+
+@both
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize("condition", ["Failed", has_ended])
+@pytest.mark.parametrize("command", ["./pi", "sleep 600"])
+def test_a_failure_that_rests_on_an_unknown_command_is_logged(manager, condition, command, caplog):
+    with new_cluster(job(command, activeDeadlineSeconds=20), manager) as cluster:
+        assert cluster.wait(JOB, condition) >= 20
+    assert ("runs forever" in caplog.text) == (command == "./pi")
+
+
+@pytest.mark.parametrize(
+    ("kind", "guess", "remedy"),
+    [
+        (Cluster, "kube_api_qps", 'did you mean "qps"'),
+        (Cluster, "watch_lag", 'did you mean "latency"'),
+        (Cluster, "kubernetes_version", 'did you mean "release"'),
+        (Cluster, "job_duraton", 'did you mean "job_duration"'),
+        (Sandbox, "watch_lag", 'did you mean "lag"'),
+        (Sandbox, "node_count", 'did you mean "nodes"'),
+        (Sandbox, "leader_elect", "the arguments are .*, lag, "),
+    ],
+)
+def test_a_guessed_argument_names_the_nearest_one(kind, guess, remedy):
+    with pytest.raises(TypeError, match=rf"^{kind.__name__}\(\).*'{guess}'.*{remedy}"):
+        kind(**{guess: 5})

@@ -235,3 +235,12 @@ def test_late_times_are_readable_and_can_be_zoomed():
     layout = plot(cluster, "cronjob/nightly").layout
     assert (layout.xaxis.tickvals[1], layout.xaxis.ticktext[1]) == (86400, "1d 0:00:00")
     assert (layout.xaxis2.matches, layout.xaxis2.tickmode) == ("x", "auto")
+
+
+def test_no_line_continues_past_the_present():
+    cluster = new_cluster(web())
+    cluster.wait(WEB)
+    cluster.set_image(WEB, "app:2")
+    cluster.wait(WEB)
+    for line in plot(cluster, WEB).data:
+        assert cluster.now - 0.001 < max(line.x) <= cluster.now

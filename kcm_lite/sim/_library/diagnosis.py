@@ -7,6 +7,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterator
 from typing import Any
 
@@ -29,6 +30,15 @@ def warn_about_caveats(cluster: Cluster, obj: Any) -> None:
     """Warn once about each caveat of a workload or a pod."""
     for caveat in caveats(cluster, obj):
         cluster._warn_once(f"{obj.KIND}/{obj.metadata.name} {caveat}")
+
+
+def log_expired_durations(cluster: Cluster, obj: Any) -> None:
+    """Say if a Job met a deadline only because its command was assumed to run forever."""
+    for note in expired_durations(cluster, obj):
+        # A Python warning would fail the programs that treat warnings as errors.
+        logging.getLogger("kcm_lite.sim").warning(
+            "%s/%s exceeded a deadline: %s", obj.KIND, obj.metadata.name, note
+        )
 
 
 def error_lines(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list[str]:

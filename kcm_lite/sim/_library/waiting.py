@@ -21,7 +21,7 @@ from kcm_lite.sim._analysis.blockers import FinalState, unavailable_pods
 from kcm_lite.sim._analysis.workloads import next_runs
 from kcm_lite.sim._arguments import Duration, checked, seconds_of
 from kcm_lite.sim._kubelet.runtime import MAX_BACKOFF
-from kcm_lite.sim._library.diagnosis import error_lines, warn_about_caveats
+from kcm_lite.sim._library.diagnosis import error_lines, log_expired_durations, warn_about_caveats
 from kcm_lite.sim._library.durations import unknown_durations
 from kcm_lite.sim._library.goals import (
     Condition,
@@ -98,6 +98,8 @@ def wait(
     cluster._warn_about_version_1()
     if goal.means_health:
         warn_about_caveats(cluster, waiter.obj)
+    else:
+        log_expired_durations(cluster, waiter.obj)
     return round(cluster.now - waiter.start, 9)
 
 
@@ -224,8 +226,7 @@ class _Waiter:
             waited = self.cluster.now - self.start
             heading = f"timeout after {waited:g} s of waiting for {subject} to {self.goal.text}"
         lines = error_lines(self.cluster, self.target, self.obj, settled=not timed_out)
-        if self.goal.remark:
-            lines.append(self.goal.remark)
+        lines += filter(None, [self.goal.discarded, self.goal.remark])
         is_healthy = has_finished(self.obj) or unknown_durations(self.cluster, self.target)
         if str(self.goal.condition).lower() == "failed" and is_healthy:
             lines.append(

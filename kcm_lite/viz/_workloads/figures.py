@@ -166,18 +166,17 @@ def counts_figure(cluster: Cluster, workload: Any, notes: Sequence[str]) -> Figu
     if desired and verdict_of(workload) != "complete":
         summary += ", not rolled out"
     layout = _layout(workload, summary, notes, start, end, 280)
-    edge = max(cluster.now, layout["xaxis"]["range"][1])  # so that the last step is visible
     shown = {"existing", "ready", "desired"}
     shown |= {name for name in ("terminating", "backoff") if len(columns[name]) > 1}
     if isinstance(workload, Deployment):
         shown |= {"max_pods", "min_available"}
     if "available" in columns and workload.spec.min_ready_seconds:
         shown.add("available")
-    data = list(_revisions(counts, edge))
+    data = list(_revisions(counts, cluster.now))
     for name, (label, color, width, dash) in LINES.items():
         if name in shown:
             style = {"color": color, "width": width, "dash": dash}
-            data.append(step_line(until(columns[name], edge), label, style))
+            data.append(step_line(until(columns[name], cluster.now), label, style))
             if name in LIMITS:
                 data[-1]["showlegend"] = False
                 layout.setdefault("annotations", []).append(_limit_label(name, columns[name]))
@@ -186,7 +185,9 @@ def counts_figure(cluster: Cluster, workload: Any, notes: Sequence[str]) -> Figu
     layout["yaxis"]["dtick"] = 1 if top < 8 else None
     if restarts := columns["restarts"][-1][1]:
         style = {"color": COLOURS["failed"], "width": 2}
-        data.append(step_line(until(columns["restarts"], edge), "restarts", style, yaxis="y2"))
+        data.append(
+            step_line(until(columns["restarts"], cluster.now), "restarts", style, yaxis="y2")
+        )
         layout["yaxis2"] = {
             "title": {"text": "restarts", "font": {"color": COLOURS["failed"]}},
             "overlaying": "y",
