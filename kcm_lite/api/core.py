@@ -394,7 +394,7 @@ class LimitRange(Object, frozen=True, kw_only=True):
 
 
 class ConfigMap(Object, frozen=True, kw_only=True):
-    """Key-value data. In kcm-lite it mainly serves as a simple owner or dependent."""
+    """Key-value data that pods can read as files or environment variables."""
 
     API_VERSION: ClassVar[str] = "v1"
 

@@ -44,7 +44,7 @@ class PodDisruptionBudgetStatus(Struct, frozen=True, kw_only=True):
 
 
 class PodDisruptionBudget(Object, frozen=True, kw_only=True):
-    """A limit on how many of the selected pods can be evicted at the same time."""
+    """Makes the Eviction API deny evictions that would leave too few selected pods healthy."""
 
     API_VERSION: ClassVar[str] = "policy/v1"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)

@@ -8,8 +8,8 @@ PURPOSES = {
         line.partition(" ")
         for line in """\
 serviceaccount-token-controller Populates service account token Secrets.
-endpoints-controller Lists the addresses of a Service's ready pods in one Endpoints object.
-endpointslice-controller Lists a Service's endpoints in EndpointSlices of up to 100 entries.
+endpoints-controller Lists the addresses of a Service's pods in one Endpoints object.
+endpointslice-controller Lists a Service's endpoints in slices, by default of up to 100.
 endpointslice-mirroring-controller Mirrors manually managed Endpoints to EndpointSlices.
 replicationcontroller-controller Maintains the replica count of legacy ReplicationControllers.
 pod-garbage-collector-controller Deletes pods on deleted nodes, and finished pods over a limit.
@@ -26,21 +26,21 @@ horizontal-pod-autoscaler-controller Scales workloads based on their metrics.
 disruption-controller Calculates how many evictions each PodDisruptionBudget allows.
 statefulset-controller Manages ordered pods with stable names and their own volumes.
 cronjob-controller Creates Jobs on a schedule.
-certificatesigningrequest-signing-controller Signs approved certificate requests.
-certificatesigningrequest-approving-controller Approves kubelet certificate requests.
+certificatesigningrequest-signing-controller Signs approved requests for the built-in signers.
+certificatesigningrequest-approving-controller Approves requests for kubelet client certificates.
 certificatesigningrequest-cleaner-controller Deletes old certificate requests.
 podcertificaterequest-cleaner-controller Deletes old PodCertificateRequests.
-ttl-controller Sets how long kubelets cache Secrets, based on cluster size.
+ttl-controller Annotates nodes with a suggested cache lifetime, based on cluster size.
 bootstrap-signer-controller Signs the cluster-info ConfigMap for nodes that join the cluster.
 token-cleaner-controller Deletes expired bootstrap tokens.
-node-ipam-controller Allocates a pod CIDR to each node.
+node-ipam-controller Allocates pod CIDRs to nodes, if --allocate-node-cidrs is set.
 node-lifecycle-controller Detects and taints nodes that stop sending heartbeats.
-service-lb-controller Provisions cloud load balancers for Services.
-node-route-controller Configures cloud network routes between nodes.
-cloud-node-lifecycle-controller Deletes nodes whose cloud instance no longer exists.
+service-lb-controller Nothing. cloud-controller-manager provisions load balancers.
+node-route-controller Nothing. cloud-controller-manager configures routes between nodes.
+cloud-node-lifecycle-controller Nothing. cloud-controller-manager deletes nodes without instances.
 persistentvolume-binder-controller Binds PersistentVolumeClaims (PVCs) to volumes.
 persistentvolume-attach-detach-controller Attaches volumes to the nodes that need them.
-persistentvolume-expander-controller Expands a volume when its PVC requests more storage.
+persistentvolume-expander-controller Reports that an enlarged PVC is waiting for its CSI resizer.
 clusterrole-aggregation-controller Combines the rules of ClusterRoles into aggregated ClusterRoles.
 persistentvolumeclaim-protection-controller Blocks deletion of a PVC while a pod uses it.
 persistentvolume-protection-controller Blocks deletion of a volume while it is bound to a PVC.

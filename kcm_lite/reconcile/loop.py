@@ -135,7 +135,7 @@ class ControllerContext:
 
 
 def new_client(context: ControllerContext, agent: str) -> Client:
-    """Return a controller's client. For v1.22, also add a rate limiter gauge that stays at 0."""
+    """Return a controller's client. Before v1.26, also add a rate limiter gauge that stays at 0."""
     client, ending = context.client_for(agent), context.gates.of(MetricsGates).limiter
     if context.metrics is not None and ending and client.qps > 0:
         owner = agent.replace("-", "_")

@@ -24,7 +24,8 @@ def raw_fields(cls: type[S]) -> type[S]:
     """Make the `RAW` fields of a class read from ``extra``. One that is not set reads as None."""
     _SLOTS[cls] = {name: getattr(cls, name) for name in _raw_keys(cls)}
     for name, key in _raw_keys(cls).items():
-        setattr(cls, name, property(partial(_read, _SLOTS[cls][name], key)))
+        doc = f"The manifest's ``{key}``, or None if it is not set."
+        setattr(cls, name, property(partial(_read, _SLOTS[cls][name], key), doc=doc))
     return cls
 
 
