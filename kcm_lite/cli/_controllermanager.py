@@ -54,7 +54,7 @@ Usage:
   kcm-lite controller-manager [flags] --kubeconfig KUBECONFIG [--until TIME]
 
 With --kubeconfig or --master, this command replaces kube-controller-manager in
-a test cluster. It runs the controllers of Kubernetes 1.22 with the behavior of
+a test cluster. It runs most controllers of Kubernetes with the behavior of
 the server's version, and logs failures to standard error. It waits for the
 lease after a restart or as a second replica, but exits with status 1 if a
 manager other than kcm-lite is renewing the lease.
@@ -62,8 +62,8 @@ manager other than kcm-lite is renewing the lease.
 When running in real time, the manager serves /healthz, /metrics, /configz and
 /debug over HTTPS until it receives SIGINT or SIGTERM. All endpoints except
 /healthz require the bearer token or, on a real API server, RBAC permission. In
-every mode, the manager uses leader election and exits with status 1 if it
-loses its lease.
+every mode, the manager uses leader election by default, and exits with status
+1 if it loses its lease.
 
 All kube-controller-manager flags are accepted, and are described below as they
 work in Kubernetes. Flags for controllers and features that kcm-lite does not

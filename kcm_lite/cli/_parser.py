@@ -428,7 +428,7 @@ def _add_node_options(sim: argparse.ArgumentParser) -> None:
     add = partial(_add, group)
     add("--node-cpu N", "allocatable CPUs per node (default: 64)", quantity)
     add("--node-memory SIZE", "allocatable memory per node, e.g. 8Gi (default: 256Gi)", quantity)
-    add("--node-pods N", "maximum number of pods per node (default: unlimited)", quantity)
+    add("--node-pods N", "maximum number of pods per node (default: one million)", quantity)
     add(
         "--node-label KEY=VALUE[,VALUE...]",
         "add a label to every node; multiple values are assigned round-robin, e.g. zone=a,b,c; "

@@ -31,7 +31,7 @@ components = partial(Setting, go.COMPONENTS)
 class DebuggingConfiguration(Group, section="debugging"):
     """Profiling settings for the debug endpoints."""
     enable_profiling = boolean("profiling", True, "Serve profiling data under /debug/pprof on the HTTPS server")
-    enable_contention_profiling = boolean("contention-profiling", False, "Also collect profiling data about lock contention. This applies only if --profiling is enabled")
+    enable_contention_profiling = boolean("contention-profiling", False, "Also collect profiling data about blocked goroutines. This applies only if --profiling is enabled")
 
 class LeaderMigrationOptions(Group, section="leader-migration"):
     """Options for migrating controllers between controller managers."""
@@ -43,13 +43,13 @@ class ClientConnectionConfiguration(Group, section="generic"):
     kubeconfig = string("kubeconfig", "", "Path to a kubeconfig file that contains the address of the API server and the credentials for connecting to it", section="misc")
     accept_content_types = string("", "")
     content_type = string("kube-api-content-type", "application/vnd.kubernetes.protobuf", "Content type in which requests to the API server are encoded")
-    qps = float32("kube-api-qps", 20.0, "Maximum number of requests per second that each controller sends to the API server")
+    qps = float32("kube-api-qps", 20.0, "Maximum number of requests per second that each controller sends to the API server. A few, such as the namespace controller, get a multiple of this")
     burst = int32("kube-api-burst", 30, "Maximum number of requests that each controller can send in a burst before --kube-api-qps applies")
 
 class LeaderElectionConfiguration(Group, section="generic"):
     """Leader election settings."""
     leader_elect = boolean("leader-elect", True, "Use leader election, so that only one of several controller manager instances runs the controllers at a time")
-    lease_duration = duration("leader-elect-lease-duration", 15.0, "How long the other candidates wait after the leader's last renewal before they try to take over the lease")
+    lease_duration = duration("leader-elect-lease-duration", 15.0, "How long the other candidates wait after they last observed a renewal before they try to take over the lease")
     renew_deadline = duration("leader-elect-renew-deadline", 10.0, "How long the leader keeps trying to renew its lease before it gives up leadership")
     retry_period = duration("leader-elect-retry-period", 2.0, "How long to wait between attempts to acquire or renew the leader election lease")
     resource_lock = string("leader-elect-resource-lock", "leases", "Type of the API object that is used as the leader election lock")
@@ -62,28 +62,28 @@ class GenericControllerManagerConfiguration(Group, section="generic"):
     client_connection: ClientConnectionConfiguration
     leader_election: LeaderElectionConfiguration
     min_resync_period = duration("min-resync-period", 12 * HOUR, "Minimum time between informer resyncs. The actual period is chosen at random between this value and twice this value")
-    controller_start_interval = duration("controller-start-interval", 0.0, "How long to wait between starting one controller and starting the next")
+    controller_start_interval = duration("controller-start-interval", 0.0, "Minimum delay before each controller starts. The controllers wait concurrently, each for up to twice this long")
     controllers = strings("controllers", ["*"], "Comma-separated list of controllers to run. Use * for all controllers that are enabled by default, NAME to enable a controller, and -NAME to disable one")
     leader_migration_enabled = boolean("", False)
 
 class CloudProviderConfiguration(Group, section="generic"):
     """The cloud provider's name and config file."""
     name = string("cloud-provider", "", "Name of the cloud provider. The value must be either empty or 'external'")
-    cloud_config_file = string("cloud-config", "", "Path to the cloud provider's configuration file")
+    cloud_config_file = string("cloud-config", "", "Unused. Formerly the path to the cloud provider's configuration file")
 
 class KubeCloudSharedConfiguration(Group, section="generic"):
     """Settings shared with cloud-controller-manager."""
     cloud_provider: CloudProviderConfiguration
-    external_cloud_volume_plugin = string("external-cloud-volume-plugin", "", "Name of the in-tree volume plugin to load when --cloud-provider is set to 'external'")
+    external_cloud_volume_plugin = string("external-cloud-volume-plugin", "", "Unused. Formerly the in-tree volume plugin to load when --cloud-provider is set to 'external'")
     use_service_account_credentials = boolean("use-service-account-credentials", False, "Authenticate each controller to the API server with its own service account")
     allow_untagged_cloud = boolean("allow-untagged-cloud", False, "Deprecated: accept cloud instances without a cluster tag", hidden=True)
-    route_reconciliation_period = duration("route-reconciliation-period", 10.0, "How often to reconcile the routes that the cloud provider creates for nodes")
+    route_reconciliation_period = duration("route-reconciliation-period", 10.0, "Unused. Formerly the interval for reconciling a cloud provider's routes")
     node_monitor_period = duration("node-monitor-period", 5.0, "How often the node lifecycle controller checks the health of each node")
-    cluster_name = string("cluster-name", "kubernetes", "Name of the cluster, which the cloud provider uses as a prefix for the cluster's resources")
+    cluster_name = string("cluster-name", "kubernetes", "Unused. Formerly the prefix of the cluster's resources at a cloud provider")
     cluster_cidr = string("cluster-cidr", "", "IP address range for the cluster's pods, in CIDR notation. For a dual-stack cluster, specify two ranges separated by a comma")
     allocate_node_cidrs = boolean("allocate-node-cidrs", False, "Assign each node a range of pod IP addresses from --cluster-cidr")
     cidr_allocator_type = string("cidr-allocator-type", "RangeAllocator", "Type of allocator that assigns pod IP address ranges to nodes")
-    configure_cloud_routes = boolean("configure-cloud-routes", True, "Create a route in the cloud provider's network for each node's pod IP address range")
+    configure_cloud_routes = boolean("configure-cloud-routes", True, "Unused. Formerly created a route in the cloud provider's network for each node's pod IP address range")
     node_sync_period = duration("node-sync-period", 0.0, "Deprecated; has no effect", hidden=True)
 
 class AttachDetachControllerConfiguration(Group, section="persistentvolume-attach-detach-controller"):
@@ -235,13 +235,13 @@ class ResourceQuotaControllerConfiguration(Group, section="resourcequota-control
 
 class SAControllerConfiguration(Group, section="serviceaccount-controller"):
     """Settings for the service account controller and the token controller, which needs a key."""
-    service_account_key_file = string("service-account-private-key-file", "", "Path to the PEM-encoded private key that is used to sign service account tokens")
+    service_account_key_file = string("service-account-private-key-file", "", "Path to the PEM-encoded private key that is used to sign the tokens in service account token Secrets")
     concurrent_sa_token_syncs = int32("concurrent-serviceaccount-token-syncs", 5, "Number of service account tokens that can be synced concurrently")
     root_ca_file = string("root-ca-file", "", "Path to the root CA bundle that is added to service account token Secrets and published in a ConfigMap in every namespace")
 
 class ServiceControllerConfiguration(Group, section="service-lb-controller"):
     """Settings for the controller that manages cloud load balancers."""
-    concurrent_service_syncs = int32("concurrent-service-syncs", 1, "Number of LoadBalancer Services that can be synced concurrently")
+    concurrent_service_syncs = int32("concurrent-service-syncs", 1, "Unused. Formerly the number of LoadBalancer Services that could be synced concurrently")
 
 class TTLAfterFinishedControllerConfiguration(Group, section="ttl-after-finished-controller"):
     """Settings for deleting finished Jobs after their TTL expires."""

@@ -41,6 +41,8 @@ WATCH_LAG = 0.1
 def assert_converges(cluster: Cluster, within: float) -> float:
     """Run until every workload has reached its desired state and no pod is terminating.
 
+    A Job only has to finish, so one that has failed counts too.
+
     Args:
         within: The time limit, in simulated seconds from now.
 
@@ -146,7 +148,7 @@ def assert_never_more(
 ) -> None:
     """Check that a workload's pod count never exceeded a maximum (``most``).
 
-    Terminating pods are not counted.
+    Terminating and finished pods are not counted.
 
     Args:
         ref: ``kind/name``, such as ``job/report``.

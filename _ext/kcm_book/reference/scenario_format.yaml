@@ -41,8 +41,9 @@ scenario:
       1000. Limits that you set in `managerFlags` override the preset.
     heartbeat: Interval between node heartbeats, in seconds. Must be greater than 0.
     release: >-
-      Kubernetes version to emulate. The controllers behave as they did in that version. For 1.25
-      and later, so does the API server. Quote the value, because YAML reads 1.30 as the number 1.3.
+      Kubernetes version to emulate. The controllers follow its
+      [listed differences](kubernetes_versions.md). For 1.25 and later, so does the API server.
+      Quote the value, because YAML reads 1.30 as the number 1.3.
     reference: >-
       Where the behavior was reported, such as an upstream issue. It appears in the report and does
       not affect the run.
@@ -132,9 +133,9 @@ kubelet:
       containers, or a list of container names.
     readyAfter: >-
       How long the application takes to respond after its container starts. Probes fail until then,
-      and a startup or liveness probe that reaches its failure threshold restarts the container. A
+      and a startup or liveness probe that reaches its failure threshold kills the container. A
       container without any probe becomes ready after this delay. If this is 0, the kubelet reports
-      the pod as running and ready in the same status update.
+      such a pod as running and ready in the same status update.
     neverReady: Run the pod, but never report it as ready.
     exit: >-
       When and how the containers exit. If this key is omitted or `null`, a trivial command decides,
@@ -142,7 +143,8 @@ kubelet:
       a backoff. In version 1, the pod finishes instead.
     exits: >-
       Overrides `exit` for individual containers, by name, including init containers. `null` keeps a
-      container running. Ranges are not allowed here. A pod finishes when its last container exits.
+      container running. Ranges are not allowed here. A pod finishes when its last regular
+      container exits for good.
     restarts: >-
       How many times a container restarts before it recovers: it then exits with code 0 or, with
       `restartPolicy: Always`, keeps running. With 0 or -1, it never recovers. In version 1, a
@@ -181,8 +183,8 @@ exit:
   keys:
     after: How long the container runs.
     code: >-
-      The container's exit code. The pod's phase becomes Succeeded if the code is 0, and Failed
-      otherwise.
+      The container's exit code. Unless the container restarts, the pod's phase becomes Succeeded
+      if the code is 0, and Failed otherwise.
     podConditions: >-
       Conditions to add to the pod when it finishes, for example to trigger a Job's pod failure
       policy.
@@ -621,7 +623,7 @@ action.setPodReady:
 action.failProbe:
   text: >-
     Makes a probe of running pods fail for a while, as when a dependency is down. At the probe's
-    failure threshold, the container is restarted or becomes unready.
+    failure threshold, the container is killed or becomes unready.
   shares: [timing, pick]
   keys:
     probe: The kind of probe that fails. Pods that have no such probe are not affected.
@@ -693,7 +695,7 @@ action.removeNode:
       node: node-3
 
 action.taintNode:
-  text: Adds or removes node taints, like `kubectl taint`.
+  text: Adds or removes node taints, like `kubectl taint --overwrite`.
   shares: [timing, onNode]
   keys:
     taints: The taints to add. Each replaces any existing taint with the same key and effect.
@@ -751,7 +753,7 @@ action.drain:
   shares: [timing, onNode]
   keys:
     force: >-
-      Also evict pods that have no controller. Otherwise, such a pod causes the drain to be
+      Also evict pods that have no controller. Otherwise, an unfinished one causes the drain to be
       rejected, and the node stays cordoned.
     gracePeriodSeconds: Overrides the termination grace period of the pods.
     timeout: How long to wait before giving up, or 0 to wait forever.
@@ -913,7 +915,7 @@ fault.staleCache:
     Freezes an API server replica at an earlier state. A controller manager that starts during the
     fault sends its list and watch requests to that replica, while its other requests go to the
     up-to-date server. The replica rejects streaming lists, which prevent this in a default cluster
-    of 1.35 or later. Combine it with `crashManager` or `loseLease`. Requires `for` or `until`.
+    of 1.34 or later. Combine it with `crashManager` or `loseLease`. Requires `for` or `until`.
   shares: [window]
   keys:
     behind: How far the replica lags behind when the fault starts.
@@ -968,10 +970,12 @@ fault.nodeDeath:
       The name or number of the node. Nodes are numbered from 1.
     returnAfter: >-
       Time until the node recovers. By default, the node never recovers.
-    detectedAfter: Approximate time from the failure until the node is marked as unreachable.
+    detectedAfter: >-
+      Approximate time from the failure until the node is marked as unreachable. With the default,
+      the controller's grace period applies, which is 40 s before Kubernetes 1.32.
     evictedAfter: >-
-      Approximate time from the failure until the node's pods are evicted. Must be at least
-      `detectedAfter`.
+      Approximate time from the failure until pods with the default tolerations are evicted. Must be
+      at least `detectedAfter`.
   example: |
     faults:
     - fault: nodeDeath
@@ -1029,13 +1033,14 @@ assertion:
       `status.conditions[type=Ready].status` or `metadata.annotations['a.b/c']`. If you write the
       assertion inside braces (YAML flow style), you must quote a path that contains brackets, as in
       `"spec.containers[0].image"`. A missing numeric field is treated as 0, because the API omits
-      zeros. The assertion fails if the object never existed during the run.
+      many zeros. The assertion fails if the object never existed during the run.
     exists: >-
       Whether the object must exist. If you also specify `path`, this key checks whether that field
       is set. This key cannot be combined with a comparison.
     verdict: >-
       The overall state of a workload or pod. A workload is `complete` when all desired replicas are
-      up to date and available, and there are no extra replicas. A Job is `complete` when it has the
+      up to date and available, and there are no extra replicas. Pods that `OnDelete` or a partition
+      holds back count as up to date. A Job is `complete` when it has the
       Complete condition, and a pod is `complete` when it is ready or has succeeded. `failing` means
       that the status reports a failure, such as an exceeded progress deadline. Any other state is
       `progressing`. This key cannot be combined with a comparison.

@@ -1,0 +1,104 @@
+"""Counterexamples for the guides, and for the reference of commands and formats."""
+
+import pytest
+
+from kcm_lite import Cluster, SimulationWarning, workload
+from kcm_lite.testing import assert_converges, assert_expected
+from tests.support.simulate import container, pod_spec, simulate, upgrade
+
+WEB = workload("Deployment", "web", replicas=2)
+JOB = workload("Job", "report", backoffLimit=0)
+HTTP = {"httpGet": {"port": 80}}
+FAILS = {"exec": {"command": ["false"]}}
+EXIT = {"exit": {"after": 5, "code": 1}}
+
+
+@pytest.fixture(autouse=True)
+def in_an_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def first_pod_status(manifest, seconds, **options):
+    with Cluster(**options) as cluster:
+        cluster.apply(manifest)
+        cluster.run_for(seconds)
+        return cluster.read_all("pods")[0]["status"]
+
+
+@pytest.mark.parametrize("probe", ["startupProbe", "livenessProbe"])
+def test_how_pods_behave_a_failed_probe_follows_the_restart_policy(probe):
+    status = first_pod_status(container(JOB, readinessProbe=HTTP, **{probe: FAILS}), 60)
+    assert status["phase"] == "Failed"
+    assert status["containerStatuses"][0]["restartCount"] == 0
+
+
+@pytest.mark.parametrize(("more", "ready"), [({}, True), ({"startupProbe": HTTP}, False)])
+def test_how_pods_behave_a_startup_probe_delays_readiness(more, ready):
+    status = first_pod_status(container(WEB, livenessProbe=HTTP, **more), 5)
+    assert status["containerStatuses"][0]["ready"] == ready
+
+
+def test_how_pods_behave_exit_spares_init_containers_and_a_sidecar_only_has_to_start():
+    setup = {"name": "setup", "image": "setup:1", "command": ["true"]}
+    sidecar = {"name": "logs", "image": "logs:1", "restartPolicy": "Always"}
+    manifest = pod_spec(WEB, initContainers=[sidecar, setup])
+    status = first_pod_status(manifest, 4, profile={"version": 2} | EXIT)
+    sidecar_state, setup_state = (each["state"] for each in status["initContainerStatuses"])
+    assert "running" in sidecar_state
+    assert setup_state["terminated"]["exitCode"] == 0
+
+
+@pytest.mark.parametrize(("name", "phase"), [("load", "Succeeded"), ("proxy", "Running")])
+def test_how_pods_behave_a_container_that_looks_like_a_sidecar_keeps_running(name, phase):
+    containers = [{"name": each, "image": "app:1"} for each in ("app", name)]
+    status = first_pod_status(pod_spec(JOB, containers=containers), 30, job_duration=10)
+    assert status["phase"] == phase
+
+
+@pytest.mark.filterwarnings("error")
+def test_how_pods_behave_only_wait_warns_about_an_exit_without_a_version():
+    with Cluster(profile=EXIT) as cluster:
+        cluster.apply(WEB)
+        cluster.run_for(10)
+        with pytest.warns(SimulationWarning, match="version"):
+            cluster.wait("deployment/web")
+
+
+def test_simulate_your_manifests_a_long_command_extends_the_hour():
+    report = simulate([workload("Job", "report", command="sleep 2h")])
+    assert report.verdict("Job/report")["finished"] > 7200
+
+
+@pytest.mark.parametrize(("new", "replicas"), [(WEB, 2), (workload("Deployment", "web"), 1)])
+def test_simulate_an_upgrade_a_scaled_count_is_lost_if_either_manifest_has_one(new, replicas):
+    report = upgrade([WEB], [new], "--at", "20", "--do", "scale, replicas: 4, at: 10")
+    assert report.object("Deployment", "web")["spec"]["replicas"] == replicas
+
+
+def test_test_with_pytest_a_failed_job_has_converged():
+    with Cluster() as cluster:
+        cluster.apply(container(JOB, command=["false"]))
+        assert_converges(cluster, within=30)
+        assert_expected(cluster, {"object": "Job/report", "verdict": "failing"})
+
+
+def test_scenario_file_an_exit_code_does_not_end_a_pod_that_restarts():
+    status = first_pod_status(WEB, 10, profile={"version": 2} | EXIT)
+    assert status["phase"] == "Running"
+    assert status["containerStatuses"][0]["restartCount"] == 1
+
+
+def test_json_output_objects_omits_secrets_and_helm3_has_a_result():
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "key"}}
+    data = upgrade([secret], [secret], "--apply-with", "helm3").data
+    assert "Secret" not in {each["kind"] for each in data["objects"]}
+    assert {each["kind"] for each in data["not_simulated"]} == {"Secret"}
+    assert data["changes"][0]["helm"]["status"] == "deployed"
+
+
+def test_json_output_a_replaced_job_is_not_active():
+    job = workload("Job", "report", command="sleep 1h")
+    spec = {"schedule": "* * * * *", "concurrencyPolicy": "Replace"}
+    cron_job = job | {"kind": "CronJob", "spec": spec | {"jobTemplate": {"spec": job["spec"]}}}
+    verdict = simulate([cron_job], "--until", "130").verdict("CronJob/report")
+    assert [verdict[key] for key in ("jobs", "complete", "failed", "active")] == [2, 0, 0, 1]
