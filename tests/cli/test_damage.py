@@ -291,7 +291,8 @@ AUTOSCALER = autoscaler(minReplicas=8, maxReplicas=20)
 def test_replicas_in_the_manifest_of_an_autoscaled_workload():
     text = damage([scaled(), AUTOSCALER], [scaled(2), AUTOSCALER])
     assert text.endswith(
-        "replicas: 2 in its manifest, so applying it deleted 6 of 8 pods; remove it"
+        "replicas: 2 in its manifest, so applying it deleted 6 of 8 pods; remove it, "
+        "but note that doing so can reset the count to 1 once"
     )
     assert "every apply resets the count" in damage([scaled(8)], [scaled(8), AUTOSCALER])
     assert is_clean([scaled(8)], [scaled(8), autoscaler(minReplicas=8, maxReplicas=8)])

@@ -535,7 +535,7 @@ def test_a_budget_lets_the_pods_of_a_drained_node_go_one_by_one() -> None:
 def test_a_budget_without_room_holds_a_drain_up_until_its_timeout() -> None:
     done = drained(replica_set(3), budget("100%"), timeout=22)
     texts = [n.text for n in done.cluster.trace.of(Note, source="kubectl drain")]
-    assert "needs 3 healthy pods and has 3 currently" in texts[0]
+    assert texts[0].endswith("Cannot evict pod as it would violate the pod's disruption budget.")
     assert texts[-1] == "node/node-1 drain did not complete within its timeout"
     assert done.cluster.object("rs/web").status.ready_replicas == 3
 

@@ -237,6 +237,7 @@ def _contested_replicas(cluster: Cluster) -> Found:
         if replicas is not None and not replicas == spec.min_replicas == spec.max_replicas:
             effect = f"applying it {lost}" if lost and result else "every apply resets the count"
             text = f"{subject} has replicas: {replicas} in its manifest, so {effect}; remove it"
+            text += ", but note that doing so can reset the count to 1 once"
             yield Finding("replicas", ref, text, keys)
         elif lost:
             text = f"removing replicas from {subject} reset the count to {new} and {lost}"

@@ -145,7 +145,8 @@ def _evicted(cluster: Cluster, job: Drain, state: PodState, options: DeleteOptio
         known = meta.name in job.refused
         job.refused[meta.name] = why  # the reason can change between attempts
         if not known:
-            _note(cluster, job, f"{what} (will retry after {AGAIN:g}s): {why}")
+            # kubectl does not print the causes, so only our reports have them.
+            _note(cluster, job, f"{what} (will retry after {AGAIN:g}s): {error.message}")
         return False
     except StatusError as error:
         job.refused[meta.name], job.failed = error.message, True
