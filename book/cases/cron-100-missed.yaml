@@ -3,7 +3,7 @@ title: A CronJob recovers after missing more than 100 runs
 controller: cronjob
 reference: https://github.com/kubernetes/kubernetes/issues/42649, https://github.com/kubernetes/kubernetes/pull/93370
 lesson: >-
-  After an outage of any length, the controller immediately starts the most recent missed run and
+  After an outage, the controller starts the most recent missed run of an evenly spaced schedule and
   skips the others. If it missed more than 100 runs, it emits a TooManyMissedTimes warning, because
   the cause could be clock skew. In Kubernetes 1.20 and earlier, such a CronJob stopped creating
   Jobs altogether.

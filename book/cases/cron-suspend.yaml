@@ -4,7 +4,8 @@ controller: cronjob
 reference: https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/#schedule-suspension
 lesson: >-
   When you resume a suspended CronJob, the controller immediately creates a Job for the most recent
-  missed run. It skips all earlier missed runs.
+  missed run. It skips all earlier ones. With a starting deadline or an unevenly spaced schedule, it
+  can skip that run too.
 kubelet: {exit: {after: 5, code: 0}}
 objects:
 - apiVersion: batch/v1

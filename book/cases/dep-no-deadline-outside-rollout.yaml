@@ -3,9 +3,9 @@ title: The progress deadline does not apply after a rollout completes
 controller: deployment
 reference: https://github.com/kubernetes/kubernetes/issues/106054
 lesson: >-
-  progressDeadlineSeconds applies only during a rollout. If pods become unhealthy after the rollout
-  has completed, the Available condition changes but the Progressing condition does not. If you
-  alert on stuck rollouts, alert on the Available condition too.
+  progressDeadlineSeconds applies only during a rollout. If too many pods become unhealthy after the
+  rollout has completed, the Available condition changes but the Progressing condition does not. If
+  you alert on stuck rollouts, alert on the Available condition too.
 objects:
 - apiVersion: apps/v1
   kind: Deployment

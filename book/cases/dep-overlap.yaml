@@ -5,7 +5,7 @@ reference: https://github.com/kubernetes/kubernetes/issues/24152
 lesson: >-
   A controller counts only the pods and ReplicaSets whose owner references point to it, and adopts
   only objects that have no controller. Two Deployments with the same selector can therefore
-  coexist. Before Kubernetes 1.6, ownership was based on labels alone, and the two Deployments kept
+  coexist. In early versions, ownership was based on labels alone, and the two Deployments kept
   undoing each other's changes.
 objects:
 - apiVersion: apps/v1

@@ -4,8 +4,8 @@ controller: daemonset
 reference: https://github.com/kubernetes/enhancements/issues/1591
 lesson: >-
   By default, a rolling update deletes a node's old pod before it creates the new one. With
-  maxSurge, the old pod keeps running until the new pod is available, so every node always has an
-  available pod. Exactly one of maxSurge and maxUnavailable must be greater than 0.
+  maxSurge, a ready old pod keeps running until the new pod is available. Exactly one of maxSurge
+  and maxUnavailable must be greater than 0.
 nodes: 2
 kubelet: {startAfter: 0, readyAfter: 10, terminationGrace: 5}
 objects:

@@ -5,7 +5,7 @@ reference: https://kubernetes.io/docs/concepts/workloads/controllers/daemonset/#
 lesson: >-
   A NoSchedule taint affects only new pods. The existing DaemonSet pod keeps running even though its
   node is no longer eligible, but the pod is not replaced if you delete it. A NoExecute taint also
-  evicts the running pod.
+  evicts the running pod, unless the pod tolerates it.
 nodes: 2
 objects:
 - apiVersion: apps/v1

@@ -3,9 +3,9 @@ title: Background deletion removes the owner before its dependents
 controller: garbage-collector
 reference: https://kubernetes.io/docs/concepts/architecture/garbage-collection/
 lesson: >-
-  With background deletion, the API server removes the owner immediately. The garbage collector then
-  deletes the dependents that have no other owner. The pods keep running during their grace period,
-  even though their owner no longer exists.
+  With background deletion, the API server removes the owner immediately, unless it has finalizers.
+  The garbage collector then deletes the dependents that have no other owner. The pods keep running
+  during their grace period, even though their owner no longer exists.
 kubelet: {startAfter: 0, readyAfter: 1, terminationGrace: 30}
 objects:
 - apiVersion: apps/v1

@@ -3,10 +3,10 @@ title: Missing metrics can prevent a scale-down
 controller: horizontal-pod-autoscaler
 reference: https://kubernetes.io/docs/tasks/run-application/horizontal-pod-autoscale/#algorithm-details
 lesson: >-
-  Before it scales down, the HorizontalPodAutoscaler (HPA) assumes that running pods without metrics
-  use 100% of their CPU request. In this case, two of four pods report 10% utilization against a
-  target of 50%, which alone would justify scaling down to one replica. Counting the other two pods
-  at 100% puts the average above the target, so the HPA does not scale.
+  Before it scales down on this utilization target, the HorizontalPodAutoscaler (HPA) assumes that
+  running pods without metrics use 100% of their CPU request. In this case, two of four pods report
+  10% utilization against a target of 50%, which alone would justify scaling down to one replica.
+  Counting the other two pods at 100% puts the average above the target, so the HPA does not scale.
 objects:
 - apiVersion: apps/v1
   kind: Deployment

@@ -3,9 +3,10 @@ title: One pod without metrics limits a scale-down
 controller: horizontal-pod-autoscaler
 reference: https://kubernetes.io/docs/tasks/run-application/horizontal-pod-autoscale/#algorithm-details
 lesson: >-
-  Before it scales down, the HPA assumes that running pods without metrics use 100% of their CPU
-  request. Three pods at 10% and one pod at an assumed 100% give an average utilization of 32%. With
-  a target of 50%, the HPA scales down to three replicas instead of one.
+  Before it scales down on this utilization target, the HPA assumes that running pods without
+  metrics use 100% of their CPU request. Three pods at 10% and one pod at an assumed 100% give an
+  average utilization of 32%. With a target of 50%, the HPA scales down to three replicas instead of
+  one.
 objects:
 - apiVersion: apps/v1
   kind: Deployment

@@ -4,9 +4,9 @@ controller: horizontal-pod-autoscaler
 reference: https://kubernetes.io/docs/tasks/run-application/horizontal-pod-autoscale/#algorithm-details
 lesson: >-
   Before it scales up, the HorizontalPodAutoscaler (HPA) assumes that running pods without metrics
-  are idle. In this case, two of four pods report 90% utilization against a target of 50%, which
-  alone would justify scaling up to eight replicas. Counting the other two pods at 0% puts the
-  average below the target, so the HPA does not scale.
+  are idle. In this case, two of four pods report 90% utilization against a target of 50%. If all
+  four did, the HPA would scale to eight. Counting the other two pods at 0% puts the average below
+  the target, so the HPA does not scale.
 objects:
 - apiVersion: apps/v1
   kind: Deployment

@@ -3,9 +3,9 @@ title: activeDeadlineSeconds can expire during a backoff delay
 controller: job
 reference: https://kubernetes.io/docs/concepts/workloads/controllers/job/#job-termination-and-cleanup
 lesson: >-
-  activeDeadlineSeconds is measured from the Job's start time and takes precedence over
-  backoffLimit. If the deadline expires while the controller is waiting to retry, the Job fails with
-  the reason DeadlineExceeded even though it has retries left.
+  activeDeadlineSeconds is measured from the Job's start time. If the deadline expires while the
+  controller is waiting to retry, the Job fails with the reason DeadlineExceeded even though it has
+  retries left.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 5, code: 1}}
 objects:
 - apiVersion: batch/v1

@@ -3,9 +3,9 @@ title: podReplacementPolicy can delay a replacement until the old pod terminates
 controller: job
 reference: https://github.com/kubernetes/enhancements/issues/3939
 lesson: >-
-  If podReplacementPolicy is Failed, a deleted pod does not count as failed until its containers
-  have exited. The backoff delay starts at that point. Use this policy if two pods with the same
-  index must never run concurrently.
+  If podReplacementPolicy is Failed, a deleted pod is not counted until its containers have exited.
+  If it failed, the backoff delay starts at that point. Use this policy so that a replacement does
+  not overlap a terminating pod.
 kubelet: {startAfter: 0, readyAfter: 0, terminationGrace: 30, exit: {after: 1000, code: 0}}
 objects:
 - apiVersion: batch/v1

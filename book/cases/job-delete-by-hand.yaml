@@ -3,9 +3,10 @@ title: A manually deleted pod immediately counts as failed
 controller: job
 reference: https://github.com/kubernetes/kubernetes/issues/117015
 lesson: >-
-  By default, the Job controller treats a pod as failed as soon as it starts terminating. The pod
-  counts toward backoffLimit and is replaced after the backoff delay, even if it is still running
-  during its grace period. The status.terminating field reports the number of terminating pods.
+  By default, a Job without a podFailurePolicy treats a pod as failed as soon as it starts
+  terminating. The pod counts toward backoffLimit and is replaced after the backoff delay, even if
+  it is still running during its grace period. The status.terminating field reports the number of
+  terminating pods.
 kubelet: {startAfter: 0, readyAfter: 0, terminationGrace: 30, exit: {after: 1000, code: 0}}
 objects:
 - apiVersion: batch/v1

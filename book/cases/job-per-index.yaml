@@ -4,8 +4,8 @@ controller: job
 reference: https://github.com/kubernetes/enhancements/issues/3850
 lesson: >-
   backoffLimitPerIndex gives each index its own retry limit and backoff delay, so one failing index
-  cannot use up the retries of the others. The Job lists that index in status.failedIndexes and
-  fails only after all other indexes have finished.
+  cannot use up the retries of the others. The Job lists that index in status.failedIndexes. Without
+  other limits, it fails only after all other indexes have finished.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 60, code: 0}, overrides: [{match: {jobIndex: 1}, exit: {after: 10, code: 1}}]}
 objects:
 - apiVersion: batch/v1

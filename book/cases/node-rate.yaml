@@ -4,8 +4,9 @@ controller: node-lifecycle
 reference: https://kubernetes.io/docs/concepts/architecture/nodes/#rate-limits-on-eviction
 lesson: >-
   An unhealthy node immediately gets a NoSchedule taint, so that no new pods are scheduled to it.
-  The NoExecute taint causes evictions, so it is rate-limited to one node per zone every 10 seconds.
-  This limit leaves time to react if the controller wrongly marks many nodes as unhealthy.
+  The NoExecute taint causes evictions, so it is rate-limited, normally to one node per zone every
+  10 seconds. This limit leaves time to react if the controller wrongly marks many nodes as
+  unhealthy.
 nodes: 5
 actions:
 - {at: 100, do: setNodeReady, node: 1, ready: false, stopHeartbeat: true}

@@ -3,10 +3,10 @@ title: Expectations count a graceful deletion only once
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/22599
 lesson: >-
-  A graceful deletion produces two watch events: one when the pod gets its deletion timestamp, and
-  one when the pod is removed. The controller tracks expected deletions by pod name, so it counts
-  each deletion only once. Early versions counted both events, so they could mistake the second
-  event for another pod's deletion and delete too many pods.
+  A graceful deletion produces at least two watch events: one when the pod gets its deletion
+  timestamp, and one when the pod is removed. The controller tracks expected deletions by pod name,
+  so it counts each deletion only once. Early versions counted both events, so they could mistake
+  the second event for another pod's deletion and delete too many pods.
 kubelet: {startAfter: 0, readyAfter: 1, terminationGrace: 30}
 objects:
 - apiVersion: apps/v1

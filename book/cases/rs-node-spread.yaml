@@ -3,16 +3,18 @@ title: Scale-down deletes pods from the node with the most replicas
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/4301
 lesson: >-
-  If pods are otherwise equal, the controller deletes one from the node with the most replicas, so
-  that the remaining pods stay spread across nodes. It counts only active pods that belong to this
-  ReplicaSet or to another ReplicaSet with the same owner. Readiness and pod deletion cost take
-  precedence over this rule.
+  If a ReplicaSet has an owner, such as a Deployment, the controller prefers to delete pods from the
+  node with the most active pods of that owner's ReplicaSets. A standalone ReplicaSet ignores how
+  its pods are spread. Readiness and pod deletion cost take precedence over this rule.
 kubelet: {startAfter: 0, readyAfter: 0}
 objects:
 - apiVersion: v1
+  kind: ConfigMap
+  metadata: {name: owner}
+- apiVersion: v1
   kind: Pod
   metadata: {name: p1, labels: {app: web}}
-  spec: {nodeName: $NODE1, containers: [{name: c, image: 'app:1'}]}
+  spec: {nodeName: $NODE2, containers: [{name: c, image: 'app:1'}]}
 - apiVersion: v1
   kind: Pod
   metadata: {name: p2, labels: {app: web}}
@@ -20,10 +22,13 @@ objects:
 - apiVersion: v1
   kind: Pod
   metadata: {name: p3, labels: {app: web}}
-  spec: {nodeName: $NODE2, containers: [{name: c, image: 'app:1'}]}
+  spec: {nodeName: $NODE1, containers: [{name: c, image: 'app:1'}]}
 - apiVersion: apps/v1
   kind: ReplicaSet
-  metadata: {name: web}
+  metadata:
+    name: web
+    ownerReferences:
+    - {apiVersion: v1, kind: ConfigMap, name: owner, uid: $UID, controller: true}
   spec:
     replicas: 3
     selector: {matchLabels: {app: web}}

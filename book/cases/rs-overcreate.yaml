@@ -4,9 +4,9 @@ controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/129795, https://github.com/kubernetes/enhancements/issues/5647
 lesson: >-
   After creating pods, the controller waits up to five minutes to observe them through its watch. If
-  the watch stalls for longer, older releases act on the stale cache and create all the pods again.
-  Since Kubernetes 1.36, the controller records the resourceVersion of its last write. If the cache
-  is older than that write, the sync fails and is retried until the watch catches up.
+  the watch stalls for longer, older releases can act on the stale cache and create all the pods
+  again. Since Kubernetes 1.36, the controller records the resourceVersion of its last write. If the
+  cache is older than that write, the sync fails and is retried until the watch catches up.
 faults:
 - {fault: stallWatch, resource: pods, until: 330}
 objects:

@@ -3,10 +3,10 @@ title: Scale-down compares ready times on a logarithmic scale
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/111443
 lesson: >-
-  When it scales down, the controller prefers to delete the pod that has been ready for the shortest
-  time. It rounds these durations down to a power of two (in nanoseconds) and breaks ties by
-  deleting the pod with the smaller UID. In this case, the oldest of three pods is therefore deleted
-  second. The coarse comparison helps to spread deletions across zones. If you need a specific
+  Among otherwise equal pods, the controller prefers to delete the pod that has been ready for the
+  shortest time. It rounds these durations down to a power of two (in nanoseconds) and breaks ties
+  by deleting the pod with the smaller UID. In this case, the oldest of three pods is therefore
+  deleted second. The coarse comparison helps to spread deletions across zones. To influence the
   order, use the pod-deletion-cost annotation.
 seed: 2  # With this seed, pod c has a smaller UID than pod b
 kubelet: {startAfter: 0, readyAfter: 0}

@@ -3,10 +3,10 @@ title: Changing the start ordinal of a StatefulSet replaces its pods
 controller: statefulset
 reference: https://github.com/kubernetes/enhancements/issues/3335
 lesson: >-
-  spec.ordinals.start sets the ordinal of the first pod. If you change it, the controller first
-  creates the missing pods in the new range, in ascending order. It then deletes the pods outside
-  that range, in descending order. You can use this field to migrate replicas to another StatefulSet
-  one at a time.
+  spec.ordinals.start sets the ordinal of the first pod. If you change it under OrderedReady, the
+  controller first creates the missing pods in the new range, in ascending order. It then deletes
+  the pods outside that range, in descending order. You can use this field to migrate replicas to
+  another StatefulSet one at a time.
 kubelet: {startAfter: 0, readyAfter: 10}
 objects:
 - apiVersion: apps/v1

@@ -6,7 +6,7 @@ lesson: >-
   If podManagementPolicy is Parallel, the controller does not wait for all pods to be ready before
   it continues. Once you revert the template, the broken pod belongs to an outdated revision. The
   rolling update replaces the outdated pod with the highest ordinal first, even if that pod is not
-  ready, so no manual intervention is needed.
+  ready. Before 1.37, the MaxUnavailableStatefulSet feature gate can prevent this.
 kubelet: {startAfter: 0, readyAfter: 5, overrides: [{match: {image: 'app:bad'}, neverReady: true}]}
 objects:
 - apiVersion: apps/v1

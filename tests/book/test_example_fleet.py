@@ -21,7 +21,7 @@ from kcm_lite import Cluster
 from kcm_lite.api.core import ConfigMap, Event, Pod
 from kcm_lite.api.scheme import unregister
 from kcm_lite.controllers.registry import unregister_controller
-from kcm_lite.sim.faults.types import CallError, CrashManager, DropWatch, WatchLag
+from kcm_lite.sim.faults.types import CallError, CrashManager, DropWatch, StallWatch, WatchLag
 from kcm_lite.testing.assertions import assert_never_fewer, assert_never_more
 from kcm_lite.testing.podcounts import pod_counts
 from kcm_lite.trace import ApiWrite
@@ -202,6 +202,14 @@ def test_a_lost_response_under_watch_lag_causes_a_temporary_surplus(cluster):
     cluster.inject(WatchLag(resource="pods", seconds=1))
     cluster.scale("fleet/web", 6)
     cluster.run_for(60)
+    assert max(count.pods for count in pod_counts(cluster, "fleet/web")) > 6
+    assert_converged(cluster, 6)
+
+
+def test_page_30_a_stall_that_outlasts_the_expectations_causes_a_temporary_surplus(cluster):
+    cluster.inject(StallWatch(resource="pods", lasts=500))
+    cluster.scale("fleet/web", 6)
+    cluster.run_for(600)
     assert max(count.pods for count in pod_counts(cluster, "fleet/web")) > 6
     assert_converged(cluster, 6)
 

@@ -36,7 +36,7 @@ KINDS: Mapping[str, tuple[str, Sequence[Mapping[str, Any]]]] = {
 DEFAULT_KINDS = ("crash", "drop")
 """The faults that can affect a default 1.36 cluster, and that the book's table counts.
 
-``stale`` needs an API server that rejects streaming lists. Since 1.35, an informer starts with a
+``stale`` needs an API server that rejects streaming lists. Since 1.34, an informer starts with a
 streaming list without a ``resourceVersion``, which waits until the watch cache has caught up with
 etcd. A lagging replica then only delays the restart.
 """

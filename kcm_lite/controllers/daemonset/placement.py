@@ -3,7 +3,7 @@
 """Decide whether a node should run a DaemonSet pod, using the same rules as the scheduler.
 
 Resource requests are ignored, so the controller creates a pod even for a node that is full. That
-pod stays Pending.
+pod stays Pending until there is room for it.
 
 See: chapter *StatefulSet and DaemonSet*; upstream ``NodeShouldRunDaemonPod`` and
 ``pkg/controller/daemon/util``.
@@ -41,7 +41,7 @@ TOLERATIONS = (
     _toleration("pid-pressure", "NoSchedule"),
     _toleration("unschedulable", "NoSchedule"),
 )
-"""Tolerations added to every DaemonSet pod, so that it also runs on unhealthy nodes."""
+"""Tolerations of every DaemonSet pod. An unready node's ``NoSchedule`` taint still applies."""
 
 ON_THE_HOST_NETWORK = _toleration("network-unavailable", "NoSchedule")
 

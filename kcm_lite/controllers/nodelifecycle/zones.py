@@ -2,8 +2,8 @@
 
 """Compute each zone's health and set its eviction rate.
 
-If every node in a zone stops sending heartbeats, a network failure is more likely than a failure of
-all the nodes.
+If every node in every zone stops sending heartbeats, a network failure is more likely than a
+failure of all the nodes.
 
 See: chapter *When a node dies*; upstream ``ComputeZoneState`` and ``handleDisruption``.
 """

@@ -1,0 +1,180 @@
+"""Counterexamples that limit what pages 21 to 31 and the list of cases can claim."""
+
+import asyncio
+from contextlib import closing
+
+import pytest
+import yaml
+
+from kcm_lite import Cluster
+from kcm_lite.api import load_documents
+from kcm_lite.api.batch import Job
+from kcm_lite.api.core import Pod
+from kcm_lite.api.services import EndpointSlice
+from kcm_lite.clock import RunLimit, VirtualClock
+from kcm_lite.reconcile.podutil import is_pod_ready
+from kcm_lite.sim.scenario.parse import parse_scenario
+from kcm_lite.sim.scenario.run import run_scenario
+from kcm_lite.trace import ApiWrite
+from tests.support.tools import ROOT
+
+CONTAINER = {"name": "c", "image": "app:1", "resources": {"requests": {"cpu": "100m"}}}
+JOB_TEMPLATE = {"spec": {"restartPolicy": "Never", "containers": [CONTAINER]}}
+
+
+def manifest(version, kind, **spec):
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": "web"}, "spec": spec}
+
+
+def workload(kind, **spec):
+    template = {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [CONTAINER]}}
+    selector = {"matchLabels": {"app": "web"}}
+    return manifest("apps/v1", kind, selector=selector, template=template, **spec)
+
+
+def autoscaler(**target):
+    return manifest(
+        "autoscaling/v2",
+        "HorizontalPodAutoscaler",
+        scaleTargetRef={"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"},
+        maxReplicas=30,
+        metrics=[{"type": "Resource", "resource": {"name": "cpu", "target": target}}],
+    )
+
+
+def test_page_21_an_unready_node_keeps_its_daemon_pod_but_gets_no_new_one():
+    with Cluster(nodes=2) as cluster:
+        cluster.apply(workload("DaemonSet"))
+        cluster.run_for(10)
+        cluster.kubelets.fall_silent("node-1")
+        cluster.run_for(400)
+        (pod,) = [pod for pod in cluster.objects(Pod) if pod.spec.node_name == "node-1"]
+        assert pod.metadata.deletion_timestamp is None
+        cluster.delete(f"pod/{pod.metadata.name}", grace_period_seconds=0)
+        cluster.run_for(60)
+        assert [pod.spec.node_name for pod in cluster.objects(Pod)] == ["node-2"]
+
+
+@pytest.mark.parametrize(("schedule", "jobs"), [("0 * * * *", 1), ("0 9-17 * * *", 0)])
+def test_page_22_an_uneven_schedule_can_lose_its_last_missed_run(schedule, jobs):
+    spec = {"schedule": schedule, "jobTemplate": {"spec": {"template": JOB_TEMPLATE}}}
+    with Cluster(controllers=["cronjob"]) as cluster:
+        cluster.run_until(12 * 3600)
+        cluster.apply(manifest("batch/v1", "CronJob", suspend=True, **spec))
+        cluster.run_until(20 * 3600)
+        cluster.patch("cronjob/web", {"spec": {"suspend": False}})
+        cluster.run_for(60)
+        assert len(cluster.objects(Job)) == jobs
+
+
+def test_page_23_removing_replicas_scales_to_one_pod_once():
+    with Cluster(controllers=[]) as cluster:
+        cluster.apply(workload("Deployment", replicas=2))
+        for expected in (1, 8):
+            cluster.scale("deployment/web", 8)
+            cluster.apply(workload("Deployment"))
+            assert cluster.object("deployment/web").spec.replicas == expected
+
+
+def test_page_23_one_high_sample_keeps_doubling_the_count():
+    cpus = {0: 0.1, 55: 0.1, 56: 10, 65: 10, 66: 0.1}
+    with Cluster(load=[{"target": "deployment/web", "metric": "cpu", "total": cpus}]) as cluster:
+        cluster.apply(workload("Deployment", replicas=2))
+        cluster.apply(autoscaler(type="Utilization", averageUtilization=50))
+        cluster.run_until(150)
+        assert cluster.object("deployment/web").spec.replicas == 30
+
+
+@pytest.mark.parametrize(
+    ("target", "replicas"),
+    [
+        ({"type": "Utilization", "averageUtilization": 50}, 4),
+        ({"type": "AverageValue", "averageValue": "50m"}, 3),
+    ],
+)
+def test_page_23_the_usage_assumed_for_a_missing_metric_depends_on_the_target(target, replicas):
+    load = {"target": "deployment/web", "metric": "cpu", "total": "40m", "unmeasured": 2}
+    with Cluster(load=[load]) as cluster:
+        cluster.apply([workload("Deployment", replicas=4), autoscaler(**target)])
+        cluster.run_until(400)
+        assert cluster.object("deployment/web").spec.replicas == replicas
+
+
+def test_page_24_a_partition_without_evictions_leaves_no_ready_endpoint():
+    service = manifest("v1", "Service", selector={"app": "web"}, ports=[{"port": 80}])
+    with Cluster(nodes=1) as cluster:
+        cluster.apply([workload("Deployment"), service])
+        cluster.run_for(10)
+        assert is_pod_ready(cluster.objects(Pod)[0])
+        cluster.kubelets.fall_silent("node-1")
+        cluster.run_for(400)
+        (endpoint,) = cluster.objects(EndpointSlice)[0].endpoints
+        assert not endpoint.conditions.ready
+        assert not endpoint.conditions.terminating
+
+
+STORAGE = """
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: standard, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}
+provisioner: disk.example.com
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: classless}
+spec:
+  capacity: {storage: 1Gi}
+  accessModes: [ReadWriteOnce]
+  csi: {driver: disk.example.com, volumeHandle: disk-1}
+"""
+CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+
+
+@pytest.mark.parametrize(("spec", "binds"), [({}, False), ({"storageClassName": ""}, True)])
+def test_page_26_only_an_empty_class_avoids_the_default(spec, binds):
+    with Cluster() as cluster:
+        cluster.apply(STORAGE)
+        cluster.apply(manifest("v1", "PersistentVolumeClaim", **CLAIM, **spec))
+        cluster.run_for(20)
+        assert (cluster.object("pvc/web").spec.volume_name == "classless") == binds
+
+
+def test_page_26_a_binding_also_writes_both_statuses():
+    with Cluster() as cluster:
+        cluster.apply(STORAGE)
+        cluster.run_until(10)
+        cluster.apply(manifest("v1", "PersistentVolumeClaim", **CLAIM, storageClassName=""))
+        cluster.run_for(5)
+        writes = cluster.trace.of(ApiWrite, agent="persistent-volume-binder", code=200)
+        assert [(w.resource, w.subresource) for w in writes if w.t >= 10] == [
+            ("persistentvolumes", ""),
+            ("persistentvolumes", "status"),
+            ("persistentvolumeclaims", ""),
+            ("persistentvolumeclaims", "status"),
+        ]
+
+
+def test_page_29_only_run_reports_a_deadlock_beside_background_work():
+    async def resync():
+        while True:
+            await clock.sleep(3600, background=True)
+
+    with closing(VirtualClock()) as clock:
+        clock.spawn(resync(), name="resync")
+        clock.spawn(asyncio.Event().wait(), name="blocked")
+        assert clock.settle() == 0
+        with pytest.raises(RunLimit):
+            clock.run(asyncio.Event().wait())
+
+
+def test_page_29_idle_nodes_do_not_write_their_leases():
+    with Cluster() as cluster:
+        cluster.run_for(600)
+        assert [w for w in cluster.trace.of(ApiWrite, resource="leases") if w.t > 10] == []
+
+
+def test_list_of_cases_a_standalone_replicaset_ignores_the_spread_of_its_pods():
+    case = yaml.safe_load((ROOT / "book/cases/rs-node-spread.yaml").read_bytes())
+    del case["objects"][-1]["metadata"]["ownerReferences"]
+    run = run_scenario(parse_scenario(load_documents(yaml.safe_dump(case))[0]))
+    assert [pod.spec.node_name for pod in run.cluster.objects(Pod)] == ["node-1", "node-1"]
