@@ -3,11 +3,11 @@ title: Old ReplicaSets are cleaned up in revision order
 controller: deployment
 reference: https://github.com/kubernetes/kubernetes/issues/82570
 lesson: >-
-  The controller keeps the old ReplicaSets with the highest revision numbers, up to
-  revisionHistoryLimit. A rollback gives a ReplicaSet a new revision number, so even the oldest
-  ReplicaSet is kept if you recently rolled back to it. Before Kubernetes 1.21, the controller
-  deleted ReplicaSets in creation order. With a limit of 0, no history is kept and you cannot roll
-  back.
+  After a rollout completes, the controller keeps the old ReplicaSets with the highest revision
+  numbers, up to revisionHistoryLimit. A rollback gives a ReplicaSet a new revision number, so even
+  the oldest ReplicaSet is kept if you recently rolled back to it. Before Kubernetes 1.21, the
+  controller deleted ReplicaSets in creation order. With a limit of 0, no history is kept and you
+  cannot roll back.
 kubelet: {startAfter: 0, readyAfter: 1}
 objects:
 - apiVersion: apps/v1

@@ -5,8 +5,8 @@ reference: https://github.com/kubernetes/kubernetes/issues/34458, https://github
 lesson: >-
   The controller reports a stalled rollout but does not roll it back. The deadline is measured from
   the last time that the rollout made progress, and the status is updated about one second after the
-  deadline expires. A rolling update keeps enough old pods to satisfy maxUnavailable. You or your
-  deployment pipeline must check the Progressing condition and roll back.
+  deadline expires. A rolling update deletes available old pods only within maxUnavailable. You or
+  your deployment pipeline must check the Progressing condition and roll back.
 kubelet:
   readyAfter: 1
   overrides: [{match: {image: 'app:bad'}, neverReady: true}]
