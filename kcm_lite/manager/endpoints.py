@@ -25,8 +25,9 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.manager._security.pki import server_tls_context
 from kcm_lite.manager._security.users import ANONYMOUS, Authority, User, user_of
 from kcm_lite.manager.config import SecureServingInfo
+from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.groups import KubeControllerManagerConfiguration
-from kcm_lite.manager.settings import Group, to_versioned, to_wire
+from kcm_lite.manager.settings import to_versioned
 from kcm_lite.reconcile.loop import DebugHandler
 
 CONFIGZ = "kubecontrollermanager.config.k8s.io"
@@ -60,6 +61,7 @@ class Endpoints:
     tasks: Callable[[], Iterable[asyncio.Task[Any]]] = tuple
     reading: AbstractContextManager[Any] = field(default_factory=nullcontext)
     _authority: Authority | None = None
+    _gates: FeatureGates = field(default_factory=FeatureGates)
 
 
 @dataclass(frozen=True)
@@ -119,7 +121,10 @@ def _content(endpoints: Endpoints, path: str, query: Mapping[str, list[str]]) ->
     if path == "/metrics":
         return Response(200, endpoints.metrics(), METRICS)
     if path == "/configz":
-        return Response(200, json.dumps({CONFIGZ: external(endpoints.config)}), JSON)
+        versioned = external(endpoints.config)
+        if not endpoints._gates.since("1.37"):
+            del versioned["DisruptionController"]
+        return Response(200, json.dumps({CONFIGZ: versioned}), JSON)
     debugging = endpoints.config.generic.debugging.enable_profiling
     if path == "/":
         paths = ["/configz", "/healthz", *(f"/healthz/{n}" for n in endpoints.checks), "/metrics"]
@@ -216,31 +221,11 @@ def one_check(checks: Mapping[str, Check], name: str) -> Response:
 
 
 def external(config: KubeControllerManagerConfiguration) -> dict[str, Any]:
-    """Return the versioned config, serialized as Go would serialize it.
-
-    Fields use their Go names, except in the three groups that all components share.
-    """
-    generic = config.generic
-    parts = {
-        "ClientConnection": generic.client_connection,
-        "LeaderElection": generic.leader_election,
-        "Debugging": generic.debugging,
-    }
+    """Return the versioned config, serialized as Go would serialize it."""
     versioned = to_versioned(config)
-    versioned["Generic"] |= {name: shared(part) for name, part in parts.items()}
     meta = {"kind": "KubeControllerManagerConfiguration", "apiVersion": f"{CONFIGZ}/v1alpha1"}
     plain: dict[str, Any] = json.loads(json.dumps(versioned, default=str), parse_float=_number)
     return meta | plain
-
-
-def shared(group: Group) -> dict[str, Any]:
-    """Serialize a shared settings group with camelCase JSON field names."""
-    return {_camel(s.name): to_wire(s, getattr(group, s.name)) for s in group.settings()}
-
-
-def _camel(name: str) -> str:
-    first, *rest = name.split("_")
-    return first + "".join(word.capitalize() for word in rest)
 
 
 def _number(text: str) -> float:

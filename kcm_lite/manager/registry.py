@@ -117,8 +117,8 @@ def new_controller_initializers(
 
     Args:
         gates: The feature gates. Controllers that require a disabled gate are omitted.
-        cloud_loops: Whether to include the cloud controllers. Use False for an external
-            cloud provider.
+        cloud_loops: Whether to include the cloud controllers. With an external cloud provider,
+            1.22 did not start them, but still accepted their names.
     """
     out = {}
     for line in TABLE:

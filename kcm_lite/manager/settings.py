@@ -95,6 +95,29 @@ def go_name(name: str) -> str:
     return "".join(SPELLED.get(word, word.capitalize()) for word in name.split("_"))
 
 
+# Upstream has JSON tags for the groups that all components share, and for one other field.
+_TAGGED = {
+    "ClientConnectionConfiguration",
+    "DebuggingConfiguration",
+    "LeaderElectionConfiguration",
+    "disable_force_detach_on_timeout",
+}
+
+
+def _json_name(kind: type[Group], setting: Setting[Any]) -> str:
+    """Return a field's key in the versioned form: its JSON tag, or else its Go name."""
+    if kind.__name__ not in _TAGGED and setting.name not in _TAGGED:
+        return go_name(setting.name)
+    first, _, rest = setting.name.partition("_")
+    return first + go_name(rest)
+
+
+def _key_in(versioned: Mapping[str, Any], kind: type[Group], setting: Setting[Any]) -> str:
+    """Return a field's key in ``versioned``, which may use the Go name instead of the tag."""
+    name = go_name(setting.name)
+    return name if name in versioned else _json_name(kind, setting)
+
+
 def to_wire(setting: Setting[Any], value: Any) -> Any:
     """Return a value in its versioned form, in which durations are strings."""
     return setting.kind.format(value) if setting.kind is DURATION else copy.copy(value)
@@ -102,10 +125,13 @@ def to_wire(setting: Setting[Any], value: Any) -> Any:
 
 # %% book/kubernetes/03_options_in_depth.ipynb#set-defaults
 def set_defaults(kind: type[Group], versioned: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a versioned configuration with defaults for all omitted fields."""
+    """Return a versioned configuration with defaults for omitted fields and worker counts of 0."""
     out = dict(versioned)
     for setting in kind.settings():
-        out.setdefault(go_name(setting.name), to_wire(setting, setting.default))
+        key = _key_in(out, kind, setting)
+        is_worker_count = "concurrent" in setting.flag
+        if key not in out or (is_worker_count and out[key] == 0):
+            out[key] = to_wire(setting, setting.default)
     for name, part in kind.parts().items():
         out[go_name(name)] = set_defaults(part, out.get(go_name(name), {}))
     return out
@@ -116,7 +142,7 @@ def to_internal(kind: type[G], versioned: Mapping[str, Any]) -> G:
     """Convert a fully defaulted versioned configuration to its internal form."""
     group = kind()
     for setting in kind.settings():
-        value = versioned[go_name(setting.name)]
+        value = versioned[_key_in(versioned, kind, setting)]
         value = setting.kind.parse(value) if setting.kind is DURATION else copy.copy(value)
         group.__dict__[setting.name] = value
     for name, part in kind.parts().items():
@@ -126,5 +152,6 @@ def to_internal(kind: type[G], versioned: Mapping[str, Any]) -> G:
 
 def to_versioned(group: Group) -> dict[str, Any]:
     """Return the versioned form, which ``/configz`` serves."""
-    out = {go_name(s.name): to_wire(s, getattr(group, s.name)) for s in group.settings()}
+    kind = type(group)
+    out = {_json_name(kind, s): to_wire(s, getattr(group, s.name)) for s in group.settings()}
     return out | {go_name(name): to_versioned(getattr(group, name)) for name in group.parts()}

@@ -84,8 +84,8 @@ def build_controllers(
     for name, descriptor in sorted(descriptors.items(), key=lambda d: not d[1].special_handling):
         if not descriptor.special_handling and not is_controller_enabled(name, off, selected):
             context.skipped[name] = "disabled"
-        elif (run := new_controller(descriptor, context)) is not None:
-            built[name] = run
+        elif (start := new_controller(descriptor, context)) is not None:
+            built[name] = start
     for name in built:
         add_health_check(name)
     return built
@@ -106,12 +106,12 @@ def new_controller(descriptor: ControllerDescriptor, context: ManagerContext) ->
         context.skipped[descriptor.name] = reason
     elif descriptor.constructor:
         try:
-            run = descriptor.constructor(context.controllers)
+            start = descriptor.constructor(context.controllers)
         except InvalidFlag as error:
             refuse(str(error), error.flag)
-        if not isinstance(run, Idle):
-            return run
-        context.skipped[descriptor.name] = run.reason
+        if not isinstance(start, Idle):
+            return start
+        context.skipped[descriptor.name] = start.reason
     return None
 
 

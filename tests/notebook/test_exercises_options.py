@@ -107,9 +107,9 @@ def rejects(is_wrong, message):
 @pytest.mark.parametrize(
     ("answer", "explanation"),
     [
-        (load_options, "ignored the misspelled field 'qps'"),
-        (rejects(lambda file: "qps" in str(file), "qps"), "misspelled field 'ConcurrentSyncs'"),
-        (rejects(lambda file: "qps" in str(file), "invalid"), "names the unknown field"),
+        (load_options, "ignored the misspelled field 'qsp'"),
+        (rejects(lambda file: "qsp" in str(file), "qsp"), "misspelled field 'ConcurrentSyncs'"),
+        (rejects(lambda file: "qsp" in str(file), "invalid"), "names the unknown field"),
         (lambda file, args: load({}, args), "is 5 but should be 2"),
     ],
 )

@@ -123,7 +123,12 @@ class ManagerRunner(ProcessRunner):
         self._exit_status: tuple[int, str] | None = None
         token = token or secrets.token_urlsafe()
         self._endpoints = Endpoints(
-            config.component, self.metrics.expose, token, reading=lock, _authority=authority
+            config.component,
+            self.metrics.expose,
+            token,
+            reading=lock,
+            _authority=authority,
+            _gates=config.feature_gates,
         )
         if config.authorization is not None:
             self._endpoints.open_paths = tuple(config.authorization.always_allow_paths)

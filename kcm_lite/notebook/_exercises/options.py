@@ -115,6 +115,7 @@ class _Sources(NamedTuple):
 
 
 TWO_WORKERS = {"ReplicaSetController": {"ConcurrentRSSyncs": 2}}
+# No file has a field with a JSON tag, such as `qps`, because stored notebooks expect its Go name.
 SOURCES = (
     _Sources(
         "file",
@@ -132,9 +133,12 @@ SOURCES = (
     ),
     _Sources(
         "file and flag combined",
-        {"Generic": {"MinResyncPeriod": "1h", "ClientConnection": {"QPS": 50.0}}},
+        {
+            "Generic": {"MinResyncPeriod": "1h"},
+            "KubeCloudShared": {"CloudProvider": {"Name": "external"}},
+        },
         f"--{WORKERS}=8",
-        f"--{WORKERS}=8 --min-resync-period=1h --kube-api-qps=50",
+        f"--{WORKERS}=8 --min-resync-period=1h --cloud-provider=external",
         "Apply the whole file with `set_defaults` and `to_internal`, and then all of the flags.",
     ),
     _Sources(
@@ -184,7 +188,7 @@ def check_load_options(load: Answer) -> Feedback:
 
 
 MISSPELLED: dict[str, dict[str, Any]] = {
-    "qps": {"Generic": {"ClientConnection": {"Burst": 60, "qps": 50.0}}},
+    "qsp": {"Generic": {"MinResyncPeriod": "1h", "ClientConnection": {"qsp": 50.0}}},
     "ConcurrentSyncs": {"JobController": {"ConcurrentSyncs": 2}},
     "ReplicasetController": {"ReplicasetController": {"ConcurrentRSSyncs": 2}},
 }

@@ -1,0 +1,104 @@
+"""Counterexamples that the pages from *Startup in depth* to *The work queue* must allow for."""
+
+import json
+import random
+
+import pytest
+
+from kcm_lite.api.apps import DaemonSet
+from kcm_lite.api.batch import Job
+from kcm_lite.api.core import Pod
+from kcm_lite.api.errors import NotFound
+from kcm_lite.api.meta import DeleteOptions
+from kcm_lite.apiserver.patch import strategic_merge
+from kcm_lite.apiserver.server import route
+from kcm_lite.manager.endpoints import CONFIGZ, Endpoints, handle_get
+from kcm_lite.manager.featuregates import FeatureGates
+from kcm_lite.manager.groups import KubeControllerManagerConfiguration as Component
+from kcm_lite.manager.settings import set_defaults, to_internal
+from kcm_lite.manager.start import new_context, run
+from kcm_lite.manager.validation import InvalidOptions
+from kcm_lite.notebook import workload
+from kcm_lite.sim import Cluster
+from kcm_lite.sim.manager.replicas import manager_config
+from tests.notebook.solutions import load_strictly
+
+
+def test_startup_in_depth_a_builder_fails_before_the_informers_start(tmp_path):
+    cluster = Cluster(controllers=())
+    config = manager_config(f"--root-ca-file={tmp_path / 'missing'}")
+    context = new_context(config, cluster.transport, cluster.clock, rng=random.Random(0))
+    with pytest.raises(InvalidOptions):
+        cluster.clock.run(run(context))
+    assert context.controllers.informers.informers
+    assert not context.crew.tasks
+
+
+def test_options_in_depth_the_solution_accepts_the_keys_of_kubernetes():
+    file = {
+        "Generic": {"ClientConnection": {"qps": 50}, "LeaderElection": {"leaderElect": False}},
+        "AttachDetachController": {"disableForceDetachOnTimeout": True},
+    }
+    options = load_strictly(file, [])
+    assert options.generic.client_connection.qps == 50
+    assert not options.generic.leader_election.leader_elect
+    assert options.attach_detach_controller.disable_force_detach_on_timeout
+
+
+def test_options_in_depth_a_go_name_still_overrides_the_default():
+    before = set_defaults(Component, {"Generic": {"ClientConnection": {"QPS": 50}}})
+    after = set_defaults(Component, {})
+    after["Generic"]["ClientConnection"]["QPS"] = 50
+    for versioned in (before, after):
+        assert to_internal(Component, versioned).generic.client_connection.qps == 50
+
+
+def test_options_in_depth_zero_workers_count_as_omitted():
+    file = {
+        "JobController": {"ConcurrentJobSyncs": 0},
+        "NodeLifecycleController": {"NodeEvictionRate": 0},
+    }
+    versioned = set_defaults(Component, file)
+    assert versioned["JobController"]["ConcurrentJobSyncs"] == 5
+    assert versioned["NodeLifecycleController"]["NodeEvictionRate"] == 0
+
+
+@pytest.mark.parametrize(("release", "expected"), [("1.36", False), ("1.37", True)])
+def test_options_in_depth_the_disruption_group_is_new_in_1_37(release, expected):
+    endpoints = Endpoints(Component(), str, "secret", _gates=FeatureGates.for_release(release))
+    served = json.loads(handle_get(endpoints, "/configz", "Bearer secret").body)
+    assert ("DisruptionController" in served[CONFIGZ]) is expected
+
+
+def test_api_server_a_strategic_patch_replaces_a_list_without_a_merge_key():
+    pod = {"spec": {"tolerations": [{"key": "a"}]}}
+    patch = {"spec": {"tolerations": [{"key": "b"}]}}
+    assert strategic_merge(pod, patch, "core.v1.Pod") == patch
+
+
+def test_api_server_a_service_has_no_generation():
+    cluster = Cluster(controllers=())
+    service = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}}
+    for port in (80, 81):
+        cluster.apply(service | {"spec": {"ports": [{"port": port}]}})
+    assert not cluster.object("service/web").metadata.generation
+
+
+@pytest.mark.parametrize("kind", [Job, DaemonSet])
+def test_api_server_some_workloads_have_no_scale_subresource(kind):
+    with pytest.raises(NotFound):
+        route(kind, "get", "scale")
+
+
+@pytest.mark.parametrize(("grace", "phases"), [(30, {"Succeeded", "Failed"}), (0, {"Running"})])
+def test_deletion_a_pod_gets_a_final_phase_only_with_a_grace_period(grace, phases):
+    cluster = Cluster(controllers=["replicaset"])
+    cluster.apply(workload("ReplicaSet", "web", replicas=1))
+    cluster.run_for(10)
+    events = []
+    cluster.server.subscribe(Pod, events.append)
+    name = cluster.objects(Pod)[0].metadata.name
+    cluster.server.delete(Pod, "default", name, DeleteOptions(grace_period_seconds=grace))
+    cluster.run_for(40)
+    (removed,) = (event.object for event in events if event.type == "DELETED")
+    assert removed.status.phase in phases
