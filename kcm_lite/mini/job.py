@@ -61,7 +61,7 @@ async def manage_job(controller: Controller, job: Object, pods: list[Object]) ->
             await delete_pod(controller, pod)
     else:
         for pod in active:
-            if not is_tracked(pod):  # it has been adopted
+            if not is_tracked(pod):  # it is no longer surplus
                 await controller.client.update(set_tracked(pod, True))
 
 
@@ -95,7 +95,7 @@ async def sync_job(controller: Controller, key: str) -> None:
         return await report_unsupported(controller.client, job, message)
     start = job["status"].get("startTime") or timestamp(controller.client.now())
     job = await update_status(controller, job, startTime=start)
-    pods = await claim(controller, job, "Pod")
+    pods = await claim(controller, job, "Pod", lambda pod: set_tracked(pod, True))
     job = await count_pods(controller, job, pods)
     job = await report_job(controller, job, pods)
     await manage_job(controller, job, pods)
@@ -148,9 +148,6 @@ def retry_at(pods: list[Object]) -> float:
     return earliest
 
 
-FINAL = {"FailureTarget": "Failed", "SuccessCriteriaMet": "Complete"}
-
-
 def exceeds_backoff_limit(job: Object, active: list[Object]) -> bool:
     """Return whether too many pods have failed, or containers have restarted."""
     limit = job["spec"]["backoffLimit"]
@@ -161,6 +158,9 @@ def exceeds_backoff_limit(job: Object, active: list[Object]) -> bool:
                 restarts += sum(c["restartCount"] for c in pod["status"].get(kind, []))
     failed = job["status"].get("failed", 0)
     return bool(failed > limit or restarts >= max(limit, 1))
+
+
+FINAL = {"FailureTarget": "Failed", "SuccessCriteriaMet": "Complete"}
 
 
 def verdict(controller: Controller, job: Object, active: list[Object]) -> Object:

@@ -103,7 +103,7 @@ def new_config(
     lease: Object = LEASE,
     defaults: Object | None = None,
 ) -> Config:
-    """Return the config for some flags. `ConfigError` lists all problems together."""
+    """Return the config for some flags. `ConfigError` lists all `problems`."""
     options = parse_flags(flags, known, lease, defaults)
     if found := list(problems(options, known)):
         raise ConfigError("\n".join(found))

@@ -1,6 +1,8 @@
 # Generated from the book's first part by tools/tangle.py; edit it there.
 """Which objects belong to an owner, such as the pods of a ReplicaSet."""
 
+from collections.abc import Callable
+
 from .controller import Controller
 from .informer import Informer
 from .objects import Object, changed, controller_of, is_terminating, key_of, owner_key
@@ -42,33 +44,6 @@ def is_owned_by(child: Object, owner: Object) -> bool:
 def children(controller: Controller, kind: str, key: str) -> list[Object]:
     """Return the cached objects of a kind that name the owner with this key."""
     return by_index(controller.informers[kind], key)
-
-
-async def claim(controller: Controller, owner: Object, kind: str) -> list[Object]:
-    """Return the owner's children, after adopting and releasing by its selector."""
-    client = controller.client
-    uid = owner["metadata"]["uid"]
-    named = children(controller, kind, key_of(owner))
-    if not has_selector(owner):
-        return [child for child in named if is_owned_by(child, owner)]
-    orphan_key = key_of(changed(owner, "metadata", name=""))
-    claimed = []
-    for child in named + children(controller, kind, orphan_key):
-        owned = is_owned_by(child, owner)
-        selected = selects(owner, child)
-        references = child["metadata"].get("ownerReferences", [])
-        others = [reference for reference in references if reference["uid"] != uid]
-        if owned and selected:
-            claimed.append(child)
-        elif owned:
-            await client.update(changed(child, "metadata", ownerReferences=others))
-        elif selected and not controller_of(child) and not is_terminating(child):
-            live = await client.get(owner["kind"], key_of(owner))  # the cache can lag
-            if live["metadata"]["uid"] == uid and not is_terminating(live):
-                references = [*others, owner_reference(owner)]
-                adopted = changed(child, "metadata", ownerReferences=references)
-                claimed.append(await client.update(adopted))
-    return claimed
 
 
 def watch_children(controller: Controller, kind: str) -> None:
@@ -113,3 +88,35 @@ def selects(owner: Object, child: Object) -> bool:
         if found != (rule["operator"] in ("In", "Exists")):
             return False
     return bool(selector.get("matchLabels", {}).items() <= labels.items())
+
+
+async def claim(
+    controller: Controller,
+    owner: Object,
+    kind: str,
+    prepare: Callable[[Object], Object] = lambda child: child,
+) -> list[Object]:
+    """Return the owner's children, after adopting and releasing by its selector."""
+    client = controller.client
+    uid = owner["metadata"]["uid"]
+    named = children(controller, kind, key_of(owner))
+    if not has_selector(owner):
+        return [child for child in named if is_owned_by(child, owner)]
+    orphan_key = key_of(changed(owner, "metadata", name=""))
+    claimed = []
+    for child in named + children(controller, kind, orphan_key):
+        owned = is_owned_by(child, owner)
+        selected = selects(owner, child)
+        references = child["metadata"].get("ownerReferences", [])
+        others = [reference for reference in references if reference["uid"] != uid]
+        if owned and selected:
+            claimed.append(child)
+        elif owned:
+            await client.update(changed(child, "metadata", ownerReferences=others))
+        elif selected and not controller_of(child) and not is_terminating(child):
+            live = await client.get(owner["kind"], key_of(owner))  # the cache can lag
+            if live["metadata"]["uid"] == uid and not is_terminating(live):
+                references = [*others, owner_reference(owner)]
+                adopted = changed(child, "metadata", ownerReferences=references)
+                claimed.append(await client.update(prepare(adopted)))
+    return claimed

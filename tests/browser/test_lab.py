@@ -417,8 +417,8 @@ CONTROLS = {
         (INTERACT, "shutdown", "Home", "Math.max(...y[0]) <= 12"),
     ],
     "6_expectations.ipynb": [
-        (INTERACT, "replicas", "Home", "Math.min(...z[0]) === 1"),
-        (INTERACT, "expectations", "Space", "Math.max(...z[0]) === 1"),
+        (INTERACT, "replicas", "Home", "Math.max(...y[0]) === 2"),
+        (INTERACT, "expectations", "Space", "Math.max(...y[0]) === 1"),
     ],
 }
 

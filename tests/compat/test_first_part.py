@@ -30,6 +30,8 @@ CHANGED = {
     ("937e4b2", "operator-search"): "AssertionError: 2 of",
     ("ad94f52", "operator-search"): "AssertionError: 2 of",
     ("762398e2", "reliable-search"): "AssertionError: 2 of",
+    ("a73d37d5", "options-rules"): "follows all 8 rules",
+    ("c1e00257", "options-rules"): "follows all 8 rules",
 }
 PAGES = chosen(range(1, 10), usual=[1, 7, 8])
 """The first chapter, the finished manager, which builds on the others, and the operator."""

@@ -210,7 +210,7 @@ def does_not_count_surplus_pods(start: Start) -> None:
     story.expect_status(JOB, succeeded=0, failed=0)
 
 
-@rule("Count each pod exactly once", "manage_job", "claim")
+@rule("Three writes", "sync_job", "claim")
 def counts_an_adopted_pod(start: Start) -> None:
     """An adopted pod is counted too.
 

@@ -65,7 +65,7 @@ def limits_the_rate(start: Start) -> None:
     expect_rate(story, qps=2, burst=6, seconds=5)
 
 
-@rule("Flags become options", "parse_flags")
+@rule("Add the other flags", "parse_flags")
 def has_the_defaults_of_kubernetes(start: Start) -> None:
     """The defaults have Kubernetes' values: 20 QPS, a burst of 30, and 5 workers.
 
@@ -79,7 +79,7 @@ def has_the_defaults_of_kubernetes(start: Start) -> None:
     story.expect("the most concurrent requests", most_concurrent(syncs(story)), 5)
 
 
-@rule("Validate everything first", "problems", "new_config", "parse_flags")
+@rule("Add the other flags", "problems", "new_config", "parse_flags")
 def rejects_invalid_flags(start: Start) -> None:
     """An invalid flag is rejected before the manager starts.
 
@@ -100,9 +100,9 @@ def rejects_invalid_flags(start: Start) -> None:
             raise Broken(f"the result of {flag}", "an error", "a config")
 
 
-@rule("Validate everything first", "problems", "new_config")
+@rule("Add the other flags", "problems", "new_config")
 def reports_all_problems(start: Start) -> None:
-    """One error names all invalid flags, with their values.
+    """One error names all flags that fail validation, with their values.
 
     new_config gets --controllers=replicaste and --kube-api-burst=-7.
     """
@@ -113,7 +113,7 @@ def reports_all_problems(start: Start) -> None:
         raise Broken("the error", "a message with both flags and both values", message)
 
 
-@rule("Options become a config", "new_config", "run_controllers")
+@rule("Run with the config", "new_config", "run_controllers")
 def starts_its_workers(start: Start) -> None:
     """A controller has as many workers as its flag says.
 
@@ -126,7 +126,7 @@ def starts_its_workers(start: Start) -> None:
         story.expect("the most concurrent requests", most_concurrent(syncs(story)), workers)
 
 
-@rule("Options become a config", "new_config", "CONTROLLERS")
+@rule("Add the other flags", "new_config", "CONTROLLERS")
 def runs_the_selected_controllers(start: Start) -> None:
     """Only the controllers in --controllers run.
 
@@ -140,7 +140,7 @@ def runs_the_selected_controllers(start: Start) -> None:
         story.expect("the controllers that have sent a request", acted, names)
 
 
-@rule("Options become a config", "run_controllers", "run")
+@rule("Run with the config", "run_controllers", "run")
 def has_separate_buckets(start: Start) -> None:
     """A busy controller slows down neither other controllers nor the election.
 
@@ -156,7 +156,7 @@ def has_separate_buckets(start: Start) -> None:
     story.run_for(40)  # a manager that loses its Lease exits, which ends the story
 
 
-@rule("Options become a config", "run", "new_config", "Elector")
+@rule("Run with the config", "run", "new_config", "Elector")
 def follows_the_election_flags(start: Start) -> None:
     """The flags name the Lease, or turn the election off.
 
