@@ -1,10 +1,9 @@
-"""Measure how many mistakes of the kind that people make the rules catch.
+"""Measure how many plausible bugs the rules catch.
 
-    python -m tests.rules.human_bugs
+    python -m tests.rules.plausible_bugs
 
-Both lists are model-labelled, and each was complete before its first run. A story was then changed
-for a bug in the first, so only the second is a fair sample. Each bug is one edit to the manager
-with the solutions of all five features.
+A model wrote both lists. The rules are tuned on the first, so only the second is a fair sample.
+Each bug is one edit to the manager with the solutions of all five features.
 """
 
 from kcm_lite.notebook import check_manager, manager_rules
