@@ -76,6 +76,7 @@ MISTAKES = [
         "Expected: app:1=15 to 16",
     ),
     ("proportional.scales_during_a_pause", "result[index] += 1", "pass", "the replicas in all"),
+    ("proportional.scales_during_a_pause", " if desired else 0", "", "maxSurge does not apply"),
     ("proportional.survives_a_crash", "outdated or active", "active", "crashes after its first"),
     ("indexed.tells_each_pod_its_index", "pod = deepcopy(", "pod = (", "container's environment"),
     ("indexed.runs_each_index_once", "sorted(done)", "sorted(done, key=str)", "completedIndexes"),

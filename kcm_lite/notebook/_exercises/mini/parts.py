@@ -76,6 +76,7 @@ async def check_wait_for_token(connection: Any, wait: Answer) -> None:
         await wait(client)
         return round(loop.time() - start, 2)
 
+    has_waited = False
     for qps, burst, arrivals, hint in cases:
         client, expected, due = lookup("RateLimitedClient")(connection, qps, burst), [], -math.inf
         for time in arrivals:
@@ -85,10 +86,13 @@ async def check_wait_for_token(connection: Any, wait: Answer) -> None:
         with trying(case):
             actual = sorted(await asyncio.gather(*(send(client, time) for time in arrivals)))
         if errors := [a - e for a, e in zip(actual, expected, strict=True) if abs(a - e) > 0.025]:
+            if actual == arrivals and not has_waited:
+                hint += " Wait with `await asyncio.sleep(...)`, because `time.sleep` blocks."
             raise Mistake(
                 f"a request is sent too {'early' if errors[0] < 0 else 'late'}. {hint}\n{case}\n"
                 f"Expected: sent at {expected} s\nActual: sent at {actual} s"
             )
+        has_waited = has_waited or actual != arrivals
 
 
 @in_virtual_time("the key waits for its pods, but not beyond its deadline.", is_async=False)

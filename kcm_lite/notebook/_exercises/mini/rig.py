@@ -21,6 +21,7 @@ from kcm_lite.notebook._exercises import (
     explain_error,
     unwrapped,
 )
+from kcm_lite.notebook._guard.watchdog import without_real_sleep
 from kcm_lite.sim import Sandbox
 
 FLAGS = "--leader-elect=false", "--kube-api-qps=1000"
@@ -112,7 +113,7 @@ def tightened() -> Iterator[None]:
 def new_sandbox(**options: Any) -> Iterator[Sandbox]:
     sandbox = Sandbox(**options)
     sandbox.clock._limit_steps = 50_000  # the default takes a minute to reach in a browser
-    with closing(sandbox):
+    with without_real_sleep(), closing(sandbox):
         try:
             yield sandbox
         except SystemExit:  # such as the watchdog's

@@ -17,6 +17,10 @@ from kcm_lite.notebook._exercises.mini.cases import Case, random_cases
 from kcm_lite.notebook._exercises.mini.rig import in_virtual_time, lookup, trying
 
 REJECTED = {"status": "Failure", "reason": "Forbidden", "message": "rejected by the checker"}
+ONE_COROUTINE = (
+    "each batch sends only one request. Call `create_pod` once for each pod. A list such as "
+    "`[create_pod(...)] * batch` repeats one coroutine, which cannot be awaited twice."
+)
 
 
 class Server:
@@ -84,6 +88,8 @@ async def check_create_pods(connection: Any, create_pods: Answer) -> None:
         with trying(case):
             result = await server.call(create_pods, {"metadata": {"namespace": "default"}}, count)
         if (actual := list(server.sent.values())) != expected:
+            if actual == [1] * len(expected):
+                hint = ONE_COROUTINE
             raise Mistake(f"{hint}\n{case}\nExpected batches: {expected}\nActual: {actual[:20]}")
         if room < count and result is not REJECTED:
             raise Mistake(f"let the error escape, so that the worker retries the sync.\n{case}")
@@ -144,6 +150,8 @@ async def check_count_pods(connection: Any, count_pods: Answer) -> None:
             result = await sync(server)
         actual = Counter({name: job["status"].get(name, 0) for name in ("succeeded", "failed")})
         if problem := _diagnose_counts(server, actual, expected, result):
+            if states == ["terminating"] and writes == math.inf and not actual["failed"]:
+                problem = "a terminating pod counts as failed, even if it runs. Use `is_active`."
             if actual != expected:
                 case += f"\nExpected: {dict(expected)}\nActual: {job['status']}"
             raise Mistake(f"{problem}\n{case}")
@@ -185,7 +193,12 @@ def _diagnose_counts(
     if actual.total() > expected.total():
         return "too many pods are counted. Record a UID once, and remove it as you count it."
     if actual.total() < expected.total():
-        return "a pod is missing from the totals. Add all recorded UIDs to the old totals."
+        recorded = job["status"].get("uncountedTerminatedPods", {})
+        is_left = any(is_tracked(pod) and not lookup("is_active")(pod) for pod in pods)
+        advice = "Record its UID before you remove its finalizer, and add all recorded UIDs"
+        if is_left and not any(recorded.values()):
+            advice = "Add each tracked pod that is no longer active, including a failed one,"
+        return f"a pod is missing from the totals. {advice} to the old totals."
     if actual != expected:
         return "a pod counts as succeeded if that was its phase when it was first recorded."
     if any(is_tracked(pod) != lookup("is_active")(pod) for pod in pods):

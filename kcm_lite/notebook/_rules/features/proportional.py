@@ -92,12 +92,16 @@ def scales_during_a_pause(start: Start) -> None:
         for replicas in others:
             scale_and_expect_shares(story, replicas)
 
-    case = "Instead, maxSurge is 2, and three ReplicaSets are active. The replicas are 4, 10."
+    case = "Instead, maxSurge is 2, and three ReplicaSets are active. The replicas are 4, 10, 0."
     pods = dict.fromkeys(range(6, 20), NEVER_READY)
     story = deploy(start, deployment(4, strategy=rolling(2, 0)), pods=pods, case=case)
     story.roll_out("app:2", "app:broken", seconds=20)
     story.rollout.pause(DEPLOYMENT)
     scale_and_expect_shares(story, 10, surge=2)
+    story.scale(DEPLOYMENT, 0)
+    story.run_for(5)
+    left = sum(story.sizes().values())
+    story.expect("the replicas after a scale to 0, where maxSurge does not apply", left, 0)
 
 
 @rule(SECTION)
