@@ -20,9 +20,10 @@ from pathlib import Path
 import nbformat
 
 from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import CHAPTERS, find_notebook, read_notebook
+from kcm_lite._workbook.cells import CHAPTERS, code_of, find_notebook, stamp_of
+from kcm_lite._workbook.directives import EXPORT
 from kcm_lite.notebook._chapters import archives, project
-from kcm_lite.notebook._live import DIRECTIVE, released_cells
+from kcm_lite.notebook._live import released_cells
 from kcm_lite.notebook._live.superseded import cell_digest
 from tests.notebook.support import ROOT, execute, printed, solve_exercises
 from tools.stamp import encode
@@ -58,15 +59,16 @@ def without_outputs(path):
 def store_edition(commit, checkout):
     earlier = editions.released()
     paths = {chapter: find_notebook(checkout / "book", chapter) for chapter in CHAPTERS}
-    notebooks = [read_notebook(path, chapter) for chapter, path in paths.items() if path]
-    cells = [cell for notebook in notebooks for cell in notebook.cells if cell.module]
+    notebooks = {chapter: json.loads(path.read_bytes()) for chapter, path in paths.items() if path}
+    cells = [cell for n, each in notebooks.items() for cell in code_of(each, n) if cell.module]
+    stamp = stamp_of(notebooks[1])
     template = checkout / project.TEMPLATE.relative_to(ROOT)
     files = {
         path.relative_to(template).as_posix(): path.read_text(encoding="utf-8")
         for path in sorted(template.rglob("*"))
         if path.suffix in (".py", ".txt")
     }
-    edition = editions.Edition(editions.edition_id(cells), cells, commit, notebooks[0].stamp, files)
+    edition = editions.Edition(editions.edition_id(cells), cells, commit, stamp, files)
     path = editions.FOLDER / f"{len(earlier) + 1:03}-{commit}.json"
     path.write_text(encode(edition, *earlier[-1:]), encoding="utf-8", newline="\n")
 
@@ -77,7 +79,7 @@ def store_digests(checkout, target=Path(released_cells.__file__)):
     digests = set(earlier.replace('"', "").split())
     for path in checkout.glob("book/**/*.ipynb"):
         for cell in nbformat.read(path, as_version=4).cells:
-            directive = DIRECTIVE.match(cell.source)
+            directive = EXPORT.match(cell.source)
             if directive and not directive["module"].startswith("mini."):
                 digests.add(cell_digest(cell.source))
     lines = textwrap.fill(" ".join(sorted(digests)), 100)

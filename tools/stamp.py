@@ -1,8 +1,8 @@
 """Stamp the first part's notebooks with their edition, and write it to ``current.json``.
 
 The stamp changes once for each release; see ``kcm_lite/_workbook/editions.py``.
-This script also adds the IDs of their plain cells to ``examples.json``, and writes the digests of
-the cells that export nothing to ``unedited.json``.
+This script also adds the IDs of their plain cells to ``examples.json``, and writes the outlines
+by which the cells of a reader's notebook are recognized.
 
 python tools/stamp.py          # part of make export
 python tools/stamp.py --check  # part of make lint
@@ -17,13 +17,28 @@ import sys
 import zipfile
 from pathlib import Path
 
-from kcm_lite._workbook import editions, loading, transfer
-from kcm_lite._workbook.cells import CHAPTERS, FOLDER, CellError, find_notebook, read_notebook
+from kcm_lite._workbook import editions, outlines
+from kcm_lite._workbook.cells import (
+    CHAPTERS,
+    FOLDER,
+    CellError,
+    Json,
+    book_notebook,
+    code_of,
+    find_notebook,
+    parse_notebook,
+    reporting_damage,
+    stamp_of,
+    tags_of,
+)
 from kcm_lite._workbook.editions import Edition
+from kcm_lite._workbook.recognition import recognize
 
 RELEASED = Path(__file__).parents[1] / "tests/data/released"
-GENERATED_ID = re.compile(r"[-0-9a-f]{8,}")
+GENERATED_ID = re.compile(r"[-0-9a-f]{8,}|\d*|own-\d-.*")
 """An editor has made up such an ID, so the cell is one that a reader has added to their clone."""
+WORDS = 6
+"""How many of a cell's words its entry in an outline has."""
 
 
 def encode(edition: Edition, previous: Edition | None = None) -> str:
@@ -44,25 +59,41 @@ def encode(edition: Edition, previous: Edition | None = None) -> str:
     return "{\n" + ",\n".join(parts) + "\n}\n"
 
 
+def read_chapters(folder: Path) -> dict[Path, Json]:
+    """Read the notebooks in order. The book supplies those that a folder lacks."""
+    notebooks = {}
+    for chapter in CHAPTERS:
+        path = find_notebook(folder, chapter) or book_notebook(chapter)
+        with reporting_damage(path):
+            notebook = parse_notebook(path.read_bytes())
+        # An author can change an ID or a tag, but only a tool replaces or removes all of them.
+        has_ids = not all(GENERATED_ID.fullmatch(cell.get("id", "")) for cell in notebook["cells"])
+        if not has_ids or not any(map(tags_of, notebook["cells"])):
+            notebook["cells"] = recognize(notebook, chapter).cells
+        notebooks[path] = notebook
+    return notebooks
+
+
 def outdated_files(folder: Path, current: Path) -> dict[Path, str]:
     """Return the new text of each file that needs one.
 
     Raises:
         CellError: A notebook is damaged, or the notebooks are from several editions.
     """
-    notebooks = [read_notebook(find_notebook(folder, chapter), chapter) for chapter in CHAPTERS]
-    stamps = [notebook.stamp for notebook in notebooks]
+    notebooks = read_chapters(folder)
+    stamps = [stamp_of(notebook) for notebook in notebooks.values()]
     usual = max(stamps, key=stamps.count)
     released_ids = {cell.id for edition in editions.released() for cell in edition.cells}
-    for notebook in notebooks:
-        is_new = released_ids.isdisjoint(cell.id for cell in notebook.cells)
+    for path, notebook in notebooks.items():
+        is_new = released_ids.isdisjoint(cell.id for cell in code_of(notebook))
         # Another stamp would hide which lines of an old notebook are the reader's edits.
-        if notebook.stamp != usual and not is_new:
+        if stamp_of(notebook) != usual and not is_new:
             raise CellError(
-                f"{notebook.path} has the edition {notebook.stamp!r}, but the other notebooks have "
+                f"{path} has the edition {stamp_of(notebook)!r}, but the other notebooks have "
                 f"{usual!r}. Move it to another folder, and restore the book's version with git."
             )
-    cells = [cell for notebook in notebooks for cell in notebook.cells if cell.module]
+    code = [c for n, notebook in enumerate(notebooks.values(), 1) for c in code_of(notebook, n)]
+    cells = [cell for cell in code if cell.module]
     stamp = f"after-{editions.released()[-1].release}"
     edition = Edition(editions.edition_id(cells), cells, stamp=stamp)
     files = {}
@@ -70,31 +101,45 @@ def outdated_files(folder: Path, current: Path) -> dict[Path, str]:
         files[current] = encode(edition)
     examples = current.with_name(editions.EXAMPLES.name)
     listed = set(json.loads(examples.read_bytes())) if examples.exists() else set()
-    plain = {cell.id for notebook in notebooks for cell in notebook.cells if not cell.module}
+    plain = {cell.id for cell in code if not cell.module}
     if new := {cell_id for cell_id in plain - listed if not GENERATED_ID.fullmatch(cell_id)}:
         files[examples] = f"{json.dumps(sorted(listed | new), indent=0)}\n"
-    for notebook in (each for each in notebooks if each.stamp != stamp):
-        content = json.loads(notebook.path.read_bytes())
+    for path in (each for each in notebooks if stamp_of(notebooks[each]) != stamp):
+        content = json.loads(path.read_bytes())
         content["metadata"]["kcm_lite"] = {"edition": stamp}
         text = json.dumps(content, indent=1, sort_keys=True, ensure_ascii=False)  # as Jupyter does
-        files[notebook.path] = f"{text}\n"
+        files[path] = f"{text}\n"
     return files
 
 
-def unedited_digests(folder: Path) -> str:
-    """Return the text of ``unedited.json``."""
-    paths = filter(None, (find_notebook(folder, chapter) for chapter in CHAPTERS))
-    contents = [path.read_bytes() for path in paths]
-    for path in RELEASED.glob("first_part-*.zip"):
-        with zipfile.ZipFile(path) as archive:
-            contents += map(archive.read, archive.namelist())
-    digests = set()
-    for notebook in map(json.loads, contents):
-        exported = {cell.id for cell in transfer.code_of(notebook) if cell.module}
-        for cell in notebook["cells"]:
-            if cell["id"] not in exported:
-                digests.add(loading.digest(cell["id"], transfer.source_of(cell)))
-    return f"{json.dumps(sorted(digests), indent=0)}\n"
+def encode_outlines(notebooks: dict[str, Json], separator: str) -> str:
+    """Return the text of a file of outlines, for notebooks by release and chapter."""
+    latest = {}
+    parts = []
+    for name, notebook in notebooks.items():
+        rows = []
+        for entry in map(outlines.describe, notebook["cells"]):
+            if entry.module or not GENERATED_ID.fullmatch(entry.id):
+                row = json.dumps(entry._replace(words=entry.words[:WORDS]), separators=(",", ":"))
+                rows.append(json.dumps(entry.id) if latest.get(entry.id) == row else row)
+                latest[entry.id] = row
+        parts.append(f'"{name}": [\n{separator.join(rows)}\n]')
+    return "{\n" + ",\n".join(parts) + "\n}\n"
+
+
+def outdated_outlines(folder: Path) -> dict[Path, str]:
+    """Return the new text of each file of outlines that needs one."""
+    current = {f"/{n}": each for n, each in enumerate(read_chapters(folder).values(), 1)}
+    released = {}
+    for edition in editions.released():
+        with zipfile.ZipFile(RELEASED / f"first_part-{edition.release}.zip") as archive:
+            for name in sorted(archive.namelist()):
+                released[f"{edition.release}/{name[0]}"] = json.loads(archive.read(name))
+    files = {
+        outlines.CURRENT: encode_outlines(current, ",\n\n"),  # so that git can merge it
+        outlines.RELEASED: encode_outlines(released, ","),
+    }
+    return {path: text for path, text in files.items() if path.read_text("utf-8") != text}
 
 
 def main() -> int:
@@ -103,13 +148,10 @@ def main() -> int:
     parser.add_argument("--check", action="store_true", help="only report outdated files")
     check = parser.parse_args().check
     try:
-        files = outdated_files(FOLDER, editions.CURRENT)
+        files = outdated_files(FOLDER, editions.CURRENT) | outdated_outlines(FOLDER)
     except CellError as error:
         print(error, file=sys.stderr)
         return 1
-    digests = unedited_digests(FOLDER)
-    if loading.UNEDITED.read_text(encoding="utf-8") != digests:
-        files[loading.UNEDITED] = digests
     for path, text in files.items():
         if check:
             print(f"{path} has an outdated edition; run make export", file=sys.stderr)

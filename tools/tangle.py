@@ -42,13 +42,11 @@ import yaml
 from ruff import find_ruff_bin
 
 from kcm_lite._workbook import cells as workbook
+from kcm_lite._workbook.directives import EXPORT
 from kcm_lite._workbook.modules import assemble
 
 ROOT = Path(__file__).resolve().parent.parent
 PACKAGE = "kcm_lite"
-DIRECTIVE = re.compile(
-    r"#\|[ \t]*export[ \t]+(?P<module>[a-z][a-z0-9_]*(?:\._?[a-z][a-z0-9_]*)*)[ \t]*(?:\n|\Z)"
-)
 GENERATED = re.compile(r"^# Generated from .*tangle\.py; edit ", re.MULTILINE)
 """The line that tells a generated module from a hand-written one."""
 FIRST_IMPORT = "from __future__ import annotations\n"
@@ -288,7 +286,7 @@ def export_cells(path: Path, notebook: str, problems: list[str]) -> list[Cell]:
             continue
         if workbook.Cell(0, cell_id, source).module and path.stem in workbook.NOTEBOOKS:
             continue  # see mini_modules
-        match = DIRECTIVE.match(source)
+        match = EXPORT.match(source)
         code = source[match.end() :] if match else source
         for line in code.splitlines():
             if re.match(r"\s*#\s*\|", line):

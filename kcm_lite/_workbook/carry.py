@@ -13,10 +13,12 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from kcm_lite._workbook.cells import Cell, CellError
+from kcm_lite._workbook.directives import respelled
 from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.edits import lost_edits, rearranged_cells
 from kcm_lite._workbook.merge import lacks_changes, merge
 from kcm_lite._workbook.modules import answer_in, parse
+from kcm_lite._workbook.shapes import is_same_code
 
 
 class Obstacle(CellError):
@@ -55,7 +57,7 @@ def edits_in(edition: Edition, cells: Sequence[Cell], chapters: Collection[int])
             yield Edit(edition, cell, "", above)
         elif cell.id in rearranged or cell.chapter != base.chapter:
             yield Edit(edition, cell, base.source, above)
-        elif cell.source.rstrip() != base.source.rstrip() and not is_unanswered(cell):
+        elif not is_same_code(cell.source, base.source) and not is_unanswered(cell):
             yield Edit(edition, cell, base.source)
     for cell in book:
         if not cell.target and all(cell.id != other.id for other in exported):
@@ -92,18 +94,20 @@ def _apply(
     edits: Sequence[Edit], start: Sequence[Cell], target: Edition
 ) -> tuple[list[Cell], list[Edit]]:
     cells, conflicts = list(start), []
-    original = {cell.id: cell.source.rstrip() for cell in target.cells}
+    original = {cell.id: cell.source for cell in target.cells}
     for edit in edits:
         cell = edit.cell
         if there := next((c for c in cells if c.id == cell.id and c.module), None):
             index = cells.index(there)
-            merged = None if edit.is_removed else merge(edit.base, cell.source, there.source)
-            if not merged and there.source.rstrip() != original.get(cell.id):
+            book = original.get(cell.id, "")
+            text = book if is_same_code(there.source, book) else there.source
+            merged = None if edit.is_removed else merge(edit.base, respelled(cell.source), text)
+            if not merged and text != book:
                 raise Obstacle(f"You have edited {cell.filename} differently in two editions.")
             del cells[index]
             if edit.is_removed:
                 continue
-            if not merged and lacks_changes(edit.base, cell.source, there.source):
+            if not merged and lacks_changes(edit.base, cell.source, text):
                 conflicts.append(edit)
             if edit.above is None:
                 cells.insert(index, replace(there, source=merged or cell.source))
@@ -137,7 +141,8 @@ def _check_replacements(edits: Sequence[Edit], cells: Sequence[Cell], target: Ed
     for old, new in lost_edits(target.cells, cells):
         if not (edit := by_id.get(old.cell.id)) or new.cell.id not in in_book:
             continue
-        if any(old.text == each.text for each in parse(replace(edit.cell, source=edit.base))):
+        base = parse(replace(edit.cell, source=edit.base))
+        if any(is_same_code(old.text, each.text) for each in base):
             continue  # the book's earlier text, which a conflict has kept
         related = [other for other in edits if other.edition == edit.edition]
         own = _apply(related, edit.edition.cells, edit.edition)[0]

@@ -1,13 +1,17 @@
-"""Read the code cells of the first part from its notebooks."""
+"""Find and parse the notebooks of the first part. A reader's then go through `recognition`."""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
+from typing import Any
+
+from kcm_lite._workbook.directives import BLANK, MINI_EXPORT
 
 NOTEBOOKS = (
     "1_startup",
@@ -30,14 +34,10 @@ FOLDER = Path(__file__).parents[1] / "chapters"
 if not FOLDER.is_dir():  # in a checkout or an editable install, the book is next to the package
     FOLDER = FOLDER.parents[1] / "book"
 
-DIRECTIVE = re.compile(
-    r"#\|[ \t]*export[ \t]+mini\.(?P<module>[a-z][a-z0-9_]*|__init__|__main__)[ \t]*(?:\r?\n|\Z)"
-)
-BLANK = re.compile(r"#\| answer mini\.(?P<module>\w+) (?P<target>\w+(?:\.\w+)?)[ \t]*(?:\r?\n|\Z)")
-"""Starts a cell in which the reader can write one function or method of the next cell."""
 BOOK_VERSION = "book-version"
-"""The tag of that next cell."""
-LOOKS_LIKE_DIRECTIVE = re.compile(r"^[ \t]*#[ \t]*\|[ \t]*(?:exp|ans).*", re.MULTILINE | re.I)
+"""The tag of the cell below a blank, which has its solution."""
+
+Json = dict[str, Any]
 
 
 class CellError(Exception):
@@ -62,7 +62,7 @@ class Cell:
     @property
     def module(self) -> str:
         """The module that the cell exports to, or an empty string for an example."""
-        directive = DIRECTIVE.match(self.source) or BLANK.match(self.source)
+        directive = MINI_EXPORT.match(self.source) or BLANK.match(self.source)
         return directive["module"] if directive else ""
 
     @property
@@ -77,23 +77,23 @@ class Cell:
         return f"<chapter {self.chapter}, cell {self.id}>"
 
 
-@dataclass(frozen=True)
-class Notebook:
-    """A chapter's file, whose stamp names its edition. Two are equal unless it was saved since."""
-
-    path: Path = field(compare=False)
-    saved_at: int
-    stamp: str
-    cells: tuple[Cell, ...]
-
-
 def read_cells(folder: Path = FOLDER) -> list[Cell]:
-    """Return all code cells in reading order. The book supplies notebooks that a folder lacks.
+    """Return the code cells of the book's source. The book supplies notebooks that a folder lacks.
 
     Raises:
         CellError: A notebook is damaged.
     """
-    return [cell for n in CHAPTERS for cell in read_notebook(find_notebook(folder, n), n).cells]
+    cells: list[Cell] = []
+    for chapter in CHAPTERS:
+        path = find_notebook(folder, chapter) or book_notebook(chapter)
+        with reporting_damage(path):
+            cells += _code_in(path.read_bytes(), chapter)
+    return cells
+
+
+@lru_cache(maxsize=len(NOTEBOOKS))
+def _code_in(content: bytes, chapter: int) -> list[Cell]:
+    return code_of(parse_notebook(content), chapter)
 
 
 def find_notebook(folder: Path, chapter: int) -> Path | None:
@@ -118,47 +118,74 @@ def is_chapter(path: Path, chapter: int) -> bool:
 @lru_cache(maxsize=1000)
 def _chapter_of(path: Path, _saved_at: int) -> int | None:
     try:
-        cells = read_notebook(path, 0).cells
-    except CellError:  # an unrelated file must not stop the reader
+        return chapter_of(parse_notebook(path.read_bytes()), path.stem)
+    except (OSError, ValueError):  # an unrelated file must not stop the reader
         return None
-    calls = (re.search(r"^open_chapter\((\d)\)", cell.source, re.MULTILINE) for cell in cells)
-    call = next(filter(None, calls), None)
-    return int(call[1]) if call and any(cell.module for cell in cells) else None
 
 
-def read_notebook(path: Path | None, chapter: int) -> Notebook:
-    """Read a chapter from a file, or from the book if there is none.
+def chapter_of(notebook: Json, name: str) -> int | None:
+    """Return the chapter that a notebook opens, or else the one whose name it has."""
+    cells = code_of(notebook)
+    if not any(cell.module for cell in cells):
+        return None
+    for cell in cells:
+        if call := re.search(r"^open_chapter\(\s*([1-9])\s*\)", cell.source, re.MULTILINE):
+            return int(call[1])
+    return NOTEBOOKS.index(name) + 1 if name in NOTEBOOKS else None
 
-    Raises:
-        CellError: The notebook is damaged or missing.
-    """
-    path = path or book_notebook(chapter)
+
+@contextmanager
+def reporting_damage(path: Path) -> Iterator[None]:
+    """Turn an error in reading a notebook into a `CellError`."""
     try:
-        return Notebook(path, path.stat().st_mtime_ns, *_parse(path.read_bytes(), chapter))
+        yield
+        return
     except OSError as error:
         problem = f"cannot be read ({error.strerror})"
-    except (ValueError, KeyError, TypeError, AttributeError) as error:
-        problem = f"is not a valid notebook ({type(error).__name__}: {error})"
+    except ValueError as error:
+        problem = f"is not a valid notebook ({error})"
     if not path.exists():
-        raise CellError(f"{path} is missing. Restore that file.")
+        raise CellError(f"{path} is missing. Restore that file.") from None
     raise CellError(
         f"{path} {problem}. Repair that file, or move it to another folder to go on without your "
         "edits to it. Then run this cell again."
-    )
+    ) from None
 
 
-@lru_cache(maxsize=2 * len(NOTEBOOKS))
-def _parse(content: bytes, chapter: int) -> tuple[str, tuple[Cell, ...]]:
-    notebook = json.loads(content)
-    cells: dict[str, Cell] = {}
-    for cell in notebook["cells"]:
-        if cell["cell_type"] == "code":
-            cell_id, tags = cell["id"], tuple(cell["metadata"].get("tags", ()))
-            while cell_id in cells:  # some editors copy a cell together with its ID
-                cell_id += "-copy"
-            cells[cell_id] = Cell(chapter, cell_id, "".join(cell["source"]), tags)
+def parse_notebook(content: bytes) -> Json:
+    """Return the notebook in a file, or raise a `ValueError`."""
+    try:
+        notebook: Json = json.loads(content)
+        stamp_of(notebook)
+        for cell in notebook["cells"]:
+            texts = cell.get("id", ""), cell["cell_type"], source_of(cell), *tags_of(cell)
+            if not all(isinstance(text, str) for text in texts):
+                raise TypeError("a cell's ID, type and tags must be strings")
+    except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
+        raise ValueError(f"{type(error).__name__}: {error}") from None
+    return notebook
+
+
+def source_of(cell: Json) -> str:
+    """Return a cell's text, which a notebook stores as a string or as a list of lines."""
+    return "".join(cell["source"]).replace("\r\n", "\n")
+
+
+def tags_of(cell: Json) -> tuple[str, ...]:
+    """Return a cell's tags."""
+    return tuple(cell.get("metadata", {}).get("tags") or ())
+
+
+def code_of(notebook: Json, chapter: int = 0) -> list[Cell]:
+    """Return a notebook's code cells."""
+    cells = [cell for cell in notebook["cells"] if cell["cell_type"] == "code"]
+    return [Cell(chapter, cell.get("id", ""), source_of(cell), tags_of(cell)) for cell in cells]
+
+
+def stamp_of(notebook: Json) -> str:
+    """Return the stamp that names a notebook's edition."""
     ours = notebook.get("metadata", {}).get("kcm_lite", {})
-    return str(ours.get("edition", ours.get("format", NO_STAMP))), tuple(cells.values())
+    return str(ours.get("edition", ours.get("format", NO_STAMP)))
 
 
 def last_needed(cells: Sequence[Cell], position: int) -> int:

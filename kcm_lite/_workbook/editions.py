@@ -15,7 +15,7 @@ import hashlib
 import json
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
-from functools import cache, lru_cache
+from functools import cache, cached_property, lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -47,6 +47,11 @@ class Edition:
     stamp: str = field(default="", compare=False)
     files: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
     warning: str = field(default="", compare=False)
+
+    @cached_property
+    def blanks(self) -> dict[str, Cell]:
+        """The blanks, by ID."""
+        return {cell.id: cell for cell in self.cells if cell.target}
 
 
 def edition_id(cells: Iterable[Cell]) -> str:
@@ -113,6 +118,8 @@ def closest(
         cells: The reader's exported cells.
         chapters: The chapters that those cells should cover completely.
     """
+    if len(candidates) == 1:
+        return candidates[0]
     ids = {cell.id for cell in cells}
 
     def lines(some: Iterable[Cell]) -> set[tuple[str, str]]:

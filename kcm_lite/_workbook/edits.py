@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from difflib import SequenceMatcher
+from textwrap import dedent
 
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.merge import merge
@@ -17,6 +18,7 @@ from kcm_lite._workbook.modules import (
     parse,
     replaced_by_answer,
 )
+from kcm_lite._workbook.shapes import is_same_code
 
 
 def header(cell: Cell) -> str:
@@ -38,8 +40,8 @@ def replacements(cells: Iterable[Cell]) -> list[tuple[Statement, Statement]]:
 
 def edited_cells(book: Iterable[Cell], cells: Iterable[Cell]) -> list[Cell]:
     """Return the exported cells that are new or differ from the book's."""
-    original = {cell.id: cell.source.rstrip() for cell in book}
-    return [cell for cell in cells if cell.module and cell.source.rstrip() != original.get(cell.id)]
+    original = {cell.id: cell.source for cell in book}
+    return [c for c in cells if c.module and not is_same_code(c.source, original.get(c.id, ""))]
 
 
 def rearranged_cells(book: Iterable[Cell], cells: Iterable[Cell]) -> list[Cell]:
@@ -54,15 +56,28 @@ def rearranged_cells(book: Iterable[Cell], cells: Iterable[Cell]) -> list[Cell]:
 
 def lost_edits(book: Sequence[Cell], cells: Sequence[Cell]) -> list[tuple[Statement, Statement]]:
     """Return the `replacements` and the answers that discard an edit."""
-    original = {(cell.id, s.text) for cell in book if cell.module for s in parse(cell)}
-    lost = [pair for pair in replacements(cells) if (pair[0].cell.id, pair[0].text) not in original]
+    original = {cell.id: parse(cell) for cell in book if cell.module}
+
+    def bases(statement: Statement) -> list[Statement]:
+        return [s for s in original.get(statement.cell.id, ()) if s.name == statement.name]
+
+    def is_edited(statement: Statement) -> bool:
+        return not any(is_same_code(base.text, statement.text) for base in bases(statement))
+
+    def hides_edit(owner: Statement, answer: Statement) -> bool:
+        text = replaced_by_answer(owner, answer)
+        if any(text in s.text for statements in original.values() for s in statements):
+            return False
+        texts = (replaced_by_answer(base, answer) for base in bases(owner))
+        return not any(is_same_code(dedent(each), dedent(text)) for each in texts)
+
+    lost = [(old, new) for old, new in replacements(cells) if is_edited(old)]
     lost = [(old, new) for old, new in lost if not _is_repeated(book, old, new)]
     return lost + [
         (owner, answer)
         for module in assemble(cells).values()
         for owner in module.body
-        if (answer := module.answers.get(owner.name))
-        and not any(replaced_by_answer(owner, answer) in text for _, text in original)
+        if (answer := module.answers.get(owner.name)) and hides_edit(owner, answer)
     ]
 
 

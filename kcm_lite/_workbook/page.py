@@ -15,8 +15,9 @@ from collections.abc import Collection
 from dataclasses import replace
 from itertools import count
 
-from kcm_lite._workbook.cells import Cell, CellError, Notebook
+from kcm_lite._workbook.cells import Cell, CellError
 from kcm_lite._workbook.modules import names_in
+from kcm_lite._workbook.recognition import Notebook
 
 
 class Page:
@@ -48,13 +49,14 @@ class Page:
 
     def delete(self, ids: Collection[str]) -> list[Cell]:
         """Drop deleted cells that were never saved, and return the exported ones that remain."""
+        ids = [self._id_of(each) for each in ids]
         gone = set(ids).difference(_ids(self.saved.cells))
         self._change_cells([cell for cell in self.cells if cell.id not in gone])
         return [cell for cell in self.cells if cell.id in ids and cell.module]
 
     def notice(self, client_id: str) -> None:
         """Learn from a request whether the front end sends the notebook's own IDs."""
-        self._has_real_ids |= client_id in _ids(self.saved.cells)
+        self._has_real_ids |= self._id_of(client_id) in _ids(self.saved.cells)
 
     def run(self, client_id: str, source: str) -> tuple[Cell, str]:
         """Record a run, and return its cell and what had to be assumed about it, if anything.
@@ -67,6 +69,7 @@ class Page:
             CellError: An unknown cell could belong in several places.
         """
         self.notice(client_id)
+        client_id = self._id_of(client_id)
         matches = self._recognize(client_id, source)
         if not matches:
             self._has_assumed = True
@@ -80,6 +83,10 @@ class Page:
         if client_id and not self._has_real_ids:
             self._handles[client_id] = cell.id
         return cell, ""
+
+    def _id_of(self, client_id: str) -> str:
+        """The file's IDs are not the book's if a tool has replaced them."""
+        return self.saved.reading.ids.get(client_id, client_id)
 
     def _change_cells(self, cells: list[Cell]) -> None:
         """If the cell at the position is gone, move up to the nearest one that remains."""

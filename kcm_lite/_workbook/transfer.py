@@ -3,7 +3,7 @@
 For example, Finder has zipped a folder with ``4_job (1).ipynb``, a checkpoint of it, and
 ``Untitled.ipynb``. The result has chapter 4, because that notebook calls ``open_chapter(4)``. The
 checkpoint is ignored, and the third file is listed as skipped. No name from an archive is ever used
-as a path. The site has the same rules in ``web/work/files.mjs``, because it loads without Python.
+as a path.
 """
 
 from __future__ import annotations
@@ -16,10 +16,18 @@ import zlib
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path, PurePosixPath
-from typing import Any
 
 from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import CHAPTERS, NO_STAMP, NOTEBOOKS, Cell
+from kcm_lite._workbook.cells import (
+    NOTEBOOKS,
+    Json,
+    chapter_of,
+    parse_notebook,
+    source_of,
+    stamp_of,
+)
+from kcm_lite._workbook.recognition import Reading, recognize, shape_of
+from kcm_lite._workbook.shapes import is_same_code
 
 MAX_BYTES = 50_000_000
 UNUSED_ANSWERS = ".unused-answers"
@@ -27,8 +35,6 @@ UNUSED_ANSWERS = ".unused-answers"
 REPLACED = "replaced-notebooks"
 """The folder in which loading keeps the notebooks that it replaces."""
 IGNORED = {"__MACOSX", "_build", "site-packages", REPLACED}
-
-Json = dict[str, Any]
 
 
 class WorkError(ValueError):
@@ -53,6 +59,10 @@ class SavedWork:
     unused_answers: dict[str, bytes] = field(default_factory=dict)
     skipped: list[str] = field(default_factory=list)
 
+    def readings(self) -> list[Reading]:
+        """Recognize the chapters, in reading order."""
+        return [recognize(self.notebooks[number], number) for number in sorted(self.notebooks)]
+
     def write(self, folder: Path) -> None:
         """Write the work into a new or empty folder, under the book's file names."""
         (folder / UNUSED_ANSWERS).mkdir(parents=True)
@@ -62,31 +72,19 @@ class SavedWork:
             (folder / UNUSED_ANSWERS / f"{target}.txt").write_bytes(answer)
 
 
+def is_unused(source: str, copy: bytes | None) -> bool:
+    """Return whether a blank still has the answer that its copy in `UNUSED_ANSWERS` has."""
+    return copy is not None and is_same_code(source, copy.decode(errors="replace"))
+
+
 def file_name(chapter: int) -> str:
     """Return the book's name for a chapter's file."""
     return f"{NOTEBOOKS[chapter - 1]}.ipynb"
 
 
-def source_of(cell: Json) -> str:
-    """Return a cell's text, which a notebook stores as a string or as a list of lines."""
-    return "".join(cell["source"])
-
-
-def code_of(notebook: Json, chapter: int = 0) -> list[Cell]:
-    """Return a notebook's code cells."""
-    cells = [cell for cell in notebook["cells"] if cell["cell_type"] == "code"]
-    return [Cell(chapter, cell.get("id", ""), source_of(cell)) for cell in cells]
-
-
 def texts_of(notebook: Json) -> list[tuple[str, str]]:
     """Return the type and the text of each cell, which is all that a reader has written."""
     return [(cell["cell_type"], source_of(cell)) for cell in notebook["cells"]]
-
-
-def stamp_of(notebook: Json) -> str:
-    """Return the stamp that names a notebook's edition."""
-    ours = notebook.get("metadata", {}).get("kcm_lite", {})
-    return str(ours.get("edition", ours.get("format", NO_STAMP)))
 
 
 def encode(notebook: Json) -> bytes:
@@ -98,28 +96,29 @@ def encode(notebook: Json) -> bytes:
 def decode(content: bytes) -> Json | None:
     """Return a notebook, or None if the file is not a valid one."""
     try:
-        notebook: Json = json.loads(content)
-        stamp_of(notebook)
-        texts_of(notebook)
-        for cell in notebook["cells"]:
-            if not isinstance(cell.get("id", ""), str) or not isinstance(cell["metadata"], dict):
-                return None
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+        return parse_notebook(content)
+    except ValueError:
         return None
-    return notebook
 
 
-def read_work(path: Path) -> SavedWork:
-    """Return the chapters in a ZIP file, a folder or a notebook.
+def read_work(*paths: Path) -> SavedWork:
+    """Return the chapters in some ZIP files, folders or notebooks.
 
     Raises:
         WorkError: It is damaged or too large, is from a later release, has no chapter, or has two
             versions of one.
     """
-    try:
-        files = _read_files(path)
-    except OSError as error:
-        raise WorkError(f"{path} cannot be read ({error.strerror}). Check the path.") from None
+    files: list[tuple[PurePosixPath, bytes]] = []
+    for path in paths:
+        try:
+            found = _read_files(path)
+        except OSError as error:
+            raise WorkError(f"{path} cannot be read ({error.strerror}). Check the path.") from None
+        for name, content in found:
+            is_clear = len(paths) == 1 or str(name) == path.name
+            files.append((name if is_clear else path.name / name, content))
+        _check_size(path, (len(content) for _, content in files))
+    chosen = {path.name for path in paths}
     work = SavedWork()
     names: dict[int, PurePosixPath] = {}
     for name, content in files:
@@ -127,14 +126,15 @@ def read_work(path: Path) -> SavedWork:
             work.unused_answers[name.stem] = content
             continue
         notebook = decode(content)
-        if notebook is None and (len(files) == 1 or name.name.startswith(NOTEBOOKS)):
+        is_wanted = len(files) == 1 or str(name) in chosen or name.name.startswith(NOTEBOOKS)
+        if notebook is None and is_wanted:
             raise WorkError(f"{name} is damaged or incomplete. Save or download it again.")
-        chapter = _chapter_of(name, notebook) if notebook else None
+        chapter = chapter_of(notebook, name.stem) if notebook else None
         if notebook is None or chapter is None:
             work.skipped.append(str(name))
             continue
-        _check_chapter(name, notebook)
-        if chapter in names and texts_of(notebook) != texts_of(work.notebooks[chapter]):
+        _check_stamp(name, notebook)
+        if chapter in names and _shapes(notebook) != _shapes(work.notebooks[chapter]):
             raise WorkError(
                 f"{names[chapter]} and {name} are two versions of chapter {chapter}. "
                 "Use only one of them."
@@ -142,32 +142,25 @@ def read_work(path: Path) -> SavedWork:
         names[chapter] = name
         work.notebooks[chapter] = notebook
     if not work.notebooks:
+        subject = "This selection" if len(paths) > 1 else paths[0].name or paths[0]
         raise WorkError(
-            f"{path.name or path} has no chapter of the book's first part. Use the file from "
+            f"{subject} has no chapter of the book's first part. Use the file from "
             f"Save my work, a project from 0.7 or later, or a notebook such as {file_name(1)}."
         )
     return work
 
 
-def _chapter_of(name: PurePosixPath, notebook: Json) -> int | None:
-    cells = code_of(notebook)
-    if not any(cell.module for cell in cells):
-        return None
-    for cell in cells:
-        if call := re.search(r"^open_chapter\(([1-9])\)", cell.source, re.MULTILINE):
-            return int(call[1])
-    return next((chapter for chapter in CHAPTERS if name.name == file_name(chapter)), None)
+def _shapes(notebook: Json) -> list[str]:
+    return [shape_of(cell) for cell in notebook["cells"]]
 
 
-def _check_chapter(name: PurePosixPath, notebook: Json) -> None:
+def _check_stamp(name: PurePosixPath, notebook: Json) -> None:
     stamp = stamp_of(notebook)
     if stamp != editions.current().stamp and not editions.with_stamp(stamp):
         raise WorkError(
             f"{name} has the unknown edition {stamp[:40]!r}, so it is probably from a later "
-            "release of the book. Update kcm-lite."
+            "release of the book. Update kcm-lite, or use the site of that release."
         )
-    if not all("id" in cell for cell in notebook["cells"]):
-        raise WorkError(f"{name} has lost the IDs of its cells. Use a copy that JupyterLab saved.")
 
 
 def _read_files(path: Path) -> list[tuple[PurePosixPath, bytes]]:
@@ -175,18 +168,20 @@ def _read_files(path: Path) -> list[tuple[PurePosixPath, bytes]]:
         names = sorted(_names_in(path))
         _check_size(path, ((path / name).stat().st_size for name in names))
         return [(name, (path / name).read_bytes()) for name in names]
-    _check_size(path, [path.stat().st_size])
     if path.suffix.lower() in (".ipynb", ".json"):
+        _check_size(path, [path.stat().st_size])
         return [(PurePosixPath(path.name), path.read_bytes())]
     files = []
     try:
         with zipfile.ZipFile(path) as archive:
-            _check_size(path, (entry.file_size for entry in archive.infolist()))
-            for entry in archive.infolist():
-                name = PurePosixPath(entry.filename.replace("\\", "/"))
-                if _is_work(name):
-                    with archive.open(entry) as file:  # unpack no more than the entry declares
-                        files.append((name, file.read(entry.file_size + 1)))
+            entries = {e: PurePosixPath(e.filename.replace("\\", "/")) for e in archive.infolist()}
+            _check_size(path, (e.file_size for e, name in entries.items() if _is_work(name)))
+            for entry, name in entries.items():
+                if not any(map(_is_ignored, name.parts)):
+                    # Opening detects a damaged name, which would otherwise hide a chapter.
+                    with archive.open(entry) as file:
+                        if _is_work(name):  # unpack no more than the entry declares
+                            files.append((name, file.read(entry.file_size + 1)))
     except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, UnicodeError):
         raise WorkError(
             f"{path.name} is not a complete ZIP file or a notebook. Save or download it again."

@@ -4,13 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from kcm_lite._workbook.cells import (
-    BOOK_VERSION,
-    LOOKS_LIKE_DIRECTIVE,
-    Cell,
-    CellError,
-    last_needed,
-)
+from kcm_lite._workbook.cells import BOOK_VERSION, Cell, CellError, last_needed
+from kcm_lite._workbook.directives import LOOKS_LIKE_DIRECTIVE, respelled
 from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.modules import answer_in
 
@@ -64,7 +59,7 @@ def check_directives(cell: Cell) -> None:
                 "line such as '#| export mini.pods', and a blank with its '#| answer' line. "
                 "Correct that line, and put nothing above it."
             )
-        if line != first:
+        if respelled(line) != respelled(first):
             raise CellError(
                 f"{line!r} has no effect in {cell.filename}, because a cell belongs to one module. "
                 "Split the cell above that line."

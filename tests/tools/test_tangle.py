@@ -304,7 +304,7 @@ FIRST = "#| export ok\nX = 1"
         ("#| export", "'#| export' is not a valid directive here"),
         ("#| export a b\nX = 1", "'#| export a b' is not a valid directive here"),
         ("#| exports m\nX = 1", "'#| exports m' is not a valid directive here"),
-        ("# | export m\nX = 1", "'# | export m' is not a valid directive here"),
+        ("# | exports m\nX = 1", "'# | exports m' is not a valid directive here"),
         ("#| Export m\nX = 1", "'#| Export m' is not a valid directive here"),
         ("#| hide\nX = 1", "'#| hide' is not a valid directive here"),
         ("X = 1\n#| export m", "'#| export m' is not a valid directive here"),

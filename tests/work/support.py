@@ -4,7 +4,7 @@ import json
 import zipfile
 
 from kcm_lite._workbook import editions, transfer
-from kcm_lite._workbook.cells import FOLDER, read_cells
+from kcm_lite._workbook.cells import FOLDER, read_cells, source_of
 from kcm_lite._workbook.edits import header
 
 CELLS = {cell.id: cell for cell in read_cells()}
@@ -25,7 +25,7 @@ def cell_of(notebook, cell_id):
 
 
 def text_of(notebook, cell_id):
-    return transfer.source_of(cell_of(notebook, cell_id))
+    return source_of(cell_of(notebook, cell_id))
 
 
 def add_cell(notebook, position, cell_id, source, kind="markdown"):
@@ -80,13 +80,6 @@ def _truncated_zip(folder):
     return written(path, path.read_bytes()[:-300])
 
 
-def _without_ids():
-    notebook = chapter(5)
-    for cell in notebook["cells"]:
-        del cell["id"]
-    return notebook
-
-
 REJECTED = {
     "two versions of chapter 4": _beside_a_good_chapter("copy.ipynb", lambda: chapter(4)),
     "later release": _beside_a_good_chapter(
@@ -95,7 +88,6 @@ REJECTED = {
     "5_deployment.ipynb is damaged": _beside_a_good_chapter(
         "5_deployment.ipynb", lambda: encoded(chapter(5))[:9000]
     ),
-    "lost the IDs": _beside_a_good_chapter("5.ipynb", _without_ids),
     "limit of 50 MB": _beside_a_good_chapter("big.ipynb", lambda: b" " * 50_000_000),
     "not a complete ZIP": _truncated_zip,
     "odd.ipynb is damaged": lambda folder: written(folder / "odd.ipynb", {"cells": [None]}),

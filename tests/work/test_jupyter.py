@@ -7,10 +7,11 @@ import zipfile
 import nbformat
 import pytest
 
-from kcm_lite._workbook import editions, loading, transfer
-from kcm_lite._workbook.cells import CHAPTERS, CellError, read_cells
+from kcm_lite._workbook import editions, transfer
+from kcm_lite._workbook.cells import CHAPTERS, CellError, read_cells, stamp_of
 from kcm_lite._workbook.edits import lost_edits, with_drafts
 from kcm_lite._workbook.modules import assemble
+from kcm_lite._workbook.recognition import recognize
 from kcm_lite._workbook.starters import functions_to_replace, starter
 from kcm_lite.notebook import download_work, load_work
 from kcm_lite.notebook._chapters import kernel
@@ -110,8 +111,8 @@ def test_of_a_releases_notebooks_only_the_edited_one_replaces_ours(folder, tmp_p
     load_work(old)
     work = transfer.read_work(download_work())
     assert transfer.texts_of(work.notebooks[4]) == transfer.texts_of(chapter(4))
-    assert transfer.stamp_of(work.notebooks[3]) == transfer.stamp_of(edited)
-    assert loading.edited_ids(work.notebooks[3], 3) == ["slow-start"]
+    assert stamp_of(work.notebooks[3]) == stamp_of(edited)
+    assert recognize(work.notebooks[3], 3).edited == ["slow-start"]
 
 
 def test_a_corrupt_archive_is_read_correctly_or_rejected(tmp_path):

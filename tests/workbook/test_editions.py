@@ -355,7 +355,7 @@ def test_in_a_clone_an_unreadable_notebook_can_be_moved_away(tmp_path, monkeypat
 
 
 def test_a_misspelled_directive_in_an_old_notebook_does_not_remove_its_cell(tmp_path, download):
-    change(released_notebooks(tmp_path), "#| export mini.job", "# | export mini.job")
+    change(released_notebooks(tmp_path), "#| export mini.job", "#| exports mini.job")
     with pytest.raises(CellError, match="has no effect in <chapter 4"):
         download()
 

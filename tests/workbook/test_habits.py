@@ -119,7 +119,7 @@ def test_a_download_has_a_saved_edit_that_never_ran(page):
     output, source = page.download("pods")
     assert f"notebooks in {page.path.parent}" in output and EDIT[1] in source
     assert "cell slow-start> in pods.py" in output
-    assert "cell deletion-rank> in pods.py (removed)" in output
+    assert "cell deletion-rank> in pods.py (moved)" in output
 
 
 def test_a_deleted_copy_is_gone(page):

@@ -22,7 +22,7 @@ from sphinx.errors import ExtensionError
 import kcm_lite
 from kcm_book.assets import bundle, npm
 from kcm_book.progress import report
-from kcm_lite._workbook import editions
+from kcm_lite._workbook import editions, outlines
 from kcm_lite.reconcile._incremental import mirrors
 from kcm_lite.sim._loader import examples
 
@@ -146,7 +146,7 @@ def download_wheel(folder: Path) -> Path | None:
 def pack(wheel: Path, target: Path) -> None:
     """Write the packages into one archive: ours, msgspec, and of PyYAML what is Python."""
     package, reader = Path(kcm_lite.__file__).parent, Path(yaml.__file__).parent
-    rare = set(editions.FOLDER.glob(editions.RELEASED))
+    rare = {*editions.FOLDER.glob(editions.RELEASED), *editions.FOLDER.glob(outlines.FILES)}
     ours = dict(_files(package, set(package.rglob("*")) - rare))
     for path, name in _files(examples.FOLDER, examples.FOLDER.iterdir()):
         ours[path] = f"{package.name}/{name}"  # in a checkout, they are outside the package

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from kcm_lite._outputs import without_outputs
 from kcm_lite._workbook import editions, transfer
-from kcm_lite._workbook.cells import CHAPTERS, read_cells
+from kcm_lite._workbook.cells import CHAPTERS, read_cells, stamp_of
 from kcm_lite.notebook._chapters import archives
 
 RELEASED = Path(__file__).parents[3] / "tests/data/released"
@@ -24,7 +24,7 @@ def pack(book: Path, target: Path) -> None:
     files = {name: transfer.encode(notebook) for name, notebook in notebooks.items()}
     target.mkdir()
     (target / "current.zip").write_bytes(archives.zipped(files, compress=True))
-    stamp = transfer.stamp_of(notebooks[transfer.file_name(1)])
+    stamp = stamp_of(notebooks[transfer.file_name(1)])
     listed = [{"id": editions.edition_id(read_cells(book)), "stamp": stamp, "file": "current.zip"}]
     for edition in reversed(editions.released()):
         name = f"{edition.release}.zip"

@@ -51,8 +51,8 @@ def read_inputs(book: Path) -> Inputs:
         for path in sorted(folder.rglob("*"))
         if path.is_file() and "__pycache__" not in path.parts
     }
-    # It changes with any cell of the first part, and only load_work reads it.
-    files.pop("kcm_lite/_editions/unedited.json", None)
+    # It changes with any cell of the first part, and tells the book's own notebooks nothing new.
+    files.pop("kcm_lite/_editions/outlines.json", None)
     return {**files, FIRST_PART: part_one.digest(book).encode()}
 
 

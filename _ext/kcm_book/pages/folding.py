@@ -13,7 +13,9 @@ import re
 from docutils import nodes
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
-EXPORT = re.compile(r"\A#\|[ \t]*export[ \t]+(?P<module>[\w.]+)[ \t]*\n+")
+from kcm_lite._workbook import directives
+
+EXPORT = directives.EXPORT_HEADER
 DRAWING = {"captioned", "Explorer", "explore"}
 """A cell that ends with a call to one of these is plotting code."""
 OPEN = {"open", "live"}

@@ -12,7 +12,7 @@ from typing import Any
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.edits import header
 from kcm_lite._workbook.modules import answer_in
-from kcm_lite._workbook.transfer import UNUSED_ANSWERS
+from kcm_lite._workbook.transfer import UNUSED_ANSWERS, is_unused
 from kcm_lite.notebook._chapters import package
 
 folder = Path()
@@ -114,4 +114,4 @@ def _path(blank: Cell) -> Path:
 
 
 def _is_set_aside(blank: Cell) -> bool:
-    return _path(blank).exists() and _path(blank).read_bytes() == blank.source.strip().encode()
+    return _path(blank).exists() and is_unused(blank.source, _path(blank).read_bytes())

@@ -11,18 +11,22 @@ from kcm_lite._workbook import editions
 from kcm_lite._workbook.carry import Edit, edits_in
 from kcm_lite._workbook.cells import (
     CHAPTERS,
-    NO_STAMP,
     NOTEBOOKS,
     Cell,
     CellError,
-    Notebook,
     book_notebook,
     find_notebook,
     is_chapter,
-    read_notebook,
 )
 from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.page import Page
+from kcm_lite._workbook.recognition import (
+    Notebook,
+    Reading,
+    editions_of,
+    missing_lines,
+    read_notebook,
+)
 from kcm_lite._workbook.workbook import Workbook, check_directives
 from kcm_lite.notebook._chapters import blanks, updates
 
@@ -88,6 +92,9 @@ class Folder:
             return sorted(own + others, key=lambda cell: cell.chapter)
 
         edition_of, warnings = _identify(tuple(saved.values()), current)
+        for chapter in sorted(needed):
+            missing = missing_lines(edition_of[chapter], cells[chapter])
+            warnings = [*warnings, *saved[chapter].reading.doubts, *missing]
         edits: list[Edit] = []
         if set(edition_of.values()) != {current}:
             for edition in dict.fromkeys(edition_of.values()):
@@ -130,7 +137,8 @@ def _stand_in(chapter: int) -> Notebook:
     """Return a chapter's exported cells without a file, as in a clone that has lost the book's."""
     current = editions.current()
     cells = tuple(cell for cell in current.cells if cell.chapter == chapter)
-    return Notebook(book_notebook(chapter), 0, current.stamp, cells)
+    reading = Reading(chapter, {"cells": []}, [], [current], [])
+    return Notebook(book_notebook(chapter), 0, current.stamp, cells, reading)
 
 
 @lru_cache(maxsize=10)
@@ -139,20 +147,14 @@ def _identify(saved: Sequence[Notebook], current: Edition) -> tuple[dict[int, Ed
     found, warnings = dict.fromkeys(CHAPTERS, current), []
     for stamp in sorted({notebook.stamp for notebook in saved} - {current.stamp}):
         chapters = [n for n in CHAPTERS if saved[n - 1].stamp == stamp]
-        cells = [cell for n in chapters for cell in saved[n - 1].cells if cell.module]
-        candidates = editions.with_stamp(stamp)
-        if not candidates:
+        if not editions.with_stamp(stamp):
             names = ", ".join(saved[n - 1].path.name for n in chapters)
             warnings.append(
                 f"kcm-lite does not know the edition {stamp!r} of {names}, and assumes the most "
                 "similar one. If the book has a newer release, update kcm-lite."
             )
-        if not candidates or stamp == NO_STAMP:  # some tools remove a notebook's metadata
-            candidates = [*editions.released(), current, *candidates]
-        ids = {cell.id for edition in candidates for cell in edition.cells}
-        if stamp != NO_STAMP or any(cell.id in ids for cell in cells):
-            edition = editions.closest(candidates, cells, chapters)
-            found |= dict.fromkeys(chapters, current if edition == current else edition)
+        for chapter, edition in editions_of([saved[n - 1].reading for n in chapters]).items():
+            found[chapter] = current if edition == current else edition
     return found, warnings
 
 

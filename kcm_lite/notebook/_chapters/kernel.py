@@ -33,6 +33,7 @@ from kcm_lite._workbook.cells import (
 from kcm_lite._workbook.edits import lost_edits, unused_definitions
 from kcm_lite._workbook.modules import assemble, names_in, parse
 from kcm_lite._workbook.page import Page, is_same_text
+from kcm_lite._workbook.recognition import missing_lines
 from kcm_lite._workbook.workbook import Workbook, check_directives
 from kcm_lite.notebook._chapters import blanks, package
 from kcm_lite.notebook._chapters.folder import Folder, locate
@@ -108,6 +109,8 @@ class Chapter:
         try:
             cell, assumption = self.page.run(request.cell_id, request.source)
             check_directives(cell)
+            # The cell that a warning is about repeats it.
+            self._warned -= set(missing_lines(self.page.saved.reading.edition, [cell]))
             is_own = self._is_own(cell)
             if assumption and not is_own:
                 self._state(assumption, cell)
@@ -152,7 +155,7 @@ class Chapter:
         if cell.module or SCRATCH in cell.tags:
             return not cell.module
         examples, saved = editions.example_ids(), {each.id for each in self.page.saved.cells}
-        # If a tool has replaced all IDs, any saved cell can be the book's.
+        # If no cell is recognized, any saved cell can be the book's.
         return cell.id not in (examples if saved & examples else saved)
 
     def _furthest(self, also: str = "") -> str:

@@ -1,12 +1,12 @@
-"""Collect a reader's notebooks in Jupyter, as text. Nothing here runs or parses their code."""
+"""Collect a reader's notebooks in Jupyter, as text. Nothing here runs their code."""
 
 from __future__ import annotations
 
 from kcm_lite._outputs import without_outputs
 from kcm_lite._workbook import transfer
-from kcm_lite._workbook.cells import CHAPTERS, CellError, book_notebook
+from kcm_lite._workbook.cells import CHAPTERS, CellError, Json, book_notebook
 from kcm_lite._workbook.page import Page
-from kcm_lite._workbook.transfer import UNUSED_ANSWERS, Json
+from kcm_lite._workbook.transfer import UNUSED_ANSWERS
 from kcm_lite.notebook._chapters.folder import Folder
 
 
@@ -50,7 +50,9 @@ def _add_unsaved_edits(notebook: Json, page: Page) -> None:
     position = 0
     for cell in page.cells:
         if cell.id not in by_id:
-            by_id[cell.id] = {"cell_type": "code", "id": cell.id, "metadata": {}}
+            by_id[cell.id] = {"cell_type": "code", "metadata": {}}
+            if page.saved.reading.ids:  # earlier formats do not allow IDs
+                by_id[cell.id]["id"] = cell.id
             cells.insert(position, by_id[cell.id])
         by_id[cell.id]["source"] = cell.source.splitlines(keepends=True)
-        position = cells.index(by_id[cell.id]) + 1
+        position = next(i + 1 for i, each in enumerate(cells) if each is by_id[cell.id])

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite._workbook import loading, transfer
+from kcm_lite._workbook.recognition import missing_lines, recognize
 from kcm_lite._workbook.transfer import REPLACED, UNUSED_ANSWERS, SavedWork, WorkError
 from kcm_lite.notebook._chapters import blanks, download
 from kcm_lite.notebook._chapters.folder import Folder
@@ -56,11 +57,14 @@ def load(work: SavedWork, folder: Folder) -> str:
     """Write the chapters that have something new, and return a report."""
     lines = []
     files: dict[Path, bytes | None] = {}
-    for chapter, notebook in sorted(work.notebooks.items()):
+    for loaded in work.readings():
+        chapter = loaded.chapter
         path = folder.find(chapter) or folder.path / transfer.file_name(chapter)
         existing = transfer.decode(path.read_bytes()) if path.exists() else None
-        edited = loading.edited_ids(notebook, chapter)
-        for blank in transfer.code_of(notebook):
+        edited = loaded.edited
+        for warning in *loaded.doubts, *missing_lines(loaded.edition, loaded.code):
+            lines.append(f"Warning: {warning}")
+        for blank in loaded.code:
             if blank.target and blank.id in edited:
                 choice = folder.path / UNUSED_ANSWERS / f"{blank.target}.txt"
                 answer = work.unused_answers.get(blank.target)
@@ -68,11 +72,12 @@ def load(work: SavedWork, folder: Folder) -> str:
                     files[choice] = answer
                     version = "the book's version" if answer else "your version"
                     lines.append(f"Your package now uses {version} of {blank.target}.")
+        notebook = loaded.restored()
         left_out: list[str] = []
         if existing:
-            if not loading.is_edited(notebook, chapter):
+            if not loading.is_edited(loaded):
                 continue
-            notebook, left_out = loading.combine(notebook, existing, chapter)
+            notebook, left_out = loading.combine(loaded, recognize(existing, chapter))
             if transfer.texts_of(notebook) == transfer.texts_of(existing):
                 continue
         files[path] = transfer.encode(notebook)
@@ -129,6 +134,7 @@ def _show_button(folder: Folder) -> None:
                     text = f"Nothing was loaded. {error}"
             style = "line-height: 1.4; white-space: pre-wrap"
             report.value = f'<pre style="{style}">{escape(text)}</pre>'
+        button.value = ()  # or choosing the same file again would change nothing
 
     button.observe(uploaded, "value")
     box = ipywidgets.Box([button, report], layout={"flex_flow": "column"})

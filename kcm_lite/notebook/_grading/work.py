@@ -6,15 +6,10 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from kcm_lite._workbook.cells import (
-    CHAPTERS,
-    LOOKS_LIKE_DIRECTIVE,
-    SHIPPED_CHAPTERS,
-    Cell,
-    CellError,
-    Notebook,
-)
+from kcm_lite._workbook.cells import CHAPTERS, SHIPPED_CHAPTERS, Cell, CellError
+from kcm_lite._workbook.directives import LOOKS_LIKE_DIRECTIVE
 from kcm_lite._workbook.edits import edited_cells
+from kcm_lite._workbook.recognition import Notebook
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import blanks, package, toolkit
 from kcm_lite.notebook._chapters.folder import Folder

@@ -20,6 +20,7 @@ from types import ModuleType
 from typing import Any
 
 from kcm_lite._edits import EDITED_MODULES, MODULES_WITH_EDITED_CODE
+from kcm_lite._workbook.directives import EXPORT
 from kcm_lite.notebook._live.modules import (
     Change,
     LoadedPackage,
@@ -34,9 +35,6 @@ from kcm_lite.notebook._live.superseded import is_released
 from kcm_lite.reconcile._incremental.digests import canonical
 from kcm_lite.viz.show import WIDTH
 
-DIRECTIVE = re.compile(
-    r"#\|[ \t]*export[ \t]+(?P<module>[a-z][a-z0-9_]*(?:\._?[a-z][a-z0-9_]*)*)[ \t]*(?:\r?\n|\Z)"
-)
 NOT_APPLIED = "This cell was not applied. The last working version is still in use."
 ONCE_GENERATED = {
     "apiserver": ("admission", "patch", "subresources", "transport"),
@@ -134,7 +132,7 @@ class Session:
                 self.apply(*cell)
 
     def _target_module(self, source: str) -> tuple[ModuleType, list[str]]:
-        directive = DIRECTIVE.match(source)
+        directive = EXPORT.match(source)
         if directive is None:
             raise EditError(
                 f"The first line is {source.partition(chr(10))[0]!r}. An exported cell must start "

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import ast
-import re
 import sys
 from typing import Any
 
+# Also matches a misplaced or misspelled directive, which the session then rejects.
+from kcm_lite._workbook.directives import LOOKS_LIKE_EXPORT
 from kcm_lite.notebook._live import NOT_APPLIED, SESSION
 from kcm_lite.viz._plotting.jupyter import current_shell
-
-# Also matches a misplaced or misspelled directive, which the session then rejects.
-LOOKS_EXPORTED = re.compile(r"^[ \t]*#[ \t]*\|[ \t]*exp", re.MULTILINE | re.IGNORECASE)
 
 
 class ExportedCells(ast.NodeTransformer):
@@ -24,7 +22,7 @@ class ExportedCells(ast.NodeTransformer):
         self._pending: str | None = None
 
     def before_cell(self, info: Any) -> None:
-        self._pending = info.raw_cell if LOOKS_EXPORTED.search(info.raw_cell) else None
+        self._pending = info.raw_cell if LOOKS_LIKE_EXPORT.search(info.raw_cell) else None
 
     def visit_Module(self, node: ast.Module) -> ast.Module:
         source, self._pending = self._pending, None

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from hashlib import sha256
 
+from kcm_lite._workbook.directives import respelled
 from kcm_lite.notebook._live.released_cells import DIGESTS
 
 
@@ -18,4 +19,4 @@ def is_released(source: str) -> bool:
 
 def cell_digest(source: str) -> str:
     """Identify a cell's text, including its export directive."""
-    return sha256(source.strip().encode()).hexdigest()[:16]
+    return sha256(respelled(source.strip()).encode()).hexdigest()[:16]

@@ -13,6 +13,7 @@ from types import CodeType, FrameType
 from typing import NamedTuple
 
 from kcm_lite._workbook import editions
+from kcm_lite._workbook.directives import MINI_EXPORT
 from kcm_lite.notebook._steps.moments import Source
 
 HELPERS = ("client.py", "controller.py", "desired.py", "fields.py", "pods.py")
@@ -89,7 +90,8 @@ def source_of(stack: Sequence[Call]) -> Source:
     ]
     title = f"{last.file}: {' > '.join(call.code.co_name for call in stack[-3:])}"
     lines = tuple(line[:200] for line in textwrap.dedent(text).split("\n"))
-    is_solution = (last.file, last.code.co_qualname) in _blanks() and "#| export" in source
+    is_exported = bool(MINI_EXPORT.search(source))
+    is_solution = (last.file, last.code.co_qualname) in _blanks() and is_exported
     return Source(title, lines, current, ", ".join(values), is_solution)
 
 
