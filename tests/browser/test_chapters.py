@@ -316,7 +316,7 @@ ANSWERS = {
     3: ({"peak": "90"}, "Math.abs(x[2][y[2].indexOf(90)] - 9.75) < 0.25"),
     4: ({"limit": "9", "parallelism": "3"}, "x[1].length === 4 && x[1][2] < 600 && x[1][3] > 600"),
     5: ({"surge": "0", "shutdown": "10"}, "Math.max(...y[0]) > 10 && Math.max(...y[1]) === 10"),
-    6: ({"replicas": "1"}, "z[0][0] === 1 && z[0].filter((pods) => pods > 1).length === 9"),
+    6: ({"replicas": "1"}, "Math.max(...y[0]) === 2 && y[0].lastIndexOf(0) > y[0].indexOf(2)"),
 }
 """The settings that answer each lab's question, and what the figure then shows."""
 

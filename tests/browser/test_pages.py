@@ -59,8 +59,8 @@ def test_on_a_phone(phone: Watched, site: Path, page_path: str) -> None:
     assert phone.page.evaluate(SCROLLING_CODE) == []
     for slider in phone.page.locator(".kcm-controls input[type=range]").all():
         assert slider.evaluate("(slider) => slider.offsetWidth") >= 60  # a finger's room
-    # A change of theme draws every plot again. Chapter 6 has a heatmap with labels.
-    is_chosen = page_path in (*KINDS_OF_PAGE, "book/6_expectations.html")
+    # A change of theme draws every plot again. The page on scale-down has a heatmap with labels.
+    is_chosen = page_path in (*KINDS_OF_PAGE, "book/kubernetes/10_scale_down.html")
     for scheme in ("light", "dark") if trials(is_chosen, full=True) else ("light",):
         phone.page.emulate_media(color_scheme=scheme)
         phone.page.wait_for_function(

@@ -52,7 +52,7 @@ def check_needs_sync(random: Random, size: int) -> Case:
     extras = {"labels": tags, "annotations": tags, "finalizers": ["example.com/wait"]}
     extra = random.choice(list(extras))
     labeled = changed(new, "metadata", **{extra: extras[extra]})
-    any_write = "Every write changes the resourceVersion, so compare the generation instead."
+    any_write = "Every change raises the resourceVersion, so compare the generation instead."
     any_field = "A change to any field of the spec raises the generation."
     events = [
         (None, new, True, "the object was created", "`old` is None for a new object."),
