@@ -198,7 +198,7 @@ VARIANTS = {
         ('a["uid"] != b["uid"] or ', "", "UIDs"),
         (" or began", "", "deletionTimestamp"),
         (" and not is_terminating(old)", "", "began earlier"),
-        ('"generation"', '"resourceVersion"', "Every write"),
+        ('"generation"', '"resourceVersion"', "Every change raises"),
         (" or new is None", "", "`new` is None"),
         ("return True", "return new", "True or False"),
         ('a["uid"]', 'a.pop("uid")', "modified its argument `old`"),
