@@ -3,7 +3,8 @@
 import inspect
 import runpy
 
-from kcm_lite.manager import leading
+from kcm_lite.manager import leading, start
+from kcm_lite.notebook import compare_edit
 from kcm_lite.notebook._live import SESSION, superseded
 from tests.editions import store_digests
 from tests.notebook.support import read
@@ -26,6 +27,24 @@ def test_it_takes_effect_but_is_reported_only_if_the_reader_has_edited_it():
         assert "descriptors" in inspect.signature(leading._migrate).parameters
         edited = RELEASED.replace("migration leaderelection", "migration")
         assert "your version of _migrate" in SESSION.run_cell(edited, "<cell>", {})[0]
+    finally:
+        SESSION.restore()
+
+
+def test_an_experiment_previews_its_suggestion_until_the_reader_has_edited_it():
+    def compare():
+        suggestion = "START_JITTER = 1.0", "START_JITTER = 0.0"
+        return compare_edit(lambda: start.START_JITTER, "manager.start", *suggestion)
+
+    preview = {"shipped code": 1.0, "suggested edit": 0.0}
+    try:
+        SESSION.run_cell(RELEASED, "<cell>", {})
+        assert compare() == preview
+        assert "descriptors" in inspect.signature(leading._migrate).parameters
+        SESSION.run_cell(RELEASED.replace("migration leaderelection", "migration"), "<cell>", {})
+        assert compare() == {"shipped code": 1.0, "your edit": 1.0}
+        SESSION.run_cell(RELEASED, "<cell>", {})
+        assert compare() == preview
     finally:
         SESSION.restore()
 

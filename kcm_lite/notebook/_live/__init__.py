@@ -106,6 +106,13 @@ class Session:
         shipped = {statement.fingerprint for statement in shipped_statements(module)}
         return [s for s in self._package.statements(module) if s.fingerprint not in shipped]
 
+    def has_own_edits(self) -> bool:
+        """Whether an edit is the reader's, and not just a cell of an earlier release."""
+        cells = [parse(source, name) for source, name in self._cells if is_released(source)]
+        released = {statement.fingerprint for cell in cells for statement in cell}
+        edits = (edit for name in EDITED_MODULES for edit in self.edits(sys.modules[name]))
+        return any(edit.fingerprint not in released for edit in edits)
+
     def restore(self) -> None:
         """Undo all cells."""
         self._package.journal.roll_back()
