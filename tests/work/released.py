@@ -13,7 +13,7 @@ IN_JUPYTER = {
     "closing-scratch": "# In Jupyter, write",
 }
 SAVED_WORK = {
-    FOLDER / "my-work-c1e00257-site.zip": ON_THE_SITE,
-    FOLDER / "my-work-c1e00257-jupyter.zip": ON_THE_SITE | IN_JUPYTER,
+    FOLDER / "saved_work-c1e00257-site.zip": ON_THE_SITE,
+    FOLDER / "saved_work-c1e00257-jupyter.zip": ON_THE_SITE | IN_JUPYTER,
 }
 """The edits in each file, by cell. Each also has an unused answer to ``your-rolling-update``."""
