@@ -168,7 +168,7 @@ class StatefulSetStatus(Struct, frozen=True, kw_only=True):
 
 
 class StatefulSet(Object, frozen=True, kw_only=True):
-    """A workload whose pods have stable names and persistent storage."""
+    """A workload whose pods have stable names, and optionally their own volumes."""
 
     API_VERSION: ClassVar[str] = "apps/v1"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)

@@ -602,7 +602,7 @@ class PersistentVolumeClaimStatus(OpenStruct, frozen=True, kw_only=True):
 
 
 class PersistentVolumeClaim(Object, frozen=True, kw_only=True):
-    """A request for storage, which outlives the pods that use it."""
+    """A request for storage, which can outlive the pods that use it."""
 
     API_VERSION: ClassVar[str] = "v1"
     KEPT: ClassVar[tuple[str, ...]] = ("spec", "status")

@@ -24,7 +24,7 @@ class StatusError(Exception):
 
     Attributes:
         message: The user-facing message, for example ``pods "a" not found``.
-        causes: For ``Invalid``, one entry per field.
+        causes: For ``Invalid``, one entry per error.
         retry_after: Seconds that the server asks the client to wait before retrying, or 0 if unset.
     """
 
@@ -91,7 +91,7 @@ class Expired(StatusError):
 
 
 class Invalid(StatusError):
-    """The object failed validation. ``causes`` lists every invalid field."""
+    """The object failed validation. ``causes`` lists the errors that were found."""
 
     code, reason = 422, "Invalid"
 

@@ -23,7 +23,7 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     Attributes:
         verb: create, get, list, update, patch, delete or deletecollection.
-        subresource: status, scale, binding, finalize, or empty for the object itself.
+        subresource: A subresource such as status or eviction, or empty for the object itself.
         body: The object to create or update, or the patch to apply.
         patch_type: merge, strategic, json, or apply for server-side apply.
         label_selector: Filters a list or deletecollection. Any object with ``matches(labels)``

@@ -32,9 +32,9 @@ class Rules(msgspec.Struct, Generic[O], frozen=True, kw_only=True):
         default: Sets defaults for unset fields. Returns the same instance if nothing changes.
         check: Returns the validation errors for everything except the metadata.
         prepare_for_create: Clears fields that cannot be set on creation. By default, it clears the
-            status.
+            status, if that is a subresource.
         prepare_for_update: Restores fields that an update cannot change. By default, it restores
-            the status.
+            the status, if that is a subresource.
         prepare_for_status_update: Restores fields that a status update cannot change. By default,
             it restores everything except the status.
         validate: Overrides all validation of a new object, including its metadata.

@@ -64,7 +64,7 @@ class ServiceStatus(Struct, frozen=True, kw_only=True):
 
 
 class Service(Object, frozen=True, kw_only=True):
-    """A stable name and IP address for a changing set of pods."""
+    """A stable name, and usually an IP address, for a changing set of pods."""
 
     API_VERSION: ClassVar[str] = "v1"
     KEPT: ClassVar[tuple[str, ...]] = ("status",)
@@ -158,7 +158,7 @@ class EndpointPort(Struct, frozen=True, kw_only=True, cache_hash=True):
 
 
 class EndpointSlice(Object, frozen=True, kw_only=True):
-    """A subset of a Service's endpoints: up to ``--max-endpoints-per-slice`` (default 100)."""
+    """A subset of a Service's endpoints. For a selector, it holds up to 100 by default."""
 
     API_VERSION: ClassVar[str] = "discovery.k8s.io/v1"
     KEPT: ClassVar[tuple[str, ...]] = ("address_type", "endpoints", "ports")

@@ -30,7 +30,7 @@ def register_controller(
     queue: str = "",
     flags: Iterable[str] = (),
 ) -> None:
-    """Register a controller, so that every cluster or manager started afterwards runs it.
+    """Register a controller, so that later clusters and managers run it by default.
 
     Some built-in controllers, such as those for volumes and certificates, are replaced if you use
     their name. To replace any other, call `unregister_controller` first.

@@ -164,8 +164,8 @@ class HPAControllerConfiguration(Group, section="horizontal-pod-autoscaler-contr
     """Settings for the HorizontalPodAutoscaler (HPA) controller."""
     concurrent_horizontal_pod_autoscaler_syncs = int32("concurrent-horizontal-pod-autoscaler-syncs", 5, "Number of HorizontalPodAutoscalers that can be synced concurrently")
     horizontal_pod_autoscaler_sync_period = duration("horizontal-pod-autoscaler-sync-period", 15.0, "How often each HorizontalPodAutoscaler recalculates the desired number of replicas")
-    horizontal_pod_autoscaler_downscale_stabilization_window = duration("horizontal-pod-autoscaler-downscale-stabilization", 5 * MINUTE, "Length of the stabilization window for scaling down. The autoscaler does not scale below the highest replica count that it recommended during this window")
-    horizontal_pod_autoscaler_tolerance = Setting(go.FLOAT64, "horizontal-pod-autoscaler-tolerance", 0.1, "How far a metric can differ from its target before the autoscaler changes the replica count. For example, 0.1 means that differences of up to 10% are ignored")
+    horizontal_pod_autoscaler_downscale_stabilization_window = duration("horizontal-pod-autoscaler-downscale-stabilization", 5 * MINUTE, "Default length of the stabilization window for scaling down. The autoscaler does not scale below the highest replica count that it recommended during this window")
+    horizontal_pod_autoscaler_tolerance = Setting(go.FLOAT64, "horizontal-pod-autoscaler-tolerance", 0.1, "How far a metric can differ from its target before the autoscaler changes the replica count, unless the HPA sets a tolerance. For example, 0.1 means that differences of up to 10% are ignored")
     horizontal_pod_autoscaler_cpu_initialization_period = duration("horizontal-pod-autoscaler-cpu-initialization-period", 5 * MINUTE, "Length of the warm-up period after a pod starts. During this period, the autoscaler uses the pod's CPU usage only if the pod is ready and the usage was measured after it became ready")
     horizontal_pod_autoscaler_initial_readiness_delay = duration("horizontal-pod-autoscaler-initial-readiness-delay", 30.0, "Length of the period in which a new pod reports its initial readiness. If a pod is unready and its readiness last changed during this period, the autoscaler assumes that the pod has never been ready and ignores its CPU usage")
 
@@ -201,7 +201,7 @@ class NodeLifecycleControllerConfiguration(Group, section="node-lifecycle-contro
     node_eviction_rate = float32("node-eviction-rate", 0.1, "Rate at which pods are evicted from failed nodes in a healthy zone, in nodes per second. For example, 0.1 means one node every 10 seconds")
     secondary_node_eviction_rate = float32("secondary-node-eviction-rate", 0.01, "Rate at which pods are evicted from failed nodes in an unhealthy zone, in nodes per second. This rate applies only to zones that have more nodes than --large-cluster-size-threshold")
     large_cluster_size_threshold = int32("large-cluster-size-threshold", 50, "Number of nodes above which a zone is considered large. When a zone becomes unhealthy, evictions slow down to --secondary-node-eviction-rate if the zone is large, and stop otherwise")
-    unhealthy_zone_threshold = float32("unhealthy-zone-threshold", 0.55, "Fraction of a zone's nodes that must be NotReady for the zone to be considered unhealthy. In addition, at least three nodes must be NotReady")
+    unhealthy_zone_threshold = float32("unhealthy-zone-threshold", 0.55, "Fraction of a zone's nodes that must be NotReady for the zone to be considered unhealthy. In addition, at least three nodes must be NotReady, and at least one Ready")
 
 class PersistentVolumeBinderControllerConfiguration(Group, section="persistentvolume-binder-controller"):
     """Settings for binding PersistentVolumeClaims to PersistentVolumes."""
@@ -339,7 +339,7 @@ class LoggingOptions(Group, section="logs"):
     """Options for log verbosity and format."""
     format = string("logging-format", "text", "Format of the log output, either 'text' or 'json'")
     flush_frequency = duration("log-flush-frequency", 5.0, "Maximum time for which log messages are buffered before they are written")
-    verbosity = Setting(go.LEVEL, "v", 0, "Verbosity level of the log. Failures are always logged. Level 2 adds every write request, 4 every sync, and 6 every read request", short="v")
+    verbosity = Setting(go.LEVEL, "v", 0, "Verbosity level of the log. Failures are always logged. In kcm-lite, level 2 adds every write request, 4 every sync, and 6 every read request", short="v")
     vmodule = Setting(go.VMODULE, "vmodule", {}, "Comma-separated list of PATTERN=N entries that set the log verbosity to N for the source files that match PATTERN")
     split_stream = boolean("log-text-split-stream", False, "In the text log format, write errors to standard error and informational messages to standard output")
     info_buffer_size = Setting(go.QUANTITY, "log-text-info-buffer-size", Quantity(0), "Size in bytes of the buffer for informational log messages. This applies only if --log-text-split-stream is enabled")

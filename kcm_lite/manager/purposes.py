@@ -19,7 +19,7 @@ serviceaccount-controller Creates the "default" service account in every namespa
 garbage-collector-controller Deletes objects whose owners no longer exist.
 daemonset-controller Runs one pod on every eligible node.
 job-controller Runs pods until enough of them have succeeded.
-podgroup-protection-controller Blocks deletion of a PodGroup while pods still belong to it.
+podgroup-protection-controller Blocks deletion of a PodGroup while it has unfinished pods.
 deployment-controller Rolls out a new pod template by scaling ReplicaSets.
 replicaset-controller Maintains the desired number of identical pods.
 horizontal-pod-autoscaler-controller Scales workloads based on their metrics.
@@ -58,7 +58,7 @@ validatingadmissionpolicy-status-controller Type-checks admission policies and r
 taint-eviction-controller Evicts pods that do not tolerate their node's NoExecute taints.
 service-cidr-controller Blocks deletion of a ServiceCIDR while its addresses are in use.
 storage-version-migrator-controller Rewrites stored objects in the current storage version.
-selinux-warning-controller Warns when pods with conflicting SELinux labels share a volume.
+selinux-warning-controller Warns when pods with conflicting SELinux labels could share a volume.
 """.splitlines()
     )
 }

@@ -104,7 +104,7 @@ class ControllerContext:
         informers: The shared informer factory.
         gates: The feature gates.
         rng: The random number generator for jitter.
-        settings: Flag values by name. Empty if there was no command line.
+        settings: Flag values by name.
         metrics: The metrics registry, or None to disable metrics.
         debug_handlers: Debug handlers by controller name. A controller can add its own.
         resource_metrics: The client for pod usage metrics.

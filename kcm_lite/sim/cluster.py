@@ -149,7 +149,7 @@ class Cluster:
 
     Raises:
         BadInput: The profile is invalid, or a controller name is unknown.
-        ValueError: ``release`` is not supported, or is combined with ``gates`` or ``api``.
+        ValueError: ``release`` is invalid, too new, or combined with ``gates`` or ``api``.
 
     Attributes:
         clock: The virtual clock. ``clock.time()`` returns the seconds since the start.
@@ -161,7 +161,7 @@ class Cluster:
         manager: The controller manager process.
         informers: The informers of the most recently started controller manager.
         rollout: ``kubectl rollout``: pause, resume, restart, undo, history, status.
-        inert: The applied manifests of kinds that no controller acts on, such as Secrets.
+        inert: The applied manifests of the kinds that `apply` does not return, such as Secrets.
         load: The source of simulated metrics, or None if no load was given.
         draining: The names of the nodes that are being drained.
     """

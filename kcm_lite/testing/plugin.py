@@ -60,7 +60,7 @@ The plugin cannot guard against:
   you set or unset yourself;
 - a program that ignores ``KUBECONFIG``;
 - a client of another library that was configured for another cluster, if it is already connected,
-  uses a proxy or bypasses Python's ``socket`` module, or if that cluster is not in your kubeconfig.
+  uses a proxy or bypasses ``socket.connect``, or if that cluster is not in your kubeconfig.
 """
 
 from __future__ import annotations

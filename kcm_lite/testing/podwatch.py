@@ -58,7 +58,7 @@ class PodWatch:
         """Wait until the number of active pods equals ``ready`` and all of those pods are ready.
 
         Args:
-            without: Names of pods that must be gone.
+            without: Names of pods that must no longer be active.
             seconds: How long to wait.
 
         Raises:

@@ -39,7 +39,7 @@ def decisions(trace: Trace) -> pd.DataFrame:
 
 
 def syncs(trace: Trace) -> pd.DataFrame:
-    """Return every sync, with its worker, key, start time, end time and error."""
+    """Return every finished sync, with its worker, key, start time, end time and error."""
     columns = ["controller", "worker", "key", "start", "end", "error"]
     open_syncs: dict[tuple[str, int], float] = {}
     found: list[list[Any]] = []

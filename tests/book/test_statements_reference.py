@@ -138,3 +138,30 @@ def test_deviations_the_kubelet_ignores_no_execute_taints(kind, ready):
     cluster.run_for(10)
     statuses = [pod["status"]["containerStatuses"][0] for pod in cluster.read_all("pods")]
     assert [status["ready"] for status in statuses] == ready
+
+
+def test_glossary_a_partition_counts_from_the_first_ordinal():
+    strategy = {"rollingUpdate": {"partition": 1}}
+    spec = {"replicas": 2, "ordinals": {"start": 5}, "updateStrategy": strategy}
+    cluster = run(workload("StatefulSet", "db", **spec), 10)
+    cluster.set_image("sts/db", "app:2")
+    cluster.run_for(20)
+    images = [cluster.object(f"pod/db-{n}").spec.containers[0].image for n in (5, 6)]
+    assert images == ["app:1", "app:2"]
+
+
+@pytest.mark.parametrize(("mode", "listed"), [("NonIndexed", True), ("Indexed", False)])
+def test_glossary_an_indexed_success_is_never_uncounted(mode, listed):
+    job = workload("Job", "work", command="sleep 1", completionMode=mode, completions=1)
+    cluster = run(job, 10)
+    writes = cluster.trace.of(ApiWrite, resource="jobs", subresource="status", code=200)
+    assert any(write.new.status.uncounted_terminated_pods.succeeded for write in writes) is listed
+    assert "Complete" in reasons(cluster, "job/work")
+
+
+def test_api_a_deleted_pod_can_still_succeed():
+    cluster = run(workload("Job", "work", command="sleep 10"), 5)
+    cluster.delete("job/work")
+    cluster.run_for(30)
+    pods = [write.new for write in cluster.trace.of(ApiWrite, resource="pods") if write.new]
+    assert pods[-1].status.phase == "Succeeded"

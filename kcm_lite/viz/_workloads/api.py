@@ -57,7 +57,7 @@ def to_pandas(cluster: Cluster, what: str, *, namespace: str = "") -> pd.DataFra
     - ``"pods"``: a row for every pod that has existed, with ``name``, ``namespace``, ``owner``,
       ``node``, ``phase``, ``restarts``, and the times ``created``, ``started``, ``ready``,
       ``finished`` and ``deleted``. A time is NaN if the pod has not reached it. A running pod that
-      is deleted ends as Failed, unless the profile has ``"terminationExitCode": 0``.
+      is deleted usually ends as Failed, unless the profile has ``"terminationExitCode": 0``.
     - ``"events"``: a row for each time that an Event was recorded, with ``time``, ``namespace``,
       ``object``, ``type``, ``reason``, ``message`` and its ``count`` so far. An Event follows
       the change that it reports, so call ``run_for(1)`` after ``wait`` to get the last ones.
