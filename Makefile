@@ -47,8 +47,7 @@ book: $(VENV)/book-ready
 	@echo "To serve the book on this machine, run: make serve"
 
 serve: book
-	@echo "Serving on http://127.0.0.1:$(or $(PORT),8000)/ (stop with Ctrl-C)"
-	@$(BIN)/python -m http.server $(or $(PORT),8000) --bind 127.0.0.1 --directory _build/html
+	@$(BIN)/python tools/serve.py $(PORT)
 
 lab: $(VENV)/book-ready
 	$(BIN)/jupyter lab --notebook-dir="$(or $(NOTEBOOKS),book)" --port=$(or $(PORT),8888) $(AS_ROOT) \

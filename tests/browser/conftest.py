@@ -1,7 +1,6 @@
 """The built book, a server for it, and headless Chromium."""
 
 import functools
-import http.server
 import threading
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -14,6 +13,7 @@ from tests.support.browser import FLAGS, TIMEOUT, FileServer, new_context
 from tests.support.programs import chromium, unavailable
 from tests.support.tools import ROOT
 from tests.support.trials import chosen, trials
+from tools import serve
 
 # V8 optimizes Pyodide in the background at every start, which costs more than a short test gains.
 V8_FLAGS = trials(["--js-flags=--liftoff-only"], full=[])
@@ -68,7 +68,7 @@ def built_with_python(site: Path) -> None:
         unavailable("the site was built without Python for the browser: no package registry")
 
 
-class QuietHandler(http.server.SimpleHTTPRequestHandler):
+class QuietHandler(serve.Handler):
     """A file server that does not log."""
 
     def log_message(self, format: str, *args: object) -> None:
