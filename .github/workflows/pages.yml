@@ -3,7 +3,7 @@ on:
   push: {branches: [main]}
   workflow_dispatch:
 permissions: {contents: read}
-concurrency: {group: pages, cancel-in-progress: true}
+concurrency: {group: pages, cancel-in-progress: false}
 jobs:
   build:
     runs-on: ubuntu-latest
