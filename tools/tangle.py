@@ -4,10 +4,11 @@
     python tools/tangle.py --check   change nothing; print a diff and exit 1 on any drift
 
 A code cell whose first line is ``#| export client.workqueue`` ships to
-``kcm_lite/client/workqueue.py``. Notebooks are read in the order of ``_toc.yml``; several
-cells, of several notebooks if need be, make one module. Imports are hoisted to the top,
-together with their comments, and merged. A cell's import of the very module that it ships to
-is dropped. A string at the top of the module's first cell becomes its docstring.
+``kcm_lite/client/workqueue.py``. Notebooks are read in the order of ``_toc.yml``, and then
+those that it leaves out. Several cells, of several notebooks if need be, make one module.
+Imports are hoisted to the top, together with their comments, and merged. A cell's import of the
+very module that it ships to is dropped. A string at the top of the module's first cell becomes
+its docstring.
 
 A page shows a module's important functions first, and the rest at its end. The notebook's
 ``export_order`` metadata therefore lists the IDs of its exported cells in the order of their
@@ -250,7 +251,7 @@ def files_of(entry: object) -> Iterator[str]:
     """The files that a (part of a) table of contents names, in its order."""
     if isinstance(entry, dict):
         for key, value in entry.items():
-            if key in ("root", "file"):
+            if key in ("root", "file", "glob"):
                 yield str(value).removesuffix(".ipynb")
             else:
                 yield from files_of(value)
@@ -330,6 +331,8 @@ def misplaced(name: str, names: set[str], root: Path) -> str | None:
     parts = name.split(".")
     if parts[0] == PACKAGE:
         return f"{name} would be {path}; leave out '{PACKAGE}.'"
+    if parts[0] == "mini":
+        return f"only the chapters of the first part export to {name}; is this a copy of one?"
     if any(keyword.iskeyword(part) for part in parts):
         return f"{name} is outside {PACKAGE}: no import can name it"
     if (root / path).with_suffix("").is_dir():
@@ -378,9 +381,19 @@ def import_cycle(modules: dict[str, Module], root: Path) -> str | None:
     return next((found for name in needs if (found := visit(name, {}))), None)
 
 
-def mini_modules(root: Path, toc: list[str]) -> dict[Path, str]:
+def notebooks(root: Path, toc: list[str]) -> list[Path]:
+    """The listed notebooks, and then the others that export code, which the package still needs."""
+    listed = [root / f"{file}.ipynb" for file in toc]
+    folders = {root / "book", root / "book/kubernetes", *(path.parent for path in listed)}
+    others = {path for folder in folders for path in folder.glob("*.ipynb")} - {*listed}
+    # A search of the text also finds a damaged notebook, whose modules would be removed as stale.
+    exporting = [path for path in sorted(others) if re.search(r'"#\s*\|\s*export', read(path))]
+    return [path for path in listed if path.exists()] + exporting
+
+
+def mini_modules(root: Path) -> dict[Path, str]:
     """The files of ``kcm_lite.mini``, if the book has the chapters that build it."""
-    if f"book/{workbook.NOTEBOOKS[0]}" not in toc:
+    if not (root / f"book/{workbook.NOTEBOOKS[0]}.ipynb").exists():
         return {}
     try:
         cells = workbook.read_cells(root / "book")
@@ -407,14 +420,8 @@ def tangle(root: Path) -> dict[Path, str]:
     except (OSError, yaml.YAMLError) as error:
         raise Refused([f"_toc.yml: {error}"]) from error
     cells: list[Cell] = []
-    for file in toc:
-        if (path := root / f"{file}.ipynb").exists():
-            cells += export_cells(path, f"{file}.ipynb", problems)
-    folders = {root / "book", *((root / file).parent for file in toc)}
-    for path in sorted(path for folder in folders for path in folder.glob("*.ipynb")):
-        notebook = path.relative_to(root).as_posix()
-        if notebook.removesuffix(".ipynb") not in toc and any(export_cells(path, notebook, [])):
-            problems.append(f"{notebook}: exports code, but _toc.yml does not list it")
+    for path in notebooks(root, toc):
+        cells += export_cells(path, path.relative_to(root).as_posix(), problems)
 
     modules: dict[str, Module] = {}
     names = {cell.module for cell in cells}
@@ -433,7 +440,7 @@ def tangle(root: Path) -> dict[Path, str]:
         raise Refused(list(dict.fromkeys(problems)))
 
     files = {module_path(module.name): module.text(root) for module in modules.values()}
-    files |= mini_modules(root, toc)
+    files |= mini_modules(root)
     packages = {parent for path in files for parent in path.parents if parent.parts}
     for init in sorted(package / "__init__.py" for package in packages):
         files.setdefault(init, read(root / init))

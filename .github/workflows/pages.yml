@@ -20,7 +20,7 @@ jobs:
       - name: Run a cell of the built site in Chrome
         run: |
           make .venv/dev-ready
-          .venv/bin/pytest tests/browser/test_chapters.py -k test_a_new_draft
+          .venv/bin/pytest tests/browser/test_selection.py -k test_the_built_site_runs_a_cell
       - uses: actions/upload-pages-artifact@v5
         with: {path: _build/html}
   deploy:

@@ -33,6 +33,7 @@ from kcm_book.pages import (
     part_one,
     repository,
     search,
+    selection,
 )
 from kcm_book.reference import api, manual, source_pages
 
@@ -115,6 +116,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     live.setup(app)
     manual.setup(app)
     search.setup(app)
+    selection.setup(app)
     app.connect("build-finished", moved.write_old_addresses, priority=900)
     app.connect("build-finished", light.lighten, priority=950)  # when every page is there
     return {

@@ -260,7 +260,7 @@ class Links(HTMLParser):
                 self.links.append(link)
 
 
-def test_no_link_within_the_site_is_dead(site: Path) -> None:
+def dead_links(site: Path) -> list[str]:
     pages = {path: Links((site / path).read_text(encoding="utf-8")) for path in built_pages(site)}
     pages["index.html"] = Links((site / "index.html").read_text(encoding="utf-8"))
     dead = []
@@ -276,8 +276,13 @@ def test_no_link_within_the_site_is_dead(site: Path) -> None:
                 continue  # the settings of an Explorer: see test_links.py
             elif name in pages and unquote(fragment) not in pages[name].anchors:
                 dead.append(f"{path}: {link} (no such place)")
-    assert not dead, "\n".join(dead)
     assert sum(len(page.links) for page in pages.values()) > len(pages)
+    return dead
+
+
+def test_no_link_within_the_site_is_dead(site: Path) -> None:
+    dead = dead_links(site)
+    assert not dead, "\n".join(dead)
 
 
 def test_the_first_address_leads_to_the_book(watched: Watched) -> None:

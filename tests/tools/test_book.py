@@ -276,12 +276,17 @@ def test_mistakes_fail_the_build_and_unknown_repositories_show_no_dead_link(tmp_
     """One build for several mistakes, each of which warns: a warning is an error."""
     index = INDEX + "\n$\\nosuchcommand{$\n"
     page_cells = [PAGE[0], text("t", "[nowhere](nowhere.md)"), code("c", "print(1)", "opening")]
+    index += "\n[a](omitted.md), [b](#no-label), [c](../outside.md), {py:class}`kcm_lite.Nothing`\n"
     root = lay_book(tmp_path, page_cells, index)
+    for unlisted in ("book/omitted.md", "outside.md"):
+        (root / unlisted).write_text("# Unlisted\n", encoding="utf-8")
     done = build_book(root, KCM_LITE_REPOSITORY="")
     assert done.returncode != 0
     assert "formula" in done.stderr and "nosuchcommand" in done.stderr
     assert "does not show an Explorer" in done.stderr
-    assert "nowhere.md" in done.stderr
+    for target in ("nowhere.md", "no-label", "outside", "kcm_lite.Nothing"):
+        assert target in done.stderr
+    assert "omitted" not in done.stderr
     page = (root / "_build/html/book/page.html").read_text(encoding="utf-8")
     assert "mybinder" not in page and "github.com" not in page
     assert "run it: make lab in a clone" in re.sub("<.*?>", "", page)

@@ -384,9 +384,19 @@ def test_no_table_of_contents(
     assert capsys.readouterr().err.startswith("_toc.yml: ")
 
 
-def test_a_notebook_that_the_table_of_contents_forgot(project: Project) -> None:
-    root = project("format: jb-book\nroot: book/index\n", a=[FIRST], b=["X = 1"])
-    assert refusal(root) == "book/a.ipynb: exports code, but _toc.yml does not list it"
+@pytest.mark.parametrize("folder", ["book", "book/kubernetes"])
+def test_a_notebook_that_the_site_omits_keeps_its_modules(project: Project, folder: str) -> None:
+    root = project("format: jb-book\nroot: book/index\n", a=["#| export m\nX = 1"])
+    (root / folder).mkdir(exist_ok=True)
+    path = (root / "book/a.ipynb").rename(root / folder / "a.ipynb")
+    (root / "book/Untitled.ipynb").touch()
+    assert "X = 1" in module(root, "m")
+    path.write_text(path.read_text()[:-1])
+    assert "a.ipynb: not a notebook" in refusal(root)
+
+
+def test_a_copy_of_a_chapter_cannot_export_to_the_small_manager(project: Project) -> None:
+    assert "is this a copy" in refusal(project(copy=["#| export mini.job\nX = 1"]))
 
 
 def test_a_definition_in_two_cells_of_a_module(project: Project) -> None:

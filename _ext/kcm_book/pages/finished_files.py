@@ -28,7 +28,9 @@ class ShowFinishedFiles(SphinxPostTransform):
     formats = ("html",)
 
     def run(self, **kwargs: object) -> None:
-        """Do so if the document has the marker."""
+        """Do so if the document is a chapter, and not an author's copy of one."""
+        if self.env.docname not in part_one.PAGES:
+            return
         for raw in list(self.document.findall(nodes.raw)):
             if raw.astext().strip() == MARKER:
                 chapter = part_one.PAGES.index(self.env.docname) + 1

@@ -113,13 +113,12 @@ class MarkLiveCells(SphinxPostTransform):
         cells = [c for c in self.document.findall(nodes.container) if "tag_live" in c["classes"]]
         if not cells or self.env.docname in part_one.PAGES:
             return
-        # myst-nb does not keep cell ids.
-        notebook = json.loads(Path(self.env.doc2path(self.env.docname)).read_bytes())
+        ids = _cell_ids(Path(self.env.doc2path(self.env.docname)))
         moved = self.config.kcm_moved
         folder = posixpath.dirname(self.env.docname)
         earlier = [posixpath.relpath(o, folder) for o in moved if moved[o] == self.env.docname]
         for cell in cells:
-            cell_id = notebook["cells"][cell["cell_index"]]["id"]
+            cell_id = ids.get(cell["cell_index"], str(cell["cell_index"]))
             block = next(cell.findall(nodes.literal_block))
             export = EXPORT.match(block.astext())
             html = (
@@ -129,6 +128,12 @@ class MarkLiveCells(SphinxPostTransform):
             )
             code = block.parent
             code.parent.insert(code.parent.index(code) + 1, nodes.raw(text=html, format="html"))
+
+
+def _cell_ids(path: Path) -> dict[int, str]:
+    """Return the IDs, which myst-nb drops, by index. Markdown and old notebooks have none."""
+    cells = json.loads(path.read_bytes())["cells"] if path.suffix == ".ipynb" else []
+    return {index: cell["id"] for index, cell in enumerate(cells) if "id" in cell}
 
 
 def add_script(

@@ -38,8 +38,13 @@ def write_old_addresses(app: Sphinx, exception: Exception | None) -> None:
     """Write a page for every old address of this book's pages, and one at the top."""
     if exception is not None or app.builder.format != "html":
         return
-    pages = app.env.found_docs
+    site, pages = Path(app.outdir), app.env.found_docs
     for old, new in app.config.kcm_moved.items():
-        if new in pages:  # a book of a few pages has only some of them
-            forward(Path(app.outdir), old, new, app.env.titles[new].astext())
-    forward(Path(app.outdir), "index", app.config.root_doc, app.config.html_title)
+        if old in pages:  # an author's own page has taken the address
+            continue
+        if new in pages:
+            forward(site, old, new, app.env.titles[new].astext())
+        else:  # an earlier build may have had more pages
+            (site / f"{old}.html").unlink(missing_ok=True)
+    if "index" not in pages:
+        forward(site, "index", app.config.root_doc, app.config.html_title)

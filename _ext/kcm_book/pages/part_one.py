@@ -50,8 +50,8 @@ def cells_of(source: Path) -> list[Cell]:
 
 
 def is_home(env: BuildEnvironment) -> bool:
-    """Return whether the current document is the home page of a book that has a first part."""
-    return env.docname == "book/index" and PAGES[0] in env.found_docs
+    """Return whether the current document is the home page of a book with any of the chapters."""
+    return env.docname == "book/index" and not env.found_docs.isdisjoint(PAGES)
 
 
 def digest(source: Path) -> str:
@@ -119,9 +119,10 @@ class MarkChapter(SphinxPostTransform):
                 raw.replace_self(_html(SAVE_TEXT + SAVE_BUTTONS if chapter else SAVE_BUTTONS))
         cells = cells_of(Path(self.env.srcdir))
         index = {
-            "titles": [self.env.titles[page].astext() for page in PAGES],
+            "titles": [_title(self.env, page) for page in PAGES],
             "checks": list(checks.checks_in(cells)),
             "pages": NOTEBOOKS,
+            "omitted": [n for n, page in enumerate(PAGES, 1) if page not in self.env.found_docs],
             "edition": edition_id(cells),
             "chapter": chapter,
             "cells": index_of(cells),
@@ -132,6 +133,12 @@ class MarkChapter(SphinxPostTransform):
 def index_of(cells: Sequence[Cell]) -> list[tuple[str, int, str]]:
     """Return the ID, the chapter and the kind of each cell that runs on the site."""
     return [(cell.id, cell.chapter, _kind(cell)) for cell in cells if is_runnable(cell)]
+
+
+def _title(env: BuildEnvironment, page: str) -> str:
+    if page in env.found_docs:
+        return str(env.titles[page].astext())
+    return f"Chapter {PAGES.index(page) + 1}"  # a reader can still load edits to it
 
 
 def _kind(cell: Cell) -> str:

@@ -25,11 +25,11 @@ from sphinx.config import Config
 from sphinx.search.en import SearchEnglish
 from sphinx.util.nodes import traverse_parent
 
-from kcm_book.pages import part_one
+from kcm_book.pages import part_one, selection
 from kcm_book.reference import go_names
 from kcm_lite.notebook._calls.names import go_functions
 
-GLOSSARY = "book/reference/glossary.md"
+GLOSSARY = f"{selection.GLOSSARY}.md"
 ENTRY = re.compile(
     r"^(?P<term>\S.*)\n  .*See \[[^\]]+\]\((?P<page>[\w./]+)\.\w+\)\.$", re.MULTILINE
 )
@@ -85,6 +85,10 @@ def write_names(app: Sphinx, error: Exception | None) -> None:
     functions = []
     for row in go_functions():
         page, anchor = go_names.place(row)
+        if page not in app.env.found_docs:
+            page, anchor = go_names.place_in_table(row)
+        if page not in app.env.found_docs:
+            continue
         python = ", ".join(go_names.python_names(row))
         about = f"in Python, {python}" if row.file and python else row.note.replace("`", "")
         functions.append({"name": row.full_name, "about": about, "page": page, "anchor": anchor})
@@ -96,6 +100,7 @@ def write_names(app: Sphinx, error: Exception | None) -> None:
     terms = [
         {**entry.groupdict(), "anchor": anchors["term", entry["term"]][1]}
         for entry in CHINESE.finditer(glossary.read_text(encoding="utf-8"))
+        if selection.GLOSSARY in app.env.found_docs
     ]
     content = json.dumps({"functions": functions, "terms": terms, "flags": pages_by_flag(app)})
     Path(app.outdir, "_static", NAMES).write_text(f"var kcmNames = {content};", encoding="utf-8")

@@ -61,9 +61,14 @@ def cell_anchor(row: GoFunction) -> str:
 def place(row: GoFunction) -> tuple[str, str]:
     """Return the document and the anchor at which the book teaches a function."""
     if not row.page:
-        return REFERENCE, nodes.make_id(row.subject)
+        return place_in_table(row)
     page, _, section = row.page.partition("#")
     return f"book/kubernetes/{page}", _section_id(page, section) if section else cell_anchor(row)
+
+
+def place_in_table(row: GoFunction) -> tuple[str, str]:
+    """Return the document and the anchor at which the reference lists a function."""
+    return REFERENCE, nodes.make_id(row.subject)
 
 
 def headings(page: str) -> list[str]:

@@ -20,8 +20,14 @@
     .filter(isEdited);
 
   function link(text, number, id) {
+    if (!work.hasPage(Number(number))) return make("span", text);
     const page = Number(number) === chapter ? "" : `${pages[number - 1]}.html`;
     return Object.assign(make("a", text), { href: `${page}#cell-${id}` });
+  }
+
+  function sectionLink({ section, href }) {
+    const number = pages.findIndex((page) => href.startsWith(page)) + 1;
+    return work.hasPage(number) ? Object.assign(make("a", section), { href }) : section;
   }
 
   // Splits text into strings, and links in place of "<chapter 3, cell slow-start>".
@@ -206,7 +212,7 @@
       if ("verdict" in item || item.groups) this.#checkUses = [...this.#uses]; // a blank goes on to an example
       if (item.groups) return;
       if (item.warning) return this.result.appendChild(make("p", undefined, "kcm-notice")).append(...withLinks(item.warning));
-      if (item.section) return this.result.appendChild(make("p")).append("See ", Object.assign(make("a", item.section), { href: item.href }), ".");
+      if (item.section) return this.result.appendChild(make("p")).append("See ", sectionLink(item), ".");
       if (item.steps) return showSteps(item.steps, this.result.appendChild(make("div")));
       if (item.controls) return this.#showWidget(item);
       if (!item.file) return super.show(item);

@@ -13,7 +13,7 @@
  *   index: {id: string, number: number, kind: string}[],
  *   cells: Map<string, unknown>,
  *   draftOf(id: string): {code: string, reset?: boolean} | undefined,
- *   link(text: string, chapter: number, id: string): HTMLAnchorElement,
+ *   link(text: string, chapter: number, id: string): HTMLElement,
  * }} kcmChapter Only the first part has this.
  */
 export const page = /** @type {Globals} */ (/** @type {unknown} */ (window));

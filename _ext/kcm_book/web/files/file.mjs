@@ -25,6 +25,7 @@ export function showFile(pre, file) {
     const token = [...lines[file.lines[path] - 1].children].find(({ textContent }) => textContent === name);
     if (!token) continue;
     const link = page.kcmChapter.link("", chapter, cell);
+    if (!link.hasAttribute("href")) continue; // the site omits that chapter
     link.title = `Go to chapter ${chapter}, cell ${cell}`;
     token.replaceWith(link);
     link.append(token);

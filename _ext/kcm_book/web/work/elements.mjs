@@ -21,10 +21,10 @@ export function button(label, action) {
   return node;
 }
 
-/** Returns a link to a cell, or only the text if the book has dropped it. @param {import("./work.mjs").Work} work @param {string} id @param {string} text */
+/** Returns a link to a cell, or only the text if the site does not show it. @param {import("./work.mjs").Work} work @param {string} id @param {string} text */
 export function cellLink(work, id, text) {
   const entry = work.entryOf(id);
-  if (!entry) return text;
+  if (!entry || !work.hasPage(entry.number)) return text;
   const link = element("a", "", text);
   const page = entry.number === work.book.chapter ? "" : `${work.book.pages[entry.number - 1]}.html`;
   link.href = `${page}#cell-${id}`;

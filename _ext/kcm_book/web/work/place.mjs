@@ -22,10 +22,10 @@ export function followReader({ store, folder, book: { chapter } }) {
 /** Returns the link, unless the reader is new. After a load, it leads to their last edit. @param {Work} work */
 export function continueLink(work) {
   const drafts = work.drafts();
-  const last = work.index.findLast(({ id }) => drafts.has(id));
+  const last = work.index.findLast(({ id, number }) => drafts.has(id) && work.hasPage(number));
   const place = work.store.get(`kcm-place:${work.folder}`) ?? { chapter: last?.number, anchor: `cell-${last?.id}` };
+  if (!work.hasPage(place.chapter)) return undefined;
   const page = work.book.pages[place.chapter - 1];
-  if (!page) return undefined;
   const where = [work.book.titles[place.chapter - 1], place.section].filter(Boolean).join(" › ");
   const link = element("a", "", `Continue: ${where}`);
   link.href = `${page}.html${place.anchor ? `#${place.anchor}` : ""}`;

@@ -20,6 +20,7 @@ function statusOf({ work, verdicts }, { kind, name, cell }) {
 export function listProgress(context) {
   const { work } = context;
   return work.book.titles.flatMap((title, i) => {
+    if (!work.hasPage(i + 1)) return [];
     const checks = work.book.checks.filter(({ cell }) => work.entryOf(cell)?.number === i + 1);
     const rows = checks.map((check) => element("li", "", cellLink(work, check.cell, check.label), " ", statusOf(context, check)));
     return [element("h3", "", title), element("ul", "kcm-checks", ...rows)];

@@ -8,6 +8,7 @@ import { digest } from "./digest.mjs";
  * @typedef {object} Book What part_one.py puts into each page.
  * @property {string[]} pages
  * @property {string[]} titles
+ * @property {number[]} omitted The chapters that _toc.yml leaves out. Their code still runs.
  * @property {string} edition
  * @property {number} chapter This page's number, which is 0 for the home page.
  * @property {[string, number, string][]} cells
@@ -41,6 +42,11 @@ export class Work {
   /** @param {string} id */
   entryOf(id) {
     return this.index.find((entry) => entry.id === id);
+  }
+
+  /** Returns whether this site has a chapter's page. @param {number} chapter */
+  hasPage(chapter) {
+    return chapter - 1 in this.book.pages && !this.book.omitted.includes(chapter);
   }
 
   /** Returns the drafts by cell ID, even those of cells that the book has dropped. */

@@ -1,0 +1,81 @@
+"""An author can publish some of the book's pages, and pages of their own."""
+
+import json
+import re
+import shutil
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.browser.conftest import Watched, built_pages, served
+from tests.browser.test_pages import dead_links
+from tests.support.livecell import Cell, Reader
+from tests.support.tools import ROOT, build_book
+
+pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
+
+TOC = """
+format: jb-book
+root: book/index
+chapters:
+  - file: book/summary
+  - file: book/3_replicaset.ipynb
+  - glob: book/5_*
+"""
+OWN_PAGE = """# My course
+
+Skip [Jobs](4_job.ipynb), [latency](#scenario-fault-latency), {doc}`startup <1_startup>`,
+{term}`informer` and {py:class}`~kcm_lite.sim.Cluster`. Read [this](3_replicaset.ipynb).
+"""
+EARLIER = ["book/4_job.html", "book/glossary.html", "_sources/book/4_job.ipynb"]
+
+
+def test_the_built_site_runs_a_cell(site, watched):
+    """The Pages workflow runs this test, so it must pass with any ``_toc.yml``."""
+    for path in built_pages(site):
+        if 'class="kcm-live-cell' in (site / path).read_text(encoding="utf-8"):
+            watched.page.goto(watched.origin + path)
+            plain = watched.page.locator('.cell:has(.kcm-editor:visible) [data-header=""]')
+            if plain.count():
+                cell = Cell(watched.page, {"id": plain.first.get_attribute("data-id")})
+                assert "1048576" in cell.run("print(2**20)")
+                return
+            assert watched.page.locator(".kcm-editor").count(), "the page's scripts have not run"
+    pytest.skip("no page has an example to run")
+
+
+def test_a_selection_builds_and_runs_without_dead_links(site, context, tmp_path):
+    shutil.copytree(ROOT / "book", tmp_path / "book")
+    shutil.copy(ROOT / "_config.yml", tmp_path)
+    (tmp_path / "_ext").symlink_to(ROOT / "_ext")
+    (tmp_path / "_toc.yml").write_text(TOC)
+    (tmp_path / "book/summary.md").write_text(OWN_PAGE)  # an old address of another page
+    for cache in site.parent.glob(".*/"):
+        if cache.name != ".doctrees":
+            shutil.copytree(cache, tmp_path / "_build" / cache.name, symlinks=True)
+    built = tmp_path / "_build/html"
+    for name in EARLIER:
+        (built / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(site / name, built / name)
+
+    done = build_book(tmp_path)
+    assert done.returncode == 0, done.stderr
+    assert "Running notebooks" not in done.stdout
+    assert dead_links(built) == []
+    assert [name for name in EARLIER if (built / name).exists()] == []
+    names = (built / "_static/search_names.js").read_text().partition("=")[2].removesuffix(";")
+    assert json.loads(names)["functions"] == json.loads(names)["terms"] == []
+
+    with served(built) as address:
+        watched = Watched(context.new_page(), address)
+        reader, article = Reader(watched), watched.page.locator("article")
+        watched.open("book/summary.html")
+        expect(article).to_contain_text("Skip Jobs, latency, startup, informer and Cluster.")
+        expect(article.locator("p a")).to_have_text(["this"])
+        reader.open(3)
+        reader.edit("slow-start", "min(count, 500)", "min(count - 1, 500)")
+        reader.open(5)
+        assert reader.cell("deployment-why").run() == "{'app:1': 9}\n"
+        headings = reader.choose("Progress").locator("h3")
+        expect(headings).to_have_text([re.compile("ReplicaSet"), re.compile("Deployment")])
+        watched.check()
