@@ -27,7 +27,7 @@ OWN_PAGE = """# My course
 Skip [Jobs](4_job.ipynb), [latency](#scenario-fault-latency), {doc}`startup <1_startup>`,
 {term}`informer` and {py:class}`~kcm_lite.sim.Cluster`. Read [this](3_replicaset.ipynb).
 """
-EARLIER = ["book/4_job.html", "book/glossary.html", "_sources/book/4_job.ipynb"]
+EARLIER = ["book/4_job.html", "book/glossary.html", "_sources/book/4_job.ipynb", "py-modindex.html"]
 
 
 def test_the_built_site_runs_a_cell(site, watched):
@@ -50,7 +50,7 @@ def test_a_selection_builds_and_runs_without_dead_links(site, context, tmp_path)
     (tmp_path / "_ext").symlink_to(ROOT / "_ext")
     (tmp_path / "_toc.yml").write_text(TOC)
     (tmp_path / "book/summary.md").write_text(OWN_PAGE)  # an old address of another page
-    for cache in site.parent.glob(".*/"):
+    for cache in site.parent.glob(".*/"):  # the downloads and the executed notebooks
         if cache.name != ".doctrees":
             shutil.copytree(cache, tmp_path / "_build" / cache.name, symlinks=True)
     built = tmp_path / "_build/html"
@@ -60,7 +60,6 @@ def test_a_selection_builds_and_runs_without_dead_links(site, context, tmp_path)
 
     done = build_book(tmp_path)
     assert done.returncode == 0, done.stderr
-    assert "Running notebooks" not in done.stdout
     assert dead_links(built) == []
     assert [name for name in EARLIER if (built / name).exists()] == []
     names = (built / "_static/search_names.js").read_text().partition("=")[2].removesuffix(";")

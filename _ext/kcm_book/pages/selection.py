@@ -99,8 +99,9 @@ def _remove_earlier_pages(app: Sphinx, env: BuildEnvironment) -> None:
         if (built := site / f"{page}.html").exists():
             built.unlink()
             (site / "_sources" / source.relative_to(env.srcdir)).unlink(missing_ok=True)
-            # These pages link to it, and Sphinx writes them again only if they are missing.
+            # These pages link to it too. Sphinx writes those again that it still needs.
             shutil.rmtree(site / "_modules", ignore_errors=True)
+            (site / "py-modindex.html").unlink(missing_ok=True)
 
 
 def setup(app: Sphinx) -> None:
