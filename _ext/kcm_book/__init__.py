@@ -17,7 +17,7 @@ from sphinx.config import Config
 
 import kcm_lite
 from kcm_book import progress
-from kcm_book.assets import light
+from kcm_book.assets import licenses, light
 from kcm_book.execution import cache, execute
 from kcm_book.pages import (
     appendix,
@@ -113,6 +113,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_config_value("kcm_moved", {}, "html", (dict,))
     app.connect("env-before-read-docs", execute.fill_cache)
     progress.setup(app)
+    licenses.setup(app)
     live.setup(app)
     manual.setup(app)
     search.setup(app)

@@ -285,6 +285,20 @@ def test_no_link_within_the_site_is_dead(site: Path) -> None:
     assert not dead, "\n".join(dead)
 
 
+@pytest.mark.usefixtures("built_with_python")
+def test_the_footer_leads_to_the_licenses(watched: Watched) -> None:
+    watched.page.goto(f"{watched.origin}book/reference/glossary.html")
+    watched.page.locator("footer").get_by_role("link", name="Licenses").click()
+    watched.page.wait_for_url("**/site-licenses.html")
+    names = watched.page.locator("article summary").all_text_contents()
+    texts = dict(zip(names, watched.page.locator("article pre").all_text_contents(), strict=True))
+    assert "Mozilla Public License" in texts["Pyodide"]
+    assert "Python Software Foundation" in texts["CPython"]
+    assert "Kirill Simonov" in texts["PyYAML"]
+    assert [name for name, text in texts.items() if "copyright" not in text.lower()] == []
+    watched.check()
+
+
 def test_the_first_address_leads_to_the_book(watched: Watched) -> None:
     watched.page.goto(watched.origin)
     watched.page.wait_for_url("**/book/index.html")
