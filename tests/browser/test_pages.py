@@ -3,16 +3,16 @@
 import json
 import re
 from collections.abc import Iterator
-from html.parser import HTMLParser
 from itertools import product
 from pathlib import Path
-from urllib.parse import unquote, urldefrag, urljoin
+from urllib.parse import urljoin
 
 import pytest
 from playwright.sync_api import Browser, BrowserContext, Locator, ViewportSize, expect
 
 import kcm_lite
 from tests.browser.conftest import KINDS_OF_PAGE, Watched, built_pages
+from tests.browser.links import dead_links
 from tests.support.browser import moved_pages, new_context
 from tests.support.tools import ROOT
 from tests.support.trials import evenly_spaced, trials
@@ -241,43 +241,6 @@ def test_the_page_is_light_and_says_its_version(site: Path, page_path: str) -> N
     assert len(content) <= PAGE_BUDGET
     if page_path.startswith("book/"):
         assert f"kcm-lite {kcm_lite.__version__};" in content.decode()
-
-
-class Links(HTMLParser):
-    """The links and the anchors of a page."""
-
-    def __init__(self, content: str) -> None:
-        super().__init__()
-        self.links: list[str] = []
-        self.anchors = {""}
-        self.feed(content)
-
-    def handle_starttag(self, tag: str, attributes: list[tuple[str, str | None]]) -> None:
-        values = dict(attributes)
-        self.anchors |= {values.get("id") or "", (values.get("name") if tag == "a" else "") or ""}
-        for name in ("href", "src"):
-            if link := values.get(name):
-                self.links.append(link)
-
-
-def dead_links(site: Path) -> list[str]:
-    pages = {path: Links((site / path).read_text(encoding="utf-8")) for path in built_pages(site)}
-    pages["index.html"] = Links((site / "index.html").read_text(encoding="utf-8"))
-    dead = []
-    for path, page in pages.items():
-        for link in page.links:
-            target, fragment = urldefrag(urljoin(f"http://site/{path}", link))
-            if not target.startswith("http://site/"):
-                continue
-            name = unquote(target.removeprefix("http://site/")).partition("?")[0]
-            if not (site / name).is_file():
-                dead.append(f"{path}: {link}")
-            elif "=" in fragment:
-                continue  # the settings of an Explorer: see test_links.py
-            elif name in pages and unquote(fragment) not in pages[name].anchors:
-                dead.append(f"{path}: {link} (no such place)")
-    assert sum(len(page.links) for page in pages.values()) > len(pages)
-    return dead
 
 
 def test_no_link_within_the_site_is_dead(site: Path) -> None:

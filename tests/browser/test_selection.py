@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.browser.conftest import Watched, built_pages, served
-from tests.browser.test_pages import dead_links
+from tests.browser.links import dead_links
 from tests.support.livecell import Cell, Reader
 from tests.support.tools import ROOT, build_book
 
