@@ -46,12 +46,19 @@ KERNEL_ENVIRONMENT = {
 }
 
 
-def show_version(app: Sphinx, config: Config) -> None:
-    """Say on every page which version of the package its cells ran with."""
+def set_version(app: Sphinx, config: Config) -> None:
+    """Give the book the package's version."""
     config.version = config.release = kcm_lite.__version__
-    config.html_theme_options["extra_footer"] = (
+
+
+def add_footer(
+    app: Sphinx, pagename: str, templatename: str, context: dict[str, Any], doctree: object
+) -> None:
+    """Say which version of the package a page's cells ran with, and link to the licenses."""
+    address = context["pathto"](licenses.PAGE)
+    context["theme_extra_footer"] += (
         f'<p class="kcm-version">kcm-lite {kcm_lite.__version__}; every output on this page '
-        "was made by running its cell.</p>"
+        f'was made by running its cell. <a href="{address}">Licenses</a></p>'
     )
 
 
@@ -103,8 +110,9 @@ def setup(app: Sphinx) -> dict[str, Any]:
         app.add_js_file(script, loading_method="defer")
     app.add_css_file("kcm_book.css")
     cache.setup(app)
-    for listener in (show_version, add_static_files, repository.configure):
+    for listener in (set_version, add_static_files, repository.configure):
         app.connect("config-inited", listener)
+    app.connect("html-page-context", add_footer)
     app.connect("html-page-context", drop_thebe, priority=900)
     app.connect("html-page-context", navigation.share_navigation({}))
     app.connect("html-page-context", navigation.skip_sections)

@@ -1,4 +1,4 @@
-"""Write the page with the licenses of what the site serves, and link to it from the footer."""
+"""Write the page with the licenses of what the site serves."""
 
 from __future__ import annotations
 
@@ -58,14 +58,6 @@ def _page(app: Sphinx) -> Iterator[tuple[str, dict[str, Any], str]]:
     yield PAGE, context, "licenses.html"
 
 
-def _link_from_footer(
-    app: Sphinx, pagename: str, templatename: str, context: dict[str, Any], doctree: object
-) -> None:
-    address = context["pathto"](PAGE)
-    context["theme_extra_footer"] += f'<p><a href="{address}">Licenses</a></p>'
-
-
 def setup(app: Sphinx) -> None:
-    """Register the listeners."""
+    """Register the listener."""
     app.connect("html-collect-pages", _page)
-    app.connect("html-page-context", _link_from_footer)
