@@ -47,7 +47,7 @@ book: $(VENV)/book-ready
 	@echo "To serve the book on this machine, run: make serve"
 
 serve: book
-	@$(BIN)/python tools/serve.py $(PORT)
+	@$(BIN)/python $(strip tools/serve.py $(PORT))
 
 lab: $(VENV)/book-ready
 	$(BIN)/jupyter lab --notebook-dir="$(or $(NOTEBOOKS),book)" --port=$(or $(PORT),8888) $(AS_ROOT) \
