@@ -5,8 +5,8 @@ reference: https://github.com/kubernetes/kubernetes/issues/95498
 lesson: >-
   maxSurge limits the total desired replica count of a Deployment's ReplicaSets, which excludes
   terminating pods. With a long grace period, a rolling update can therefore run twice the desired
-  number of pods. Make sure that the cluster has enough spare capacity, or the new pods will stay
-  Pending.
+  number of pods. Make sure that the cluster has enough spare capacity, or the new pods stay Pending
+  until old ones have terminated.
 kubelet: {startAfter: 0, readyAfter: 10, terminationGrace: 60}
 objects:
 - apiVersion: apps/v1

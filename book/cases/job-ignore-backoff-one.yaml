@@ -5,8 +5,7 @@ reference: https://github.com/kubernetes/kubernetes/issues/130881 (open)
 lesson: >-
   Even if the pod failure policy ignores an evicted pod, the controller waits 10 seconds before
   replacing it, as it does for any other failure. The delay doubles with each failed pod, so three
-  simultaneous evictions cause a 40-second delay. This bug is still open in Kubernetes 1.36, and
-  kcm-lite reproduces it.
+  simultaneous evictions cause a 40-second delay.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 1000, code: 0}, overrides: [{match: {index: 1}, exit: {after: 100, code: 137, podConditions: [{type: DisruptionTarget, status: 'True'}]}}]}
 objects:
 - apiVersion: batch/v1

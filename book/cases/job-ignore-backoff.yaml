@@ -5,8 +5,8 @@ reference: https://github.com/kubernetes/kubernetes/issues/130881 (open)
 lesson: >-
   A podFailurePolicy rule with the Ignore action excludes a failed pod from status.failed, but the
   failure still increases the backoff delay. If three pods are evicted together, their replacements
-  are created 40 seconds later. This bug is still open in Kubernetes 1.36, and kcm-lite reproduces
-  it.
+  are created 40 seconds later. Users have reported this as a bug, but the delay was added
+  deliberately to protect the control plane.
 kubelet: {startAfter: 0, readyAfter: 0, exit: {after: 100, code: 137, podConditions: [{type: DisruptionTarget, status: 'True'}]}, overrides: [{match: {indexFrom: 4}, exit: {after: 1000, code: 0}}]}
 objects:
 - apiVersion: batch/v1

@@ -5,8 +5,8 @@ reference: https://github.com/kubernetes/kubernetes/issues/24597, https://github
 lesson: >-
   If all nodes stop sending heartbeats, the node lifecycle controller assumes that the control plane
   has lost connectivity. It removes its NoExecute taints from all nodes, so no pods are evicted, but
-  it still marks them as not ready. When heartbeats resume, the controller restarts the grace period
-  for every node.
+  it still marks the pods as not ready. When heartbeats resume, the controller restarts the grace
+  period for every node.
 nodes: 3
 objects:
 - apiVersion: apps/v1

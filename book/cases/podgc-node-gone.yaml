@@ -5,8 +5,8 @@ reference: https://kubernetes.io/docs/concepts/workloads/pods/pod-lifecycle/#pod
 lesson: >-
   After a Node is deleted, there is no kubelet to terminate its pods. The pod garbage collector
   checks for such pods every 20 seconds. It waits another 40 seconds in case the Node appears, and
-  confirms with the API server that the Node does not exist. It then marks each pod as Failed, adds
-  the DisruptionTarget condition, and force-deletes the pod.
+  confirms with the API server that the Node does not exist. It then marks each unfinished pod as
+  Failed, adds the DisruptionTarget condition, and force-deletes all of the pods.
 nodes: 1
 objects:
 - apiVersion: v1

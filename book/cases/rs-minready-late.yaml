@@ -3,10 +3,10 @@ title: Before 1.34, pods could be reported as available late
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/101319, https://github.com/kubernetes/kubernetes/issues/108266
 lesson: >-
-  In Kubernetes 1.33 and earlier, the controller always requeued a ReplicaSet with a delay of the
-  full minReadySeconds. The work queue keeps only the earliest delayed requeue for each key, so the
-  requeue for the second pod was dropped. In this case, the two pods become ready 30 seconds apart
-  but are reported as available 60 seconds apart.
+  In Kubernetes 1.33 and earlier, the controller waited for the full minReadySeconds, instead of the
+  remaining time, when it requeued a ReplicaSet. The work queue keeps only the earliest delayed
+  requeue for each key, so the requeue for the second pod was dropped. In this case, the two pods
+  become ready 30 seconds apart but are reported as available 60 seconds apart.
 release: "1.33"
 kubelet: {startAfter: 0, readyAfter: 10, overrides: [{match: {index: 2}, readyAfter: 40}]}
 objects:

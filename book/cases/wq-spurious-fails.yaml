@@ -6,8 +6,8 @@ lesson: >-
   A watch event triggers an immediate sync even if the object's key is in backoff. If that sync
   fails, the delay doubles again, no matter how little time has passed. After 30 events in 30
   seconds, the delay has reached its maximum of 1,000 seconds, so the controller can take more than
-  15 minutes to retry after the problem is fixed. Only a successful sync resets the failure count.
-  This bug is still open in Kubernetes 1.36, and kcm-lite reproduces it.
+  15 minutes to retry after the problem is fixed. For a ReplicaSet, only a successful sync resets
+  the failure count. Kubernetes 1.36 still behaves this way.
 objects:
 - apiVersion: v1
   kind: ResourceQuota

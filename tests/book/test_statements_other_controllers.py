@@ -15,7 +15,7 @@ from kcm_lite.clock import RunLimit, VirtualClock
 from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.sim.scenario.parse import parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
-from kcm_lite.trace import ApiWrite
+from kcm_lite.trace import ApiWrite, Decision, SyncEnd
 from tests.support.tools import ROOT
 
 CONTAINER = {"name": "c", "image": "app:1", "resources": {"requests": {"cpu": "100m"}}}
@@ -40,6 +40,15 @@ def autoscaler(**target):
         maxReplicas=30,
         metrics=[{"type": "Resource", "resource": {"name": "cpu", "target": target}}],
     )
+
+
+def test_page_21_a_delayed_requeue_ends_the_wait_for_min_ready_seconds():
+    with Cluster(controllers=["statefulset"]) as cluster:
+        cluster.apply(workload("StatefulSet", replicas=2, minReadySeconds=20))
+        cluster.run_until(20)
+        assert len(cluster.objects(Pod)) == 1
+        cluster.run_until(25)
+        assert len(cluster.objects(Pod)) == 2
 
 
 def test_page_21_an_unready_node_keeps_its_daemon_pod_but_gets_no_new_one():
@@ -152,6 +161,40 @@ def test_page_26_a_binding_also_writes_both_statuses():
             ("persistentvolumeclaims", ""),
             ("persistentvolumeclaims", "status"),
         ]
+
+
+def test_page_26_deleting_the_old_pod_can_end_the_deadlock():
+    deployment = workload("Deployment")
+    mount = {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}
+    deployment["spec"]["template"]["spec"] = {
+        "containers": [CONTAINER | mount],
+        "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "web"}}],
+    }
+    with Cluster() as cluster:
+        cluster.apply(STORAGE)
+        cluster.apply(manifest("v1", "PersistentVolumeClaim", **CLAIM, storageClassName=""))
+        cluster.apply(deployment)
+        cluster.run_for(20)
+        (old,) = cluster.objects(Pod)
+        cluster.patch(f"node/{old.spec.node_name}", {"spec": {"unschedulable": True}})
+        cluster.set_image("deploy/web", {"c": "app:2"})
+        cluster.run_for(60)
+        assert len(cluster.objects(Pod)) == 2
+        cluster.delete(f"pod/{old.metadata.name}")
+        cluster.run_for(100)
+        (new,) = cluster.objects(Pod)
+        assert is_pod_ready(new)
+        assert new.spec.node_name != old.spec.node_name
+
+
+def test_page_28_under_watch_lag_the_stale_cache_check_precedes_expectations():
+    lag = {"fault": "watchLag", "resource": "pods", "seconds": 3}
+    with Cluster(controllers=["replicaset"], faults=[lag]) as cluster:
+        cluster.run_for(5)
+        cluster.apply(workload("ReplicaSet", replicas=2))
+        cluster.run_for(10)
+        assert any("not as new" in sync.error for sync in cluster.trace.of(SyncEnd))
+        assert not any(cluster.trace.of(Decision, what="wait"))
 
 
 def test_page_29_only_run_reports_a_deadlock_beside_background_work():

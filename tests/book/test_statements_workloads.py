@@ -4,10 +4,12 @@ import pytest
 
 from kcm_lite import Cluster
 from kcm_lite.api.apps import ReplicaSet
+from kcm_lite.api.batch import JobStatus, UncountedTerminatedPods
 from kcm_lite.api.core import ConfigMap, Pod
 from kcm_lite.controllers.deployment.limits import by_creation
 from kcm_lite.controllers.deployment.status import find_condition
 from kcm_lite.controllers.job.indexes import completion_index
+from kcm_lite.controllers.job.tracking import with_counted
 from kcm_lite.notebook import workload
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.trace import ApiWrite, ExpectationChange, SyncStart
@@ -101,6 +103,20 @@ def test_page_11_restarts_only_reach_the_limit_and_the_pod_is_deleted():
     assert not cluster.objects(Pod)
 
 
+def test_page_11_a_listed_pod_is_not_counted_while_it_has_its_finalizer():
+    listed = UncountedTerminatedPods(succeeded=("released", "tracked"))
+    status = with_counted(JobStatus(uncounted_terminated_pods=listed), waiting={"tracked"})
+    assert status.succeeded == 1
+    assert status.uncounted_terminated_pods.succeeded == ("tracked",)
+
+
+def test_page_12_the_limits_of_a_running_job_are_mutable():
+    cluster = start("Job", SLOW)
+    limits = {"backoffLimit": 1, "activeDeadlineSeconds": 99, "ttlSecondsAfterFinished": 5}
+    cluster.patch("job/web", {"spec": limits})
+    assert cluster.object("job/web").spec.backoff_limit == 1
+
+
 def test_page_12_a_waiting_index_keeps_its_slot():
     cluster = start("Job", INDEX_0_FAILS, **INDEXED, backoffLimitPerIndex=4)
     cluster.run_for(300)
@@ -128,6 +144,18 @@ def test_page_13_the_first_pass_keeps_eight_unavailable_replicas():
     cluster = start("Deployment", {"neverReady": True}, replicas=10)
     roll_out(cluster, "app:2")
     assert sizes(cluster) == [8, 5]
+
+
+def test_page_13_a_lower_surge_is_enough_if_pods_stop_faster_than_they_start():
+    strategy = {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}
+    profile = {"readyAfter": 4, "terminationGrace": 3}
+    cluster = start("Deployment", profile, replicas=4, strategy=strategy)
+    cluster.set_image("deploy/web", {"app": "app:2"})
+    counts = []
+    for _ in range(25):
+        cluster.run_for(1)
+        counts.append(len(cluster.objects(Pod)))
+    assert max(counts) == 5
 
 
 def test_page_13_one_sync_creates_a_replica_set_and_scales_another_down():
