@@ -48,7 +48,7 @@ def apply_to(
     names: Names,
     pair: tuple[bytes, bytes] | None,
 ) -> None:
-    """Copy every option group into the config, so that the two share no objects."""
+    """Copy the option groups into the config, so that the two share no objects."""
     for name in KubeControllerManagerConfiguration.parts():
         setattr(config.component, name, copy.deepcopy(getattr(options, name)))
     generic, ipam = config.component.generic, config.component.node_ipam_controller

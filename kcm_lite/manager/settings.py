@@ -153,5 +153,7 @@ def to_internal(kind: type[G], versioned: Mapping[str, Any]) -> G:
 def to_versioned(group: Group) -> dict[str, Any]:
     """Return the versioned form, which ``/configz`` serves."""
     kind = type(group)
-    out = {_json_name(kind, s): to_wire(s, getattr(group, s.name)) for s in group.settings()}
+    out = set_defaults(kind, {})  # so that both functions spell the keys alike
+    for setting in group.settings():
+        out[_key_in(out, kind, setting)] = to_wire(setting, getattr(group, setting.name))
     return out | {go_name(name): to_versioned(getattr(group, name)) for name in group.parts()}

@@ -3,7 +3,8 @@
 import inspect
 import runpy
 
-from kcm_lite.manager import leading, start
+from kcm_lite.manager import leading, settings, start
+from kcm_lite.manager.groups import KubeControllerManagerConfiguration as Component
 from kcm_lite.notebook import compare_edit
 from kcm_lite.notebook._live import SESSION, superseded
 from tests.editions import store_digests
@@ -18,6 +19,16 @@ async def _migrate(manager: Manager, lease: str, descriptors: Descriptors) -> No
     """
     await manager._started.wait()
     await _elect(manager, lease, descriptors, "migration leaderelection")
+'''
+DEFAULTS_WITH_GO_NAMES = '''#| export manager.settings
+def set_defaults(kind: type[Group], versioned: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a versioned configuration with defaults for all omitted fields."""
+    out = dict(versioned)
+    for setting in kind.settings():
+        out.setdefault(go_name(setting.name), to_wire(setting, setting.default))
+    for name, part in kind.parts().items():
+        out[go_name(name)] = set_defaults(part, out.get(go_name(name), {}))
+    return out
 '''
 
 
@@ -45,6 +56,16 @@ def test_an_experiment_previews_its_suggestion_until_the_reader_has_edited_it():
         assert compare() == {"shipped code": 1.0, "your edit": 1.0}
         SESSION.run_cell(RELEASED, "<cell>", {})
         assert compare() == preview
+    finally:
+        SESSION.restore()
+
+
+def test_the_round_trip_of_options_in_depth_stays_lossless():
+    try:
+        assert SESSION.run_cell(DEFAULTS_WITH_GO_NAMES, "<cell>", {}) == []
+        versioned = settings.set_defaults(Component, {})
+        assert "QPS" in versioned["Generic"]["ClientConnection"]
+        assert settings.to_versioned(settings.to_internal(Component, versioned)) == versioned
     finally:
         SESSION.restore()
 
