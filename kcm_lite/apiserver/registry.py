@@ -362,8 +362,8 @@ def write(reg: Registry, table: Table, request: Request, old: Object, new: Objec
     """Replace ``old`` with ``new``. Update, patch and scale requests all use this function.
 
     Both objects are in the API version of the request, which may not be the one that is stored.
-    Removing the last finalizer from a terminating object removes the object. The response is then
-    the updated object with its previous resource version.
+    Removing the last finalizer from a terminating object without a grace period removes the object.
+    The response is then the updated object with its previous resource version.
     """
     kind, was = request.type, old.metadata
     if new.metadata is not was:

@@ -31,7 +31,7 @@ class Registration(Generic[T]):
 
     Attributes:
         on_add: Called with an object that was added to the cache, and a flag that is true if the
-            object came from the initial list.
+            object came from the initial list, or was already cached at registration.
         on_update: Called with the old and new objects, which are identical during a resync. Their
             UIDs differ if the informer missed a deletion and re-creation.
         on_delete: Called with the object's final state, or a tombstone if that state is unknown.

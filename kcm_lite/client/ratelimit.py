@@ -91,7 +91,7 @@ class ItemExponentialFailureRateLimiter(_PerItem[T]):
 
 
 def _int64(value: float) -> int:
-    """Convert to int64 as Go does: values that do not fit (2**63, NaN) become the minimum."""
+    """Convert like Go on amd64: values that do not fit (2**63, NaN) become the minimum."""
     return int(value) if -(2.0**63) <= value < 2.0**63 else -(2**63)
 
 

@@ -275,7 +275,7 @@ def _new_informers(
 
 # %% book/kubernetes/01_startup_in_depth.ipynb#faab9f23
 # The feature gate that controls each switch. If the behavior never had a gate, or v1.36 no longer
-# has that gate, the entry is the release that introduced the behavior.
+# has that gate, the entry is the release that made the behavior the default.
 BEHAVIOURS = {
     "replica_set.pod_deletion_cost": "PodDeletionCost",
     "replica_set.logarithmic_scale_down": "LogarithmicScaleDown",

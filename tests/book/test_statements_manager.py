@@ -102,3 +102,20 @@ def test_deletion_a_pod_gets_a_final_phase_only_with_a_grace_period(grace, phase
     cluster.run_for(40)
     (removed,) = (event.object for event in events if event.type == "DELETED")
     assert removed.status.phase in phases
+
+
+def test_deletion_removing_the_last_finalizer_is_stored_during_a_grace_period():
+    cluster = Cluster(controllers=["replicaset"])
+    cluster.apply(workload("ReplicaSet", "web", replicas=1))
+    cluster.run_for(10)
+    pod = f"pod/{cluster.objects(Pod)[0].metadata.name}"
+    cluster.patch(pod, {"metadata": {"finalizers": ["example.com/bucket"]}})
+    cluster.delete(pod)
+    cluster.patch(pod, {"metadata": {"finalizers": None}})
+    assert cluster.object(pod).metadata.deletion_timestamp
+    assert not cluster.object(pod).metadata.finalizers
+
+
+def test_options_in_depth_a_flag_of_zero_workers_is_not_defaulted():
+    component = manager_config("--concurrent-deployment-syncs=0").config.component
+    assert component.deployment_controller.concurrent_deployment_syncs == 0

@@ -64,8 +64,8 @@ def _count_pods(build: Answer, pods: int, delay: float) -> Plot:
             raise Mistake("return the start function itself, without calling it.")
         if context.crew.tasks:
             raise Mistake(
-                "your builder started a task or an informer, which would keep running if a later "
-                "builder failed. Leave all starting to the manager."
+                "your builder started a task or an informer, although a later builder could "
+                "still fail. Leave all starting to the manager."
             )
         if not callable(start):
             raise Mistake(
