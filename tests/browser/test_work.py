@@ -3,6 +3,7 @@
 import functools
 import json
 import re
+import shutil
 import threading
 import zipfile
 
@@ -16,6 +17,7 @@ from tests.support.browser import FileServer, new_context
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 from tests.support.livecell import Reader
 from tests.work.support import MINE, add_cell, chapter, text_of
+from tests.work.tools import several
 from tests.workbook.answers import CREATIONS_SATISFIED
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
@@ -41,6 +43,13 @@ def downloaded(page, link, path):
     return path
 
 
+def drop_folder(page, path):
+    session = page.context.new_cdp_session(page)
+    data = {"items": [], "files": [str(path)], "dragOperationsMask": 1}
+    for kind in "dragEnter", "dragOver", "drop":
+        session.send("Input.dispatchDragEvent", {"type": kind, "x": 400, "y": 300, "data": data})
+
+
 def package_in(project):
     folder = zipfile.Path(project, "my-operator/my_manager/")
     return {file.name: file.read_text(encoding="utf-8") for file in folder.iterdir()}
@@ -60,10 +69,11 @@ def continue_in_jupyter(page, work, folder):
     page.evaluate(OPEN, "index.ipynb")
     page.wait_for_function(READY, arg="index.ipynb")
     run("home-load")
-    with page.expect_file_chooser() as chooser:
-        page.get_by_role("button", name="Load my work").click()
-    chooser.value.set_files(work)
-    page.get_by_text("Loaded 5_deployment.ipynb").wait_for()
+    for report in "Loaded 5_deployment.ipynb", "Nothing has changed":
+        with page.expect_file_chooser() as chooser:
+            page.get_by_role("button", name="Load my work").click()
+        chooser.value.set_files(work)
+        page.get_by_text(report).wait_for()
     page.evaluate(CLOSE)
 
     page.evaluate(OPEN, "7_run_your_manager.ipynb")
@@ -103,7 +113,10 @@ def test_work_goes_to_jupyter_and_returns_to_an_empty_browser(reader, browser, a
     with new_context(browser) as context:
         reader = Reader(Watched(context.new_page(), address))
         reader.page.goto(f"{address}book/index.html")
-        assert "Loaded 6 edits" in reader.load_work(work)
+        shutil.unpack_archive(work, tmp_path / "unzipped")
+        several(tmp_path / "unzipped/my-work/4_job.ipynb")
+        drop_folder(reader.page, tmp_path / "unzipped/my-work")
+        expect(reader.panel).to_contain_text("Loaded 6 edits", timeout=120_000)
         assert "no new edits" in reader.load_work(project)
         reader.page.get_by_role("link", name="Continue: Run your manager").click()
         assert "In Jupyter" in reader.cell("closing-scratch").code.input_value()
@@ -129,8 +142,8 @@ def test_text_outlasts_a_reset_a_key_a_link_and_a_drop(reader):
 
     notebook = add_cell(chapter(4, "job-exercise-time"), 2, "note", "<img src=x>")
     cell.editor.evaluate(DROP, ["<b>4_job (1).ipynb", json.dumps(notebook)])
-    expect(reader.panel).to_contain_text("<img src=x> (chapter 4)")
-    assert cell.code.input_value().endswith(MINE) and not reader.page.workers
+    expect(reader.panel).to_contain_text("<img src=x> (chapter 4)", timeout=120_000)
+    assert cell.code.input_value().endswith(MINE)
     reader.page.reload()
     reader.choose("Undo the last load")
     assert cell.code.input_value() == answer

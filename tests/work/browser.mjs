@@ -1,11 +1,11 @@
 // Stands in for a browser: runs the site's store, saving and loading under Node. Each line of the
 // input is a call, as a JSON array, and each line of the output is its result.
 import { readFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import process from "node:process";
 import { createInterface } from "node:readline";
 import { Editions } from "../../_ext/kcm_book/web/work/editions.mjs";
-import { loadFiles } from "../../_ext/kcm_book/web/work/load.mjs";
+import { loadEdits, notesOf } from "../../_ext/kcm_book/web/work/load.mjs";
 import { notebookFiles } from "../../_ext/kcm_book/web/work/save.mjs";
 import { Store } from "../../_ext/kcm_book/web/work/store.mjs";
 import { Verdicts } from "../../_ext/kcm_book/web/work/verdicts.mjs";
@@ -50,7 +50,8 @@ const calls = {
   unsaved: () => work.countUnsaved(),
   mark_saved: () => work.markSaved(work.digests()),
   files: (only) => notebookFiles(work, editions, only),
-  load: (...paths) => loadFiles(work, editions, paths.map((path) => new File([readFileSync(path)], basename(path)))),
+  notes: () => notesOf(work),
+  load: (found) => loadEdits(work, editions, JSON.parse(found)),
   undo_load: () => work.undoLoad(),
   remember: (run, texts) => new Verdicts(work).remember(run, texts),
   verdict: (name) => new Verdicts(work).of(name),

@@ -71,6 +71,12 @@ def test_loading_writes_only_chapters(folder, tmp_path, capsys):
     assert "Skipped my work/Untitled.ipynb" in capsys.readouterr().out
 
 
+def test_only_the_files_that_are_read_count_toward_the_limit(tmp_path, monkeypatch):
+    monkeypatch.setattr(transfer, "MAX_BYTES", 600_000)
+    files = {"book/4_job.ipynb": chapter(4), ".venv/lib.so": random.Random(1).randbytes(700_000)}
+    assert list(transfer.read_work(zipped(tmp_path / "clone.zip", files)).notebooks) == [4]
+
+
 def test_the_file_wins_only_where_it_has_an_edit(folder, tmp_path, capsys):
     mine = chapter(4, "job-exercise-time", "your-three-writes", "job-scratch", text="\n# here")
     before = written(folder / "4_job.ipynb", add_cell(mine, 3, "note", "My note")).read_bytes()

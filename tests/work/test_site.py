@@ -32,10 +32,12 @@ from tests.work.support import (
     written,
     zipped,
 )
+from tests.work.tools import several
 from tests.workbook.support import released_notebooks, released_source
 
 sys.path.append(str(ROOT / "_ext"))
 from kcm_book.assets import bundle, work
+from kcm_book.browser import saved_work
 from kcm_book.pages import part_one
 
 pytestmark = pytest.mark.slow
@@ -57,6 +59,9 @@ class Site:
         if "error" in answer:
             raise ValueError(answer["error"])
         return answer.get("result")
+
+    def load(self, *paths):
+        return self.call("load", saved_work.read(paths, json.dumps(self.notes())))
 
     def save(self, path):
         return zipped(path, self.files()["files"])
@@ -226,6 +231,24 @@ def test_notes_and_own_cells_return_to_their_places(site, tmp_path):
     assert transfer.texts_of(saved) == transfer.texts_of(notebook)
 
 
+def test_other_tools_add_no_edit_and_repeat_no_note(site, tmp_path):
+    notebook = add_cell(chapter(4, "your-three-writes"), 5, "note", "My note")
+    site.load(path := written(tmp_path / "4.ipynb", notebook))
+    several(path)
+    assert [edit["id"] for edit in site.load(path)["taken"]] == ["your-three-writes"]
+    assert site.drafts()["your-three-writes"]["code"].startswith("async def count_pods(\n")
+
+
+def test_a_large_image_stays_in_the_file(site, tmp_path):
+    notebook = chapter(4, "job-scratch")
+    for name, size in ("large", 4_000_000), ("small", 100):
+        add_cell(notebook, 5, name, "![](attachment:a.png)")
+        cell_of(notebook, name)["attachments"] = {"a.png": {"image/png": "A" * size}}
+    (warning,) = site.load(written(tmp_path / "4.ipynb", notebook))["warnings"]
+    assert "cell 7 of chapter 4" in warning and list(site.drafts()) == ["job-scratch"]
+    assert {n["id"]: "attachments" in n for n in site.notes()} == {"large": False, "small": True}
+
+
 def test_one_notebook_keeps_an_unused_answer_out_of_the_package(site, tmp_path):
     site.write("your-slow-start", draft("your-slow-start") | {"reset": True})
     before = site.state()
@@ -246,7 +269,7 @@ def test_a_rearranged_chapter_is_declined_and_the_others_load(site, tmp_path, ch
         notebook["cells"].append(cell)
     report = site.load(written(tmp_path / "3.ipynb", notebook), from_finder(tmp_path / "4.zip"))
     declined, skipped = report["warnings"]
-    assert "3.ipynb was not loaded" in declined and f"was {change}" in declined
+    assert "Chapter 3 was not loaded" in declined and f"was {change}" in declined
     assert "Untitled.ipynb" in skipped
     assert list(site.drafts()) == ["job-exercise-time"]
 

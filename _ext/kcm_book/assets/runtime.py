@@ -104,6 +104,7 @@ def collect(build: Path, site: Path) -> bool:
     pack_apart("tzdata", "*", target / "zones.zip")
     pack_apart("kcm_lite", "*.py", target / "sources.zip")
     pack_apart("kcm_lite", f"{editions.FOLDER.name}/{editions.RELEASED}", target / "editions.zip")
+    pack_apart("kcm_lite", f"{editions.FOLDER.name}/{outlines.FILES}", target / "outlines.zip")
     modules = {
         "more_packages.zip": split(target / "packages.zip", RARE_IN_PACKAGE, "more_packages.zip"),
         "more_stdlib.zip": split(target / "python_stdlib.zip", RARE_IN_STDLIB, "more_stdlib.zip"),

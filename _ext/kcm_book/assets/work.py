@@ -12,7 +12,7 @@ from kcm_lite._workbook.cells import CHAPTERS, read_cells, stamp_of
 from kcm_lite.notebook._chapters import archives
 
 RELEASED = Path(__file__).parents[3] / "tests/data/released"
-"""Has each release's notebooks. They show which cells of an old notebook the reader has edited."""
+"""Has each release's notebooks. Saving puts the drafts from that release into them."""
 
 
 def pack(book: Path, target: Path) -> None:

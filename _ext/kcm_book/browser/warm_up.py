@@ -47,6 +47,12 @@ def chapter(request: str) -> Iterator[None]:
         import_module(f"kcm_lite.notebook.{module}")
 
 
+def work() -> Iterator[None]:
+    """Prepare for `saved_work.read`."""
+    import_module("kcm_book.browser.saved_work")
+    yield
+
+
 def cell() -> Iterator[None]:
     """Prepare for `in_cell.run`."""
     import_module("kcm_book.browser.in_cell")

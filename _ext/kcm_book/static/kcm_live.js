@@ -25,6 +25,8 @@
     const [phase, amount] = percent < 100 ? ["Loading Python …", ` ${percent}%`] : ["Starting Python …", ""];
     badge.textContent = phase + amount;
     badge.setAttribute("aria-valuenow", percent);
+    // Not every step, because a screen reader reads each one out.
+    if (percent % 10 === 0) for (const { progress } of waiting.values()) progress?.(phase + amount);
     if (!firstStatus) return;
     if (firstStatus.firstChild.textContent !== phase) {
       const number = make("span");
@@ -109,11 +111,11 @@
     queries.delete(id);
   }
 
-  function ask(message, { started, output }) {
+  function ask(message, { started, output, progress }) {
     if (!worker) start();
     const id = ++count;
     return new Promise((resolve, reject) => {
-      waiting.set(id, { resolve, reject, started, output });
+      waiting.set(id, { resolve, reject, started, output, progress });
       worker.postMessage({ ...message, id });
     });
   }

@@ -3,10 +3,12 @@ import { loadPyodide } from "./live/pyodide.mjs";
 
 const files = new URL("live/", import.meta.url).href;
 const FOLDER = "/packages";
+const CHOSEN = "/chosen";
 const RUNTIME = ["pyodide.asm.wasm", "python_stdlib.zip"];
-// What each kind of request needs. A page makes only one kind.
+// What each kind of request needs. The kinds that one page makes need the same.
 const ARCHIVES = {
   chapter: ["packages.zip", "chapters.zip"],
+  work: ["packages.zip", "chapters.zip"],
   cell: ["packages.zip", "more_packages.zip", "sources.zip"],
   manifest: ["packages.zip", "more_packages.zip"],
 };
@@ -62,6 +64,10 @@ function unpack(python, name, content) {
   unpacked.add(name);
 }
 
+async function unpackOnce(python, name) {
+  if (!unpacked.has(name)) unpack(python, name, await archive(name));
+}
+
 // Edits and tracebacks need the package's source. Python ignores a .pyc file beside a .py file,
 // so the compiled modules move to __pycache__.
 const USE_SOURCES = `
@@ -94,10 +100,21 @@ const sendTo = (id) => (json) => postMessage({ id, output: JSON.parse(json) });
 
 const does = {
   async chapter(python, { id, request, needsLibrary, needsEditions }) {
-    if (needsEditions && !unpacked.has("editions.zip")) unpack(python, "editions.zip", await archive("editions.zip"));
+    if (needsEditions) await unpackOnce(python, "editions.zip");
     if (needsLibrary) python.FS.writeFile(`${FOLDER}/kcm_lite/library.zip`, new Uint8Array(await archive("library.whl")));
     await zonesFor(python, request);
     return python.pyimport("kcm_book.browser.in_chapter").run(request, sendTo(id));
+  },
+  async work(python, { files: blobs, paths, notes }) {
+    await Promise.all(["editions.zip", "outlines.zip"].map((name) => unpackOnce(python, name)));
+    // This file system reads only the parts that Python asks for, so an archive can be large.
+    python.FS.mkdirTree(CHOSEN);
+    python.FS.mount(python.FS.filesystems.WORKERFS, { blobs }, CHOSEN);
+    try {
+      return python.pyimport("kcm_book.browser.saved_work").read(paths.map((path) => `${CHOSEN}/${path}`), notes);
+    } finally {
+      python.FS.unmount(CHOSEN);
+    }
   },
   async cell(python, { id, code, exported }) {
     await zonesFor(python, exported + code);

@@ -2,9 +2,18 @@
 import { button, counted, element } from "./elements.mjs";
 import { continueLink, followReader } from "./place.mjs";
 
-/** @import { Context, Panel } from "./panel.mjs" */
+/**
+ * @import { Context, Panel } from "./panel.mjs"
+ * @import { Chosen } from "./python.mjs"
+ */
 
-/** @param {(files: File[]) => void} load */
+/** @param {DataTransferItem} item @returns {Chosen | []} */
+function fileOrFolder(item) {
+  const entry = item.webkitGetAsEntry();
+  return entry?.isDirectory ? entry : item.getAsFile() ?? [];
+}
+
+/** @param {(files: Chosen[]) => void} load */
 function acceptDrops(load) {
   // These listeners capture, or an editor under the pointer would insert the file's text.
   for (const type of /** @type {const} */ (["dragover", "drop"])) {
@@ -12,7 +21,7 @@ function acceptDrops(load) {
       if (!event.dataTransfer?.types.includes("Files")) return;
       event.preventDefault();
       event.stopPropagation();
-      if (type === "drop") load([...event.dataTransfer.files]);
+      if (type === "drop") load([...event.dataTransfer.items].flatMap(fileOrFolder));
     }, { capture: true });
   }
 }
@@ -36,7 +45,7 @@ export function addControls(context, notify) {
     action(panel);
   }
 
-  /** @param {File[]} files */
+  /** @param {Chosen[]} files */
   function load(files) {
     if (files.length) withPanel((each) => each.load(files));
   }

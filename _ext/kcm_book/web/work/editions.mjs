@@ -23,9 +23,14 @@ export class Editions {
     this.#download = download;
   }
 
-  /** Returns the editions that a draft's or a notebook's stamp can mean. @param {string} stamp */
+  /** Returns the editions that a draft's stamp can mean. @param {string} stamp */
   withStamp(stamp) {
     return this.all.filter((edition) => stamp === edition.id || stamp === edition.stamp);
+  }
+
+  /** @param {string} release A commit, or "current". */
+  ofRelease(release) {
+    return /** @type {Edition} */ (this.all.find(({ file }) => file === `${release}.zip`));
   }
 
   /** Returns an edition's notebooks by chapter. @param {Edition} edition */

@@ -11,34 +11,26 @@
  */
 
 export const UNUSED_ANSWERS = ".unused-answers";
-export const NO_STAMP = "1";
-// These two match DIRECTIVE and BLANK in kcm_lite/_workbook/cells.py.
-const EXPORT = /^#\|[ \t]*export[ \t]+mini\.\w+[ \t]*(\n+|$)/;
-const BLANK = /^#\| answer mini\.\w+ ([\w.]+)[ \t]*(\n+|$)/;
+// Only the book's own cells are split here. The build has checked their directives.
+const HEADER = /^#\s*\|.*\n*/;
 
 /** @param {Cell} cell */
 export const sourceOf = (cell) => [cell.source].flat().join("").replaceAll("\r\n", "\n");
 
-/** Returns an exported cell's first line and the blank lines after it. @param {Cell} cell */
+/** Returns the directive of one of the book's cells, and the blank lines after it. @param {Cell} cell */
 export function headerOf(cell) {
   if (cell.cell_type !== "code") return "";
-  const source = sourceOf(cell);
-  return (source.match(EXPORT) ?? source.match(BLANK))?.[0] ?? "";
+  return sourceOf(cell).match(HEADER)?.[0] ?? "";
 }
 
 /** Returns the text that the site's editor shows. @param {Cell} cell */
 export const bodyOf = (cell) => sourceOf(cell).slice(headerOf(cell).length);
 
 /** Returns the function that a blank asks for. @param {Cell} cell */
-export const targetOf = (cell) => sourceOf(cell).match(BLANK)?.[1];
+export const targetOf = (cell) => headerOf(cell).trim().split(/\s/).at(-1);
 
 /** @param {string} one @param {string} other */
 export const isSameText = (one, other) => one.trimEnd() === other.trimEnd();
-
-/** @param {Notebook} notebook */
-export function stampOf({ metadata }) {
-  return String(metadata?.kcm_lite?.edition ?? metadata?.kcm_lite?.format ?? NO_STAMP);
-}
 
 /** @param {Notebook | undefined} notebook @param {string} id */
 export const cellOf = (notebook, id) => notebook?.cells.find((cell) => cell.id === id);
@@ -72,7 +64,7 @@ export function asRawCell(id, { code, base, edition, reset }) {
  */
 export function fromRawCell(cell) {
   const { draft: id, base, edition, reset } = cell.metadata.kcm_lite ?? {};
-  if (typeof id !== "string" || cell.id !== `${id}-draft` || !sourceOf(cell).startsWith(headingOf(id))) return undefined;
+  if (typeof id !== "string" || !sourceOf(cell).startsWith(headingOf(id))) return undefined;
   const draft = {
     code: sourceOf(cell).slice(headingOf(id).length),
     base: typeof base === "string" ? base : undefined,

@@ -108,12 +108,12 @@ export class Panel {
     });
   }
 
-  /** @param {File[]} files */
+  /** @param {import("./python.mjs").Chosen[]} files */
   load(files) {
     const { work } = this.#context;
     this.open("Edits");
     return this.#transfer("Loading …", "Nothing was loaded.", async ({ loadWork }) => {
-      const { taken, warnings } = await loadWork(work, files);
+      const { taken, warnings } = await loadWork(work, files, (text) => this.#show({ lines: [text], warnings: [] }));
       if (!taken.length) return { lines: ["Loaded no new edits, so nothing has changed."], warnings };
       announceReplacement();
       const lines = [`Loaded ${counted(taken.length, "edit")}. None of that code has run.`];

@@ -1,8 +1,9 @@
 // The lazy entry point for saving and loading. It connects both to the browser's files.
 import { strFromU8, strToU8, zipSync } from "fflate";
 import { Editions } from "./editions.mjs";
-import { loadFiles } from "./load.mjs";
+import { loadEdits, notesOf } from "./load.mjs";
 import { encode, withSource } from "./notebooks.mjs";
+import { readInPython } from "./python.mjs";
 import { notebookFiles } from "./save.mjs";
 
 /** @import { Work } from "./work.mjs" */
@@ -66,7 +67,7 @@ export async function saveNotebook(url, sources) {
   offer(url.slice(url.lastIndexOf("/") + 1), encode({ ...notebook, cells }));
 }
 
-/** @param {Work} work @param {File[]} files */
-export async function loadWork(work, files) {
-  return loadFiles(work, await openEditions(), files);
+/** @param {Work} work @param {import("./python.mjs").Chosen[]} chosen @param {(text: string) => void} progress */
+export async function loadWork(work, chosen, progress) {
+  return loadEdits(work, await openEditions(), await readInPython(chosen, notesOf(work), progress));
 }
