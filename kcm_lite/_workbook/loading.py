@@ -44,6 +44,8 @@ def combine(loaded: Reading, existing: Reading) -> tuple[Json, list[str]]:
     outdated = {cell.id for cell in set(existing.edition.cells) - set(loaded.edition.cells)}
     wins = outdated.union(loaded.edited)
     deleted = [e.id for e in existing.outline if e.id not in ours and e.id in cells]
+    if not any(cell.module for cell in existing.code):  # it has only the name of a chapter
+        deleted = []
     left_out = [cell_id for cell_id in deleted if cell_id in wins]
     for cell_id in set(deleted) - wins:
         del cells[cell_id]

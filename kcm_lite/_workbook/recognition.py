@@ -170,15 +170,15 @@ def _likely_editions(notebook: Json, chapter: int) -> list[Edition]:
 
 
 def editions_of(readings: Sequence[Reading]) -> dict[int, Edition]:
-    """Return the edition of each chapter. One that fits several follows the other chapters."""
-    votes = Counter(edition.release for reading in readings for edition in reading.candidates)
-    cells = [cell for reading in readings for cell in reading.code if cell.module]
-    chapters = [reading.chapter for reading in readings]
+    """Return the edition of each chapter. One that fits several follows those with its stamp."""
     found = {}
     for reading in readings:
+        group = [each for each in readings if stamp_of(each.original) == stamp_of(reading.original)]
+        votes = Counter(edition.release for each in group for edition in each.candidates)
+        cells = [cell for each in group for cell in each.code if cell.module]
         most = max(votes[edition.release] for edition in reading.candidates)
         likely = [edition for edition in reading.candidates if votes[edition.release] == most]
-        found[reading.chapter] = editions.closest(likely, cells, chapters)
+        found[reading.chapter] = editions.closest(likely, cells, [each.chapter for each in group])
     return found
 
 
@@ -194,5 +194,6 @@ def missing_lines(edition: Edition, cells: Iterable[Cell]) -> list[str]:
         f"{edition.blanks[cell.id].source.splitlines()[0]!r}."
         for cell in cells
         if cell.id in edition.blanks and not cell.target and cell.source.strip()
-        if not LOOKS_LIKE_DIRECTIVE.search(cell.source)  # that is an error of its own
+        if cell.module
+        or not LOOKS_LIKE_DIRECTIVE.search(cell.source)  # that is an error of its own
     ]

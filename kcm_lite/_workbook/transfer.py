@@ -14,7 +14,7 @@ import re
 import zipfile
 import zlib
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path, PurePosixPath
 
 from kcm_lite._workbook import editions
@@ -26,7 +26,7 @@ from kcm_lite._workbook.cells import (
     source_of,
     stamp_of,
 )
-from kcm_lite._workbook.recognition import Reading, recognize, shape_of
+from kcm_lite._workbook.recognition import Reading, editions_of, recognize, shape_of
 from kcm_lite._workbook.shapes import is_same_code
 
 MAX_BYTES = 50_000_000
@@ -61,7 +61,9 @@ class SavedWork:
 
     def readings(self) -> list[Reading]:
         """Recognize the chapters, in reading order."""
-        return [recognize(self.notebooks[number], number) for number in sorted(self.notebooks)]
+        found = [recognize(self.notebooks[number], number) for number in sorted(self.notebooks)]
+        edition_of = editions_of(found)
+        return [replace(each, candidates=[edition_of[each.chapter]]) for each in found]
 
     def write(self, folder: Path) -> None:
         """Write the work into a new or empty folder, under the book's file names."""

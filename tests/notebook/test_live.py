@@ -107,6 +107,10 @@ def test_an_unedited_cell_is_silent_and_binds_the_packages_own_objects(sample):
     assert all(value is before[name] is vars(sample)[name] for name, value in namespace.items())
 
 
+def test_a_formatter_can_put_a_space_into_the_directive():
+    assert run(f"# | export sample\n{CELL}") == ""
+
+
 def test_a_function_changes_for_code_that_already_holds_it(user):
     assert "now uses your version of grow" in edit("size + limit", "size * 7")
     assert (user.HANDLERS[0](2), user.GROWN) == (14, 70)

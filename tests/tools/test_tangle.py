@@ -52,6 +52,10 @@ def run(root: Path, *arguments: str) -> int:
 # What comes out
 
 
+def test_a_formatter_can_put_a_space_into_the_directive(project):
+    assert "X = 1" in module(project(a=["# | export m\nX = 1"]), "m")
+
+
 def with_export_order(root: Path, order: object) -> Path:
     path = root / "book/a.ipynb"
     content = json.loads(path.read_bytes())

@@ -180,6 +180,12 @@ def test_loading_keeps_a_move_and_a_deletion(path, tmp_path):
     assert json.loads(path.read_bytes()) == mine
 
 
+def test_loading_over_an_empty_notebook_brings_the_whole_chapter(path, tmp_path):
+    written(path, {"cells": []})
+    load_work(written(tmp_path / "other.ipynb", answered()))
+    assert json.loads(path.read_bytes()) == answered()
+
+
 @pytest.mark.slow
 def test_the_kernel_follows_the_files_own_ids(path, tmp_path):
     several(path)

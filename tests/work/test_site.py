@@ -198,7 +198,10 @@ def test_the_notebooks_of_a_release_load_and_are_saved_again(site, tmp_path, edi
     assert site.load(*old.iterdir()) == {"taken": [], "warnings": []}
     edited = chapter(3, *(cell["id"] for cell in chapter(3, folder=old)["cells"]), folder=old)
     assert len(site.load(written(tmp_path / "3.ipynb", edited))["taken"]) == len(edited["cells"])
-    assert site.drafts()["slow-start"]["edition"] == edition.id
+    # Two releases have the same stamp, and the same package cells in this chapter.
+    found = editions.with_stamp(site.drafts()["slow-start"]["edition"])[-1]
+    assert found in editions.with_stamp(edition.stamp)
+    assert {cell for cell in edition.cells if cell.chapter == 3} <= set(found.cells)
     for _ in range(2):
         path = site.save(tmp_path / "work.zip")
         texts = [
