@@ -2,8 +2,9 @@
 
     python benchmarks/rules.py
 
-It needs a clone, from which it takes release 0.6.0. The exit status is 1 if the whole check costs
-more than 1.15 times that release's, or if ten students cost more than 11 times one.
+It needs a clone, from which it takes two releases. The exit status is 1 if the whole check costs
+more than 1.15 times as much as in 0.6.0, a student more than 1.3 times as much as in 0.7.0, or ten
+students more than 11 times one.
 
 See book/reference/performance.md for results.
 """
@@ -18,7 +19,7 @@ from pathlib import Path
 from statistics import mean
 
 ROOT = Path(__file__).parents[1]
-RELEASE = "a73d37d5"
+RELEASES = {"0.6.0": "a73d37d5", "0.7.0": "c1e00257"}
 CHECK = """
 import time
 from kcm_lite.mini.manager import run
@@ -35,38 +36,53 @@ def check_seconds(checkout: Path) -> float:
     return float(subprocess.check_output([sys.executable, "-c", CHECK], cwd=checkout))
 
 
-def save_student(folder: Path) -> None:
+def unpack(version: str, folder: Path) -> Path:
+    archive = subprocess.check_output(["git", "archive", RELEASES[version]], cwd=ROOT)
+    (checkout := folder / version).mkdir()
+    subprocess.run(["tar", "-x"], input=archive, cwd=checkout, check=True)
+    return checkout
+
+
+def save_student(folder: Path, checkout: Path = ROOT) -> None:
     """Save the notebooks with a harmless edit, because the rules do not run without one."""
     folder.mkdir(parents=True)
-    for path in ROOT.glob("book/[1-9]_*.ipynb"):
+    for path in checkout.glob("book/[1-9]_*.ipynb"):
         edited = path.read_bytes().replace(b"batch = 2 * batch", b"batch *= 2")
         (folder / path.name).write_bytes(edited)
 
 
-def grading_seconds(folder: Path) -> float:
+def grading_seconds(folder: Path, checkout: Path = ROOT) -> float:
     command = [sys.executable, "-m", "kcm_lite", "check-notebooks", str(folder)]
+    env = os.environ | {"PYTHONPATH": str(checkout)}  # for the process of each student
     before = os.times()
-    subprocess.run(command, cwd=ROOT, check=True, capture_output=True)
+    subprocess.run(command, cwd=checkout, env=env, check=True, capture_output=True)
     after = os.times()
     user = after.children_user - before.children_user
     return user + after.children_system - before.children_system
 
 
 def main() -> int:
-    archive = subprocess.check_output(["git", "archive", RELEASE], cwd=ROOT)
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
-        runs = [(check_seconds(folder), check_seconds(ROOT)) for _ in range(5)]
+        checkout = unpack("0.6.0", folder)
+        runs = [(check_seconds(checkout), check_seconds(ROOT)) for _ in range(5)]
         released, current = map(min, zip(*runs, strict=True))
         print(f"check: {current:.1f} s, 0.6.0: {released:.1f} s, ratio: {current / released:.2f}")
         for number in range(10):
             save_student(folder / f"class/{number}")
+        checkout = unpack("0.7.0", folder)
+        save_student(folder / "student", checkout)
+        runs = [
+            (grading_seconds(folder / "student", checkout), grading_seconds(folder / "class/0"))
+            for _ in range(3)
+        ]
+        before, now = map(min, zip(*runs, strict=True))
+        print(f"a student: {now:.1f} s, 0.7.0: {before:.1f} s, ratio: {now / before:.2f}")
         first = grading_seconds(folder / "class/0")
         ten = grading_seconds(folder / "class")
         one = mean([first, grading_seconds(folder / "class/0")])
         print(f"ten students: {ten:.1f} s, one: {one:.1f} s, ratio: {ten / one:.1f}")
-    return int(current > 1.15 * released or ten > 11 * one)
+    return int(current > 1.15 * released or now > 1.3 * before or ten > 11 * one)
 
 
 if __name__ == "__main__":

@@ -10,10 +10,11 @@ import sys
 import textwrap
 import unicodedata
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from kcm_lite._files import check_overwrite, check_writable, write_file
 from kcm_lite.cli._terminal import escape, print_error, print_line
-from kcm_lite.notebook._grading import submissions
+from kcm_lite.notebook._grading import catalog, submissions
 from kcm_lite.notebook._grading.grade import Grade, count
 from kcm_lite.notebook._grading.process import grade_in_process
 
@@ -34,20 +35,26 @@ Rows = list[tuple[str, Grade]]
 
 def main(args: argparse.Namespace) -> int:
     """Grade each student, and return the exit code."""
+    with TemporaryDirectory(prefix="kcm-lite-", ignore_cleanup_errors=True) as temporary:
+        return _grade_all(args, Path(temporary))
+
+
+def _grade_all(args: argparse.Namespace, temporary: Path) -> int:
     try:
         for path in args.paths:
             path.stat()
         if args.csv not in (None, "-"):
             check_writable(args.csv)
             check_overwrite(Path(args.csv), "--csv", "a table from this command", _is_our_table)
-        found = submissions.find(args.paths)
+        found = submissions.find(args.paths, temporary)
     except OSError as error:
         return print_error(f"{error.filename}: {error.strerror}")
     rows = []
-    for number, (name, path) in enumerate(found, 1):
-        print(escape(f"[{number}/{len(found)}] Checking {name}"), file=sys.stderr, flush=True)
-        rows.append((name, grade_in_process(path, args.timeout)))
-    code = _exit_code(rows)
+    for number, each in enumerate(found.rows, 1):
+        _report(f"[{number}/{len(found.rows)}] Checking {each.name}")
+        rows.append((each.name, _grade(each, args.timeout)))
+    _report_left_out(found.left_out)
+    code = 1 if any(each.problem for each in found.rows) else _exit_code(rows)
     if args.csv == "-":
         print(as_csv(rows), end="")
         return code
@@ -59,6 +66,27 @@ def main(args: argparse.Namespace) -> int:
     _print_notes(rows)
     _print_table(rows)
     return code
+
+
+def _grade(submission: submissions.Submission, timeout: float) -> Grade:
+    if submission.problem:
+        return Grade(error=submission.problem)
+    grade = grade_in_process(submission.path, timeout)
+    grade.notes.append(submission.note)
+    return grade
+
+
+def _report(line: str) -> None:
+    """Keep standard output for the table, which can be CSV."""
+    print(escape(line), file=sys.stderr, flush=True)
+
+
+def _report_left_out(paths: list[Path]) -> None:
+    names: dict[Path, list[str]] = {}
+    for path in paths:
+        names.setdefault(path.parent, []).append(path.name)
+    for folder in sorted(names):
+        _report(f"Skipped in {folder}: {', '.join(names[folder])}")
 
 
 def _exit_code(rows: Rows) -> int:
@@ -103,12 +131,14 @@ def as_csv(rows: Rows) -> str:
     """Give each number its own column, because a spreadsheet takes 3/9 for a date."""
     text = io.StringIO()
     writer = csv.writer(text, lineterminator="\n")
-    writer.writerow(HEADER)
+    answers = catalog.answers()
+    writer.writerow([*HEADER, *(f"chapter {chapter} {answer}" for chapter, answer in answers)])
     for name, grade in rows:
         counts = [(count(getattr(grade, part)), number) for part, number in COUNTS]
         numbers = [getattr(each, number) if each.total else "" for each, number in counts]
         notes = " | ".join(_notes(grade))
-        writer.writerow([_as_text(name), *numbers, grade.verdict, _as_text(notes)])
+        statuses = [grade.answers.get(answer, "") for _, answer in answers]
+        writer.writerow([_as_text(name), *numbers, grade.verdict, _as_text(notes), *statuses])
     return text.getvalue()
 
 
@@ -122,4 +152,6 @@ def _as_text(value: str) -> str:
 
 def _is_our_table(path: Path) -> bool:
     with path.open(encoding="utf-8-sig", errors="replace") as file:
-        return file.readline(1000).rstrip() == ",".join(HEADER)
+        header = file.readline(10_000).rstrip()
+    # A table to which the teacher has added a column is theirs. That of 0.7 ends with the notes.
+    return header in (as_csv([]).rstrip(), ",".join(HEADER))

@@ -170,7 +170,7 @@ def _add_notebook_options(command: argparse.ArgumentParser) -> None:
         nargs="+",
         type=Path,
         help="a student's folder, clone, notebook or ZIP file from Save my work, or a class's "
-        "folder with a folder or a ZIP file for each student",
+        "folder or ZIP file with a folder or a ZIP file for each student",
     )
     _add(command, "--csv FILE", "write the table to this CSV file, or to standard output for -")
     _add(

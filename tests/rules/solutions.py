@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from kcm_lite.notebook._grading.grader import FEATURE_CELLS as FEATURES
+from kcm_lite.notebook._grading.catalog import FEATURE_CELLS as FEATURES
 from tests.notebook.support import read, solve_exercises
 from tests.rules.support import CELLS
 

@@ -3,6 +3,7 @@
 import csv
 import re
 import shutil
+import sys
 from pathlib import Path
 
 import nbformat
@@ -14,7 +15,7 @@ from kcm_lite.cli import main
 from kcm_lite.cli._checknotebooks import as_csv
 from kcm_lite.notebook._chapters import blanks, package
 from kcm_lite.notebook._grading import submissions
-from kcm_lite.notebook._grading.exercises import EXERCISES
+from kcm_lite.notebook._grading.catalog import EXERCISES
 from kcm_lite.notebook._grading.grade import Grade, count
 from kcm_lite.notebook._grading.grader import Grader
 from kcm_lite.notebook._grading.process import grade_in_process
@@ -47,7 +48,7 @@ def student(folder, edits=(), is_solved=False):
 
 def test_the_list_of_exercises_is_the_books():
     calls = [
-        (name, cell.id, function)
+        (name, cell.chapter, cell.id, function)
         for cell in read_cells()
         for name, function in re.findall(r'^check\("mini\.(\w+)", (\w+)\)', cell.source, re.M)
     ]
@@ -71,7 +72,7 @@ def test_each_student_is_found_once_and_has_their_own_name(tmp_path, monkeypatch
         Path(name).touch()
 
     def names(*paths):
-        return [each.name for each in submissions.find([*map(Path, paths)])]
+        return [each.name for each in submissions.find([*map(Path, paths)], tmp_path).rows]
 
     assert names("a") == names("a", "a/bo") == ["ada", "bo", "cy", "di", "ed"]
     assert names("a/bo", "a/di/my-work.zip") == ["bo", "di"]
@@ -112,6 +113,41 @@ def test_a_class_gets_a_row_for_each_student_whatever_happens_to_the_others(tmp_
     assert bo["verdict"] == "graded in part" and "damaged files: 4_job.ipynb" in bo["notes"]
     assert cy["verdict"] == "not graded" and "not a complete ZIP" in cy["notes"]
     assert (di["blanks written"], di["rules passed"], di["notes"]) == ("0", "", "")
+    assert (cy["chapter 3 create_pods"], di["chapter 3 create_pods"]) == ("", "not started")
+
+
+def test_each_answer_has_a_column_after_those_of_the_last_release():
+    grade = Grade(blanks={"count_pods": "passed"}, exercises={"time_to_fail": "not yet"})
+    (row,) = csv.DictReader(as_csv([("ada", grade)]).splitlines())
+    assert list(row)[12:15] == ["verdict", "notes", "chapter 1 WorkQueue.add"] and len(row) == 38
+    assert [row[key] for key in row if key.startswith("chapter 4")] == ["passed", "not yet", ""]
+
+
+def test_a_rejected_file_is_a_failure_and_only_our_own_table_is_replaced(tmp_path, capsys):
+    (tmp_path / "ada.tar.gz").touch()
+    (tmp_path / "bo.pdf").touch()
+    table = tmp_path / "grades.csv"
+    header = as_csv([]).rstrip()
+    for text, status in (header, 1), (header.split(",chapter")[0], 1), (f"{header},mark", 2):
+        table.write_text(text)
+        assert main(["check-notebooks", str(tmp_path), "--csv", str(table)]) == status
+    output, progress = capsys.readouterr()
+    assert "ada.tar.gz is not a ZIP file" in output and f"Skipped in {tmp_path}: bo.pdf" in progress
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has the limit")
+def test_a_students_process_has_a_memory_limit_and_needs_no_ipython(tmp_path, monkeypatch):
+    (tmp_path / "IPython.py").write_text("raise ImportError")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=":")
+    answer = "%time display(1)\n    return sum(min(10 * 2**n, 600) for n in range(backoff_limit))"
+    edits = [
+        ("job-exercise-time", STARTER, f"{answer} + run_seconds * (backoff_limit + 1)"),
+        ("job-exercise-index", STARTER, "bytes(2**30)"),
+    ]
+    grade = grade_in_process(student(tmp_path / "ada", edits), 300)
+    assert grade.exercises["time_to_fail"] == "passed"
+    assert "next_indexes: your function raised MemoryError" in grade.notes[0]
 
 
 @pytest.mark.slow

@@ -121,6 +121,24 @@ def test_of_a_releases_notebooks_only_the_edited_one_replaces_ours(folder, tmp_p
     assert recognize(work.notebooks[3], 3).edited == ["slow-start"]
 
 
+def test_a_notebook_whose_only_change_is_a_move_is_loaded(folder, tmp_path):
+    moved = chapter(4)
+    cells = moved["cells"]
+    cells.append(cells.pop(cells.index(cell_of(moved, "first-count"))))
+    load_work(written(tmp_path / "moved.ipynb", moved))
+    assert chapter(4, folder=folder)["cells"][-1]["id"] == "first-count"
+
+
+def test_an_edit_to_an_outdated_cell_stays_out_of_the_loaded_edition(folder, tmp_path, capsys):
+    old = released_notebooks(tmp_path / "old", release="ad94f52")
+    exported = (c for c in read_cells(old) if c.chapter == 4 and c.module and c.id in CELLS)
+    outdated = next(cell.id for cell in exported if cell.source != CELLS[cell.id].source)
+    written(folder / "4_job.ipynb", chapter(4, outdated, folder=old))
+    load_work(written(tmp_path / "new.ipynb", chapter(4, "job-scratch")))
+    assert text_of(chapter(4, folder=folder), outdated) == CELLS[outdated].source
+    assert outdated in capsys.readouterr().out
+
+
 def test_a_corrupt_archive_is_read_correctly_or_rejected(tmp_path):
     notebook = chapter(1)
     notebook["cells"] = [cell_of(notebook, "startup-setup"), cell_of(notebook, "objects")]

@@ -1,64 +1,120 @@
-"""Check the exercises, which are plain cells that end with a call of ``check``."""
+"""Check an exercise as Run All would: where the notebook calls ``check``, with its variables."""
 
 from __future__ import annotations
 
-import ast
-import re
+import asyncio
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, NamedTuple
+from functools import lru_cache, partial
+from types import CodeType
+from unittest.mock import patch
 
 from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.examples import prerequisites
 from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook._exercises import UNANSWERED, Answer, Feedback, evaluate
+from kcm_lite.notebook._grading.attempt import Failure, attempt
+from kcm_lite.notebook._grading.catalog import Exercise
+from kcm_lite.notebook._grading.magics import get_ipython
+from kcm_lite.notebook._grading.statements import Statement, is_own, needed, split
 
 
-class Exercise(NamedTuple):
-    """The name of a checker, and the ID and the function of the book's cell."""
-
-    name: str
-    cell_id: str
-    function: str
+def places(exercise: Exercise, cells: Sequence[Cell]) -> list[Cell]:
+    """Return a cell of each chapter that has an exercise, the last chapter first."""
+    found = [c for c in cells if c.id == exercise.cell_id or f"mini.{exercise.name}" in c.source]
+    return list({cell.chapter: cell for cell in reversed(found)}.values())
 
 
-EXERCISES = [
-    Exercise("select_controllers", "options-exercise-select", "select"),
-    Exercise("needs_sync", "startup-exercise-filter", "needs_sync"),
-    Exercise("spread_pods", "replicaset-exercise-spread", "choose_surplus"),
-    Exercise("time_to_fail", "job-exercise-time", "seconds_until_failed"),
-    Exercise("next_indexes", "job-exercise-index", "next_indexes"),
-    Exercise("undo", "deployment-exercise-undo", "undo"),
-    Exercise("scale_proportionally", "deployment-exercise-proportional", "scale_proportionally"),
-    Exercise("named_pods", "expectations-exercise-named", "sync_named"),
-    Exercise("cache_is_current", "expectations-exercise-current", "cache_is_current"),
-    Exercise("release_lease", "startup-exercise-release", "release"),
-]
-MAGIC = re.compile(r"^[%!].*", re.MULTILINE)
+def check(exercise: Exercise, cells: Sequence[Cell]) -> Feedback:
+    """Return the feedback for an exercise, given the cells of its chapter."""
+    statements = _statements(tuple(cell for cell in cells if not cell.module))
+    run = _Run(exercise, statements)
+    if not run.is_checked:  # the student has removed the call, or has replaced `check`
+        run = _Run(exercise, _with_checks(exercise, cells, statements))
+    return run.feedback()
 
 
-def cell_of(exercise: Exercise, cells: Sequence[Cell]) -> Cell | None:
-    """Return the last cell that checks an exercise, or else the book's cell for it."""
-    call = re.compile(rf"""^check\(\s*["']mini\.{exercise.name}["']""", re.MULTILINE)
-    found = [cell for cell in cells if cell.id == exercise.cell_id]
-    found += [cell for cell in cells if call.search(cell.source)]
-    return found[-1] if found else None
+@lru_cache(maxsize=1)
+def _statements(cells: tuple[Cell, ...]) -> list[Statement]:
+    return list(split(cells))
 
 
-def run_cell(exercise: Exercise, cell: Cell, cells: Sequence[Cell]) -> Any:
-    """Return the answer in a cell. As on the site, it sees the definitions in earlier cells."""
-    position = cells.index(cell)
-    cells = [replace(each, source=MAGIC.sub("", each.source)) for each in cells]
-    namespace = package.current | {"__name__": "__main__"}
+def _with_checks(
+    exercise: Exercise, cells: Sequence[Cell], statements: Sequence[Statement]
+) -> list[Statement]:
+    """Add a check to the book's cell, and to each other one that defines its function."""
+    call = f"__check__('mini.{exercise.name}', {exercise.function})"
+    result: list[Statement] = []
+    for cell in cells:
+        result += (own := [each for each in statements if each.cell == cell])
+        if cell.id == exercise.cell_id or any(exercise.function in each.binds for each in own):
+            result += split([replace(cell, source=call)])
+    return result
 
-    def run(node: ast.stmt, origin: Cell) -> None:
-        exec(compile(ast.Module([node], []), origin.filename, "exec", dont_inherit=True), namespace)
 
-    for index, node in prerequisites(cells, cells, position):
-        run(node, cells[index])
-    answers: dict[str, Any] = {}
-    namespace["check"] = answers.setdefault
-    for node in ast.parse(cells[position].source, cell.filename).body:
-        run(node, cell)
-        if answer := answers.get(f"mini.{exercise.name}"):
-            return answer
-    return eval(exercise.function, namespace)  # the student has removed the call
+class _Run:
+    """Runs the statements that an exercise needs. An error costs only its own statement."""
+
+    def __init__(self, exercise: Exercise, statements: Sequence[Statement]) -> None:
+        self.is_checked = False
+        self._name = f"mini.{exercise.name}"
+        self._function = exercise.function
+        self._verdicts: dict[str, Feedback] = {}
+        self._problems: dict[Statement, str] = {}
+        self._namespace = package.current | {"__name__": "__main__", "get_ipython": get_ipython}
+        self._namespace["check"] = self._namespace["__check__"] = self._check
+        checking = {each.cell.id for each in statements if self._name in each.reads}
+        with patch("kcm_lite.notebook.check", self._check):
+            for each in needed(statements, self._name, exercise.function):
+                if each.cell.id in checking and not is_own(each.cell):
+                    checking.remove(each.cell.id)
+                    self._put_variables_aside()
+                self._run(each)
+
+    def feedback(self) -> Feedback:
+        """The last check of each function counts, and one correct function is enough."""
+        verdicts = list(self._verdicts.values())
+        if passed := [each for each in verdicts if each.passed]:
+            return passed[0]
+        attempts = [s for s in self._problems if self._function in s.binds or self._name in s.reads]
+        if not verdicts and not attempts:
+            return Feedback(False, UNANSWERED)
+        for statement, problem in self._problems.items():
+            if statement in attempts and "Skipped" not in problem:
+                return Feedback(False, problem)
+            if statement.binds or statement.changes or statement.receivers or not verdicts:
+                return Feedback(False, f"the grader could not run code that it may need. {problem}")
+        return verdicts[-1]
+
+    def _check(self, exercise: str, function: Answer) -> None:
+        if exercise == self._name:
+            feedback = evaluate(exercise, function)
+            self.is_checked = True
+            if feedback.message != UNANSWERED:  # an untouched copy does not undo an answer
+                is_usual = function is self._namespace.get(self._function)
+                name = self._function if is_usual else getattr(function, "__name__", "")
+                self._verdicts[name] = feedback
+
+    def _put_variables_aside(self) -> None:
+        """In the book's cells, a variable such as ``size = 3`` hides no function of the package."""
+        for name, value in package.current.items():
+            if not name.isupper() and not callable(self._namespace.get(name)):
+                self._namespace[name] = value
+
+    def _run(self, statement: Statement) -> None:
+        if isinstance(statement.code, str):
+            place = f"{statement.cell.filename}, line {statement.line}"
+            self._problems[statement] = f"{place}: {statement.code}"
+            return
+        before = dict(self._namespace)
+        try:
+            attempt(partial(self._execute, statement.code))
+        except Failure as failure:
+            self._problems[statement] = str(failure)
+            # An outdated value must not earn credit.
+            for name in (statement.binds | statement.changes) & before.keys():
+                if self._namespace.get(name) is before[name]:
+                    self._namespace.pop(name, None)
+
+    def _execute(self, code: CodeType) -> None:
+        if coroutine := eval(code, self._namespace):  # the statement has an `await`
+            asyncio.run(coroutine)

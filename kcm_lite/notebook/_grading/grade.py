@@ -42,6 +42,10 @@ class Grade:
     step: str = "the notebooks"
 
     @property
+    def answers(self) -> dict[str, str]:
+        return self.blanks | self.exercises | self.features
+
+    @property
     def has_failure(self) -> bool:
         parts = self.blanks, self.exercises, self.rules, self.features, self.edits
         return bool(self.error) or any(NOT_YET in part.values() for part in parts)
@@ -51,7 +55,7 @@ class Grade:
         """How much the student has written, and how much of that is right."""
         if self.error:
             return "graded in part" if self.blanks else "not graded"
-        answers = count(self.blanks | self.exercises | self.features)
+        answers = count(self.answers)
         if not answers.written and not self.edits:
             return "wrote nothing"
         text = f"wrote {answers.written} of {answers.total} answers, {answers.passed} correct"

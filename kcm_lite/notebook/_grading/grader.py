@@ -11,20 +11,14 @@ from kcm_lite._workbook.cells import CHAPTERS, SHIPPED_CHAPTERS, Cell
 from kcm_lite._workbook.edits import unused_definitions
 from kcm_lite._workbook.modules import answer_in, parse
 from kcm_lite.notebook._chapters import blanks, package
-from kcm_lite.notebook._exercises import UNANSWERED, Feedback, evaluate
-from kcm_lite.notebook._grading import exercises, work
+from kcm_lite.notebook._exercises import UNANSWERED, Feedback
+from kcm_lite.notebook._grading import exercises, magics, work
 from kcm_lite.notebook._grading.attempt import Failure, attempt
+from kcm_lite.notebook._grading.catalog import EXERCISES, FEATURE_CELLS, Exercise
 from kcm_lite.notebook._grading.grade import Grade
 from kcm_lite.notebook._rules.check import check_manager
 from kcm_lite.notebook._rules.result import NOT_STARTED, NOT_YET, PASSED, CheckResult, RuleResult
 
-FEATURE_CELLS = {
-    "events": {"feature-events"},
-    "suspend": {"feature-suspend"},
-    "ttl": {"closing-ttl", "closing-register"},
-    "proportional": {"feature-proportional"},
-    "indexed": {"feature-indexed"},
-}
 FEATURE_OF = {cell_id: name for name, ids in FEATURE_CELLS.items() for cell_id in ids}
 
 
@@ -47,6 +41,7 @@ class Grader:
         self._on_step = on_step
         self._broken: dict[str, Cell] = {}
 
+    @magics.with_builtins()
     def check_all(self) -> None:
         grade = self._grade
         grade.notes += [*self._folder.notes(), *self._workbook.warnings]
@@ -59,7 +54,7 @@ class Grader:
             if not is_blank and cell.id not in FEATURE_OF:
                 grade.edits[cell.id] = NOT_YET if cell.id in self._broken else PASSED
         grade.blanks = {cell.target: self._check_blank(cell) for cell in book if cell.target}
-        grade.exercises = {each.name: self._check_exercise(each) for each in exercises.EXERCISES}
+        grade.exercises = {each.name: self._check_exercise(each) for each in EXERCISES}
         if any(cell.chapter <= SHIPPED_CHAPTERS for cell in written):
             self._check_manager()
         else:  # the rules would test only the book's code
@@ -95,16 +90,14 @@ class Grader:
             self._workbook = rest
         return NOT_YET
 
-    def _check_exercise(self, exercise: exercises.Exercise) -> str:
+    def _check_exercise(self, exercise: Exercise) -> str:
         cells = self._folder.cells()
-        cell = exercises.cell_of(exercise, cells)
-        if not cell:
-            return NOT_STARTED
-
-        def check() -> Feedback:
-            return evaluate(f"mini.{exercise.name}", exercises.run_cell(exercise, cell, cells))
-
-        return self._status(exercise.name, cell, check)
+        for place in exercises.places(exercise, cells):
+            chapter = [cell for cell in cells if cell.chapter == place.chapter]
+            status = self._status(exercise.name, place, partial(exercises.check, exercise, chapter))
+            if status != NOT_STARTED:
+                return status
+        return NOT_STARTED
 
     def _status(self, name: str, cell: Cell, check: Callable[[], Feedback]) -> str:
         self._on_step(name)

@@ -1,71 +1,192 @@
-"""Find each student's work among a teacher's files, and name it."""
+"""Find each student's work among a teacher's files, and name it.
+
+Each file ends up in a row, or among those that the command lists as left out. A ZIP file is
+unpacked and searched like a folder, so a file has both its real path and one to show the teacher.
+"""
 
 from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import NamedTuple
+from tempfile import mkdtemp
 
 from kcm_lite._workbook import transfer
-from kcm_lite._workbook.cells import CHAPTERS, NOTEBOOKS, is_chapter
+from kcm_lite._workbook.cells import NOTEBOOKS, find_notebook
+from kcm_lite.notebook._grading import archives, grouping
 
-USUAL_NAMES = {"book", "notebooks", "my-work", "my-operator", "kcm-lite"}
-"""These names come from the book, so they say nothing about the student."""
 IGNORED = transfer.IGNORED | {"__pycache__", "node_modules", "dist", "kcm_lite", "tests"}
 """A clone has downloads and copies of the book in such folders."""
+MIXED = (
+    "It is unclear whose notebook this is. Give each student a folder with their name, or pass "
+    "each notebook as an argument."
+)
+RIVALS = (
+    "These are copies of a chapter, and it is unclear which counts: {}. Keep one, or give each "
+    "student a folder."
+)
 
 
-class Submission(NamedTuple):
-    """A folder, a ZIP file or a notebook, and the name of its row."""
+@dataclass(frozen=True)
+class Submission:
+    """A folder, an archive or a notebook.
 
-    name: str
+    Attributes:
+        path: Where it is, which can be in a temporary folder.
+        shown: Its path for the teacher, such as ``class.zip/ada``.
+        problem: Why it cannot be graded.
+        note: What the search has assumed about it.
+        has_work: Whether the search has found a chapter or an archive in it.
+        name: The name of its row.
+    """
+
     path: Path
+    shown: Path
+    problem: str = ""
+    note: str = ""
+    has_work: bool = True
+    name: str = ""
 
 
-def find(paths: Sequence[Path]) -> list[Submission]:
-    """Return the work in some paths. A student's folder is listed even if it has none."""
-    found: dict[Path, Submission] = {}
+@dataclass
+class Found:
+    """The rows, and the files and folders that count for none of them."""
+
+    rows: list[Submission] = field(default_factory=list)
+    left_out: list[Path] = field(default_factory=list)
+
+
+def find(paths: Sequence[Path], temporary: Path) -> Found:
+    """Return the work in some paths. A student's folder has a row even if it has none."""
+    rows: dict[Path, Submission] = {}
+    left_out: list[Path] = []
     for root in paths:
-        for path in _with_empty_folders(root, list(_search(root))):
-            found.setdefault(path.resolve(), Submission(_name(path, root), path))
-    uses = Counter(each.name for each in found.values())
-    return [Submission(n if uses[n] == 1 else str(path), path) for n, path in found.values()]
+        found = _Search(temporary).visit(root, root, is_top=True)
+        left_out += found.left_out if found.rows else []
+        for row in found.rows or [Submission(root, root)]:
+            rows.setdefault(
+                Path(os.path.realpath(row.shown)), replace(row, name=_name(row.shown, root))
+            )
+    uses = Counter(row.name for row in rows.values())
+    named = [r if uses[r.name] == 1 else replace(r, name=str(r.shown)) for r in rows.values()]
+    unused = [path for path in dict.fromkeys(left_out) if Path(os.path.realpath(path)) not in rows]
+    return Found(named, unused)
+
+
+@dataclass(frozen=True)
+class _Search:
+    """The state of a search, within ``depth`` archives."""
+
+    temporary: Path
+    parents: tuple[Path, ...] = ()
+    depth: int = 0
+    allowance: archives.Allowance | None = None
+
+    def visit(self, path: Path, shown: Path, is_top: bool = False) -> Found:
+        if path.is_dir() and os.access(path, os.R_OK | os.X_OK):
+            if path.resolve() in self.parents:  # a link can point upward
+                return Found()
+            inside = replace(self, parents=(*self.parents, path.resolve()))
+            return inside._folder(path, shown, is_top)
+        if path.suffix.lower() == ".zip":
+            return self._archive(path, shown)
+        return Found([_other_row(path, shown)] if is_top or path.is_dir() else [])
+
+    def _folder(self, folder: Path, shown: Path, is_top: bool) -> Found:
+        chapters = grouping.chapters_in(folder)
+        owner = "".join(_own_parts(shown)[-1:]) if len(self.parents) > 1 else ""
+        found = Found(_rows_for(chapters, folder, shown, owner))
+        rest = []
+        for child in _children(folder):
+            inner = Found() if child.name in IGNORED else self.visit(child, shown / child.name)
+            if inner.rows:
+                found.rows += inner.rows
+                found.left_out += inner.left_out
+            elif child not in chapters:
+                rest.append(child)
+        students = {p for row in found.rows for p in _own_parts(row.shown.relative_to(shown))[:1]}
+        is_clone = (folder / "pyproject.toml").exists()
+        if is_clone and not students:  # its other files belong to its row
+            return Found(found.rows)
+        is_class = is_top and bool(students) and not is_clone
+        is_labeled = bool(chapters) and all(grouping.label(path.stem) for path in chapters)
+        is_personal = bool(found.rows) and not students and not is_labeled
+        is_shared = len(students) > 1 or (is_top and not is_personal)
+        for child in rest:
+            if child.is_dir():
+                is_student = is_class and child.name not in IGNORED
+            else:
+                is_student = is_shared and _is_unreadable_work(child)
+            if is_student:
+                found.rows.append(_other_row(child, shown / child.name))
+            else:
+                found.left_out.append(shown / child.name)
+        if is_class and is_labeled and len(chapters) == 1:  # a notebook among classmates' ZIP files
+            (loose,) = chapters
+            found.rows[0] = Submission(loose, shown / loose.name)
+        found.rows.sort(key=lambda row: row.shown)
+        return found
+
+    def _archive(self, path: Path, shown: Path) -> Found:
+        folder = Path(mkdtemp(dir=self.temporary), path.name)
+        allowance = self.allowance or archives.Allowance()
+        try:
+            archives.unpack(path, folder, allowance, self.depth + 1)
+        except transfer.WorkError as error:
+            return Found([Submission(path, shown, str(error))])
+        inside = replace(self, depth=self.depth + 1, allowance=allowance)
+        while len(children := _children(folder)) == 1 and children[0].is_dir():
+            folder = children[0]  # the folder that was zipped names no student
+        found = inside.visit(folder, shown, is_top=True)
+        work = [row for row in found.rows if row.has_work]
+        owners = {grouping.label(" ".join(_own_parts(r.shown.relative_to(shown)))) for r in work}
+        direct = [row for row in work if row.path.is_relative_to(folder) and has_chapter(row.path)]
+        if len(owners) > 1 or (found.rows and not direct):
+            return found
+        # It is one student's, whose chapters can be in several folders.
+        others = [row.shown for row in found.rows if row not in direct]
+        note = " ".join(row.note for row in direct).strip()
+        return Found([Submission(path, shown, note=note)], found.left_out + others)
 
 
 def has_chapter(folder: Path) -> bool:
-    """Return whether a folder itself has a chapter, under any name."""
-    return any(
-        path.stem in NOTEBOOKS or any(is_chapter(path, chapter) for chapter in CHAPTERS)
-        for path in folder.glob("*.ipynb")
-    )
+    """Return whether a path is a folder that itself has a chapter, under any name."""
+    return bool(grouping.chapters_in(folder))
 
 
-def _search(path: Path, parents: tuple[Path, ...] = ()) -> Iterator[Path]:
-    if not path.is_dir() or not os.access(path, os.R_OK | os.X_OK):
-        yield path
-    elif path.resolve() not in parents:  # a link can point upward
-        if has_chapter(path):
-            yield path
-        for child in _children(path):
-            yield from _search(child, (*parents, path.resolve()))
+def _rows_for(chapters: dict[Path, int], folder: Path, shown: Path, owner: str) -> list[Submission]:
+    """Return one row for a folder's chapters, or one for each if they can be several students'."""
+    if grouping.are_mixed(chapters, owner):
+        return [Submission(path, shown / path.name, MIXED) for path in chapters]
+    if rivals := [path.name for path, n in chapters.items() if not find_notebook(folder, n)]:
+        return [Submission(folder, shown, RIVALS.format(", ".join(rivals)))]
+    used = [path for path, chapter in chapters.items() if path == find_notebook(folder, chapter)]
+    if len({grouping.label(path.stem) for path in used}) > 1:
+        renamed = ", ".join(path.name for path in used if grouping.label(path.stem))
+        return [Submission(folder, shown, note=f"Counted as this student's: {renamed}")]
+    return [Submission(folder, shown)] if chapters else []
+
+
+def _is_unreadable_work(file: Path) -> bool:
+    """Return whether a file that is no chapter has the name of one, or of an archive."""
+    if file.suffix == ".ipynb":
+        return any(title in file.name for title in NOTEBOOKS)
+    return file.suffix.lower() in archives.OTHER_FORMATS
+
+
+def _other_row(path: Path, shown: Path) -> Submission:
+    """Return the row for a path in which the search has found no chapter."""
+    for file in [path, *sorted(path.glob("*"))]:
+        if file.suffix.lower() in archives.OTHER_FORMATS:
+            problem = f"{file.name} is not a ZIP file. Unpack it into the student's folder."
+            return Submission(path, shown, problem)
+    return Submission(path, shown, has_work=False)
 
 
 def _children(folder: Path) -> list[Path]:
-    visible = (path for path in folder.iterdir() if not path.name.startswith("."))
-    wanted = (path for path in visible if path.is_dir() or path.suffix.lower() == ".zip")
-    return sorted(path for path in wanted if path.name not in IGNORED)
-
-
-def _with_empty_folders(root: Path, found: list[Path]) -> list[Path]:
-    if not found:
-        return [root]
-    is_clone = (root / "pyproject.toml").exists()
-    if is_clone or not any(_own_parts(path.relative_to(root)) for path in found):
-        return found  # one student, whose other folders are not classmates
-    empty = [child for child in _children(root) if not any(p.is_relative_to(child) for p in found)]
-    return sorted(found + empty)
+    return sorted(path for path in folder.iterdir() if not archives.is_hidden(path.name))
 
 
 def _name(path: Path, root: Path) -> str:
@@ -74,4 +195,4 @@ def _name(path: Path, root: Path) -> str:
 
 def _own_parts(path: Path) -> list[str]:
     parts = (part.removesuffix(".zip") for part in path.parts)
-    return [part for part in parts if part not in USUAL_NAMES]
+    return [part for part in parts if part not in grouping.USUAL_NAMES]

@@ -1,0 +1,42 @@
+"""Decide from their names whether some files are one student's."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from kcm_lite._workbook.cells import CHAPTERS, NOTEBOOKS, is_chapter
+
+USUAL_NAMES = {"book", "notebooks", "my-work", "my-operator", "kcm-lite"}
+"""These names come from the book, so they say nothing about the student."""
+USUAL_WORDS = {
+    *re.findall("[a-z]+", " ".join([*NOTEBOOKS, *USUAL_NAMES])),
+    *("of", "old", "new", "backup", "final", "done", "solved", "answers", "solution", "mine"),
+}
+NUMBERING = re.compile(r"\(\d+\)|\b(copy|chapter|ch|part|week|v) ?\d{0,2}\b")
+
+
+def label(name: str) -> str:
+    """Return what can name a student: ``ada`` in ``Ada_4_job``, and nothing in ``4_job (1)``."""
+    text = re.sub(r"[-_. ]+", " ", name.casefold())
+    for title in NOTEBOOKS:
+        text = re.sub(rf"{title.replace('_', ' ')}( \d$)?", " ", text)
+    words = re.findall(r"\w+", NUMBERING.sub(" ", text))
+    return " ".join(word for word in words if word not in USUAL_WORDS)
+
+
+def chapters_in(folder: Path) -> dict[Path, int]:
+    """Return the chapters that a folder itself has, under any name."""
+    return {
+        path: chapter
+        for path in sorted(folder.glob("*.ipynb"))
+        for chapter, title in zip(CHAPTERS, NOTEBOOKS, strict=True)
+        if (path.stem == title if path.stem in NOTEBOOKS else is_chapter(path, chapter))
+    }
+
+
+def are_mixed(chapters: dict[Path, int], owner: str) -> bool:
+    """Return whether the chapters in a folder named ``owner`` can be from several students."""
+    labels = [label(path.stem) for path, n in chapters.items() if path.stem.lstrip("0") != str(n)]
+    others = [each for each in labels if each and not f"{each} ".startswith(f"{label(owner)} ")]
+    return len(set(others)) > 1 and 2 * len(others) > len(chapters)

@@ -1,0 +1,101 @@
+"""Each of a teacher's files belongs to a row or is listed, in a folder and in a ZIP file."""
+
+import io
+import zipfile
+
+import pytest
+
+from kcm_lite._workbook import transfer
+from kcm_lite.notebook._grading import archives, submissions
+from tests.work.support import encoded, written, zipped
+
+
+def chapter(number):
+    sources = f"open_chapter({number})", "#| export mini.job\n"
+    return encoded({"cells": [{"cell_type": "code", "source": each} for each in sources]})
+
+
+def archive(files):
+    return zipped(io.BytesIO(), files).getvalue()
+
+
+def search(path):
+    """Return the names of the rows, with ! for a rejected one, and of the listed files."""
+    found = submissions.find([path], path.parent)
+    rows = [row.name + "!" * bool(row.problem) for row in found.rows]
+    return rows + [f"skipped {each.name}" for each in found.left_out]
+
+
+THREE, FOUR = chapter(3), chapter(4)
+WORK = archive({"my-work/4_job.ipynb": FOUR})
+LAYOUTS = {
+    "a folder each": (
+        {"s1_1/my-work.zip": WORK, "s2_2/3_replicaset.ipynb": THREE, "s3_3/essay.pdf": b""},
+        ["s1_1", "s2_2", "s3_3"],
+    ),
+    "different chapters": (
+        {"s1_12_3_replicaset.ipynb": THREE, "s2_14_4_job.ipynb": FOUR},
+        ["s1_12_3_replicaset.ipynb!", "s2_14_4_job.ipynb!"],
+    ),
+    "the same chapter": ({"101.ipynb": THREE, "102.ipynb": THREE}, ["101.ipynb!", "102.ipynb!"]),
+    "other formats": (
+        {"a.zip": WORK, "b.tar.gz": b"", "c/w.7z": b"", "d.zip": WORK[:-9], "e.py": b""},
+        ["a", "b.tar.gz!", "c!", "d!", "skipped e.py"],
+    ),
+    "a loose notebook": ({"a.zip": WORK, "b_4_job.ipynb": FOUR}, ["a", "b_4_job.ipynb"]),
+    "a damaged notebook": ({"a.zip": WORK, "b_4_job.ipynb": b"{"}, ["a", "b_4_job.ipynb"]),
+    "renamed": ({"3_replicaset-Copy1.ipynb": THREE, "4_job (1).ipynb": FOUR}, ["class"]),
+    "signed": ({"ada_ch3.ipynb": THREE, "Ada 4_job final.ipynb": FOUR}, ["class"]),
+    "sorted by the teacher": (
+        {"a/a_1_3_replicaset.ipynb": THREE, "a/a_2_4_job.ipynb": FOUR, "b.zip": WORK},
+        ["a", "b"],
+    ),
+    "copies": ({"a/4_job (1).ipynb": FOUR, "a/4_job (2).ipynb": FOUR, "b.zip": WORK}, ["a!", "b"]),
+    "a student's data": ({"4_job.ipynb": FOUR, "data.tgz": b""}, ["class", "skipped data.tgz"]),
+    "a student's folders": (
+        {
+            "a.zip": archive({"x/ch3/c.ipynb": THREE, "x/ch4/c.ipynb": FOUR, "x/img/p.png": b""}),
+            "tests/4_job.ipynb": FOUR,
+        },
+        ["a", "skipped img", "skipped tests"],
+    ),
+}
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_a_folder_and_its_zip_file_give_the_same_rows(tmp_path, layout):
+    files, expected = LAYOUTS[layout]
+    wrapped = {f"class/{name}": content for name, content in files.items()}
+    for name, content in wrapped.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        written(tmp_path / name, content)
+    assert search(tmp_path / "class") == expected
+    for entries in files, wrapped | {"__MACOSX/._class": b""}:
+        assert search(zipped(tmp_path / "class.zip", entries)) == expected
+
+
+def test_a_student_beyond_a_limit_does_not_stop_the_class(tmp_path, monkeypatch):
+    monkeypatch.setattr(transfer, "MAX_BYTES", 1000)
+    nested = archive({"my-work.zip": WORK})
+    files = {
+        "a.zip": archive({"4_job.ipynb": b" " * 1001}),
+        "b.zip": archive({"my-work.zip": nested}),
+        "c.zip": archive({"x/" * 1000: b""}),
+        "d.zip": nested,
+    }
+    rows = submissions.find([zipped(tmp_path / "class.zip", files)], tmp_path).rows
+    assert ["exceeds the limit" in row.problem for row in rows] == [True, True, True, False]
+
+
+def test_a_large_archive_is_rejected_before_it_is_unpacked(tmp_path):
+    with zipfile.ZipFile(tmp_path / "class.zip", "w") as file:
+        file.writestr("a/4_job.ipynb", FOUR)
+        file.infolist()[0].file_size = archives.MAX_BYTES + 1
+    assert search(tmp_path / "class.zip") == ["class!"]
+    assert not list(tmp_path.rglob("*.ipynb"))
+
+
+def test_an_entry_stays_in_its_folder(tmp_path):
+    files = {"../../a/4_job.ipynb": FOUR, "..\\b\\4_job.ipynb": FOUR}
+    assert search(zipped(tmp_path / "class.zip", files)) == ["a", "b"]
+    assert not (tmp_path / "a").exists()
