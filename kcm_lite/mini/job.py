@@ -148,6 +148,9 @@ def retry_at(pods: list[Object]) -> float:
     return earliest
 
 
+FINAL = {"FailureTarget": "Failed", "SuccessCriteriaMet": "Complete"}
+
+
 def exceeds_backoff_limit(job: Object, active: list[Object]) -> bool:
     """Return whether too many pods have failed, or containers have restarted."""
     limit = job["spec"]["backoffLimit"]
@@ -158,9 +161,6 @@ def exceeds_backoff_limit(job: Object, active: list[Object]) -> bool:
                 restarts += sum(c["restartCount"] for c in pod["status"].get(kind, []))
     failed = job["status"].get("failed", 0)
     return bool(failed > limit or restarts >= max(limit, 1))
-
-
-FINAL = {"FailureTarget": "Failed", "SuccessCriteriaMet": "Complete"}
 
 
 def verdict(controller: Controller, job: Object, active: list[Object]) -> Object:

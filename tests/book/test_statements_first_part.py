@@ -1,9 +1,11 @@
 """Counterexamples to statements that the first part could easily get wrong."""
 
 from contextlib import closing
+from itertools import accumulate, count
 
 import pytest
 
+from kcm_lite.mini import workqueue
 from kcm_lite.mini.controller import Controller
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.objects import condition
@@ -16,6 +18,15 @@ from kcm_lite.sim import Sandbox
 def sandbox():
     with closing(Sandbox()) as sandbox:
         yield sandbox
+
+
+def test_chapter_1_a_lower_cap_can_notice_the_end_of_an_outage_later(monkeypatch):
+    def recovery(cap):
+        monkeypatch.setattr(workqueue, "RETRY_CAP", cap)
+        retries = accumulate(map(workqueue.retry_delay, count(1)))
+        return next(seconds for seconds in retries if seconds > 10)
+
+    assert recovery(cap=5) < recovery(cap=2) <= 10 + 2
 
 
 def test_chapter_2_a_value_of_the_wrong_type_is_reported_alone(capsys):
@@ -81,12 +92,27 @@ def test_chapter_5_a_version_that_breaks_after_it_is_ready_replaces_all_pods(san
     assert pod["status"]["containerStatuses"][0]["restartCount"] > 0
 
 
-def test_page_9_a_field_with_another_owner_is_not_removed(sandbox):
-    async def apply(connection, manager, data):
-        path = f"/api/v1/namespaces/default/configmaps/a?fieldManager={manager}&force=true"
-        body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": data}
-        return await connection.request("PATCH", path, body)
+def test_chapter_5_progressing_is_true_during_and_after_a_rollout(sandbox):
+    sandbox.start(run, new_config()).apply(workload("Deployment", "web"))
+    for seconds, reason in [(0.5, "ReplicaSetUpdated"), (5, "NewReplicaSetAvailable")]:
+        sandbox.run_until(seconds)
+        progressing = condition(sandbox.read("deployment/web"), "Progressing")
+        assert (progressing["status"], progressing["reason"]) == ("True", reason)
 
+
+async def apply(connection, manager, data, force="true"):
+    path = f"/api/v1/namespaces/default/configmaps/a?fieldManager={manager}&force={force}"
+    body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": data}
+    return await connection.request("PATCH", path, body)
+
+
+def test_page_9_taking_a_field_needs_force(sandbox):
+    sandbox.call(apply, "theirs", {"page": "1"})
+    assert sandbox.call(apply, "ours", {"page": "2"}, "false")["reason"] == "Conflict"
+    assert sandbox.call(apply, "ours", {"page": "2"})["data"] == {"page": "2"}
+
+
+def test_page_9_a_field_with_another_owner_is_not_removed(sandbox):
     sandbox.call(apply, "ours", {"own": "1", "shared": "1"})
     sandbox.call(apply, "theirs", {"shared": "1"})
     assert sandbox.call(apply, "ours", {})["data"] == {"shared": "1"}

@@ -47,7 +47,7 @@ def test_a_manager_that_does_nothing_fails_every_rule_that_runs_it(monkeypatch):
 FIXES = {
     "slow-start": "replicaset.starts_slowly",
     "manage-replicas": "replicaset.deletes_the_least_ready_pod",
-    "watch-orphans": "replicaset.adopts_orphans",
+    "claim": "replicaset.adopts_orphans",
     "report-replicas": "replicaset.reports_its_pods",
     "job-waits": "job.backs_off",
     "job-tracks": "job.remembers_deleted_pods",

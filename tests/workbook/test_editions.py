@@ -245,6 +245,18 @@ def test_an_edit_follows_its_cell_into_another_chapter(tmp_path, download):
     assert "8 * 2**20" in source and "def pod_settings" in source and "Warning" not in output
 
 
+def test_edits_beside_the_fix_for_adopted_pods_merge_with_it(tmp_path, download):
+    released_notebooks(tmp_path, release="c1e00257")
+    lines = ["namespace = owner_key(last)", "claimed = []", "restarts = 0"]
+    for line in lines:
+        change(tmp_path, line, f"{line}  # Mine")
+    output, files = download()
+    source = (files["my_manager/ownership.py"] + files["my_manager/job.py"]).decode()
+    assert "Warning" not in output
+    assert source.count("# Mine") == len(lines)
+    assert "prepare(adopted)" in source and "lambda pod: set_tracked" in source
+
+
 def test_a_conflict_keeps_the_readers_cell_with_a_warning(tmp_path, download):
     change(released_notebooks(tmp_path), "Seconds=600", "Seconds=60")
     output, files = download()
