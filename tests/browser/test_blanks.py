@@ -105,4 +105,4 @@ def test_an_edit_to_a_cell_that_no_longer_exists_is_shown(reader):
         button.click()
     assert "slow-start" not in dropped.inner_text()
     for cell_id in "replicaset-exercise-waste", "ensure":
-        expect(reader.page.get_by_text(f"mine = '<b>{cell_id}'")).to_be_visible()
+        expect(dropped.locator("pre", has_text=f"mine = '<b>{cell_id}'")).to_be_visible()

@@ -53,7 +53,7 @@ def test_an_edit_in_chapter_3_reaches_chapter_5_and_the_download(reader, tmp_pat
     expect(cell.result).to_be_in_viewport()
 
     reader.open(5)
-    assert "slow-start (chapter 3)" in reader.choose("Edits").inner_text()
+    assert "create_pods in pods.py (chapter 3)" in reader.choose("Edits").inner_text()
     example, widget = reader.cell("deployment-why"), reader.cell("deployment-widget")
     assert "{'app:1': 10}" in example.root.locator(".cell_output").inner_text()
     assert example.run() == "{'app:1': 9}\n"
@@ -226,7 +226,7 @@ def test_a_widget_shows_errors_in_place_and_follows_its_own_edits(reader):
     link = widget.result.get_by_role("link", name="chapter 3, cell deletion-rank")
     assert link.get_attribute("href") == "3_replicaset.html#cell-deletion-rank"
 
-    widget.button("Use the book's version of deletion-rank").click()
+    widget.button("Use the book's version of deletion_rank in pods.py (chapter 3)").click()
     assert widget.output() == "" and widget.root.locator(".kcm-plot").is_visible()
     reader.choose("Edits", "Use my version", "Reset all")
     move(widget, "maxSurge", "End")

@@ -103,7 +103,7 @@ def test_the_editor_and_the_files_know_the_readers_package(reader):
     page.locator(".kcm-files summary", has_text="pods.py").click()
     expect(page.locator(".kcm-file .kcm-changed")).to_have_text(["batch = 2  # <b>"] * 2)
     reader.edit("slow-start", "batch = 2", "batch = (")
-    expect(page.locator(".kcm-file-browser")).to_contain_text("slow-start is left out")
+    expect(page.locator(".kcm-file-browser")).to_contain_text("pods.py (chapter 3) is left out")
     reader.edit("slow-start", "batch = (", "batch = 3")
 
     cell.code.fill("spinning = True\nprint('started')\nwhile spinning: pass")

@@ -53,8 +53,8 @@ const calls = {
   notes: () => notesOf(work),
   load: (found) => loadEdits(work, editions, JSON.parse(found)),
   undo_load: () => work.undoLoad(),
-  remember: (run, texts) => new Verdicts(work).remember(run, texts),
-  verdict: (name) => new Verdicts(work).of(name),
+  remember: (run, texts) => new Verdicts(work).remember(run, new Map(Object.entries(texts))),
+  verdict: (name) => new Verdicts(work).of([name]).get(name),
 };
 
 for await (const line of createInterface({ input: process.stdin })) {

@@ -38,7 +38,7 @@ from tests.workbook.support import released_notebooks, released_source
 sys.path.append(str(ROOT / "_ext"))
 from kcm_book.assets import bundle, work
 from kcm_book.browser import saved_work
-from kcm_book.pages import part_one
+from kcm_book.pages import cell_names, checks, part_one
 
 pytestmark = pytest.mark.slow
 each_release = pytest.mark.parametrize("edition", editions.released(), ids=lambda e: e.release)
@@ -91,6 +91,9 @@ def node(tmp_path_factory):
     work.pack(FOLDER, folder)
     cells = part_one.index_of(list(CELLS.values()))
     book = {"pages": NOTEBOOKS, "edition": editions.current().id, "cells": cells}
+    runnable = [cell for cell in CELLS.values() if part_one.is_runnable(cell)]
+    book |= {"titles": NOTEBOOKS, "omitted": [], "names": cell_names.names_of(runnable, FOLDER)}
+    book["checks"] = list(checks.checks_in(runnable))
     (folder / "book.json").write_text(json.dumps(book))
     script = folder / "browser.mjs"
     command = [f"{packages}/esbuild/bin/esbuild", f"{ROOT}/tests/work/browser.mjs", "--bundle"]

@@ -12,7 +12,7 @@ from docutils import nodes
 from sphinx.environment import BuildEnvironment
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
-from kcm_book.pages import checks
+from kcm_book.pages import cell_names, checks
 from kcm_book.pages.cells import data_html
 from kcm_lite._workbook.cells import BOOK_VERSION, NOTEBOOKS, Cell, read_cells
 from kcm_lite._workbook.editions import edition_id
@@ -24,7 +24,8 @@ PAGES = tuple(f"book/{name}" for name in NOTEBOOKS)
 SCRIPTS = [
     "live/editor.js",
     "live/work.js",
-    *(f"kcm_{name}.js" for name in ("cells", "changes", "widget", "chapter")),
+    *(f"kcm_{name}.js" for name in ("cells", "changes", "widget")),
+    "live/chapter.js",
 ]
 NEEDS_KERNEL = "runs on Binder or with <code>make lab</code>, but not in this page"
 LAB = (
@@ -118,6 +119,7 @@ class MarkChapter(SphinxPostTransform):
             if raw.astext().strip() == SAVE_MARKER:
                 raw.replace_self(_html(SAVE_TEXT + SAVE_BUTTONS if chapter else SAVE_BUTTONS))
         cells = cells_of(Path(self.env.srcdir))
+        runnable = [cell for cell in cells if is_runnable(cell)]
         index = {
             "titles": [_title(self.env, page) for page in PAGES],
             "checks": list(checks.checks_in(cells)),
@@ -126,6 +128,7 @@ class MarkChapter(SphinxPostTransform):
             "edition": edition_id(cells),
             "chapter": chapter,
             "cells": index_of(cells),
+            "names": cell_names.names_of(runnable, Path(self.env.srcdir, "book")),
         }
         self.document.append(_html(f'<div id="kcm-chapter" hidden>{data_html(index)}</div>'))
 

@@ -1,5 +1,5 @@
 // Cells that the reader edits and runs in place, and whose drafts the browser keeps. This script
-// sets up those tagged "live", and kcm_chapter.js extends the class for the first part.
+// sets up those tagged "live", and web/chapter/ extends the class for the first part.
 (() => {
   "use strict";
   const { ask, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
@@ -44,6 +44,7 @@
     #isReplacing = false;
     #versions = make("div", undefined, "d-print-none");
     #versionsButton = make("button", "Earlier versions", "kcm-secondary");
+    #passButton = make("button", "Back to my last pass", "kcm-secondary");
 
     constructor(controls, key, action = "Run") {
       const { id, header } = controls.dataset;
@@ -69,12 +70,13 @@
       this.result.setAttribute("aria-live", "polite");
       const keys = Object.assign(make("p", KEYS, "kcm-keys"), { id: `kcm-keys-${id}` });
       this.toolbar = make("div", undefined, "kcm-toolbar", "d-print-none");
-      this.toolbar.append(this.runButton, this.resetButton, this.#versionsButton, this.status, keys);
+      this.toolbar.append(this.runButton, this.resetButton, this.#passButton, this.#versionsButton, this.status, keys);
       controls.append(this.toolbar, this.notice, this.#versions, this.result);
 
       this.runOrStop = runner(this.runButton, this.status, (started) => this.run(started));
       this.runButton.addEventListener("click", () => this.runOrStop());
       this.resetButton.addEventListener("click", () => this.#resetOrUndo());
+      this.#passButton.addEventListener("click", () => this.#restorePass());
       loadOnTouch(this.editor.root, this.toolbar, () => this.message());
       this.#versionsButton.addEventListener("click", () => this.#showVersions(!this.#versions.firstChild));
       document.addEventListener("kcm-replaced", () => {
@@ -134,6 +136,7 @@
     showDraftState() {
       const draft = this.#draft;
       this.#versionsButton.hidden = !store.versions(this.key).length;
+      this.#passButton.hidden = !store.passToRestore(this.key);
       this.#showVersions(false);
       this.resetButton.disabled = !draft;
       this.resetButton.textContent = draft?.reset ? "Undo reset" : "Reset";
@@ -163,6 +166,20 @@
       this.say(reset ? "Your edits were restored." : "Reset to the book's code.");
     }
 
+    #restorePass() {
+      this.discardResults();
+      this.replaceDraft(store.lastPass(this.key));
+      this.runButton.focus();
+      this.say("This is the text that last passed. Earlier versions has your later edit.");
+    }
+
+    rememberResult(draft) {
+      if (!draft || draft.reset || !this.root.matches(".tag_exercise")) return;
+      const passed = this.result.querySelector(".kcm-passed") && !this.result.querySelector(".kcm-not-passed");
+      store.judge(this.key, draft, Boolean(passed));
+      this.showDraftState();
+    }
+
     discardResults() {
       for (const cell of [this, this.partner]) {
         if (cell?.running) cell.runButton.click();
@@ -188,6 +205,7 @@
       // Keep the height during the run, so that the page below does not jump twice.
       this.result.style.minHeight = `${this.result.offsetHeight}px`;
       this.result.setAttribute("aria-busy", "true");
+      const draft = this.#draft; // the reader can type during the run
       try {
         const finished = await ask(this.startRun(), {
           started: () => {
@@ -198,6 +216,7 @@
           },
           output: (item) => this.show(item),
         });
+        this.rememberResult(draft);
         if (!finished) return "Failed. See the error below.";
         if (this.result.querySelector(".kcm-not-passed")) return "Not yet. See the feedback below.";
         return this.result.querySelector(".kcm-passed") ? "Passed." : undefined;

@@ -2,7 +2,7 @@
 import { closeCompletion } from "@codemirror/autocomplete";
 import { defaultKeymap, history, historyKeymap, indentLess, indentMore, isolateHistory } from "@codemirror/commands";
 import { pythonLanguage } from "@codemirror/lang-python";
-import { bracketMatching, forceParsing, indentService, indentUnit, syntaxHighlighting } from "@codemirror/language";
+import { bracketMatching, forceParsing, syntaxHighlighting } from "@codemirror/language";
 import { EditorState } from "@codemirror/state";
 import { BlockType, EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
 import { cellFacet, PARSE_TIME } from "./analysis.mjs";
@@ -11,9 +11,10 @@ import { diffMarks } from "./diff_marks.mjs";
 import { folding } from "./folding.mjs";
 import { highlighter } from "./highlight.mjs";
 import { closeHint, hints } from "./hints.mjs";
-import { INDENT, nextIndent } from "./indent.mjs";
+import { INDENT } from "./indent.mjs";
 import { problems } from "./problems.mjs";
 import { theme } from "./theme.mjs";
+import { typing } from "./typing.mjs";
 import { wrapping } from "./wrapping.mjs";
 
 /**
@@ -29,11 +30,6 @@ import { wrapping } from "./wrapping.mjs";
  */
 
 const SCROLL_ROUNDS = 5;
-
-const indentation = indentService.of((context, position) => {
-  if (context.simulatedBreak === null) return undefined;
-  return nextIndent(context.lineAt(position, -1).text);
-});
 
 /** @param {EditorView} view */
 function indent(view) {
@@ -120,8 +116,7 @@ export class CodeMirror {
     const extensions = [
       pythonLanguage,
       syntaxHighlighting(highlighter),
-      indentUnit.of(INDENT),
-      indentation,
+      typing,
       history(),
       bracketMatching(),
       highlightSpecialChars(),

@@ -4,15 +4,17 @@
 // preview, which starts the download. The selection moves to an invisible <textarea>, which appears
 // when they type. CodeMirror then takes over its text, selection and focus. If the download fails,
 // the <textarea> stays.
+import { importBundle } from "../bundles.mjs";
 import { compare } from "./diff.mjs";
-import { INDENT, nextIndent } from "./indent.mjs";
-import { importBundle } from "./lazy.mjs";
+import { DEDENTS, INDENT, lineBefore, nextIndent, ownIndent, toSpaces } from "./indent.mjs";
 import { make } from "./page.mjs";
 import { Preview } from "./preview.mjs";
 
 const MODIFIERS = ["Shift", "Control", "Alt", "Meta"];
 const FIELD = { wrap: "off", spellcheck: "false", autocapitalize: "off", autocomplete: "off", autocorrect: "off" };
 const SELECTION = "kcm-selection";
+
+const downloadCodeMirror = () => importBundle("codemirror").catch(() => undefined);
 
 /**
  * @typedef {object} Options
@@ -111,11 +113,14 @@ export class Editor {
     this.root.addEventListener("keydown", (event) => this.#onKey(event), { capture: true });
     // Sphinx does not know that CodeMirror is a text field, and would open the search for a slash.
     this.root.addEventListener("keydown", (event) => event.stopPropagation());
+    this.root.addEventListener("focusin", () => this.#showFocus(true));
     this.root.addEventListener("focusout", ({ relatedTarget }) => {
+      this.#showFocus(false);
       CSS.highlights?.delete(SELECTION);
       if (!this.root.contains(/** @type {Node | null} */ (relatedTarget))) this.#tabIndents = false;
     });
-    field.addEventListener("input", () => {
+    field.addEventListener("input", (event) => {
+      this.#correctField(/** @type {InputEvent} */ (event));
       this.#showField();
       this.#edited(field.value);
       this.#open();
@@ -125,6 +130,12 @@ export class Editor {
       this.#isComposing = false;
       this.#open();
     });
+  }
+
+  /** With `:has()` instead, the browser would search the page at each key. @param {boolean} hasFocus */
+  #showFocus(hasFocus) {
+    this.root.closest(".cell")?.classList.toggle("kcm-editing", hasFocus);
+    document.documentElement.style.scrollBehavior = hasFocus ? "auto" : ""; // CodeMirror measures after it scrolls
   }
 
   /** @param {string} text */
@@ -160,7 +171,7 @@ export class Editor {
     const isOnCode = /** @type {Element} */ (target).matches("textarea, pre, pre :not(.kcm-fold)");
     if (this.#codeMirror || button !== 0 || !isOnCode) return;
     this.#isSelecting = true;
-    this.#download = importBundle("codemirror");
+    this.#download = downloadCodeMirror();
     addEventListener("mouseup", () => {
       this.#isSelecting = false;
       this.#tabIndents = true;
@@ -202,11 +213,30 @@ export class Editor {
     const { value, selectionStart, selectionEnd } = this.#field;
     // Although it is deprecated, execCommand is the only way to edit that keeps the undo history.
     if (event.key === "Enter") {
-      const line = value.slice(0, selectionStart).split("\n").pop() ?? "";
-      document.execCommand("insertText", false, `\n${" ".repeat(nextIndent(line))}`);
+      const [rest] = value.slice(selectionEnd).split("\n");
+      const depth = nextIndent(value.slice(0, selectionStart), rest);
+      this.#field.selectionEnd += rest.search(/\S|$/);
+      document.execCommand("insertText", false, `\n${" ".repeat(depth)}`);
     } else if (selectionStart === selectionEnd && !event.shiftKey) {
       document.execCommand("insertText", false, INDENT);
     }
+  }
+
+  /** @param {InputEvent} event */
+  #correctField({ inputType, isComposing }) {
+    if (isComposing || !inputType?.startsWith("insert")) return;
+    for (const change of toSpaces(this.value).reverse()) this.#changeField(change);
+    const line = lineBefore(this.value, this.#field.selectionEnd);
+    if (inputType !== "insertText" || !DEDENTS.test(line)) return;
+    const from = this.#field.selectionEnd - line.length;
+    const depth = ownIndent(this.value.slice(0, from), line);
+    this.#changeField({ from, to: from + line.search(/\S/), insert: " ".repeat(depth) });
+  }
+
+  /** @param {import("./indent.mjs").Change} change */
+  #changeField({ from, to, insert }) {
+    if (this.value.slice(from, to) === insert) return;
+    this.#field.setRangeText(insert, from, to, this.#field.selectionEnd === to ? "end" : "preserve");
   }
 
   #showField() {
@@ -215,7 +245,7 @@ export class Editor {
   }
 
   async #open() {
-    this.#download ??= importBundle("codemirror");
+    this.#download ??= downloadCodeMirror();
     const bundle = await this.#download;
     await new Promise((resolve) => setTimeout(resolve)); // the field first handles the current key
     if (this.#codeMirror || this.#isSelecting || this.#isComposing) return;

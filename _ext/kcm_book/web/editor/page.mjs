@@ -10,9 +10,7 @@
  *   query(question: object): Promise<any>,
  * }} kcmLive
  * @property {{
- *   index: {id: string, number: number, kind: string}[],
- *   cells: Map<string, unknown>,
- *   draftOf(id: string): {code: string, reset?: boolean} | undefined,
+ *   work: import("../work/work.mjs").Work,
  *   link(text: string, chapter: number, id: string): HTMLElement,
  * }} kcmChapter Only the first part has this.
  */
@@ -20,12 +18,7 @@ export const page = /** @type {Globals} */ (/** @type {unknown} */ (window));
 export const { make } = page.kcmLive;
 
 /** Returns the text of those cells that the reader has edited, by ID. */
-export function draftsOf(cells = page.kcmChapter?.index ?? []) {
-  /** @type {Record<string, string>} */
-  const texts = {};
-  for (const { id } of cells) {
-    const draft = page.kcmChapter.draftOf(id);
-    if (draft && !draft.reset) texts[id] = draft.code;
-  }
-  return texts;
+export function draftsOf(cells = page.kcmChapter.work.index) {
+  const drafts = page.kcmChapter.work.draftsInUse();
+  return Object.fromEntries(cells.filter(({ id }) => drafts.has(id)).map(({ id }) => [id, drafts.get(id)?.code]));
 }

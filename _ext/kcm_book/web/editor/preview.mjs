@@ -1,6 +1,6 @@
 // A cell's code until the reader touches it: the page's own block, with numbers and a folded diff.
+import { importBundle } from "../bundles.mjs";
 import { compare, foldsOf } from "./diff.mjs";
-import { importBundle } from "./lazy.mjs";
 import { page } from "./page.mjs";
 import { foldRow, removedRow } from "./rows.mjs";
 
@@ -65,7 +65,7 @@ export class Preview {
     if (this.#pre.hidden) return; // only the theme's copy button still reads it
     this.#splitLines();
     /** @type {typeof import("./highlight.mjs") | undefined} */
-    const bundle = await importBundle("highlight");
+    const bundle = await importBundle("highlight").catch(() => undefined);
     if (!bundle || this.#pre.textContent !== code) return;
     this.#pre.replaceChildren(bundle.highlight(code));
     this.#splitLines();

@@ -1,8 +1,12 @@
 // Gives CodeMirror the metrics of the preview in kcm_live.css, and the colors of the page's theme.
-import { EditorView, tooltips } from "@codemirror/view";
+import { EditorView, tooltips, ViewPlugin } from "@codemirror/view";
 
 const BORDER = "1px solid var(--pst-color-border)";
 const HEADER_HEIGHT = 56; // in pixels; the page's header stays on top of the article
+const PHONE = "(max-width: 600px)";
+// A phone has no room beside the code, so a hint covers the header, and completions appear below it.
+const LIST_HEIGHT = 66;
+const SHOWN = ':not([style*="-10000px"])'; // where CodeMirror puts a tooltip whose line is out of view
 
 const styles = EditorView.theme({
   "&.cm-focused": { outline: "none" },
@@ -24,7 +28,15 @@ const styles = EditorView.theme({
   ".cm-tooltip.cm-completionInfo": { padding: "0" },
   ".cm-completionDetail": { marginLeft: "1em", fontSize: ".9em", fontStyle: "normal" },
   ".cm-diagnostic": { fontFamily: "var(--pst-font-family-base)" },
-  "@media (max-width: 600px)": {
+  [`@media ${PHONE}`]: {
+    [`.cm-tooltip${SHOWN}`]: {
+      position: "fixed !important", inset: "var(--kcm-screen-top, 0px) 0 auto !important", height: `${HEADER_HEIGHT}px !important`,
+      maxWidth: "none", overflowY: "auto", lineHeight: "1rem", borderRadius: "0",
+    },
+    [`.cm-tooltip.cm-tooltip-autocomplete${SHOWN}`]: { height: "auto !important", marginTop: `${HEADER_HEIGHT}px` },
+    ".cm-tooltip.cm-tooltip-autocomplete > ul": { display: "flex", flexWrap: "wrap", maxWidth: "none", maxHeight: `${LIST_HEIGHT}px` },
+    ".cm-tooltip.cm-tooltip-autocomplete > ul > li": { padding: ".55rem .7rem" },
+    ".cm-completionInfo, .cm-completionDetail": { display: "none" },
     ".cm-content": { flexShrink: "1", minWidth: "0", whiteSpace: "pre-wrap", overflowWrap: "anywhere" },
     ".cm-line": {
       paddingLeft: "calc(var(--kcm-padding) + var(--kcm-indent) / 2 + 3ch)", textIndent: "calc(var(--kcm-indent) / -2 - 3ch)",
@@ -39,4 +51,15 @@ function tooltipSpace() {
   return { top: HEADER_HEIGHT, left: 0, right: clientWidth, bottom: clientHeight };
 }
 
-export const theme = [styles, tooltips({ tooltipSpace }), EditorView.cursorScrollMargin.of({ x: 5, y: HEADER_HEIGHT })];
+// A phone's keyboard can push the top of the window off the screen.
+const followScreen = ViewPlugin.define(({ dom }) => {
+  const follow = () => dom.style.setProperty("--kcm-screen-top", `${visualViewport?.offsetTop ?? 0}px`);
+  const events = ["scroll", "resize"];
+  for (const name of events) visualViewport?.addEventListener(name, follow);
+  follow();
+  return { destroy: () => events.forEach((name) => visualViewport?.removeEventListener(name, follow)) };
+});
+
+const roomForHints = EditorView.scrollMargins.of(() => (matchMedia(PHONE).matches ? { top: HEADER_HEIGHT + LIST_HEIGHT } : null));
+
+export const theme = [styles, tooltips({ tooltipSpace }), followScreen, roomForHints, EditorView.cursorScrollMargin.of({ x: 5, y: HEADER_HEIGHT })];

@@ -26,7 +26,7 @@ export function showFile(pre, file) {
     if (!token) continue;
     const link = page.kcmChapter.link("", chapter, cell);
     if (!link.hasAttribute("href")) continue; // the site omits that chapter
-    link.title = `Go to chapter ${chapter}, cell ${cell}`;
+    link.title = `Go to ${page.kcmChapter.work.titleOf(cell)}`;
     token.replaceWith(link);
     link.append(token);
   }
@@ -41,7 +41,7 @@ export function showFile(pre, file) {
 export function showNotices(notices, listing, status) {
   const broken = (listing?.broken ?? []).map(({ cell, chapter, reason }) => {
     const notice = make("p", "Your edit to ", "kcm-notice");
-    notice.append(page.kcmChapter.link(cell, chapter, cell), ` is left out until it is valid. ${reason}`);
+    notice.append(page.kcmChapter.link(page.kcmChapter.work.titleOf(cell), chapter, cell), ` is left out until it is valid. ${reason}`);
     return notice;
   });
   notices.replaceChildren(make("p", status, "kcm-notice"), ...broken);

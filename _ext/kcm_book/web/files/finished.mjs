@@ -1,5 +1,5 @@
 // Loads the file view when the reader opens one of a chapter's finished files.
-import { importBundle } from "../editor/lazy.mjs";
+import { importBundle } from "../bundles.mjs";
 
 /** @param {boolean} hasEdits */
 function introduce(hasEdits) {
@@ -13,7 +13,7 @@ export function watchFinishedFiles() {
     fold.addEventListener("toggle", async () => {
       if (!fold.open) return;
       /** @type {typeof import("./main.mjs") | undefined} */
-      const bundle = await importBundle("files");
+      const bundle = await importBundle("files").catch(() => undefined);
       introduce(Boolean(bundle));
       bundle?.showFinishedFile(fold);
     });

@@ -4,6 +4,8 @@ import { FileBrowser } from "./browser.mjs";
 import { showFile, showNotices } from "./file.mjs";
 import { Source } from "./source.mjs";
 
+export { booksFiles } from "./source.mjs";
+
 /** @type {FileBrowser | undefined} */
 let browser;
 /** @type {WeakMap<HTMLElement, Source>} */

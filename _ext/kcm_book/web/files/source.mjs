@@ -13,14 +13,17 @@ const WAITING = "Your latest edits will appear here when Python has finished loa
 const NO_PYTHON = "Your latest edits are missing here, because Python is not available. Run a cell to try again.";
 const NO_FILES = "The files could not be downloaded. Check your connection, and open them again.";
 
-const { index, cells } = page.kcmChapter;
-const [lastCell] = index.filter(({ id }) => cells.has(id)).slice(-1);
+const { index, book } = page.kcmChapter.work;
+const [lastCell] = index.filter(({ number }) => number === book.chapter).slice(-1);
 
-/** @returns {Promise<Listing | undefined>} */
-async function booksFiles() {
+/** @type {Listing | undefined} */
+let unedited;
+
+/** Downloads the files without the reader's edits, once. */
+export async function booksFiles() {
   try {
-    const response = await fetch(new URL(`files-${lastCell.number}.json`, import.meta.url));
-    return await response.json();
+    unedited ??= await (await fetch(new URL(`files-${lastCell.number}.json`, import.meta.url))).json();
+    return unedited;
   } catch {
     return undefined;
   }

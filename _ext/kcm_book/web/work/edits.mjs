@@ -25,14 +25,13 @@ export class EditList {
   list() {
     const work = this.#work;
     const ids = work.store.keysWithText(work.keyOf("")).map((key) => key.slice(work.keyOf("").length));
-    const current = work.index.filter(({ id }) => ids.includes(id)).map(({ id, number }) =>
-      this.#row(work.keyOf(id), cellLink(work, id, `${id} (chapter ${number})`), "Use the book's version", "Use my version"));
+    const current = work.index.filter(({ id }) => ids.includes(id)).map(({ id }) =>
+      this.#row(work.keyOf(id), cellLink(work, id, work.titleOf(id)), "Use the book's version", "Use my version"));
+    /** @param {string} key */
+    const titleOf = (key) => work.titleOf("", work.store.read(key) ?? work.store.versions(key)[0]);
     const dropped = ids.filter((id) => !work.entryOf(id)).map((id) =>
-      this.#row(work.keyOf(id), id, "Set this edit aside", "Use this edit again"));
-    const notes = work.store.keysWithText(work.noteKeyOf("")).map((key) => {
-      const { code, note } = work.store.read(key) ?? work.store.versions(key)[0];
-      return this.#row(key, `${code.trim().split("\n")[0].slice(0, 50)} (chapter ${note?.chapter})`, "Leave out", "Keep");
-    });
+      this.#row(work.keyOf(id), titleOf(work.keyOf(id)), "Set this edit aside", "Use this edit again"));
+    const notes = work.store.keysWithText(work.noteKeyOf("")).map((key) => this.#row(key, titleOf(key), "Leave out", "Keep"));
     const parts = [];
     if (dropped.length) parts.push(element("h3", "", "Cells that are no longer in the book"), element("p", "", DROPPED), element("ul", "kcm-edit-list", ...dropped));
     if (current.length) parts.push(element("h3", "", "Your edits"), element("ul", "kcm-edit-list", ...current), ...this.#resetAll());
@@ -63,6 +62,13 @@ export class EditList {
     if (draft) {
       addFold("Show", () => listing(draft.code));
       actions.append(button(draft.reset ? bringBack : setAside, () => this.#setReset([key], !draft.reset)));
+    }
+    const pass = store.passToRestore(key);
+    if (pass) {
+      actions.append(button("Back to my last pass", () => {
+        store.replace(key, pass);
+        announceReplacement();
+      }));
     }
     if (store.versions(key).length) addFold("Earlier versions", () => listVersions(store, key, this.#redraw));
     return row;

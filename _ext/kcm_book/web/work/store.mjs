@@ -3,6 +3,9 @@
 // For example, a reader writes an answer, chooses Reset, and types a space. Reset only marks the
 // draft. The space starts a new draft, so `write` first moves the answer to the cell's versions. If
 // the storage is full, the stored answer stays as it is, and the new draft is only in memory.
+//
+// The last text that passed a check has an entry of its own, so no number of edits displaces it.
+import { digest } from "./digest.mjs";
 
 /**
  * @typedef {object} Draft
@@ -11,12 +14,17 @@
  * @property {string | number} [edition] The edition of that text. Only the first part has editions.
  * @property {boolean} [reset] Whether it is set aside, so that the book's text is in use.
  * @property {import("./notebooks.mjs").Note} [note] Describes a cell that the site cannot edit.
+ * @typedef {Draft & { time?: number }} Version The time of its last key, which 0.7.0 did not store.
  */
 
 const MAX_VERSIONS = 10;
 
 /** @param {string} key */
 const versionsKey = (key) => `kcm-versions:${key}`;
+/** @param {string} key */
+const passKey = (key) => `kcm-passed:${key}`;
+/** @param {string} key */
+const resultsKey = (key) => `kcm-results:${key}`;
 
 /** @param {any} value @returns {value is Draft} */
 const isDraft = (value) => typeof value?.code === "string";
@@ -77,21 +85,47 @@ export class Store {
 
   /** @param {string} key @returns {Draft | undefined} */
   read(key) {
-    const { format, ...draft } = this.get(key) ?? {};
-    // One release stored the edition as a format.
-    return isDraft(draft) ? { edition: format, ...draft } : undefined;
+    const draft = this.#current(key);
+    delete draft?.time; // a draft can end up in a saved file
+    return draft;
   }
 
-  /** Returns the earlier versions, newest first. @param {string} key @returns {Draft[]} */
+  /** Returns the earlier versions, with the last pass, newest first. @param {string} key */
   versions(key) {
-    const versions = this.get(versionsKey(key));
     const current = this.read(key)?.code;
-    return Array.isArray(versions) ? versions.filter(isDraft).filter(({ code }) => code !== current) : [];
+    const versions = this.#replaced(key);
+    const pass = this.lastPass(key);
+    if (pass && !versions.some(({ code }) => code === pass.code)) versions.unshift(pass);
+    return versions.filter(({ code }) => code !== current).sort((one, other) => (other.time ?? 0) - (one.time ?? 0));
+  }
+
+  /** @param {string} key @returns {Version | undefined} */
+  lastPass(key) {
+    const pass = this.get(passKey(key));
+    return isDraft(pass) ? pass : undefined;
+  }
+
+  /** Returns the last pass, unless it is in use or only set aside. @param {string} key */
+  passToRestore(key) {
+    const pass = this.lastPass(key);
+    return pass?.code === this.read(key)?.code ? undefined : pass;
+  }
+
+  /** Returns whether a text has passed, if a check has seen it. @param {string} key @param {string} code @returns {boolean | undefined} */
+  hasPassed(key, code) {
+    return this.lastPass(key)?.code === code || this.get(resultsKey(key))?.[digest(code)];
+  }
+
+  /** Records the result of a check. The reader may have typed since it began. @param {string} key @param {Draft} draft @param {boolean} passed */
+  judge(key, draft, passed) {
+    const results = this.#known(key).map(({ code }) => [digest(code), this.hasPassed(key, code)]);
+    if (passed) this.#keepPass(key, this.#dated(key, draft));
+    this.set(resultsKey(key), Object.fromEntries([...results, [digest(draft.code), passed]]));
   }
 
   /** Returns the keys that have a draft or earlier versions. @param {string} prefix */
   keysWithText(prefix) {
-    const earlier = this.keys(versionsKey(prefix)).map((key) => key.slice(versionsKey("").length));
+    const earlier = [versionsKey, passKey].flatMap((keyOf) => this.keys(keyOf(prefix)).map((key) => key.slice(keyOf("").length)));
     return [...new Set([...this.keys(prefix), ...earlier])].filter((key) => this.read(key) || this.versions(key).length);
   }
 
@@ -99,17 +133,18 @@ export class Store {
   write(key, draft) {
     const old = this.read(key);
     if (old && (old.reset || removesMost(old.code, draft?.code ?? old.base ?? ""))) this.replace(key, draft);
-    else this.#put(key, draft);
+    else this.#put(key, draft && this.#dated(key, draft));
   }
 
   /** Stores a draft, and keeps the one before it. @param {string} key @param {Draft | undefined} draft */
   replace(key, draft) {
-    const old = this.read(key);
+    const old = this.#current(key);
+    const dated = draft && this.#dated(key, draft);
     if (old && old.code !== draft?.code && old.code.trim() && old.code.trim() !== old.base?.trim()) {
-      const others = this.versions(key).filter(({ code }) => code !== draft?.code);
+      const others = this.#replaced(key).filter(({ code }) => code !== old.code && code !== draft?.code);
       this.#stage(versionsKey(key), [{ ...old, reset: false }, ...others].slice(0, MAX_VERSIONS));
     }
-    this.#put(key, draft);
+    this.#put(key, dated);
   }
 
   /**
@@ -136,11 +171,46 @@ export class Store {
     return false;
   }
 
-  /** @param {string} key @param {Draft | undefined} draft */
+  /** @param {string} key @returns {Version | undefined} */
+  #current(key) {
+    const { format, ...draft } = this.get(key) ?? {};
+    // One release stored the edition as a format.
+    return isDraft(draft) ? { edition: format, ...draft } : undefined;
+  }
+
+  /** Returns the texts that others have replaced, most recently replaced first. @param {string} key @returns {Version[]} */
+  #replaced(key) {
+    const versions = this.get(versionsKey(key));
+    return Array.isArray(versions) ? versions.filter(isDraft) : [];
+  }
+
+  /** @param {string} key @returns {Version[]} */
+  #known(key) {
+    return [this.#current(key), ...this.#replaced(key), this.lastPass(key)].filter(isDraft);
+  }
+
+  /** A text keeps its time when it is reset or restored. @param {string} key @param {Draft} draft @returns {Version} */
+  #dated(key, draft) {
+    const known = this.#known(key).find(({ code }) => code === draft.code);
+    return { ...draft, time: known ? known.time : Date.now() };
+  }
+
+  /** @param {string} key @param {Version} pass */
+  #keepPass(key, pass) {
+    const old = this.lastPass(key);
+    const versions = this.#replaced(key);
+    this.set(passKey(key), pass);
+    // The pass before it only fills a free place, or polishing an answer would displace every other version.
+    if (!old || versions.length >= MAX_VERSIONS || [pass, ...versions].some(({ code }) => code === old.code)) return;
+    this.set(versionsKey(key), [...versions, old]);
+  }
+
+  /** @param {string} key @param {Version | undefined} draft */
   #put(key, draft) {
     this.#stage(key, draft);
-    this.#flush(versionsKey(key));
-    if (this.isStored(versionsKey(key))) this.#flush(key);
+    const copies = [passKey(key), versionsKey(key)];
+    for (const copy of copies) this.#flush(copy);
+    if (copies.every((copy) => this.isStored(copy))) this.#flush(key);
   }
 
   /** @param {string} key @param {unknown} value */

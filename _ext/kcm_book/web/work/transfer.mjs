@@ -30,6 +30,11 @@ function offer(name, content) {
   link.click();
 }
 
+/** Downloads the notebooks that saving this work needs, so that it then needs no connection. @param {Work} work */
+export async function prepare(work) {
+  await notebookFiles(work, await openEditions());
+}
+
 /** Returns the files for a project's notebooks folder, and the warnings about them. @param {Work} work */
 export async function collect(work) {
   return notebookFiles(work, await openEditions());

@@ -12,10 +12,19 @@ import { digest } from "./digest.mjs";
  * @property {string} edition
  * @property {number} chapter This page's number, which is 0 for the home page.
  * @property {[string, number, string][]} cells
+ * @property {Record<string, string>} names What the reader would call each of those cells.
  * @property {Check[]} checks
  */
 
+/** The later pages have no number in the sidebar. */
+const NUMBERED_CHAPTERS = 6;
+
+/** @param {Entry} entry */
+export const isExported = ({ kind }) => kind === "package" || kind === "blank";
+
 export class Work {
+  #positions;
+
   /**
    * @param {Store} store
    * @param {string} folder The path of the pages, because one host can serve several books.
@@ -27,6 +36,7 @@ export class Work {
     this.book = book;
     /** @type {Entry[]} */
     this.index = book.cells.map(([id, number, kind]) => ({ id, number, kind }));
+    this.#positions = new Map(this.index.map(({ id }, position) => [id, position]));
   }
 
   /** @param {string} id */
@@ -39,9 +49,46 @@ export class Work {
     return `kcm-note:${this.folder}#${name}`;
   }
 
-  /** @param {string} id */
+  /** Returns a cell's position in the index, or -1 if the book has dropped it. @param {string} id */
+  positionOf(id) {
+    return this.#positions.get(id) ?? -1;
+  }
+
+  /** Names a cell or a note for the reader, such as "create_pods (chapter 3)". @param {string} id @param {Draft} [draft] */
+  titleOf(id, draft = this.store.read(this.keyOf(id))) {
+    const chapter = draft?.note?.chapter ?? this.entryOf(id)?.number;
+    const name = this.nameOf(id, draft);
+    if (!chapter) return name;
+    return `${name} (${chapter > NUMBERED_CHAPTERS ? this.book.titles[chapter - 1] : `chapter ${chapter}`})`;
+  }
+
+  /** A text without a cell in the book is named by its function or its first line. @param {string} id @param {Draft} [draft] */
+  nameOf(id, draft) {
+    if (this.entryOf(id) && !draft?.note) return this.book.names[id];
+    const code = draft?.code.trim() || "An empty cell";
+    return code.match(/^(?:async def|def|class) (\w+)/m)?.[1] ?? code.split("\n")[0].slice(0, 50);
+  }
+
+  /** Returns the cells whose text a check judges. @param {Check} check */
+  subjectsOf({ kind, cell }) {
+    const position = this.positionOf(cell);
+    const own = this.index[position];
+    if (kind === "rules") return this.index.slice(0, position).filter((entry) => entry.kind === "package" && entry.number === own.number);
+    if (kind !== "feature") return [own];
+    return this.index.slice(position, this.index.findIndex((entry, i) => i > position && !isExported(entry)));
+  }
+
+  /** Returns the checks that a cell runs. A feature's check is below its cells. @param {string} id */
+  checksRunBy(id) {
+    return this.book.checks.filter((check) => {
+      const distance = check.kind === "feature" ? this.subjectsOf(check).length : 0;
+      return this.positionOf(check.cell) + distance === this.positionOf(id);
+    });
+  }
+
+  /** @param {string} id @returns {Entry | undefined} */
   entryOf(id) {
-    return this.index.find((entry) => entry.id === id);
+    return this.index[this.positionOf(id)];
   }
 
   /** Returns whether this site has a chapter's page. @param {number} chapter */
@@ -52,6 +99,10 @@ export class Work {
   /** Returns the drafts by cell ID, even those of cells that the book has dropped. */
   drafts() {
     return this.#all(this.keyOf(""));
+  }
+
+  draftsInUse() {
+    return new Map([...this.drafts()].filter(([, draft]) => !draft.reset));
   }
 
   /** Returns the loaded cells that the site only keeps, such as Markdown. */

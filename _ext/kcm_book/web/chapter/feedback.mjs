@@ -1,12 +1,12 @@
 // What a cell of the first part shows about earlier work: its last verdict, and a way out of an error.
-import { announceReplacement, button, element } from "./elements.mjs";
+import { announceReplacement, button, element } from "../work/elements.mjs";
 
 const MAX_OFFERS = 3;
 
 /**
  * Fills the line that stands in for a check's stored output.
  * @param {HTMLElement} line
- * @param {import("./verdicts.mjs").Verdict | undefined} verdict
+ * @param {import("../work/verdicts.mjs").Verdict | undefined} verdict
  * @param {boolean} hasResult Whether the cell still shows the output of its last run.
  * @param {boolean} hasEdits Whether it would run any of the reader's code.
  */
@@ -21,21 +21,19 @@ export function showVerdict(line, verdict, hasResult, hasEdits) {
   } else if (hasEdits && !hasResult) {
     text = "Run this cell to check your code.";
   }
+  if (text === line.textContent) return; // this runs for each check at each key
   line.className = `kcm-remembered ${style}`;
   line.textContent = text;
 }
 
 /**
  * Returns buttons that set aside the edits on which a failed run depended.
- * @param {import("./work.mjs").Work} work
- * @param {string[]} ids The edited cells.
- * @param {string} output The text of the failure. The cells that it names come first.
+ * @param {import("../work/work.mjs").Work} work
+ * @param {string[]} ids The edited cells, the most likely cause first.
  * @param {() => void} retry
  */
-export function offerBookVersions(work, ids, output, retry) {
-  const named = [...output.matchAll(/, cell ([\w-]+)/g)].map((match) => match[1]).reverse();
-  const ordered = [...new Set([...named.filter((id) => ids.includes(id)), ...ids])];
-  const buttons = ordered.slice(0, MAX_OFFERS).map((id) => button(`Use the book's version of ${id}`, () => {
+export function offerBookVersions(work, ids, retry) {
+  const buttons = ids.slice(0, MAX_OFFERS).map((id) => button(`Use the book's version of ${work.titleOf(id)}`, () => {
     work.setReset(work.keyOf(id), true);
     announceReplacement();
     retry();

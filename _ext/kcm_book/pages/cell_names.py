@@ -1,0 +1,52 @@
+"""What the *My manager* panel calls each cell, because a reader never sees a cell's ID."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from kcm_book.pages import checks
+from kcm_lite._workbook.cells import NOTEBOOKS, Cell
+from kcm_lite._workbook.modules import Definition, parse
+
+
+def names_of(cells: Sequence[Cell], book: Path) -> dict[str, str]:
+    """Return each cell's name by its ID. No two cells of a chapter have the same name."""
+    labels = {check["cell"]: check["label"] for check in checks.checks_in(cells)}
+    sections = dict(_sections(book))
+    namesakes = defaultdict(list)
+    for cell in cells:
+        name = cell.target or labels.get(cell.id) or _name(cell, sections[cell.id])
+        namesakes[cell.chapter, name].append(cell.id)
+    return {
+        cell_id: f"{name}, {number} of {len(ids)}" if len(ids) > 1 else name
+        for (_, name), ids in namesakes.items()
+        for number, cell_id in enumerate(ids, start=1)
+    }
+
+
+def _name(cell: Cell, section: str) -> str:
+    if "scratch" in cell.tags:
+        return "Scratch cell"
+    if not cell.module:
+        return f"{'Check' if checks.gives_verdict(cell) else 'Example'} in “{section}”"
+    named = [each for each in parse(cell) if each.name not in ("", "__doc__")]
+    if not named:
+        return f"{cell.module}.py in “{section}”"
+    # The longest function or class is the cell's subject, and the rest supports it.
+    subject = max(named, key=lambda each: (isinstance(each.node, Definition), len(each.text)))
+    return f"{subject.name} in {cell.module}.py"
+
+
+def _sections(book: Path) -> Iterator[tuple[str, str]]:
+    """Yield the ID of each code cell, and the heading above it."""
+    for name in NOTEBOOKS:
+        headings = ["Introduction"]
+        for cell in json.loads((book / f"{name}.ipynb").read_bytes())["cells"]:
+            if cell["cell_type"] == "code":
+                yield cell["id"], headings[-1].replace("`", "")
+            else:
+                headings += re.findall(r"^##+ (.+)", "".join(cell["source"]), re.MULTILINE)

@@ -1,0 +1,168 @@
+// A cell of the first part. Every run uses the reader's drafts from all chapters.
+import { importBundle } from "../bundles.mjs";
+import { element } from "../work/elements.mjs";
+import { Run } from "../work/run.mjs";
+import { announce, draftOf, isEdited } from "./drafts.mjs";
+import { offerBookVersions, showVerdict } from "./feedback.mjs";
+import { sectionLink, withLinks } from "./links.mjs";
+import { saveFile, showSteps, showWidget } from "./outputs.mjs";
+import { Cell, hasDefinition, verdicts, work } from "./page.mjs";
+
+/**
+ * @import { Draft } from "../work/store.mjs"
+ * @typedef {object} About What part_one.py says about a cell.
+ * @property {string | null} example The cell that runs after it.
+ * @property {string} before The definitions that it replaces.
+ * @property {{ name: string, text: string, until: string }[]} temporary Those that a later cell replaces.
+ * @property {boolean} [check]
+ */
+
+const OUTDATED = "The book's version of this cell has changed since you edited it. The next run combines both "
+  + "changes, unless they affect the same line. If this notice stays, choose Reset, and repeat your edit. My manager keeps its text.";
+
+/** @type {Map<string, ChapterCell>} This page's cells, by ID. */
+export const cells = new Map();
+
+export class ChapterCell extends Cell {
+  /** @type {import("./page.mjs").LiveWidget | undefined} */
+  widget;
+  /** @type {Run | undefined} */
+  #run;
+  /** @type {Record<string, string> | undefined} */
+  #notebooks;
+  #verdict = element("p", "kcm-remembered");
+  #warning = element("p", "kcm-notice");
+
+  /** @param {HTMLElement} controls @param {import("../work/work.mjs").Entry} entry */
+  constructor(controls, { id, kind }) {
+    super(controls, work.keyOf(id), kind === "download" ? "Download" : "Run");
+    /** @type {About} */
+    this.about = JSON.parse(controls.dataset.about ?? "");
+    this.notice.after(this.#warning);
+    this.toolbar.querySelector(".kcm-keys")?.replaceChildren("Ctrl+Enter runs. Esc, then Tab leaves the editor.");
+    if (this.about.check) this.result.before(this.#verdict);
+    if (this.about.before) this.editor.markChanges(this.about.before);
+  }
+
+  get hint() { return ""; }
+  get outdated() { return OUTDATED; }
+  get edition() { return work.book.edition; }
+  get baseAfterReset() { return this.draft?.base; } // a later run still has to merge
+
+  showDraftState() {
+    super.showDraftState();
+    const lost = this.about.temporary.filter(({ text }) => !hasDefinition(this.editor.value, text));
+    const text = lost.map(({ name, until }) =>
+      `Your edit to ${name} lasts only until ${until} replaces it, so it is not in the download. To keep it, repeat it there.`);
+    this.#warning.replaceChildren(...(lost.length ? withLinks(text.join(" ")) : []));
+    announce();
+  }
+
+  /** @param {object} [chosen] A widget's settings. */
+  message(chosen) {
+    // A draft counts even if the book has dropped its cell, because a download must not lose it.
+    const drafts = [...work.draftsInUse()];
+    /** @param {keyof Draft} field */
+    const each = (field) => Object.fromEntries(drafts.map(([id, draft]) => [id, draft[field] ?? null]));
+    const request = JSON.stringify({
+      cells: [this.id, this.about.example].filter(Boolean),
+      drafts: each("code"),
+      bases: each("base"),
+      editions: each("edition"),
+      settings: chosen ?? cells.get(this.about.example ?? this.id)?.widget?.settings,
+      notebooks: this.#notebooks,
+    });
+    const needsEditions = drafts.some(([, { edition }]) => edition !== this.edition);
+    return { does: "chapter", request, needsEditions, needsLibrary: this.source.includes("download_project") };
+  }
+
+  /** The editor asks for messages too, so only this method records what a run has used. */
+  startRun() {
+    const message = this.message();
+    this.#run = new Run(work);
+    this.#notebooks = undefined;
+    return message;
+  }
+
+  offerWayOut() {
+    const suspects = this.#run?.suspects(this.id, this.result.textContent);
+    if (!suspects?.length) return;
+    this.result.append(offerBookVersions(work, suspects, () => {
+      this.runButton.focus({ preventScroll: true });
+      this.runOrStop();
+    }));
+  }
+
+  rememberResult() {
+    const check = this.about.check ? this : cells.get(this.about.example ?? ""); // a feature runs the check below it
+    if (!this.#run || !check?.about.check) return;
+    verdicts.remember(this.#run.outcome(check.id), this.#run.drafts);
+    if (check !== this && !check.running) check.clearResult();
+    for (const id of this.#run.drafts.keys()) cells.get(id)?.showDraftState(); // the reader can type during a run
+  }
+
+  /** @param {import("../work/verdicts.mjs").Verdict | undefined} remembered */
+  showVerdict(remembered) {
+    const isAnswer = work.book.checks.some(({ name }) => name === this.id);
+    const verdict = isAnswer && !isEdited(this.id) ? undefined : remembered;
+    const hasEdits = work.entryOf(this.id)?.kind === "example" && this.root.matches(".kcm-affected");
+    const isRunning = this.result.hasAttribute("aria-busy");
+    showVerdict(this.#verdict, isRunning ? undefined : verdict, this.root.matches(".kcm-has-result"), hasEdits);
+    if (verdict && !verdict.isCurrent && /^(Passed|Not yet)/.test(this.status.textContent)) this.say("");
+    this.root.classList.toggle("kcm-has-verdict", Boolean(this.#verdict.textContent));
+  }
+
+  /** @param {() => void} started */
+  async run(started) {
+    this.#verdict.textContent = "";
+    const needsNotebooks = /download_(project|work)/.test(this.source);
+    /** @type {typeof import("../work/transfer.mjs") | undefined} */
+    const transfer = needsNotebooks ? await importBundle("transfer") : undefined;
+    const collected = transfer && await transfer.collect(work);
+    this.#notebooks = collected?.files;
+    const failure = await super.run(started).finally(announce);
+    for (const warning of collected?.warnings ?? []) this.show({ warning });
+    this.linkCells();
+    const hasFailedRule = this.#run?.passed === false && Object.keys(this.#run.groups).length > 0;
+    if (hasFailedRule || this.#run?.error) this.offerWayOut();
+    if (!failure) this.#clearCorrectedErrors();
+    if (failure || !this.header) return failure;
+    if (this.result.querySelector(".kcm-notice")) return "The package loads, but see the warning below.";
+    return this.about.example ? "The package loads. The result of the next example is below." : "Checked. The syntax is valid, and every name is defined.";
+  }
+
+  /** The reader may correct a cell, and run only a later one. */
+  #clearCorrectedErrors() {
+    for (const [id, cell] of cells) {
+      const isCorrected = cell.#run?.drafts.get(id)?.code !== this.#run?.drafts.get(id)?.code;
+      if (isCorrected && !cell.running && cell.result.querySelector(".kcm-problem")) cell.clearResult();
+    }
+  }
+
+  /** @param {import("./page.mjs").Item} item */
+  show(item) {
+    this.#run?.record(item);
+    if (item.uses || item.groups) return;
+    if (item.merged) this.#takeMerged(item.merged);
+    else if (item.warning) this.result.append(element("p", "kcm-notice", ...withLinks(item.warning)));
+    else if (item.section) this.result.append(element("p", "", "See ", sectionLink(item.section, item.href), "."));
+    else if (item.steps) showSteps(this.result, item.steps);
+    else if (item.controls) showWidget(this.result, item, (settings) => this.message(settings));
+    else if (item.file) saveFile(this.result, item);
+    else super.show(item);
+  }
+
+  /** @param {Record<string, Draft>} merged */
+  #takeMerged(merged) {
+    for (const [id, draft] of Object.entries(merged)) {
+      if (!isEdited(id) || draftOf(id)?.code !== this.#run?.drafts.get(id)?.code) continue;
+      work.store.replace(work.keyOf(id), draft);
+      this.#run?.drafts.set(id, draft);
+      cells.get(id)?.load();
+    }
+  }
+
+  linkCells() {
+    for (const pre of this.result.querySelectorAll("pre")) pre.replaceChildren(...withLinks(pre.textContent));
+  }
+}

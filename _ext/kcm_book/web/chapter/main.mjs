@@ -1,0 +1,41 @@
+// The entry point for a chapter of the first part, which sets up its cells.
+import { BlankCell } from "./blank.mjs";
+import { cells, ChapterCell } from "./cell.mjs";
+import { edits } from "./drafts.mjs";
+import { FeatureCell } from "./feature.mjs";
+import { link } from "./links.mjs";
+import { verdicts, work } from "./page.mjs";
+import { WidgetCell } from "./widget.mjs";
+
+/** @import { Entry } from "../work/work.mjs" */
+
+/** @param {HTMLElement} controls @param {Entry} entry */
+function classOf(controls, { kind }) {
+  if (kind === "blank") return BlankCell;
+  if (kind === "widget" && controls.closest(".cell")?.querySelector(".kcm-explorer")) return WidgetCell;
+  return JSON.parse(controls.dataset.about ?? "").starter ? FeatureCell : ChapterCell;
+}
+
+// This runs at each key, so the cells share one reading of the storage.
+document.addEventListener("kcm-drafts", () => {
+  const [first] = edits();
+  const start = first ? work.positionOf(first.id) : Infinity;
+  const remembered = verdicts.of([...cells.keys()]);
+  for (const [id, cell] of cells) {
+    cell.root.classList.toggle("kcm-affected", work.positionOf(id) >= start);
+    if (cell.about.check) cell.showVerdict(remembered.get(id));
+  }
+});
+// After a load or a choice in the panel, any result may be from code that is no longer in use.
+document.addEventListener("kcm-replaced", () => cells.forEach((cell) => cell.running || cell.clearResult()));
+
+for (const controls of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll(".kcm-live-cell"))) {
+  const entry = /** @type {Entry} */ (work.entryOf(controls.dataset.id ?? ""));
+  const Class = classOf(controls, entry);
+  cells.set(entry.id, new Class(controls, entry));
+}
+for (const cell of cells.values()) cell.load();
+// With a keyboard, one copies from the editor itself, so these buttons would only add tab stops.
+addEventListener("load", () => document.querySelectorAll(".cell .copybtn").forEach((button) => button.setAttribute("tabindex", "-1")));
+
+Object.assign(window, { kcmChapter: { work, link } }); // for the bundles that load later

@@ -1,0 +1,94 @@
+// What one run of a cell has used and found, and which edits can have made it fail.
+import { isExported } from "./work.mjs";
+
+/**
+ * @import { Result } from "./verdicts.mjs"
+ * @import { Work } from "./work.mjs"
+ */
+
+/** The errors whose cause is in the line that raises them. */
+const TYPOS = ["SyntaxError", "IndentationError", "TabError", "NameError", "UnboundLocalError"];
+
+/** @param {string} text */
+const cellsIn = (text) => [...text.matchAll(/, cell ([\w-]+)/g)].map((match) => match[1]);
+
+export class Run {
+  /** @type {Record<string, Result>} The verdicts on chapters and features. */
+  groups = {};
+  /** @type {boolean | undefined} */
+  passed;
+  /** @type {{ name: string, cell?: string, missing?: string } | undefined} */
+  error;
+  /** @type {Set<string>} The earlier examples whose definitions it ran. */
+  #uses = new Set();
+  /** @type {string[] | undefined} */
+  #usesOfCheck;
+  #work;
+
+  /** @param {Work} work */
+  constructor(work) {
+    this.#work = work;
+    this.drafts = work.draftsInUse();
+  }
+
+  /** @param {Record<string, any>} item A piece of output. See kcm_book.browser.in_chapter. */
+  record({ uses, groups, verdict, traceback }) {
+    if (uses) this.#uses.add(uses);
+    if (groups) this.groups = groups;
+    if (verdict !== undefined) this.passed = verdict && this.passed !== false;
+    if (verdict !== undefined || groups) this.#usesOfCheck = [...this.#uses]; // a blank goes on to an example
+    if (!traceback) return;
+    this.error = {
+      name: traceback.match(/^(?:[\w.]+\.)?([A-Z]\w+)(?::|$)/m)?.[1] ?? "error",
+      cell: cellsIn(traceback.replace(/^This run used your edits.*/m, "")).at(-1),
+      missing: traceback.match(/^NameError: name '(\w+)'/m)?.[1],
+    };
+  }
+
+  /** Returns what the verdicts are to remember. @param {string} cell The cell that has the check. */
+  outcome(cell) {
+    const { passed, error } = this;
+    // An edited check can patch the package, so it does not speak for a chapter or a feature.
+    const results = this.drafts.has(cell) ? {} : { ...this.groups };
+    if (passed !== undefined) {
+      results[cell] = { passed, summary: passed ? "passed" : "not yet" };
+    } else if (error) {
+      const checks = this.drafts.has(cell) ? [] : this.#work.checksRunBy(cell);
+      const cause = error.cell && this.drafts.has(error.cell) ? error.cell : undefined;
+      for (const name of [cell, ...checks.map((check) => check.name)]) results[name] = { passed: false, summary: error.name, cause };
+    }
+    return { cell, results, uses: this.#usesOfCheck ?? [...this.#uses] };
+  }
+
+  /**
+   * Returns the other edited cells that can have caused a failure, the most likely one first.
+   * @param {string} cell
+   * @param {string} output
+   */
+  suspects(cell, output) {
+    const work = this.#work;
+    const named = cellsIn(output).reverse();
+    const earlier = [...new Set([...named, ...this.drafts.keys()])].filter((id) => {
+      const entry = work.entryOf(id);
+      if (!this.drafts.has(id)) return false;
+      if (!entry) return named.includes(id); // the book has dropped it
+      return this.#uses.has(id) || (work.positionOf(id) < work.positionOf(cell) && isExported(entry));
+    });
+    const { name = "", cell: origin = "" } = this.error ?? {};
+    const isTypo = TYPOS.includes(name) && this.drafts.has(origin);
+    return earlier.filter((id) => id === origin || this.#hasRemovedName(id) || !(isTypo || this.#hasPassed(id)));
+  }
+
+  /** @param {string} id */
+  #hasPassed(id) {
+    return this.#work.store.lastPass(this.#work.keyOf(id))?.code === this.drafts.get(id)?.code;
+  }
+
+  /** @param {string} id */
+  #hasRemovedName(id) {
+    if (!this.error?.missing) return false;
+    const { base = "", code = "" } = this.drafts.get(id) ?? {};
+    const definition = new RegExp(`^((async )?def |class |(from|import) .*)?\\b${this.error.missing}\\b`, "m");
+    return definition.test(base) && !definition.test(code);
+  }
+}
