@@ -27,6 +27,7 @@ DROP = """(target, [name, text]) => {
   dataTransfer.items.add(new File([text], name));
   target.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
 }"""
+HAS_ARRIVED = "(file) => performance.getEntries().some(({ name }) => name.endsWith(file))"
 SOURCE = "() => jupyterapp.shell.currentWidget.content.activeCell.model.sharedModel.source"
 
 
@@ -167,6 +168,20 @@ def test_a_downloaded_notebook_has_the_pages_edits(reader, tmp_path, path, cell_
     assert reader.page.locator(".tag_exercise .cell_output").count() == 0
 
 
+def test_the_panel_and_saving_work_offline_after_an_edit(reader, tmp_path):
+    page = reader.page
+    page.context.route("**/contents.json", lambda route: None)  # Python need not load
+    reader.open(8)
+    reader.cell("operator-scratch").open_editor()
+    page.keyboard.type("mine")
+    for name in "panel.mjs", "current.zip", "files-8.json":
+        page.wait_for_function(HAS_ARRIVED, arg=name)
+    page.context.set_offline(True)
+    saved = transfer.read_work(reader.save_work(tmp_path / "work.zip"))
+    assert text_of(saved.notebooks[8], "operator-scratch").startswith("mine")
+    expect(reader.choose("Files").locator(".kcm-file")).to_contain_text("import")
+
+
 @pytest.fixture
 def under_a_sub_path(context, site):
     handler = functools.partial(QuietHandler, directory=str(site.parent))
@@ -185,6 +200,9 @@ def test_a_whole_check_is_remembered_until_its_code_changes(under_a_sub_path):
     assert blank.run(CREATIONS_SATISFIED).startswith("Passed")
     reader.page.reload()
     expect(blank.root.locator(".kcm-pass")).to_be_visible()
+    reader.edit("your-expectations", "return True", "return 0")
+    blank.button("Back to my last pass").click()
+    assert blank.code.input_value() == CREATIONS_SATISFIED
 
     reader.open(7)
     assert "follows" not in reader.cell("closing-stories").root.inner_text()
@@ -193,6 +211,7 @@ def test_a_whole_check_is_remembered_until_its_code_changes(under_a_sub_path):
     feature.button("Start from my code").click()
     feature.button("Earlier versions").wait_for()
     assert "async def roll_out" in feature.code.input_value()
+    expect(feature.button("Start from my code")).to_be_hidden()
     solution = text_of(chapter(7), "feature-events-solution")
     feature.code.fill(re.search(r"(?s)mini.rollout\n(.*?)\n```", solution)[1])
     check = reader.cell("feature-all")

@@ -6,10 +6,12 @@ import process from "node:process";
 import { createInterface } from "node:readline";
 import { Editions } from "../../_ext/kcm_book/web/work/editions.mjs";
 import { loadEdits, notesOf } from "../../_ext/kcm_book/web/work/load.mjs";
-import { notebookFiles } from "../../_ext/kcm_book/web/work/save.mjs";
+import { Run } from "../../_ext/kcm_book/web/work/run.mjs";
+import { filesToSave } from "../../_ext/kcm_book/web/work/save.mjs";
 import { Store } from "../../_ext/kcm_book/web/work/store.mjs";
 import { Verdicts } from "../../_ext/kcm_book/web/work/verdicts.mjs";
 import { Work } from "../../_ext/kcm_book/web/work/work.mjs";
+import { type } from "./keyboard.mjs";
 
 const folder = process.argv[2];
 const book = JSON.parse(readFileSync(join(folder, "book.json"), "utf-8"));
@@ -25,22 +27,49 @@ const storage = Object.create({
     storage[key] = text;
   },
 });
-const open = () => new Work(new Store(() => storage), "/book/", book);
+
+function open() {
+  const opened = new Work(new Store(() => storage), "/book/", book);
+  new Verdicts(opened).keepEarlierPasses();
+  return opened;
+}
 let work = open();
+
+let time = 0;
+Date.now = () => time;
 
 /** @type {Record<string, (...values: any[]) => unknown>} */
 const calls = {
   reload() {
     work = open();
   },
-  clear() {
+  clear(entries = {}) {
     Object.keys(storage).forEach(storage.removeItem);
+    Object.assign(storage, entries);
     quota = Infinity;
     work = open();
   },
   leave_room(room) {
     quota = JSON.stringify(storage).length + room;
   },
+  set_time(now) {
+    time = now;
+  },
+  run(id, ...items) {
+    const run = new Run(work);
+    for (const item of items) run.record(item);
+    new Verdicts(work).remember(run.outcome(id), run.drafts);
+    return run.suspects(id, items.at(-1).traceback ?? "");
+  },
+  history(id) {
+    const key = work.keyOf(id);
+    return work.store.versions(key).map((version) => [version.code, version.time, work.store.hasPassed(key, version.code)]);
+  },
+  type,
+  title: (id) => work.titleOf(id),
+  last_pass: (id) => work.store.passToRestore(work.keyOf(id))?.code,
+  accept: (...offers) => work.addToLoad(new Map(offers.map(({ key, draft }) => [key, draft]))),
+  arrival: () => work.arrival?.id,
   storage: () => storage,
   write: (id, draft) => work.store.write(work.keyOf(id), draft),
   set_reset: (id, reset) => work.setReset(work.keyOf(id), reset),
@@ -49,11 +78,11 @@ const calls = {
   versions: (id) => work.store.versions(work.keyOf(id)).map(({ code }) => code),
   unsaved: () => work.countUnsaved(),
   mark_saved: () => work.markSaved(work.digests()),
-  files: (only) => notebookFiles(work, editions, only),
+  files: (only) => filesToSave(work, editions, only),
   notes: () => notesOf(work),
   load: (found) => loadEdits(work, editions, JSON.parse(found)),
   undo_load: () => work.undoLoad(),
-  remember: (run, texts) => new Verdicts(work).remember(run, new Map(Object.entries(texts))),
+  remember: (outcome) => new Verdicts(work).remember(outcome, work.draftsInUse()),
   verdict: (name) => new Verdicts(work).of([name]).get(name),
 };
 

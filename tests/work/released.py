@@ -3,6 +3,8 @@
 from tests.support.tools import ROOT
 
 FOLDER = ROOT / "tests/data/released"
+STORAGE = FOLDER / "storage-c1e00257.json"
+"""The ``localStorage`` of a reader who has answered, run, saved, loaded and edited again."""
 ON_THE_SITE = {
     "scale-only": "On the site, set the size",
     "deployment-exercise-undo": "return ((",

@@ -1,4 +1,4 @@
-"""The site's drafts, saving and loading, under Node. tests/browser has the controls."""
+"""The site's typing, drafts, saving and loading, under Node. tests/browser has the controls."""
 
 import json
 import os
@@ -18,7 +18,7 @@ from kcm_lite._workbook.recognition import recognize
 from tests.support.programs import unavailable
 from tests.support.tools import ROOT
 from tests.support.trials import trials
-from tests.work.released import SAVED_WORK
+from tests.work.released import SAVED_WORK, STORAGE
 from tests.work.support import (
     CELLS,
     MINE,
@@ -49,6 +49,7 @@ class Site:
 
     def __init__(self, process):
         self.process = process
+        self.other_storage = {}
 
     def __getattr__(self, name):
         return partial(self.call, name)
@@ -68,6 +69,17 @@ class Site:
 
     def state(self):
         return {i: (d["code"], d["base"], bool(d.get("reset"))) for i, d in self.drafts().items()}
+
+    def switch_browser(self):
+        """Close this browser, and open the other one."""
+        entries, self.other_storage = self.other_storage, self.storage()
+        self.clear(entries)
+
+    def send(self, path):
+        """Save, and load that file in the other browser."""
+        self.save(path)
+        self.switch_browser()
+        return self.load(path)
 
     def move_to_an_empty_browser(self, path):
         """Save and load, check that every draft arrives, and return the notebooks."""
@@ -108,7 +120,7 @@ def node(tmp_path_factory):
 @pytest.fixture
 def site(node):
     node.clear()
-    return node
+    return Site(node.process)
 
 
 @pytest.mark.parametrize("path", SAVED_WORK, ids=lambda path: path.stem)
@@ -138,45 +150,125 @@ def test_any_text_travels(site, tmp_path, code):
     assert len(site.move_to_an_empty_browser(tmp_path / "work.zip")) == 9
 
 
+class TwoComputers:
+    """Acts at random in two browsers, and knows what each must still have."""
+
+    IDS = ("slow-start", "your-slow-start", "job-exercise-time", "your-sync")
+
+    def __init__(self, site, folder, rng):
+        self.site, self.folder, self.rng = site, folder, rng
+        self.here = 0
+        self.typed = {cell_id: {} for cell_id in self.IDS}  # each text's browser
+        self.files = {}
+        self.agreed = set(self.IDS)
+        self.expected = {}  # for the cells in which only one has typed since they agreed
+        self.confirmed = 0
+
+    def type(self, cell_id):
+        number = len(self.typed[cell_id])
+        if number == 10:  # the limit of earlier versions
+            return
+        new = draft(cell_id, f"\n# {number}")
+        code, _, is_reset = self.site.state().get(cell_id, ("", "", True))
+        if not is_reset:
+            new["code"] = self.rng.choice([f"{code}\n# {number}", f"x{number}" * 14])
+        self.site.write(cell_id, new)
+        self.typed[cell_id][new["code"]] = self.here
+        last_author = self.typed[cell_id].get(self.expected.pop(cell_id, None))
+        if cell_id in self.agreed or last_author == self.here:
+            self.expected[cell_id] = new["code"]
+        self.agreed.discard(cell_id)
+
+    def reset(self, cell_id):
+        self.site.set_reset(cell_id, self.rng.random() < 0.7)
+
+    def restore(self, cell_id):
+        if versions := self.site.versions(cell_id):
+            self.site.restore(cell_id, self.rng.randrange(len(versions)))
+
+    def undo(self, _):
+        self.site.undo_load()
+
+    def switch(self, _):
+        self.site.switch_browser()
+        self.here = 1 - self.here
+
+    def restore_backup(self, _):
+        if not self.files:
+            return
+        before = self.site.state()
+        path = self.rng.choice(list(self.files))
+        self.site.accept(*self.site.load(path)["offered"])
+        assert self.site.state() == before | self.files[path]
+        if self.site.state() != before and self.rng.random() < 0.5:
+            self.site.undo_load()
+            assert self.site.state() == before
+
+    def exchange(self):
+        states = []
+        for _ in range(2):
+            path = self.folder / f"{len(self.files)}.zip"
+            state = self.site.state()
+            self.files[path] = {i: d for i, d in state.items() if CELLS[i].target or not d[2]}
+            self.site.send(path)
+            states.append(self.site.state())
+        for cell_id, text in self.expected.items():
+            assert [state[cell_id][::2] for state in states] == [(text, False)] * 2
+        self.confirmed += len(self.expected)
+        self.expected = {}
+        self.agreed = {i for i in self.IDS if states[0].get(i) == states[1].get(i)}
+
+    def step(self):
+        going_back = [self.reset, self.restore, self.undo, self.restore_backup]
+        action = self.rng.choice([*going_back, *[self.type, self.switch] * 3])
+        before = self.site.state()
+        action(self.rng.choice(self.IDS))
+        after = self.site.state()
+        for cell_id, texts in self.typed.items():
+            if action in going_back and before.get(cell_id) != after.get(cell_id):
+                self.agreed.discard(cell_id)
+                self.expected.pop(cell_id, None)
+            within_reach = [*self.site.versions(cell_id), after.get(cell_id, [""])[0]]
+            for text, author in texts.items():
+                assert author != self.here or any(kept.startswith(text) for kept in within_reach)
+
+
 @pytest.mark.parametrize("seed", range(trials(3, full=20)))
-def test_random_edits_resets_saves_and_loads_lose_no_text(site, tmp_path, seed):
-    rng = random.Random(seed)
-    texts = {i: set() for i in ("slow-start", "your-slow-start", "job-exercise-time", "your-sync")}
-    saved = {}
-    for step in range(120):
-        cell_id = rng.choice(list(texts))
-        before = site.state()
-        action = rng.choice(["type", "type", "reset", "save", "load", "undo", "restore", "reload"])
-        if action == "type" and len(texts[cell_id]) < 10:  # the limit of earlier versions
-            new = draft(cell_id, f"\n# {step}")
-            if cell_id in before and not before[cell_id][2]:
-                new["code"] = rng.choice([f"{before[cell_id][0]}\n# {step}", f"{step:03}" * 9])
-            site.write(cell_id, new)
-            texts[cell_id].add(new["code"])
-        elif action == "reset":
-            site.set_reset(cell_id, rng.random() < 0.7)
-        elif action == "save":
-            travelling = {i: d for i, d in before.items() if CELLS[i].target or not d[2]}
-            saved[site.save(tmp_path / f"{step}.zip")] = travelling
-        elif action == "load" and saved:
-            path = rng.choice(list(saved))
-            site.load(path)
-            assert site.state() == before | saved[path]
-            if site.state() != before and rng.random() < 0.3:
-                site.undo_load()
-                assert site.state() == before
-        elif action == "undo":
-            site.undo_load()
-        elif action == "restore" and site.versions(cell_id):
-            site.restore(cell_id, rng.randrange(len(site.versions(cell_id))))
-        else:
-            site.reload()
-        state = site.state()
-        for each, typed in texts.items():
-            within_reach = [*site.versions(each), state.get(each, [""])[0]]
-            for text in typed:
-                assert any(kept.startswith(text) for kept in within_reach), (step, action, each)
-    assert saved and all(texts.values())
+def test_random_actions_in_two_browsers_lose_and_revert_no_text(site, tmp_path, seed):
+    computers = TwoComputers(site, tmp_path, random.Random(seed))
+    for _ in range(5):
+        for _ in range(16):
+            computers.step()
+        computers.exchange()
+    assert computers.confirmed
+
+
+@pytest.mark.parametrize("is_set_aside", [False, True])
+def test_an_older_text_is_only_offered(site, tmp_path, is_set_aside):
+    site.write("your-slow-start", older := draft("your-slow-start"))
+    site.send(path := tmp_path / "work.zip")
+    site.set_reset("your-slow-start", is_set_aside)
+    site.write("job-scratch", draft("job-scratch"))
+    site.save(path)
+    site.switch_browser()
+    site.write("your-slow-start", newer := draft("your-slow-start", f"{MINE}\n# later"))
+    report = site.load(path)
+    assert [edit["id"] for edit in report["taken"]] == ["job-scratch"] == [site.arrival()]
+    assert site.drafts()["your-slow-start"] == newer
+    assert site.unsaved() == 1 and not report["warnings"]
+    site.accept(*report["offered"])
+    assert site.drafts()["your-slow-start"]["code"] == older["code"]
+    site.undo_load()
+    assert site.drafts() == {"your-slow-start": newer} and not site.arrival()
+    assert site.load(path) == report
+
+
+def test_a_load_does_not_undo_a_reset(site, tmp_path):
+    site.load(path := written(tmp_path / "3.ipynb", chapter(3, "slow-start", "your-slow-start")))
+    for cell_id in site.drafts():
+        site.set_reset(cell_id, True)
+    before = site.state()
+    assert len(site.load(path)["offered"]) == 2 and site.state() == before
 
 
 @each_release
@@ -198,7 +290,7 @@ def test_the_drafts_of_a_release_are_saved_under_its_stamp(site, tmp_path, editi
 @each_release
 def test_the_notebooks_of_a_release_load_and_are_saved_again(site, tmp_path, edition):
     old = released_notebooks(tmp_path / "old", release=edition.release)
-    assert site.load(*old.iterdir()) == {"taken": [], "warnings": []}
+    assert site.load(*old.iterdir()) == {"taken": [], "offered": [], "warnings": []}
     edited = chapter(3, *(cell["id"] for cell in chapter(3, folder=old)["cells"]), folder=old)
     assert len(site.load(written(tmp_path / "3.ipynb", edited))["taken"]) == len(edited["cells"])
     # Two releases have the same stamp, and the same package cells in this chapter.
@@ -331,9 +423,156 @@ def test_full_storage_rejects_a_load_and_keeps_the_answer_and_can_still_save(sit
 )
 def test_a_verdict_belongs_to_the_code_that_earned_it(site, edited, is_current):
     result = {"passed": True, "summary": "20 of 20"}
-    site.remember({"cell": "job-rules", "results": {"4": result}, "uses": ["job-works"]}, {})
+    site.remember({"cell": "job-rules", "results": {"4": result}, "uses": ["job-works"]})
     site.write(edited, draft(edited))
     site.reload()
     assert site.verdict("4") == result | {"isCurrent": is_current}
     site.set_reset(edited, True)
     assert site.verdict("4")["isCurrent"]
+
+
+PASSED = {"verdict": True}
+
+
+def error_in(cell_id, message):
+    frame = f'  File "{CELLS[cell_id].filename}", line 2'
+    return {"traceback": f"Traceback (most recent call last):\n{frame}\n{message}\n"}
+
+
+@pytest.mark.parametrize(
+    ("cell_id", "check", "group"),
+    [
+        ("your-slow-start", "your-slow-start", None),
+        ("job-exercise-time", "job-exercise-time", None),
+        ("deletion-rank", "replicaset-rules", "3"),
+        ("closing-register", "closing-check", "ttl"),
+    ],
+)
+def test_the_last_pass_outlasts_any_number_of_edits(site, cell_id, check, group):
+    site.write(cell_id, answer := draft(cell_id))
+    site.run(check, PASSED, {"groups": group and {group: {"passed": True, "summary": "passed"}}})
+    assert site.last_pass(cell_id) is None
+    for letter in "abcdefghijklm":
+        site.write(cell_id, answer | {"code": letter * 9})
+        site.run(check, {"verdict": False})
+    site.reload()
+    assert site.last_pass(cell_id) == answer["code"] and answer["code"] in site.versions(cell_id)
+
+
+def test_versions_have_their_time_and_their_result(site):
+    history = [["dd", 4, None], ["cc", 3, True], ["bb", 2, False], ["aa", 1, True]]
+    for code, time, passed in reversed(history):
+        site.set_time(time)
+        site.write("your-sync", {"code": code})
+        site.run("your-sync", {} if passed is None else {"verdict": passed})
+    site.set_time(5)
+    site.restore("your-sync", 1)
+    site.write("your-sync", {"code": "ee"})
+    assert site.history("your-sync") == history
+
+
+def test_an_edit_does_not_overwrite_a_pass_that_the_storage_has_no_room_for(site):
+    site.write("your-sync", answer := draft("your-sync"))
+    site.leave_room(10)
+    site.run("your-sync", PASSED)
+    site.write("your-sync", answer | {"code": answer["code"][:-1]})
+    assert site.last_pass("your-sync") == answer["code"]
+    site.reload()
+    assert site.drafts() == {"your-sync": answer}
+
+
+@pytest.mark.parametrize(
+    ("origin", "message", "suspects"),
+    [
+        ("job-scratch", "NameError: name 'typo' is not defined", []),
+        ("job-scratch", "NameError: name 'is_ready' is not defined", ["deletion-rank"]),
+        ("job-scratch", "AssertionError", ["deletion-rank"]),
+        ("your-queue-add", "KeyError: 'a'", ["your-queue-add", "deletion-rank"]),
+    ],
+)
+def test_only_a_possible_cause_of_an_error_is_offered(site, origin, message, suspects):
+    for cell_id in "your-queue-add", "your-slow-start":
+        site.write(cell_id, draft(cell_id))
+        site.run(cell_id, PASSED)
+    site.write("deletion-rank", draft("deletion-rank") | {"code": "# Empty"})
+    site.write("job-scratch", draft("job-scratch"))
+    assert site.run("job-scratch", error_in(origin, message)) == suspects
+
+
+@pytest.mark.parametrize(
+    ("cell_id", "check", "name"),
+    [
+        ("your-sync", "your-sync", "your-sync"),
+        ("deletion-rank", "job-rules", "4"),
+        ("feature-events", "feature-events-check", "events"),
+    ],
+)
+def test_an_error_is_a_verdict(site, cell_id, check, name):
+    site.write(cell_id, draft(cell_id))
+    site.run(check, error_in(cell_id, "SyntaxError: invalid syntax"))
+    expected = {"passed": False, "summary": "SyntaxError", "cause": cell_id, "isCurrent": True}
+    assert site.verdict(name) == expected
+
+
+def test_each_cell_has_its_own_name(site):
+    titles = [site.title(cell.id) for cell in CELLS.values() if part_one.is_runnable(cell)]
+    assert len(set(titles)) == len(titles)
+    assert site.title("your-slow-start") == "create_pods (chapter 3)"
+
+
+def test_the_storage_of_a_release_opens_whole(site, tmp_path):
+    site.clear(stored := json.loads(STORAGE.read_bytes()))
+    assert site.storage().items() >= stored.items()
+    drafts = site.drafts()
+    assert len(drafts) == 4 and site.unsaved() == 2
+    for cell_id, found in drafts.items():
+        key = f"kcm-draft:/book/#{cell_id}"
+        versions = json.loads(stored.get(f"kcm-versions:{key}", "[]"))
+        assert found == json.loads(stored[key])
+        assert site.history(cell_id) == [[each["code"], None, None] for each in versions]
+    for name, passed in ("your-expectations", True), ("job-exercise-time", False):
+        assert site.verdict(name).items() >= {"passed": passed, "isCurrent": True}.items()
+
+    answer = drafts["your-expectations"]
+    site.write("your-expectations", answer | {"code": answer["code"] + MINE})
+    assert site.last_pass("your-expectations") == answer["code"]
+    saved = chapter(4)
+    cell_of(saved, "job-scratch")["source"] = ["print('saved')"]
+    assert site.load(written(tmp_path / "4.ipynb", saved))["offered"]
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "if a:\n    b\nelif(c):\n    d\nelse:\n    e",
+        "if a:\n    if b:\n        return 1\n    else:\n        c\nelse:\n    d",
+        "if a:\n    for b in c:\n        d\nelse:\n    e",
+        "if a:\n    async for b in c:\n        if b:\n            break\n        d\n    else:",
+        "try:\n    a\nexcept* B:\n    c\nexcept:\n    d\nelse:\n    e\nfinally:\n    f",
+        "try:\n    if a:\n        b\n    else:\n        c\nfinally:",
+        "match a:\n    case 1:\n        match b:\n            case 2:",
+        "match a:\n    case 1:\n        case = b[1:]\n    case {'c': d}:\n        e",
+        "a = f(\n    [\n        {1: 2},\n    ],\n    g(b,\n      c),\n    d,\n)\ne",
+        "def f(\n    a,\n) -> int:\n    return (\n        a\n        if a\n        else 1\n    )\nb",
+        "if a:  # it's (\n    b = ')#:'\n    exceptions = 1\n    elsewhere: int\nelse:",
+        'if a:\n    """Note:\n    return (\n    else:\n    )\n    """\n    b\nelse:',
+        "if a and \\\n    b:\n    c = \\\n        d\n    e",
+    ],
+)
+def test_typing_needs_no_key_for_indentation(site, code):
+    keys = "\n".join(line.lstrip() for line in code.split("\n"))
+    assert site.type("", "", keys) == code
+
+
+def test_a_chosen_depth_stays(site):
+    nested = "if a:\n    if b:\n        c\n"
+    assert site.type(nested, "", "else:") == f"{nested}else:"
+    assert site.type("if a:\n", "", "\n", "    b") == "if a:\n\n    b"
+    assert site.type("f(", "", "\na", ")") == "f(\n    a\n)"
+
+
+def test_tabs_become_spaces_outside_strings(site):
+    code = "if a:\n\tif b:\n    \tc = '''\n\td'''\n\t\te = '\t'"
+    expected = "if a:\n    if b:\n        c = '''\n\td'''\n        e = '\t'"
+    assert site.type("", code, "") == expected
+    assert site.type(code, "", "\nf") == f"{expected}\n        f"

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from kcm_book.pages import checks
-from kcm_lite._workbook.cells import NOTEBOOKS, Cell
+from kcm_lite._workbook.cells import CHAPTERS, Cell, book_notebook, find_notebook
 from kcm_lite._workbook.modules import Definition, parse
 
 
@@ -43,9 +43,10 @@ def _name(cell: Cell, section: str) -> str:
 
 def _sections(book: Path) -> Iterator[tuple[str, str]]:
     """Yield the ID of each code cell, and the heading above it."""
-    for name in NOTEBOOKS:
+    for chapter in CHAPTERS:
+        path = find_notebook(book, chapter) or book_notebook(chapter)
         headings = ["Introduction"]
-        for cell in json.loads((book / f"{name}.ipynb").read_bytes())["cells"]:
+        for cell in json.loads(path.read_bytes())["cells"]:
             if cell["cell_type"] == "code":
                 yield cell["id"], headings[-1].replace("`", "")
             else:

@@ -89,15 +89,15 @@ export async function loadEdits(work, editions, { error, cells, warnings }) {
     let edit = await editOf(work, editions, found);
     if (!edit || edits.get(edit.key)?.draft.code === edit.draft.code) continue;
     if (edits.has(edit.key)) {
-      warnings.push(`There are two edits to ${edit.id}. The first is in use, and the other is kept as a note.`);
+      warnings.push(`There are two edits to ${work.titleOf(edit.id, edit.draft)}. The first is in use, and the other is kept as a note.`);
       edit = asNote(work, found.chapter, edit);
     }
     edits.set(edit.key, { ...edit, chapter: found.chapter });
   }
-  const replaced = [...edits.values()].filter(({ key, draft }) => (work.store.read(key) ?? draft).code !== draft.code);
-  const changed = work.load(new Map([...edits].map(([key, { draft }]) => [key, draft])));
-  if (replaced.length) {
-    warnings.push(`This has replaced your text in ${replaced.map(({ id }) => id).join(", ")}. Earlier versions has what was there.`);
-  }
-  return { taken: [...edits.values()].filter(({ key }) => changed.has(key)), warnings };
+  const all = [...edits.values()];
+  const differing = all.filter(({ key, draft }) => (work.store.read(key) ?? draft).code !== draft.code);
+  const { changed, older } = work.load(new Map(all.map(({ key, draft }) => [key, draft])));
+  const replaced = differing.filter(({ key }) => changed.has(key)).map(({ id, draft }) => work.titleOf(id, draft));
+  if (replaced.length) warnings.push(`This has replaced your text in ${replaced.join(", ")}. Earlier versions has what was there.`);
+  return { taken: all.filter(({ key }) => changed.has(key)), offered: all.filter(({ key }) => older.has(key)), warnings };
 }

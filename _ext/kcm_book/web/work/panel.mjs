@@ -3,13 +3,15 @@
 import { EditList } from "./edits.mjs";
 import { announceReplacement, button, counted, element } from "./elements.mjs";
 import { listProgress } from "./progress.mjs";
+import { describeLoad, offerOlder } from "./report.mjs";
 
 /**
  * @typedef {object} Context
  * @property {import("./work.mjs").Work} work
  * @property {import("./verdicts.mjs").Verdicts} verdicts
  * @property {(name: string) => Promise<any>} importBundle
- * @typedef {{ lines: string[], warnings: string[] }} Report
+ * @typedef {{ lines: string[], warnings: string[], offers?: HTMLElement }} Report
+ * @typedef {import("./report.mjs").Edit} Edit
  */
 
 const FOCUSABLE = "a, button, [tabindex]";
@@ -113,18 +115,23 @@ export class Panel {
     const { work } = this.#context;
     this.open("Edits");
     return this.#transfer("Loading …", "Nothing was loaded.", async ({ loadWork }) => {
-      const { taken, warnings } = await loadWork(work, files, (text) => this.#show({ lines: [text], warnings: [] }));
-      if (!taken.length) return { lines: ["Loaded no new edits, so nothing has changed."], warnings };
-      announceReplacement();
-      const lines = [`Loaded ${counted(taken.length, "edit")}. None of that code has run.`];
-      for (const [i, title] of work.book.titles.entries()) {
-        const edits = taken.filter(({ chapter }) => chapter === i + 1);
-        const names = edits.filter(({ draft }) => !draft.note).map(({ id }) => id);
-        if (names.length < edits.length) names.push(`${counted(edits.length - names.length, "cell")} for Jupyter only`);
-        if (edits.length) lines.push(`${title}: ${names.join(", ")}`);
-      }
-      return { lines, warnings };
+      const { taken, offered, warnings } = await loadWork(work, files, (text) => this.#show({ lines: [text], warnings: [] }));
+      if (taken.length) announceReplacement();
+      else document.dispatchEvent(new Event("kcm-drafts")); // fewer of them may be unsaved
+      return this.#reportLoad(taken, offered, warnings);
     });
+  }
+
+  /** @param {Edit[]} taken @param {Edit[]} offered @param {string[]} warnings @returns {Report} */
+  #reportLoad(taken, offered, warnings) {
+    const { work } = this.#context;
+    const lines = describeLoad(work, taken);
+    if (!offered.length) return { lines, warnings };
+    const offers = offerOlder(work, offered, (chosen) => {
+      this.#report.focus(); // the button disappears
+      this.#show(this.#reportLoad([...taken, ...chosen], offered.filter((edit) => !chosen.includes(edit)), warnings));
+    });
+    return { lines, warnings, offers };
   }
 
   #undoLoad() {
@@ -154,11 +161,12 @@ export class Panel {
   }
 
   /** @param {Report} report */
-  #show({ lines, warnings }) {
+  #show({ lines, warnings, offers }) {
     const paragraphs = lines.map((line) => element("p", "", line));
     // Warnings follow the summary, because a long list of chapters would push them out of sight.
     paragraphs.splice(1, 0, ...warnings.map((line) => element("p", "kcm-notice", line)));
     this.#report.replaceChildren(...paragraphs);
+    if (offers) paragraphs[warnings.length].after(offers);
   }
 
   #close() {

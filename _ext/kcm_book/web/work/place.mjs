@@ -4,7 +4,8 @@ import { element } from "./elements.mjs";
 /** @import { Work } from "./work.mjs" */
 
 /** @param {Work} work */
-export function followReader({ store, folder, book: { chapter } }) {
+export function followReader(work) {
+  const { store, folder, book: { chapter } } = work;
   const key = `kcm-place:${folder}`;
   function remember() {
     const headings = [...document.querySelectorAll("article section[id] > :is(h2, h3)")];
@@ -12,6 +13,9 @@ export function followReader({ store, folder, book: { chapter } }) {
     store.set(key, { chapter, anchor: heading?.parentElement?.id, section: heading?.textContent?.replace(/#$/, "") });
   }
   if (store.get(key)?.chapter !== chapter) remember();
+  // Loaded work stays the place to continue until the reader gets there, or works elsewhere.
+  if (work.arrival && work.arrival.number <= chapter) work.arrival = undefined;
+  document.querySelector("article")?.addEventListener("input", () => { work.arrival = undefined; });
   let timer = 0;
   addEventListener("scroll", () => {
     clearTimeout(timer);
@@ -19,11 +23,13 @@ export function followReader({ store, folder, book: { chapter } }) {
   }, { passive: true });
 }
 
-/** Returns the link, unless the reader is new. After a load, it leads to their last edit. @param {Work} work */
+/** Returns the link, unless the reader is new. It leads to loaded work if that is further on. @param {Work} work */
 export function continueLink(work) {
   const drafts = work.drafts();
-  const last = work.index.findLast(({ id, number }) => drafts.has(id) && work.hasPage(number));
-  const place = work.store.get(`kcm-place:${work.folder}`) ?? { chapter: last?.number, anchor: `cell-${last?.id}` };
+  const { arrival } = work;
+  const last = arrival ?? work.index.findLast(({ id, number }) => drafts.has(id) && work.hasPage(number));
+  const read = work.store.get(`kcm-place:${work.folder}`);
+  const place = read?.chapter >= (arrival?.number ?? 0) ? read : { chapter: last?.number, anchor: `cell-${last?.id}` };
   if (!work.hasPage(place.chapter)) return undefined;
   const page = work.book.pages[place.chapter - 1];
   const where = [work.book.titles[place.chapter - 1], place.section].filter(Boolean).join(" › ");

@@ -114,6 +114,19 @@ function withNotes(cells, notes) {
 }
 
 /**
+ * Returns the files that leave the browser, and remembers their texts for when they come back.
+ * @param {Work} work
+ * @param {Editions} editions
+ * @param {number} [only]
+ */
+export async function filesToSave(work, editions, only) {
+  const digests = work.digests(); // the reader can type during the download
+  const saved = await notebookFiles(work, editions, only);
+  work.seen.add(digests);
+  return { ...saved, digests };
+}
+
+/**
  * Returns the text of each file by its path, and what the reader must know about them.
  * @param {Work} work
  * @param {Editions} editions
@@ -150,7 +163,7 @@ export async function notebookFiles(work, editions, only) {
       }
       cells.push(asRawCell(id, draft));
       const reason = draft.reset ? "you have chosen the book's version" : "it is from another edition";
-      warnings.push(`Your ${id} is only text at the end of ${name}, because ${reason}. Jupyter does not use it, but loading it here restores it.`);
+      warnings.push(`Your edit to ${work.nameOf(id, draft)} is only text at the end of ${name}, because ${reason}. Jupyter does not use it, but loading it here restores it.`);
     }
     const notes = [...work.notes().values()].filter(({ note, reset }) => note?.chapter === chapter && !reset);
     files[name] = encode({ ...notebook, cells: withNotes(cells, notes) });

@@ -4,7 +4,7 @@ import { Editions } from "./editions.mjs";
 import { loadEdits, notesOf } from "./load.mjs";
 import { encode, withSource } from "./notebooks.mjs";
 import { readInPython } from "./python.mjs";
-import { notebookFiles } from "./save.mjs";
+import { filesToSave, notebookFiles } from "./save.mjs";
 
 /** @import { Work } from "./work.mjs" */
 
@@ -37,13 +37,12 @@ export async function prepare(work) {
 
 /** Returns the files for a project's notebooks folder, and the warnings about them. @param {Work} work */
 export async function collect(work) {
-  return notebookFiles(work, await openEditions());
+  return filesToSave(work, await openEditions());
 }
 
 /** Downloads all chapters, and returns the number of edits and the warnings. @param {Work} work */
 export async function saveWork(work) {
-  const digests = work.digests(); // the reader can type during the download
-  const { files, warnings } = await collect(work);
+  const { files, warnings, digests } = await collect(work);
   const entries = Object.entries(files).map(([name, text]) => [`my-work/${name}`, strToU8(text)]);
   offer("my-work.zip", zipSync(Object.fromEntries(entries)));
   work.markSaved(digests);
@@ -52,7 +51,7 @@ export async function saveWork(work) {
 
 /** Downloads this page's chapter, and returns the warnings. @param {Work} work */
 export async function saveChapter(work) {
-  const { files, warnings } = await notebookFiles(work, await openEditions(), work.book.chapter);
+  const { files, warnings } = await filesToSave(work, await openEditions(), work.book.chapter);
   for (const [name, text] of Object.entries(files)) offer(name, text);
   return warnings;
 }

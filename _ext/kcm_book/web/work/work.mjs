@@ -1,10 +1,16 @@
 // A reader's work on the first part: their drafts and notes, and which of them are in a saved file.
 import { digest } from "./digest.mjs";
+import { digestOf, Seen } from "./seen.mjs";
 
 /**
  * @import { Draft, Store } from "./store.mjs"
  * @typedef {{ id: string, number: number, kind: string }} Entry A cell that runs on the site.
  * @typedef {{ kind: string, name: string, label: string, cell: string }} Check
+ * @typedef {object} Change What undoes the load of one cell.
+ * @property {string} key
+ * @property {number} loaded The digest of the loaded text.
+ * @property {Draft} [draft] The one before it.
+ * @property {number} [firstSeen] The loaded draft's digest, if it was new to this browser.
  * @typedef {object} Book What part_one.py puts into each page.
  * @property {string[]} pages
  * @property {string[]} titles
@@ -24,6 +30,8 @@ export const isExported = ({ kind }) => kind === "package" || kind === "blank";
 
 export class Work {
   #positions;
+  /** @type {Change[]} */
+  #lastLoad = [];
 
   /**
    * @param {Store} store
@@ -34,6 +42,7 @@ export class Work {
     this.store = store;
     this.folder = folder;
     this.book = book;
+    this.seen = new Seen(store, folder);
     /** @type {Entry[]} */
     this.index = book.cells.map(([id, number, kind]) => ({ id, number, kind }));
     this.#positions = new Map(this.index.map(({ id }, position) => [id, position]));
@@ -126,7 +135,7 @@ export class Work {
     const drafts = [...this.drafts()].filter(([id, draft]) => this.travels(id, draft));
     const notes = [...this.notes()].filter(([, note]) => !note.reset);
     const keys = [...drafts.map(([id]) => this.keyOf(id)), ...notes.map(([name]) => this.noteKeyOf(name))];
-    return new Map(keys.map((key) => [key, this.#digestOf(key)]));
+    return new Map(keys.map((key) => [key, digestOf(this.store.read(key))]));
   }
 
   /** Returns the number of edits that are set aside, and that a saved file does not have. */
@@ -145,21 +154,46 @@ export class Work {
   }
 
   /**
-   * Stores loaded drafts, and returns the keys of those that differ from the browser's.
+   * Stores loaded drafts, apart from those that are older than the browser's.
+   * Returns the keys of the older ones, and of those that have changed something.
    * @param {Map<string, Draft>} loaded
    */
   load(loaded) {
+    const older = new Set([...loaded].filter(([key, draft]) => this.seen.isOlder(key, draft)).map(([key]) => key));
+    this.#lastLoad = [];
+    return { older, changed: this.addToLoad(new Map([...loaded].filter(([key]) => !older.has(key)))) };
+  }
+
+  /** Stores drafts as a part of the last load, whatever their age. @param {Map<string, Draft>} loaded */
+  addToLoad(loaded) {
     const changes = new Map([...loaded].filter(([key, draft]) => {
       const old = this.store.read(key);
       return old?.code !== draft.code || Boolean(old.reset) !== Boolean(draft.reset);
     }));
-    const before = [...changes].map(([key, { code }]) => ({ key, loaded: digest(code), draft: this.store.read(key) }));
+    const before = [...changes].map(([key, draft]) => ({
+      key,
+      loaded: digest(draft.code),
+      draft: this.store.read(key),
+      firstSeen: this.seen.has(key, draft) ? undefined : digestOf(draft),
+    }));
     this.#replaceAll(changes);
-    if (changes.size) this.store.set(`kcm-before-load:${this.folder}`, before);
-    const saved = new Map(Object.entries(this.store.get(`kcm-saved:${this.folder}`) ?? {}));
-    for (const key of loaded.keys()) saved.set(key, this.#digestOf(key));
-    this.markSaved(saved);
+    const digests = new Map([...loaded].map(([key, draft]) => [key, digestOf(draft)]));
+    this.seen.add(digests);
+    this.markSaved([...Object.entries(this.store.get(`kcm-saved:${this.folder}`) ?? {}), ...digests]);
+    this.#lastLoad.push(...before);
+    if (changes.size) this.store.set(`kcm-before-load:${this.folder}`, this.#lastLoad);
+    const { arrival } = this;
+    this.arrival = this.index.findLast((entry) => entry === arrival || (changes.has(this.keyOf(entry.id)) && this.hasPage(entry.number)));
     return new Set(changes.keys());
+  }
+
+  /** The furthest cell to which a load has brought work, until the reader continues. */
+  get arrival() {
+    return this.entryOf(this.store.get(`kcm-arrival:${this.folder}`));
+  }
+
+  set arrival(entry) {
+    this.store.set(`kcm-arrival:${this.folder}`, entry?.id);
   }
 
   get canUndoLoad() {
@@ -168,12 +202,15 @@ export class Work {
 
   /** Returns the number of cells that stay, because the reader has edited them since the load. */
   undoLoad() {
-    /** @type {{ key: string, loaded: number, draft?: Draft }[]} */
+    /** @type {Change[]} */
     const before = this.store.get(`kcm-before-load:${this.folder}`) ?? [];
     const edited = before.filter(({ key, loaded }) => this.store.read(key) && digest(this.store.read(key)?.code) !== loaded);
     const undone = before.filter((entry) => !edited.includes(entry));
     this.#replaceAll(new Map(undone.map(({ key, draft }) => [key, draft])));
     this.store.set(`kcm-before-load:${this.folder}`, undefined);
+    // The reader can change their mind, and load that file again.
+    for (const { key, firstSeen } of undone) if (firstSeen) this.seen.forget(key, firstSeen);
+    this.arrival = undefined;
     return edited.length;
   }
 
@@ -181,12 +218,6 @@ export class Work {
   #replaceAll(drafts) {
     if (this.store.replaceAll(drafts)) return;
     throw new Error("This browser's storage for the site is full or blocked. Use another browser, or continue in Jupyter.");
-  }
-
-  /** @param {string} key */
-  #digestOf(key) {
-    const draft = this.store.read(key);
-    return digest([draft?.code, Boolean(draft?.reset)]);
   }
 
   /** @param {string} prefix */

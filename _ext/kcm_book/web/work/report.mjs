@@ -1,0 +1,49 @@
+// What the panel says after a load, and its offers of the older texts that the load has left out.
+import { announceReplacement, button, counted, element, listing } from "./elements.mjs";
+
+/**
+ * @import { Work } from "./work.mjs"
+ * @typedef {import("./load.mjs").Edit & { chapter: number }} Edit
+ */
+
+/** @param {Work} work @param {Edit[]} taken */
+export function describeLoad(work, taken) {
+  if (!taken.length) return ["Loaded no new edits, so nothing has changed."];
+  const lines = [`Loaded ${counted(taken.length, "edit")}. None of that code has run.`];
+  for (const [i, title] of work.book.titles.entries()) {
+    const edits = taken.filter(({ chapter }) => chapter === i + 1);
+    const names = edits.filter(({ draft }) => !draft.note).map(({ id, draft }) => work.nameOf(id, draft));
+    if (names.length < edits.length) names.push(`${counted(edits.length - names.length, "cell")} for Jupyter only`);
+    if (edits.length) lines.push(`${title}: ${names.join("; ")}`);
+  }
+  return lines;
+}
+
+/**
+ * @param {Work} work
+ * @param {Edit[]} offered
+ * @param {(chosen: Edit[]) => void} used
+ */
+export function offerOlder(work, offered, used) {
+  const problem = element("p", "kcm-notice");
+
+  /** @param {Edit[]} chosen */
+  function use(chosen) {
+    try {
+      work.addToLoad(new Map(chosen.map(({ key, draft }) => [key, draft])));
+    } catch (error) {
+      problem.textContent = /** @type {Error} */ (error).message;
+      return;
+    }
+    announceReplacement();
+    used(chosen);
+  }
+
+  const rows = offered.map((edit) => {
+    const text = element("details", "", element("summary", "", work.titleOf(edit.id, edit.draft)), listing(edit.draft.code));
+    return element("li", "", text, button("Use the file's", () => use([edit])));
+  });
+  const summary = element("p", "", `The file has an older version of ${counted(offered.length, "cell")}, so your later changes stay.`);
+  const all = offered.length > 1 ? [button(`Use the file's for all ${offered.length}`, () => use(offered))] : [];
+  return element("div", "kcm-offers", summary, problem, ...all, element("ul", "", ...rows));
+}
