@@ -65,6 +65,22 @@ def test_no_key_is_lost_while_the_editor_loads(reader):
     assert cell.code.input_value() == original
 
 
+def test_completions_on_a_phone_stay_above_the_code(reader):
+    page = reader.page
+    hold(page, "contents.json")
+    page.set_viewport_size({"width": 380, "height": 400})
+    reader.open(8)
+    cell = reader.cell("operator-scratch")
+    cell.open_editor()
+    cell.code.fill("count = 1\n")
+    cell.editor.evaluate("(editor) => scrollBy(0, editor.getBoundingClientRect().top - 60)")
+    page.keyboard.type("cou")
+    completions = cell.editor.get_by_role("listbox")
+    expect(completions).to_be_in_viewport()
+    box = completions.bounding_box()
+    assert box["y"] + box["height"] <= cell.editor.bounding_box()["y"]
+
+
 def test_a_failed_download_leaves_a_plain_field_until_the_next_click(watched):
     reader = Reader(watched)
     hold(reader.page, "contents.json")

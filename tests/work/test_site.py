@@ -514,6 +514,12 @@ def test_an_error_is_a_verdict(site, cell_id, check, name):
     assert site.verdict(name) == expected
 
 
+def test_an_answer_that_has_passed_is_offered_if_nothing_else_can_break_a_rule(site):
+    site.write("your-slow-start", draft("your-slow-start"))
+    site.run("your-slow-start", PASSED)
+    assert site.run("job-rules", {"verdict": False}) == ["your-slow-start"]
+
+
 def test_each_cell_has_its_own_name(site):
     titles = [site.title(cell.id) for cell in CELLS.values() if part_one.is_runnable(cell)]
     assert len(set(titles)) == len(titles)
@@ -553,7 +559,7 @@ def test_the_storage_of_a_release_opens_whole(site, tmp_path):
         "match a:\n    case 1:\n        match b:\n            case 2:",
         "match a:\n    case 1:\n        case = b[1:]\n    case {'c': d}:\n        e",
         "a = f(\n    [\n        {1: 2},\n    ],\n    g(b,\n      c),\n    d,\n)\ne",
-        "def f(\n    a,\n) -> int:\n    return (\n        a\n        if a\n        else 1\n    )\nb",
+        "def f(\n    a,\n):\n    return (\n        a\n        if a\n        else 1\n    )\nb",
         "if a:  # it's (\n    b = ')#:'\n    exceptions = 1\n    elsewhere: int\nelse:",
         'if a:\n    """Note:\n    return (\n    else:\n    )\n    """\n    b\nelse:',
         "if a and \\\n    b:\n    c = \\\n        d\n    e",

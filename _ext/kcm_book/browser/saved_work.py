@@ -13,6 +13,7 @@ from kcm_lite._workbook import loading, transfer
 from kcm_lite._workbook.carry import is_unanswered
 from kcm_lite._workbook.cells import Cell, Json, source_of
 from kcm_lite._workbook.edits import header
+from kcm_lite._workbook.outlines import Entry
 from kcm_lite._workbook.recognition import Reading
 
 
@@ -52,15 +53,21 @@ def _rearrangement(reading: Reading) -> str:
     for cell_id in book:
         # The site supplies the first line of a blank.
         if not any(c.id == cell_id and (c.module or entries[c.id].target) for c in found):
-            return f"its package cell {cell_id} was deleted, or has lost its first line"
+            return f"{_name(entries[cell_id])} was deleted, or has lost its first line"
     for cell in reading.code:
         if cell.module and cell.id not in entries and not is_unanswered(cell):
             return f"a package cell was added ({header(cell).strip()})"
     for cell, cell_id in zip(found, book, strict=True):
         directive = entries[cell_id].module, entries[cell_id].target
         if cell.id != cell_id or (cell.module and (cell.module, cell.target) != directive):
-            return f"its package cell {cell.id} was moved"
+            return f"{_name(entries[cell.id])} was moved"
     return ""
+
+
+def _name(entry: Entry) -> str:
+    if entry.target:
+        return f"the blank for {entry.target}"
+    return f"the cell for {', '.join(entry.names) or 'a part'} of {entry.module}.py"
 
 
 def _edited_cells(reading: Reading, work: transfer.SavedWork, notes: list[Json]) -> Iterator[Json]:

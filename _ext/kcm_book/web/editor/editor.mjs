@@ -135,7 +135,7 @@ export class Editor {
   /** With `:has()` instead, the browser would search the page at each key. @param {boolean} hasFocus */
   #showFocus(hasFocus) {
     this.root.closest(".cell")?.classList.toggle("kcm-editing", hasFocus);
-    document.documentElement.style.scrollBehavior = hasFocus ? "auto" : ""; // CodeMirror measures after it scrolls
+    document.documentElement.classList.toggle("kcm-editing", hasFocus);
   }
 
   /** @param {string} text */

@@ -25,7 +25,7 @@ const TOKEN = new RegExp([
 ].map(({ source }) => source).join("|"), "gu");
 
 /**
- * @typedef {{ keyword: string, indent: number, breaks?: boolean }} Statement
+ * @typedef {{ keyword: string, indent: number, hasColon?: boolean, breaks?: boolean }} Statement
  * @typedef {{ outer: number, inner?: number }} Bracket The depths of its own line and of its items.
  * @typedef {{ from: number, to: number, insert: string }} Change
  */
@@ -70,6 +70,7 @@ function scan(code) {
       else if (brackets.length) brackets[0].inner ??= line.length;
       else if (last === "\n") statements = withStatement(statements, token, depthOf(line));
     }
+    if (token === ":" && !brackets.length) statements[0].hasColon = true;
     const loop = token === "break" && statements.find(isLoop);
     if (loop) loop.breaks = true;
     if ("([{".includes(token)) brackets.unshift({ outer: depthOf(line) });
@@ -112,10 +113,11 @@ export function ownIndent(above, line) {
   const depth = depthOf(line);
   if (isInString || last !== "\n") return depth;
   if (bracket) return /^\s*[)\]}]/.test(line) ? bracket.outer : depth;
-  const keyword = line.match(/\w+|\S/)?.[0] ?? "";
-  // `case` can also be a variable, and the first case of a nested `match` is already in its place.
-  if (keyword === "case" && (!/^\s*case\s*[^\s=.:].*:\s*$/.test(line) || statements[0]?.keyword === "match")) return depth;
-  const partners = statements.filter((each) => each.indent <= depth && FOLLOWS.get(keyword)?.includes(each.keyword));
+  const keyword = line.match(/[\p{L}\w]+|\S/u)?.[0] ?? "";
+  const clauses = statements.filter(({ hasColon }) => hasColon); // `match` and `case` can also be variables
+  // The first case of a nested `match` is already in its place.
+  if (keyword === "case" && (!/^\s*case\s*[^\s=.:].*:\s*$/.test(line) || clauses[0]?.keyword === "match")) return depth;
+  const partners = clauses.filter((each) => each.indent <= depth && FOLLOWS.get(keyword)?.includes(each.keyword));
   // The `else` of a loop without `break` always runs, so it is more likely meant for an outer `if`.
   const partner = partners.find((each) => !isLoop(each) || each.breaks || each.indent === depth) ?? partners.at(0);
   return partner?.indent ?? depth;

@@ -6,6 +6,7 @@ const HEADER_HEIGHT = 56; // in pixels; the page's header stays on top of the ar
 const PHONE = "(max-width: 600px)";
 // A phone has no room beside the code, so a hint covers the header, and completions appear below it.
 const LIST_HEIGHT = 66;
+const LINES_ABOVE_CURSOR = 3;
 const SHOWN = ':not([style*="-10000px"])'; // where CodeMirror puts a tooltip whose line is out of view
 
 const styles = EditorView.theme({
@@ -60,6 +61,16 @@ const followScreen = ViewPlugin.define(({ dom }) => {
   return { destroy: () => events.forEach((name) => visualViewport?.removeEventListener(name, follow)) };
 });
 
-const roomForHints = EditorView.scrollMargins.of(() => (matchMedia(PHONE).matches ? { top: HEADER_HEIGHT + LIST_HEIGHT } : null));
+// A scroll margin would do this too, but CodeMirror shows no tooltip for a line inside that margin.
+const roomForHints = EditorView.updateListener.of(({ view, docChanged }) => {
+  if (!docChanged || !view.hasFocus || !matchMedia(PHONE).matches) return;
+  view.requestMeasure({
+    read: () => view.coordsAtPos(view.state.selection.main.head)?.top ?? Infinity,
+    write(top) {
+      const limit = (visualViewport?.offsetTop ?? 0) + HEADER_HEIGHT + LIST_HEIGHT + LINES_ABOVE_CURSOR * view.defaultLineHeight;
+      if (top < limit) scrollBy(0, top - limit);
+    },
+  });
+});
 
 export const theme = [styles, tooltips({ tooltipSpace }), followScreen, roomForHints, EditorView.cursorScrollMargin.of({ x: 5, y: HEADER_HEIGHT })];

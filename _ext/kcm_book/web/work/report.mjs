@@ -41,9 +41,9 @@ export function offerOlder(work, offered, used) {
 
   const rows = offered.map((edit) => {
     const text = element("details", "", element("summary", "", work.titleOf(edit.id, edit.draft)), listing(edit.draft.code));
-    return element("li", "", text, button("Use the file's", () => use([edit])));
+    return element("li", "", text, button("Restore", () => use([edit])));
   });
   const summary = element("p", "", `The file has an older version of ${counted(offered.length, "cell")}, so your later changes stay.`);
-  const all = offered.length > 1 ? [button(`Use the file's for all ${offered.length}`, () => use(offered))] : [];
+  const all = offered.length > 1 ? [button("Restore all from the file", () => use(offered))] : [];
   return element("div", "kcm-offers", summary, problem, ...all, element("ul", "", ...rows));
 }

@@ -76,7 +76,10 @@ export class Run {
     });
     const { name = "", cell: origin = "" } = this.error ?? {};
     const isTypo = TYPOS.includes(name) && this.drafts.has(origin);
-    return earlier.filter((id) => id === origin || this.#hasRemovedName(id) || !(isTypo || this.#hasPassed(id)));
+    const likely = earlier.filter((id) => id === origin || this.#hasRemovedName(id) || !(isTypo || this.#hasPassed(id)));
+    // If one of the book's own examples fails, a check has missed something.
+    const shouldWork = !this.drafts.has(cell) && ["example", "widget"].includes(work.entryOf(cell)?.kind ?? "");
+    return likely.length || !shouldWork ? likely : earlier;
   }
 
   /** @param {string} id */
