@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property, lru_cache
+from functools import cached_property
 from pathlib import Path
 
 from kcm_lite._workbook import editions
@@ -100,23 +100,27 @@ class Notebook:
     reading: Reading = field(compare=False, repr=False)
 
 
+_last_read: dict[int, tuple[object, Reading]] = {}
+"""A kernel reads all chapters before each cell, and comparing a file is faster than hashing it."""
+
+
 def read_notebook(path: Path, chapter: int) -> Notebook:
     """Read a chapter from a file.
 
     Raises:
         CellError: The notebook is damaged or missing.
     """
-    current = editions.current()
+    current = editions.current()  # a kernel can outlive git pull
     with reporting_damage(path):
         saved_at = path.stat().st_mtime_ns
-        reading = _read(path.read_bytes(), chapter, (current.id, current.stamp))
+        content = path.read_bytes()
+        key = content, current.id, current.stamp
+        last = _last_read.get(chapter)
+        reading = (
+            last[1] if last and last[0] == key else recognize(parse_notebook(content), chapter)
+        )
+    _last_read[chapter] = key, reading
     return Notebook(path, saved_at, stamp_of(reading.original), reading.code, reading)
-
-
-@lru_cache(maxsize=18)
-def _read(content: bytes, chapter: int, _book: object) -> Reading:
-    """A kernel reads all nine chapters before each cell, and can outlive ``git pull``."""
-    return recognize(parse_notebook(content), chapter)
 
 
 def recognize(notebook: Json, chapter: int) -> Reading:

@@ -179,7 +179,9 @@ def _read_files(path: Path) -> list[tuple[PurePosixPath, bytes]]:
             entries = {e: PurePosixPath(e.filename.replace("\\", "/")) for e in archive.infolist()}
             _check_size(path, (e.file_size for e, name in entries.items() if _is_work(name)))
             for entry, name in entries.items():
-                if not any(map(_is_ignored, name.parts)):
+                if b"PK\1\2" in entry.comment:  # a damaged length has swallowed the next entry
+                    raise zipfile.BadZipFile
+                if IGNORED.isdisjoint(name.parts):
                     # Opening detects a damaged name, which would otherwise hide a chapter.
                     with archive.open(entry) as file:
                         if _is_work(name):  # unpack no more than the entry declares

@@ -142,14 +142,16 @@ def test_an_edit_to_an_outdated_cell_stays_out_of_the_loaded_edition(folder, tmp
 def test_a_corrupt_archive_is_read_correctly_or_rejected(tmp_path):
     notebook = chapter(1)
     notebook["cells"] = [cell_of(notebook, "startup-setup"), cell_of(notebook, "objects")]
-    content = zipped(tmp_path / "work.zip", {"1_startup.ipynb": notebook}).read_bytes()
+    files = {"1_startup.ipynb": notebook, ".unused-answers/add.txt": b"pass"}
+    content = zipped(tmp_path / "work.zip", files).read_bytes()
+    work = transfer.SavedWork({1: notebook}, {"add": b"pass"})
     rng = random.Random(1)
     rejected = 0
     for position in range(len(content)):
         damaged = bytearray(content)
         damaged[position] = rng.randrange(256)
         try:
-            assert transfer.read_work(written(tmp_path / "a.zip", damaged)).notebooks[1] == notebook
+            assert transfer.read_work(written(tmp_path / "a.zip", damaged)) == work
         except transfer.WorkError:
             rejected += 1
     assert 0 < rejected < len(content)

@@ -198,7 +198,7 @@ def test_the_kernel_follows_the_files_own_ids(path, tmp_path):
         shutil.copy(path, editor.path)
         assert editor.run(ids["job-setup"]) == ""
         assert "Your edit" not in editor.run(ids["first-job-sync"])
-        assert "Correct" in editor.run(ids[BLANK])
+        assert "Passed: each pod" in editor.run(ids[BLANK])
         editor.rewrite(ids[BLANK], SOLUTION)
         editor.save()
         for _ in range(2):
