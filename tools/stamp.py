@@ -114,7 +114,7 @@ def outdated_files(folder: Path, current: Path) -> dict[Path, str]:
 
 def encode_outlines(notebooks: dict[str, Json], separator: str) -> str:
     """Return the text of a file of outlines, for notebooks by release and chapter."""
-    latest = {}
+    latest: dict[str, str] = {}
     parts = []
     for name, notebook in notebooks.items():
         rows = []

@@ -80,7 +80,7 @@ def _edited_cells(reading: Reading, work: transfer.SavedWork, notes: list[Json])
             below = cell["id"]
         if cell["id"] not in edited:
             continue
-        code = Cell(reading.chapter, renamed.get(cell["id"], cell["id"]), source_of(cell))
+        code = Cell(reading.chapter, renamed.get(cell["id"]) or cell["id"], source_of(cell))
         fields = {name: value for name, value in cell.items() if name != "outputs"}
         yield {
             "cell": fields | {"id": code.id, "source": code.source},
