@@ -44,7 +44,7 @@ unexport PYTHONDONTWRITEBYTECODE
 # Sphinx warns only about pages that it reads, so after a failure it must read all of them again.
 book: $(VENV)/book-ready
 	@$(BIN)/jupyter-book build . -q -W -n --keep-going || { rm -rf _build/.doctrees; exit 1; }
-	@echo "To serve the book on this machine, run: make serve"
+	@$(if $(filter serve,$(MAKECMDGOALS)),true,echo "To serve the book on this machine, run: make serve")
 
 serve: book
 	@$(BIN)/python $(strip tools/serve.py $(PORT))

@@ -173,9 +173,13 @@ def test_the_readmes_script_plots_what_is_shown(tmp_path, monkeypatch):
 
 def test_ci_runs_the_quick_start():
     script = (ROOT / ".ci/run").read_text(encoding="utf-8")
-    _, quick_start = guides.blocks(README)[0]
-    install, build, serve = (line.partition("#")[0].strip() for line in quick_start.splitlines())
-    assert re.search(r"^ *(\w+=\S+ )*timed make book$", script, re.MULTILINE)
+    with_make, (install, build, serve) = (
+        [line.partition("#")[0].strip() for line in block.splitlines()]
+        for _, block in guides.blocks(README)[:2]
+    )
+    assert with_make == ["make serve", "make test"]
+    for line in with_make:
+        assert re.search(rf"(timed|start \w+) {line}$", script, re.MULTILINE)
     if not shutil.which("make"):
         unavailable("make is not on PATH")
     command = ["make", "--dry-run", "--always-make", "--assume-old=.venv/pyvenv.cfg", "serve"]
