@@ -154,6 +154,8 @@ def test_every_controller_has_its_line() -> None:
 def test_a_page_opens_itself_and_says_how_long_it_takes(page: str) -> None:
     opening = f"\n<!-- launch-links -->\n\n{JUPYTER_NOTICE}"
     texts = [f"\n{text}\n\n" for text in cells(page, "markdown")]
+    link = re.match(r'<a href="(.*?)">save your work</a>.</p>', "".join(texts).split(opening)[1])
+    assert ((ROOT / "book" / page).parent / link[1]).is_file()
     if page == "index":  # its animation may come first, and it takes no time to read
         assert opening in "".join(texts[:2])
     else:

@@ -12,9 +12,7 @@ import yaml
 ROOT = Path(__file__).parents[2]
 JUPYTER_NOTICE = (
     '<p class="kcm-jupyter">In JupyterLab, start with <b>Run &gt; Run All Cells</b>. On Binder, '
-    "reading counts as idle. After 10 idle minutes you must restart the kernel, and after 20 "
-    "<b>your files are deleted</b>. The <b>Download</b> button above can still rescue an open "
-    "notebook, so keep the tab open."
+    "<b>your files are deleted</b> after 20 idle minutes, even while you read, so "
 )
 
 
