@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from difflib import SequenceMatcher
 
-from kcm_lite._workbook.cells import Json
+from kcm_lite._workbook.cells import Cell, Json, source_of
 from kcm_lite._workbook.recognition import Reading, shape_of
 
 
@@ -54,7 +54,8 @@ def combine(loaded: Reading, existing: Reading) -> tuple[Json, list[str]]:
     order = [cell_id for cell_id in cells if cell_id not in moved_here]
     position = 0
     for cell_id, cell in ours.items():
-        if cell_id in cells and shape_of(cells[cell_id]) == shape_of(cell):
+        meaning = _meaning if cell_id in loaded.edited else shape_of
+        if cell_id in cells and meaning(cells[cell_id]) == meaning(cell):
             cells[cell_id] = cell  # with its layout and its outputs
         elif cell_id in existing.edited and cell_id in wins:
             left_out.append(cell_id)
@@ -65,6 +66,12 @@ def combine(loaded: Reading, existing: Reading) -> tuple[Json, list[str]]:
                 order.insert(position, cell_id)
             position = order.index(cell_id) + 1
     return loaded.restored() | {"cells": [cells[cell_id] for cell_id in order]}, left_out
+
+
+def _meaning(cell: Json) -> object:
+    """Some layout has an effect: the lines of a note, and whether a directive comes first."""
+    text = source_of(cell)
+    return shape_of(cell), Cell(0, "", text).module if cell["cell_type"] == "code" else text.strip()
 
 
 def _moved(reading: Reading) -> set[str]:

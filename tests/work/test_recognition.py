@@ -169,6 +169,15 @@ def test_loading_keeps_the_other_answers_and_repeats_no_cell(path, tmp_path):
     nbformat.validate(reading.original)
 
 
+@pytest.mark.parametrize(("cell_id", "earlier"), [(BLANK, f"\n{ANSWER}"), ("mine", "My\n\nnote")])
+def test_loading_brings_a_change_of_layout_that_has_an_effect(path, tmp_path, cell_id, earlier):
+    mine = answered()
+    cell_of(mine, cell_id)["source"] = earlier
+    written(path, mine)
+    load_work(written(tmp_path / "other.ipynb", answered()))
+    assert json.loads(path.read_bytes()) == answered()
+
+
 def test_loading_keeps_a_move_and_a_deletion(path, tmp_path):
     mine = chapter(4)
     for cell_id in "job-waits", "verdict":
