@@ -35,6 +35,7 @@ UNTIDY = {
     "a variable": ["cap = CAP", f"@{answer('cap')}{CHECK}"],
     "a variable below": ["cap = 600", f"@{answer('cap')}cap = CAP\n{CHECK}cap = 600"],
     "an alias": ["caps = [600]\nb = caps", "b.append(CAP)", f"@{answer('caps[-1]')}{CHECK}"],
+    "a shared list": ["a = [600]\nb = {0: a}", "a.append(CAP)", f"@{answer('b[0][-1]')}{CHECK}"],
     "a helper": ["def go():\n    global cap\n    cap = CAP\ngo()", f"@{answer('cap')}{CHECK}"],
     "an example's variable": [f"@{answer('CAP + example[0]')}{CHECK}"],
     "a hidden function": ["same = 3", f"@{answer('same(CAP)')}{CHECK}"],
@@ -108,8 +109,9 @@ def test_the_note_names_what_the_grader_could_not_run(above):
     assert message.startswith("the grader could not run") and "cell mine-0>" in message
 
 
-def test_a_value_whose_change_is_skipped_earns_no_credit():
-    above = "caps = [600]\nlines = !echo 5\ncaps.append(int(lines[0]))"
+@pytest.mark.parametrize("change", ["append(int(lines[0]))", "sort(reverse=bool(lines))"])
+def test_a_value_whose_change_is_skipped_earns_no_credit(change):
+    above = f"caps = [5, 600]\nlines = !echo 5\ncaps.{change}"
     assert not feedback(notebook([above, f"@{answer('caps[-1]')}{CHECK}"])).passed
 
 

@@ -13,7 +13,7 @@ import dis
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
-from types import CodeType
+from types import CodeType, MappingProxyType
 
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import Cell
@@ -22,7 +22,9 @@ from kcm_lite.notebook._grading import magics
 
 ANY = "*"
 """Stands for the names that a statement can bind without spelling them out."""
-MUTATORS = {"add", "append", "clear", "discard", "extend", "insert", "pop", "remove", "update"}
+MUTATORS = {*dir(list), *dir(set), *dir(dict)}.difference(
+    dir(tuple), dir(frozenset), dir(MappingProxyType)
+)
 
 
 @dataclass(eq=False)
@@ -144,17 +146,23 @@ def _effects(
     variables = {exercise}
     for each in statements:
         variables |= each.changes
+        is_students = is_own(each.cell) or "exercise" in each.cell.tags
         if each.is_passive:
             yield each, each.binds
         else:
             reached = each.receivers | (each.reads & {exercise})
-            if is_own(each.cell) or "exercise" in each.cell.tags:
+            if is_students:
                 reached = _reached(each.reads, sources)  # as through a helper or an alias
             yield each, each.binds | each.changes | (reached & variables)
             variables |= each.binds - {function}
         for name in each.binds - {function}:  # a trial of the answer is not a part of it
             is_new = name in each.replaces - each.reads
             sources[name] = each.reads | (set() if is_new else sources.get(name, set()))
+        if is_students and not each.is_passive and (each.binds or each.changes):
+            # After `b = a` or `b.append(a)`, a change to either can be one to both.
+            linked = ((each.binds | each.reads) & variables) - {exercise}
+            for name in linked:
+                sources[name] = sources.get(name, set()) | linked
 
 
 def _reached(names: set[str], sources: dict[str, set[str]]) -> set[str]:
