@@ -43,6 +43,25 @@ LAYOUTS = {
         ["a", "b.tar.gz!", "c!", "d!", "skipped e.py"],
     ),
     "a loose notebook": ({"a.zip": WORK, "b_4_job.ipynb": FOUR}, ["a", "b_4_job.ipynb"]),
+    "loose notebooks": (
+        {"a.zip": WORK, "b_ch3.ipynb": THREE, "b_ch4.ipynb": FOUR},
+        ["a", "b_ch3.ipynb"],
+    ),
+    "sections": (
+        {"x/a.zip": WORK, "x/b.zip": WORK, "x/c/essay.pdf": b"", "y/d.zip": WORK, "y/e.7z": b""},
+        ["x/a", "x/b", "x/c", "y/d", "y/e.7z!"],
+    ),
+    "names from a title": ({"An Le/c.ipynb": THREE, "To Le/c.ipynb": FOUR}, ["An Le", "To Le"]),
+    "any names": ({"a/drei.ipynb": THREE, "a/vier.ipynb": FOUR, "b.zip": WORK}, ["a", "b"]),
+    "prefixes in a section": (
+        {"x/a_3_replicaset.ipynb": THREE, "x/b_4_job.ipynb": FOUR, "y.zip": WORK},
+        ["x/a_3_replicaset.ipynb!", "x/b_4_job.ipynb!", "y"],
+    ),
+    "numbered": ({"hw3.ipynb": THREE, "hw4.ipynb": FOUR}, ["class"]),
+    "a student's other archive": (
+        {"a.zip": archive({"4_job.ipynb": FOUR, "img.zip": archive({})}), "b.zip": WORK},
+        ["a", "b", "skipped img.zip"],
+    ),
     "a damaged notebook": ({"a.zip": WORK, "b_4_job.ipynb": b"{"}, ["a", "b_4_job.ipynb"]),
     "renamed": ({"3_replicaset-Copy1.ipynb": THREE, "4_job (1).ipynb": FOUR}, ["class"]),
     "signed": ({"ada_ch3.ipynb": THREE, "Ada 4_job final.ipynb": FOUR}, ["class"]),

@@ -12,8 +12,9 @@ USUAL_NAMES = {"book", "notebooks", "my-work", "my-operator", "kcm-lite"}
 USUAL_WORDS = {
     *re.findall("[a-z]+", " ".join([*NOTEBOOKS, *USUAL_NAMES])),
     *("of", "old", "new", "backup", "final", "done", "solved", "answers", "solution", "mine"),
-}
-NUMBERING = re.compile(r"\(\d+\)|\b(copy|chapter|ch|part|week|v) ?\d{0,2}\b")
+} - {"an", "to"}  # these are also people's names
+NUMBERED = "copy|untitled|chapter|ch|part|week|assignment|homework|hw|lab|v"
+NUMBERING = re.compile(rf"\(\d+\)|\b({NUMBERED}) ?0?\d?\b")
 
 
 def label(name: str) -> str:
@@ -35,8 +36,12 @@ def chapters_in(folder: Path) -> dict[Path, int]:
     }
 
 
-def are_mixed(chapters: dict[Path, int], owner: str) -> bool:
+def are_mixed(chapters: dict[Path, int], owner: str, has_classmates: bool) -> bool:
     """Return whether the chapters in a folder named ``owner`` can be from several students."""
+    prefixes = {label(path.stem.rpartition(NOTEBOOKS[n - 1])[0]) for path, n in chapters.items()}
+    has_copies = len(set(chapters.values())) < len(chapters)
+    if has_classmates and not has_copies and len(prefixes - {""}) < 2:
+        return False  # a student can choose any names, whereas a course system adds a prefix
     labels = [label(path.stem) for path, n in chapters.items() if path.stem.lstrip("0") != str(n)]
     others = [each for each in labels if each and not f"{each} ".startswith(f"{label(owner)} ")]
     return len(set(others)) > 1 and 2 * len(others) > len(chapters)

@@ -38,7 +38,7 @@ class Submission:
         shown: Its path for the teacher, such as ``class.zip/ada``.
         problem: Why it cannot be graded.
         note: What the search has assumed about it.
-        has_work: Whether the search has found a chapter or an archive in it.
+        has_work: Whether the search has found a chapter or an unreadable archive in it.
         name: The name of its row.
     """
 
@@ -83,6 +83,7 @@ class _Search:
     parents: tuple[Path, ...] = ()
     depth: int = 0
     allowance: archives.Allowance | None = None
+    has_classmates: bool = False
 
     def visit(self, path: Path, shown: Path, is_top: bool = False) -> Found:
         if path.is_dir() and os.access(path, os.R_OK | os.X_OK):
@@ -97,10 +98,16 @@ class _Search:
     def _folder(self, folder: Path, shown: Path, is_top: bool) -> Found:
         chapters = grouping.chapters_in(folder)
         owner = "".join(_own_parts(shown)[-1:]) if len(self.parents) > 1 else ""
-        found = Found(_rows_for(chapters, folder, shown, owner))
+        if grouping.are_mixed(chapters, owner, self.has_classmates):
+            found = Found([Submission(path, shown / path.name, MIXED) for path in chapters])
+        else:
+            found = Found([_row_for(chapters, folder, shown)] if chapters else [])
+        children = _children(folder)
+        places = sum(child.is_dir() or child.suffix.lower() == ".zip" for child in children)
+        inside = replace(self, has_classmates=self.has_classmates or places > 1)
         rest = []
-        for child in _children(folder):
-            inner = Found() if child.name in IGNORED else self.visit(child, shown / child.name)
+        for child in children:
+            inner = Found() if child.name in IGNORED else inside.visit(child, shown / child.name)
             if inner.rows:
                 found.rows += inner.rows
                 found.left_out += inner.left_out
@@ -110,10 +117,12 @@ class _Search:
         is_clone = (folder / "pyproject.toml").exists()
         if is_clone and not students:  # its other files belong to its row
             return Found(found.rows)
-        is_class = is_top and bool(students) and not is_clone
+        labels = set(map(grouping.label, students)) - {""}
+        is_section = not chapters and len(labels) > 1
+        is_class = (is_top or is_section) and bool(students) and not is_clone
         is_labeled = bool(chapters) and all(grouping.label(path.stem) for path in chapters)
         is_personal = bool(found.rows) and not students and not is_labeled
-        is_shared = len(students) > 1 or (is_top and not is_personal)
+        is_shared = bool(students) or (is_top and not is_personal)
         for child in rest:
             if child.is_dir():
                 is_student = is_class and child.name not in IGNORED
@@ -123,9 +132,10 @@ class _Search:
                 found.rows.append(_other_row(child, shown / child.name))
             else:
                 found.left_out.append(shown / child.name)
-        if is_class and is_labeled and len(chapters) == 1:  # a notebook among classmates' ZIP files
-            (loose,) = chapters
-            found.rows[0] = Submission(loose, shown / loose.name)
+        if (
+            is_class and is_labeled and labels
+        ):  # one student's notebooks among classmates' ZIP files
+            found.rows[0] = replace(found.rows[0], shown=shown / min(chapters).name)
         found.rows.sort(key=lambda row: row.shown)
         return found
 
@@ -148,7 +158,8 @@ class _Search:
         # It is one student's, whose chapters can be in several folders.
         others = [row.shown for row in found.rows if row not in direct]
         note = " ".join(row.note for row in direct).strip()
-        return Found([Submission(path, shown, note=note)], found.left_out + others)
+        whole = Submission(path, shown, note=note, has_work=bool(direct))
+        return Found([whole], found.left_out + others)
 
 
 def has_chapter(folder: Path) -> bool:
@@ -156,17 +167,15 @@ def has_chapter(folder: Path) -> bool:
     return bool(grouping.chapters_in(folder))
 
 
-def _rows_for(chapters: dict[Path, int], folder: Path, shown: Path, owner: str) -> list[Submission]:
-    """Return one row for a folder's chapters, or one for each if they can be several students'."""
-    if grouping.are_mixed(chapters, owner):
-        return [Submission(path, shown / path.name, MIXED) for path in chapters]
+def _row_for(chapters: dict[Path, int], folder: Path, shown: Path) -> Submission:
+    """Return the row for one student's chapters."""
     if rivals := [path.name for path, n in chapters.items() if not find_notebook(folder, n)]:
-        return [Submission(folder, shown, RIVALS.format(", ".join(rivals)))]
+        return Submission(folder, shown, RIVALS.format(", ".join(rivals)))
     used = [path for path, chapter in chapters.items() if path == find_notebook(folder, chapter)]
     if len({grouping.label(path.stem) for path in used}) > 1:
         renamed = ", ".join(path.name for path in used if grouping.label(path.stem))
-        return [Submission(folder, shown, note=f"Counted as this student's: {renamed}")]
-    return [Submission(folder, shown)] if chapters else []
+        return Submission(folder, shown, note=f"Counted as this student's: {renamed}")
+    return Submission(folder, shown)
 
 
 def _is_unreadable_work(file: Path) -> bool:
