@@ -366,8 +366,8 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         "breaks, by any of the following checks. stuck: a workload, drain or node upgrade does not "
         "finish, a Job or hook fails, or pods are in a crash loop. rejected: the API server "
         "rejects a change. outage: a Service or one of its ports loses all ready endpoints, or a "
-        "workload loses all available pods. any: these three. damage: after --apply, a restart, a "
-        "drain, an autoscaler or a route would fail, or data is lost",
+        "Deployment, StatefulSet or DaemonSet loses all available pods. any: these three. damage: "
+        "after --apply, a restart, a drain, an autoscaler or a route would fail, or data is lost",
         _checks,
         action="extend",
         default=[],
@@ -387,7 +387,7 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         duration,
     )
     add("--seed N", "random seed; the same seed reproduces the same run (default: 0)", whole_number)
-    add("--nodes N", "number of nodes (default: 3)", node_count)
+    add("--nodes N", "number of nodes to generate (default: 3, or as the input says)", node_count)
     add("--release X.Y", _RELEASE_HELP, release)
     add(
         "--qps N",
@@ -412,7 +412,7 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         "--json FILE",
         "also write the timeline, objects and results to FILE as JSON; with -, write JSON "
         "to standard output and the text report to standard error. An existing file is "
-        "overwritten only if it is a kcm-lite report",
+        "overwritten only if it is empty or a kcm-lite report",
     )
     add("--html FILE", "also write an HTML report with plots to FILE; use - for standard output")
     add(
@@ -431,8 +431,8 @@ def _add_node_options(sim: argparse.ArgumentParser) -> None:
     add("--node-pods N", "maximum number of pods per node (default: one million)", quantity)
     add(
         "--node-label KEY=VALUE[,VALUE...]",
-        "add a label to every node; multiple values are assigned round-robin, e.g. zone=a,b,c; "
-        "can be repeated",
+        "add a label to every generated node; multiple values are assigned round-robin, e.g. "
+        "zone=a,b,c; can be repeated",
         label,
         action="append",
         default=[],
@@ -479,7 +479,7 @@ WHAT_IF_OPTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
         "TIME",
         duration,
         "simulated time of --apply, --set-image, --scale and --do (default: 30s, or the end of "
-        "the first rollout if that is later)",
+        "the first rollout if that is later, but before --until and any later action)",
     ),
     (
         "--fail-ready",
@@ -513,14 +513,16 @@ WHAT_IF_OPTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
         "TIME|RANGE",
         duration_or_range,
         "how long each Job or CronJob pod runs before it exits (default: the time that a "
-        "trivial command such as sleep 30 takes, or else 10s)",
+        "trivial command such as sleep 30 takes, or else 10s). If --fail or --exit-code sets a "
+        "pod's exit code, the default is always 10s",
     ),
     (
         "--exit-code",
         "N",
         exit_code,
         "exit code of Job or CronJob pods; with --fail, applies only to the failing pods "
-        "(default: 0, or 1 with --fail)",
+        "(default: 0, or 1 with --fail). Without --fail or --duration, the default for a trivial "
+        "command is its own code",
     ),
     ("--fail", "PERCENT", percentage, "percentage of Job or CronJob pods that fail, e.g. 30%%"),
 )

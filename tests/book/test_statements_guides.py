@@ -102,3 +102,31 @@ def test_json_output_a_replaced_job_is_not_active():
     cron_job = job | {"kind": "CronJob", "spec": spec | {"jobTemplate": {"spec": job["spec"]}}}
     verdict = simulate([cron_job], "--until", "130").verdict("CronJob/report")
     assert [verdict[key] for key in ("jobs", "complete", "failed", "active")] == [2, 0, 0, 1]
+
+
+@pytest.mark.parametrize(("other", "waits"), [(10, True), (35, False)])
+def test_simulate_your_manifests_only_a_later_action_cancels_the_wait(other, waits):
+    report = simulate([WEB], "--start", "40s", "--set-image", "b", "--do", f"status, at: {other}")
+    assert (report.verdict("Deployment/web")["started"] > 30) == waits
+
+
+@pytest.mark.parametrize("option", ["--crash=0.5s", "--fail-ready=100%", "--fail-pull"])
+@pytest.mark.parametrize(("change", "spared"), [("--scale=3", False), ("--set-image=b", True)])
+def test_simulate_your_manifests_failures_can_affect_the_first_pods(option, change, spared):
+    report = simulate([WEB], option, change, "--until", "3")
+    assert (report.verdict("Deployment/web")["state"] == "finished") == spared
+
+
+def test_scenario_file_a_string_fails_a_numeric_comparison():
+    revision = "metadata.annotations['deployment.kubernetes.io/revision']"
+    field = {"object": "Deployment/web", "path": revision}
+    expect = [field | {"atLeast": 0}, field | {"atMost": 4}, field | {"equals": "1"}]
+    report = simulate([WEB, {"id": "demo", "until": 1, "expect": expect}])
+    assert [result["ok"] for result in report.data["expect"]] == [False, False, True]
+
+
+@pytest.mark.parametrize(("release", "gated"), [("1.26", True), ("1.27", False)])
+def test_kubernetes_versions_an_entry_that_names_no_gate_can_have_one(release, gated):
+    database = workload("StatefulSet", "db", replicas=0, ordinals={"start": 3})
+    report = simulate([database], "--release", release, "--until", "1")
+    assert ("ordinals" not in report.object("StatefulSet", "db")["spec"]) == gated

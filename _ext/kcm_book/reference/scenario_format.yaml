@@ -22,9 +22,9 @@ scenario:
     controller: >-
       The controller that the scenario demonstrates. This is informational and does not select which
       controllers run.
-    nodes: Number of Ready nodes at the start. They are named `node-1`, `node-2` and so on.
+    nodes: Number of Ready nodes to generate. They are named `node-1`, `node-2` and so on.
     node: >-
-      Resources, labels and taints of the nodes that exist at the start of the run.
+      Resources, labels and taints of the nodes that are generated at the start of the run.
     start: >-
       Date and time at the start of the run, from 1970 to 2199. A timestamp without a time zone is
       in UTC. Defaults to midnight on January 1, 2026.
@@ -78,7 +78,7 @@ scenario:
 
 node:
   text: >-
-    `node` configures the nodes that exist at the start of the run.
+    `node` configures the nodes that are generated at the start of the run.
   keys:
     allocatable: >-
       Allocatable resources of each node. The defaults are 64 CPUs, 256Gi of memory, 1Ti of
@@ -86,7 +86,7 @@ node:
     labels: >-
       Additional node labels. The values in a list are assigned round-robin, starting with the first
       node.
-    taints: Taints to put on every node.
+    taints: Taints to put on each of these nodes.
   example: |
     node:
       allocatable:
@@ -122,47 +122,52 @@ kubelet:
     starts, becomes ready and runs until it is deleted. The pod's spec can change that; see
     [How pods behave](../guides/how_pods_behave.md).
   keys:
-    scheduleAfter: Time from the pod's creation until it is bound to a node.
-    neverSchedule: Never bind the pod to a node.
-    node: Bind the pod to the node with this number, bypassing the scheduler's filters.
+    scheduleAfter: Time from the pod's creation until the scheduler first tries to bind it.
+    neverSchedule: Never bind the pod to a node. Ignored if the pod has a `nodeName`.
+    node: >-
+      Bind the pod to the node with this number, bypassing the scheduler's filters. Ignored if the
+      pod has a `nodeName`.
     startAfter: >-
-      How long a pod takes to reach the Running phase after it is bound to a node.
+      Time from the pod's binding until the kubelet tries to start its first container.
     neverStart: Keep the pod Pending after it is bound.
     neverPull: >-
       Make image pulls fail, so that containers wait in `ImagePullBackOff`. Use `true` for all
       containers, or a list of container names.
     readyAfter: >-
-      How long the application takes to respond after its container starts. Probes fail until then,
-      and a startup or liveness probe that reaches its failure threshold kills the container. A
-      container without any probe becomes ready after this delay. If this is 0, the kubelet reports
-      such a pod as running and ready in the same status update.
+      How long the application takes to respond after its container starts. Most
+      [probes](../guides/how_pods_behave.md#probes) fail until then, and a startup or liveness probe
+      that reaches its failure threshold kills the container. A container without any probe becomes
+      ready after this delay. If this is 0, the kubelet reports such a pod as running and ready in
+      the same status update.
     neverReady: Run the pod, but never report it as ready.
     exit: >-
-      When and how the containers exit. If this key is omitted or `null`, a trivial command decides,
-      and other containers keep running. With `restartPolicy: Always`, the container restarts with
-      a backoff. In version 1, the pod finishes instead.
+      When and how the regular containers exit. If this key is omitted or `null`, a trivial command
+      decides, and other containers keep running. With `restartPolicy: Always`, the container
+      restarts with a backoff. In version 1, the pod finishes instead.
     exits: >-
       Overrides `exit` for individual containers, by name, including init containers. `null` keeps a
       container running. Ranges are not allowed here. A pod finishes when its last regular
       container exits for good.
     restarts: >-
-      How many times a container restarts before it recovers: it then exits with code 0 or, with
-      `restartPolicy: Always`, keeps running. With 0 or -1, it never recovers. In version 1, a
-      container with `restartPolicy: OnFailure` restarts without a backoff, and 0 means that it
-      succeeds the first time.
+      How many times a container that exits on its own restarts before it recovers: it then exits
+      with code 0 or, with `restartPolicy: Always`, keeps running. With 0 or -1, it never recovers.
+      In version 1, a container with `restartPolicy: OnFailure` restarts without a backoff, and 0
+      means that it succeeds the first time.
     initialRestartCount: The restart count that containers start with.
     terminationGrace: >-
       Time from the pod's deletion until its containers exit, unless a preStop hook takes longer.
       When the grace period ends, they are killed with exit code 137. Version 1 ignores that limit.
-      In version 2, a command such as `sleep` ignores SIGTERM unless you set this key.
+      In version 2, a command such as `sleep` ignores SIGTERM by default, but not if you set this
+      key.
     terminationExitCode: >-
-      Exit code of containers that the kubelet terminates. Because the default is nonzero, a pod
-      that is deleted normally can have the phase Failed just before it is removed.
+      Exit code of containers that stop on SIGTERM. Because the default is nonzero, a pod that is
+      deleted normally can have the phase Failed just before it is removed.
     gap: >-
       Minimum number of seconds between state transitions of any two pods. A transition occurs when
-      a pod becomes ready, exits or terminates. A nonzero value also aligns these transitions to
-      multiples of half a second, so that pods always change in the same order. Image pulls, init
-      containers and backoffs are not aligned. This setting serves mainly to replay recorded runs.
+      a running pod becomes ready, exits or terminates. A nonzero value also aligns these
+      transitions to multiples of half a second, so that pods always change in the same order. Image
+      pulls, init containers and backoffs are not aligned. This setting serves mainly to replay
+      recorded runs.
     overrides: >-
       Kubelet settings that apply only to particular pods.
   defaults: {gap: 0}
@@ -183,11 +188,11 @@ exit:
   keys:
     after: How long the container runs.
     code: >-
-      The container's exit code. Unless the container restarts, the pod's phase becomes Succeeded
-      if the code is 0, and Failed otherwise.
+      The container's exit code. When the pod finishes, its phase becomes Succeeded if all regular
+      containers have exited with 0, and Failed otherwise.
     podConditions: >-
-      Conditions to add to the pod when it finishes, for example to trigger a Job's pod failure
-      policy.
+      Conditions to add to the pod when this exit finishes it, for example to trigger a Job's pod
+      failure policy.
   example: |
     kubelet:
       exit:
@@ -281,7 +286,7 @@ load:
       spike during startup. Set `total`, `perPod` or both.
     target: >-
       The workload that receives the load, as `kind/name`. The total is divided equally among its
-      ready pods. No pod uses more than its resource limit.
+      ready pods. If all its containers have a limit, a pod uses no more than their sum.
     object: The object that the metric describes, as `kind/name`. Cannot be combined with `target`.
     container: The container that handles the load. Defaults to the first one.
     unmeasured: >-
@@ -420,7 +425,7 @@ action.setImage:
       image: "web:2"
 
 action.restart:
-  text: Replaces a workload's pods, like `kubectl rollout restart`.
+  text: Starts a rollout of a Deployment, StatefulSet or DaemonSet, like `kubectl rollout restart`.
   shares: [timing, object]
   example: |
     actions:
@@ -971,11 +976,12 @@ fault.nodeDeath:
     returnAfter: >-
       Time until the node recovers. By default, the node never recovers.
     detectedAfter: >-
-      Approximate time from the failure until the node is marked as unreachable. With the default,
-      the controller's grace period applies, which is 40 s before Kubernetes 1.32.
+      Approximate time from the failure until the node is marked as unreachable, unless you set
+      `--node-monitor-grace-period`. With the default, the controller's grace period applies, which
+      is 40 s before Kubernetes 1.32.
     evictedAfter: >-
       Approximate time from the failure until pods with the default tolerations are evicted. Must be
-      at least `detectedAfter`.
+      at least `detectedAfter`. The controller's eviction limits still apply.
   example: |
     faults:
     - fault: nodeDeath
@@ -1038,22 +1044,26 @@ assertion:
       Whether the object must exist. If you also specify `path`, this key checks whether that field
       is set. This key cannot be combined with a comparison.
     verdict: >-
-      The overall state of a workload or pod. A workload is `complete` when all desired replicas are
-      up to date and available, and there are no extra replicas. Pods that `OnDelete` or a partition
-      holds back count as up to date. A Job is `complete` when it has the
-      Complete condition, and a pod is `complete` when it is ready or has succeeded. `failing` means
-      that the status reports a failure, such as an exceeded progress deadline. Any other state is
-      `progressing`. This key cannot be combined with a comparison.
+      The overall state of a pod, or of a workload other than a CronJob. A workload is `complete`
+      when all desired replicas are up to date and available, and there are no extra replicas. Pods
+      that `OnDelete` or a partition holds back count as up to date. A Job is `complete` when it has
+      the Complete condition, and a pod is `complete` when it is ready or has succeeded. `failing`
+      means that the status reports a failure, such as an exceeded progress deadline. Any other
+      state is `progressing`. This key cannot be combined with a comparison.
     pods: Counts the pods that match a filter.
     event: Counts the Events that match a filter.
     writes: Counts the API writes that match a filter.
     syncs: Counts a controller's syncs (reconciles).
     refused: Counts the rejected actions that match a filter.
     count: The count must equal this number. To compare a field, use `equals`.
-    equals: The field or count must equal this value.
+    equals: The field or count must equal this value. An omitted field does not equal `false`.
     notEquals: The field or count must differ from this value.
-    atLeast: The field or count must be greater than or equal to this number.
-    atMost: The field or count must be less than or equal to this number.
+    atLeast: >-
+      The field or count must be greater than or equal to this number. A string, such as a quantity
+      or an annotation, always fails.
+    atMost: >-
+      The field or count must be less than or equal to this number. A string, such as a quantity or
+      an annotation, always fails.
     contains: The field must contain this substring, list item or map key.
     matches: >-
       The field must be a string that contains a match for this Python regular expression.

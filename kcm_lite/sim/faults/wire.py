@@ -111,7 +111,7 @@ class FaultyWire(InMemoryTransport):
         """Send a request and wait for the response, applying any latency rules.
 
         Args:
-            answer: A handler to use handler of the API server.
+            answer: A handler to use instead of the API server.
         """
         clock = self.clock  # get_running_loop() costs a system call before Python 3.12
         loop = clock if isinstance(clock, Loop) and clock.is_running() else get_running_loop()
