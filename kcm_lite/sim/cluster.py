@@ -123,11 +123,13 @@ class Cluster:
             ``{"overrides": [{"match": {"image": "app:2"}, "neverReady": True}]}`` affects only
             the pods that have a container with exactly this image.
         job_duration: The time after which a Job's command succeeds, unless it is as simple
-            as ``sleep 5; exit 1``. By default, it runs forever. ``kcm-lite simulate`` uses 10.
-        qps: The maximum requests per second for each controller, or 0 for no limit.
-        burst: The maximum burst of requests for each controller.
+            as ``sleep 5; exit 1`` or its container looks like a sidecar. By default, it runs
+            forever. ``kcm-lite simulate`` uses 10.
+        qps: The controllers' ``--kube-api-qps``, in requests per second, or 0 for no limit.
+        burst: The controllers' ``--kube-api-burst``.
         controllers: The names of the controllers to run. ``*``, the default, stands for those that
-            upstream enables by default and those that you register. ``-name`` excludes one.
+            upstream enables by default and those that you register. ``-name`` excludes one
+            from ``*``.
         release: The Kubernetes version to emulate, such as ``"1.37"``. It sets both ``gates`` and
             ``api``.
         gates: Selects the Kubernetes version that the controllers emulate.
@@ -144,7 +146,7 @@ class Cluster:
         load: The simulated load (see `kcm_lite.sim.nodes.load`). By default, no metrics exist.
         heartbeat: The interval between node heartbeats, in seconds.
         settings: Controller flag values, such as ``{"node-monitor-period": 1.0}``. A setting that
-            no controller reads causes a warning.
+            no controller reads causes a warning, unless one of your own might read it later.
         root_ca: The PEM bundle to publish as ``kube-root-ca.crt`` in every namespace, if any.
 
     Raises:
@@ -433,8 +435,8 @@ class Cluster:
         """Advance to the moment at which a workload has rolled out or completed.
 
         For a CronJob, that is when its next Job has completed. A status from before the last
-        change does not count. You get a `SimulationWarning` if the rollout missed its progress
-        deadline or kept its old pods, or if ready pods are going to crash, or need an
+        change does not count. By default, you get a `SimulationWarning` if the rollout missed its
+        progress deadline or kept its old pods, or if ready pods are going to crash, or need an
         object that you have not applied, such as a Secret. Such an object is assumed to exist,
         unless you have deleted it. Likewise, without a StorageClass, a Pending PVC counts as bound.
 
@@ -442,7 +444,8 @@ class Cluster:
             ref: ``kind/name``, such as ``deployment/web``.
             condition: What to wait for instead: a condition's type, such as ``"Failed"`` or
                 ``"Available=False"``, a phase, ``"delete"``, or a function. The function gets the
-                object's dictionary after each change. A counter that the status omits reads as 0,
+                object's dictionary after each change of its status, but about a minute late at
+                worst if only its spec changes. A counter that the status omits reads as 0,
                 and any other ``KeyError`` counts as false. A comparison between counters that are
                 all 0 does not count during a rollout.
             timeout: The limit in simulated time. The default is an hour, or longer if the manifest

@@ -41,7 +41,8 @@ WATCH_LAG = 0.1
 def assert_converges(cluster: Cluster, within: float) -> float:
     """Run until every workload has reached its desired state and no pod is terminating.
 
-    A Job only has to finish, so one that has failed counts too.
+    A Job must finish, so one that has failed counts, but a suspended one does not. If it sets
+    ``ttlSecondsAfterFinished``, it must also have been deleted.
 
     Args:
         within: The time limit, in simulated seconds from now.
@@ -119,6 +120,8 @@ def assert_never_fewer(
 ) -> None:
     """Check that a workload's available pod count never fell below a minimum (``least``).
 
+    ``minReadySeconds`` counts only for a Deployment. A CronJob has no pods, so name its Job.
+
     Args:
         ref: ``kind/name``, such as ``deployment/web``.
         start: The simulated time at which checking starts, in seconds. Defaults to the first time
@@ -148,7 +151,7 @@ def assert_never_more(
 ) -> None:
     """Check that a workload's pod count never exceeded a maximum (``most``).
 
-    Terminating and finished pods are not counted.
+    Terminating and finished pods are not counted. A CronJob has no pods, so name its Job.
 
     Args:
         ref: ``kind/name``, such as ``job/report``.
