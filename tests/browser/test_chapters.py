@@ -68,7 +68,7 @@ def test_an_edit_in_chapter_3_reaches_chapter_5_and_the_download(reader, tmp_pat
     wheel, output = reader.cell("closing-download").download(tmp_path)
     assert "chapter 3, cell slow-start in pods.py" in output
 
-    reader.choose("Edits").get_by_role("link", name="slow-start").click()
+    reader.choose("Edits").get_by_role("link", name="create_pods in pods.py").click()
     reader.page.wait_for_url("**/3_replicaset.html#cell-slow-start")  # it scrolls again on load
     expect(reader.cell("slow-start").root).to_be_in_viewport()
     reader.cell("slow-start").button("Reset").click()
