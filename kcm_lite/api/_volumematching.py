@@ -82,7 +82,7 @@ def preference(volume: OpenObject) -> tuple[bool, int, str]:
 def find_volume(
     claim: PersistentVolumeClaim, volumes: Iterable[OpenObject], *, delayed: bool = False
 ) -> OpenObject | None:
-    """Return the binder's choice for a PVC: the smallest volume with the fewest access modes.
+    """Return the binder's choice for a PVC: fewest access modes, then reserved, then smallest.
 
     If binding is ``delayed``, only a volume that is reserved for the PVC is considered.
     """

@@ -68,7 +68,7 @@ async def reconcile_new_replica_set(
 async def reconcile_old_replica_sets(
     dc: DeploymentController, view: SyncState, new: ReplicaSet, old: list[ReplicaSet]
 ) -> bool:
-    """Scale the old ReplicaSets down as far as is safe, and report whether any changed."""
+    """Scale the old ReplicaSets down safely. Return True if any changed and none failed."""
     scaled = False
     try:
         for i, replicas, why in scale_down_steps(view.d, old, new):

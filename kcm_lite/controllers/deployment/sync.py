@@ -126,7 +126,7 @@ MAX_RETRIES = 15
 
 
 async def sync_or_give_up(dc: DeploymentController, key: str) -> None:
-    """Sync a key, and raise its error only if the sync should be retried."""
+    """Sync a key, and raise only bugs and errors that should be retried."""
     try:
         await sync_deployment(dc, key)
     except Exception as error:

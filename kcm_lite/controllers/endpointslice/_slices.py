@@ -24,7 +24,7 @@ def _pop_endpoints(desired: Wanted, limit: int) -> list[Endpoint]:
 def with_endpoints(
     endpoint_slice: EndpointSlice, endpoints: Iterable[Endpoint], service: Service | None = None
 ) -> EndpointSlice:
-    """Return a slice with these endpoints, and with the labels of its service."""
+    """Return a slice with these endpoints, and the labels of ``service`` if given."""
     meta = endpoint_slice.metadata
     if service is not None:
         meta = replace(meta, labels=labels_of(service))

@@ -151,7 +151,7 @@ async def live_owner(gc: GarbageCollector, item: Identity, ref: OwnerReference) 
 
 # %% book/kubernetes/19_garbage_collection.ipynb#5aaad71b
 async def attempt_to_delete(gc: GarbageCollector, node: Node) -> None:
-    """Delete the node's object if it has no remaining owners.
+    """Delete a dependent whose owners are all gone or waiting.
 
     Raises:
         Exception: A retryable error occurred. The worker requeues the node with backoff.

@@ -53,7 +53,7 @@ SYNC_ERRORS = (
 
 
 def _new_collector(context: ControllerContext) -> tuple[MonitoringLoop, GarbageCollector]:
-    """Create the graph and its queues, and register handlers for every kind except Event."""
+    """Create the graph and its queues, and register handlers for the collected kinds."""
     client = context.client_for(NAME)  # in v1.22, this client has no rate limiter gauge
     loop = MonitoringLoop(context, NAME, client=client, event_source="garbage-collector-controller")
     delete: RateLimitingQueue[Node] = loop.new_queue("garbage_collector_attempt_to_delete")

@@ -75,7 +75,7 @@ def finished_time(pod: Pod) -> datetime:
 
 
 def _containers_finished(pod: Pod) -> datetime | None:
-    """Return when the last container terminated, or None if one is still running."""
+    """Return when the last container or sidecar terminated, or None if unknown."""
     end = _latest(None, pod.status.container_statuses)
     sidecars = {c.name for c in pod.spec.init_containers if c.restart_policy == "Always"}
     return _latest(end, (s for s in pod.status.init_container_statuses if s.name in sidecars))

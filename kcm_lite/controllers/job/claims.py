@@ -66,7 +66,7 @@ async def claim_pods(jc: JobController, job: Job) -> list[Pod]:
 
 # %% book/kubernetes/12_job_policies.ipynb#c1d68584
 def _all_mine(job: Job, selector: Selector, pods: list[Pod]) -> bool:
-    """Whether there is nothing to adopt or release. Labels shared by pods are checked once."""
+    """Whether the Job owns and selects all these pods. Shared labels are checked once."""
     uid, checked = job.metadata.uid, set[tuple[int, int]]()
     for pod in pods:
         meta = pod.metadata

@@ -60,7 +60,7 @@ def add_job(jc: JobController, job: Job, initial: bool = False) -> None:
 
 
 def update_job(jc: JobController, old: Job, cur: Job) -> None:
-    """Enqueue a Job, immediately if its spec changed, and schedule a sync for a new deadline."""
+    """Enqueue a Job, or a finished Job's pods, and schedule a sync for a new deadline."""
     if jc.gates.tracking_with_finalizers and is_job_finished(cur):
         enqueue_orphans_of(jc, cur)
         return

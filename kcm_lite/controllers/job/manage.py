@@ -324,7 +324,7 @@ def _reports_active_during_backoff(jc: JobController) -> bool:
 
 
 def pending_indexes(view: SyncState, count: int) -> list[int]:
-    """Return the first ``count`` indexes that are unfinished and have no pod."""
+    """Return the first ``count`` indexes that are unfinished and need a pod."""
     taken = with_indexes(view.indexes, indexes_of(view.active))
     if only_replace_failed_pods(view.job):
         taken = with_indexes(taken, indexes_of(filter_terminating_pods(view.pods)))

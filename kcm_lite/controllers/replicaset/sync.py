@@ -138,7 +138,7 @@ async def _claim_active_pods(
 
 # %% book/kubernetes/09_replicaset_in_depth.ipynb#6923024b
 def find_pods(rsc: ReplicaSetController[W], rs: W, selector: Selector) -> Found | None:
-    """Return the pod counts from the tally, or None if a pod must be adopted or released."""
+    """Return the tally's pod counts, or None if it is bypassed or ownership must change."""
     if not is_as_tested("replicaset"):
         return None
     meta, matches = rs.metadata, dict[frozenset[tuple[str, str]], bool]()

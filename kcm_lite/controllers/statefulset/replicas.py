@@ -249,7 +249,7 @@ async def update_replicas(
 ) -> tuple[StatefulSetStatus, Exception | None]:
     """Delete the next outdated pods, so that they are recreated from the update revision.
 
-    Pods at or above the partition are updated in descending ordinal order.
+    The first ``partition`` pods are skipped. Higher ordinals normally go first.
     """
     sts, rolling = view.sts, view.sts.spec.update_strategy.rolling_update
     partition = (rolling.partition or 0) if rolling is not None else 0
