@@ -225,7 +225,7 @@ class InMemoryTransport:
         Args:
             type: The type of object to watch.
             client: The name of the watching client.
-            more: The arguments of `kcm_lite.apiserver.store.subscribe`.
+            more: The arguments of `kcm_lite.apiserver.store.subscribe`, except ``bookmarks``.
         """
         watch = Watch(self, client)
         subscribe = partial(self.server.subscribe, type, bookmarks=True, **more)
