@@ -82,7 +82,7 @@ def test_the_site_gets_the_runtime_and_the_archives(
     stdlib = zipfile.ZipFile(folder / "python_stdlib.zip").namelist()
     assert stdlib == ["encodings/cp437.py", "compiled"]
     archives = {"packages.zip", "more_packages.zip", "more_stdlib.zip", "sources.zip", "zones.zip"}
-    others = {"contents.json", "editions.zip"}
+    others = {"contents.json", "editions.zip", "outlines.zip"}
     assert {path.name for path in folder.iterdir()} == {*runtime.RUNTIME, *archives, *others}
     modules = json.loads((folder / "contents.json").read_bytes())["modules"]
     assert modules["more_stdlib.zip"] == ["encodings.cp1252", "http"]
