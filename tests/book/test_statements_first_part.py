@@ -116,3 +116,23 @@ def test_page_9_a_field_with_another_owner_is_not_removed(sandbox):
     sandbox.call(apply, "ours", {"own": "1", "shared": "1"})
     sandbox.call(apply, "theirs", {"shared": "1"})
     assert sandbox.call(apply, "ours", {})["data"] == {"shared": "1"}
+
+
+@pytest.mark.parametrize(("label", "pods"), [("note", 1), ("app", 2)])
+def test_chapter_3_only_a_selected_label_releases_a_pod(sandbox, label, pods):
+    sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web"))
+    sandbox.run_for(5)
+    name = sandbox.read_all("pods")[0]["metadata"]["name"]
+    sandbox.patch(f"pod/{name}", {"metadata": {"labels": {label: "debug"}}})
+    sandbox.run_for(5)
+    assert sandbox.created("pods") == pods
+
+
+def test_chapter_5_a_rollback_reuses_its_replica_set(sandbox):
+    sandbox.start(run, new_config())
+    for image in ("app:1", "app:2", "app:1"):
+        sandbox.apply(workload("Deployment", "web", image=image))
+        sandbox.run_for(10)
+    (pod,) = sandbox.read_all("pods")
+    assert pod["spec"]["containers"][0]["image"] == "app:1"
+    assert sandbox.created("replicasets") == 2

@@ -119,3 +119,31 @@ def test_deletion_removing_the_last_finalizer_is_stored_during_a_grace_period():
 def test_options_in_depth_a_flag_of_zero_workers_is_not_defaulted():
     component = manager_config("--concurrent-deployment-syncs=0").config.component
     assert component.deployment_controller.concurrent_deployment_syncs == 0
+
+
+def test_deletion_also_changes_the_generation_and_the_grace_period():
+    cluster = Cluster(controllers=())
+    cluster.apply(workload("ReplicaSet", "web"))
+    cluster.patch("rs/web", {"metadata": {"finalizers": ["example.com/bucket"]}})
+    cluster.delete("rs/web")
+    metadata = cluster.object("rs/web").metadata
+    assert (metadata.generation, metadata.deletion_grace_period_seconds) == (2, 0)
+
+
+@pytest.mark.parametrize("blocks", [False, True])
+def test_deletion_in_the_foreground_waits_only_for_blocking_dependents(blocks):
+    cluster = Cluster(controllers=["garbage-collector"])
+    cluster.apply(workload("Job", "web"))
+    uid = cluster.object("job/web").metadata.uid
+    owner = {"apiVersion": "batch/v1", "kind": "Job", "name": "web", "uid": uid}
+    metadata = {
+        "name": "held",
+        "finalizers": ["example.com/bucket"],
+        "ownerReferences": [owner | {"blockOwnerDeletion": blocks}],
+    }
+    cluster.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
+    cluster.run_for(5)
+    cluster.delete("job/web", propagation="Foreground")
+    cluster.run_for(5)
+    assert cluster.object("configmap/held").metadata.deletion_timestamp
+    assert bool(cluster.objects(Job)) == blocks

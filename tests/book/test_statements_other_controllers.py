@@ -221,3 +221,51 @@ def test_list_of_cases_a_standalone_replicaset_ignores_the_spread_of_its_pods():
     del case["objects"][-1]["metadata"]["ownerReferences"]
     run = run_scenario(parse_scenario(load_documents(yaml.safe_dump(case))[0]))
     assert [pod.spec.node_name for pod in run.cluster.objects(Pod)] == ["node-1", "node-1"]
+
+
+def test_page_21_a_surge_does_not_keep_an_unready_old_pod():
+    strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+    with Cluster(nodes=1, controllers=["daemonset"], profile={"neverReady": True}) as cluster:
+        cluster.apply(workload("DaemonSet", updateStrategy=strategy))
+        cluster.run_for(5)
+        cluster.set_image("daemonset/web", {"c": "app:2"})
+        cluster.run_for(40)
+        assert [pod.spec.containers[0].image for pod in cluster.objects(Pod)] == ["app:2"]
+
+
+@pytest.mark.parametrize(("suspend", "requeued"), [(False, True), (True, False)])
+def test_page_22_a_suspended_cronjob_is_not_requeued(suspend, requeued):
+    spec = {"schedule": "* * * * *", "jobTemplate": {"spec": {"template": JOB_TEMPLATE}}}
+    with Cluster(controllers=["cronjob"]) as cluster:
+        cluster.apply(manifest("batch/v1", "CronJob", suspend=suspend, **spec))
+        cluster.run_until(70)
+        assert any(sync.t > 10 for sync in cluster.trace.of(SyncEnd)) == requeued
+
+
+@pytest.mark.parametrize(("deadline", "jobs"), [(None, 2), (10, 1)])
+def test_page_22_a_forbidden_run_stays_due_only_until_its_deadline(deadline, jobs):
+    spec = {
+        "schedule": "* * * * *",
+        "concurrencyPolicy": "Forbid",
+        "startingDeadlineSeconds": deadline,
+        "jobTemplate": {"spec": {"template": JOB_TEMPLATE}},
+    }
+    with Cluster(controllers=["cronjob", "job"], profile={"exit": {"after": 90}}) as cluster:
+        cluster.apply(manifest("batch/v1", "CronJob", **spec))
+        cluster.run_until(170)
+        assert len(cluster.objects(Job)) == jobs
+
+
+def test_page_26_a_volume_without_the_uid_stays_reserved_for_the_name():
+    claim = manifest("v1", "PersistentVolumeClaim", **CLAIM, storageClassName="")
+    with Cluster() as cluster:
+        cluster.apply(STORAGE)
+        cluster.apply(claim)
+        cluster.run_for(20)
+        cluster.delete("pvc/web")
+        cluster.run_for(20)
+        cluster.patch("pv/classless", {"spec": {"claimRef": {"uid": None}}})
+        for name, phase in [("other", "Pending"), ("web", "Bound")]:
+            cluster.apply(claim | {"metadata": {"name": name}})
+            cluster.run_for(20)
+            assert cluster.object(f"pvc/{name}").status.phase == phase

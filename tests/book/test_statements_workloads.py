@@ -262,3 +262,53 @@ def test_page_19_each_level_adds_one_or_two_watch_events(policy, depth, lags):
     assert cluster.objects(ConfigMap)
     cluster.run_for(1)
     assert not cluster.objects(ConfigMap)
+
+
+def test_page_11_the_backoff_limit_is_checked_before_the_deadline():
+    profile = {"exit": {"after": 15, "code": 1}}
+    cluster = start("Job", profile, backoffLimit=1)
+    cluster.run_for(10)
+    cluster.patch("job/web", {"spec": {"backoffLimit": 0, "activeDeadlineSeconds": 1}})
+    cluster.wait("job/web", "Failed")
+    assert cluster.object("job/web").status.conditions[-1].reason == "BackoffLimitExceeded"
+
+
+def test_page_11_a_terminating_job_is_still_synced():
+    cluster = start("Job", {"exit": {"after": 15}})
+    cluster.patch("job/web", {"metadata": {"finalizers": ["example.com/bucket"]}})
+    cluster.delete("job/web")
+    assert cluster.object("job/web").status.active == 1
+    cluster.run_for(15)
+    assert cluster.object("job/web").status.active == 0
+
+
+def test_page_15_a_rollback_annotation_waits_while_the_deployment_is_paused():
+    annotation = "deprecated.deployment.rollback.to"
+    cluster = start("Deployment")
+    cluster.rollout.pause("deploy/web")
+    cluster.patch("deploy/web", {"metadata": {"annotations": {annotation: "9"}}})
+    cluster.run_for(5)
+    assert annotation in cluster.object("deploy/web").metadata.annotations
+    cluster.rollout.resume("deploy/web")
+    cluster.run_for(5)
+    assert annotation not in cluster.object("deploy/web").metadata.annotations
+
+
+@pytest.mark.parametrize(("image", "expected"), [("app:1", [1]), ("app:2", [0, 1])])
+def test_page_19_a_recreated_deployment_keeps_pods_only_of_its_template(image, expected):
+    cluster = Cluster(controllers=["replicaset", "deployment", "garbage-collector"])
+    cluster.apply(workload("Deployment", "web"))
+    cluster.run_for(10)
+    cluster.delete("deploy/web", propagation="Orphan")
+    cluster.run_for(5)
+    cluster.apply(workload("Deployment", "web", image=image))
+    cluster.run_for(10)
+    assert sizes(cluster) == expected
+    assert cluster.created("pods") == len(expected)
+
+
+def test_list_of_cases_a_stuck_recreate_keeps_no_old_pod():
+    cluster = start("Deployment", BROKEN, strategy=RECREATE, progressDeadlineSeconds=10)
+    roll_out(cluster, "app:broken")
+    assert progress(cluster.object("deploy/web")) == TIMED_OUT
+    assert sizes(cluster) == [0, 1]
