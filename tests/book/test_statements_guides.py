@@ -4,7 +4,8 @@ import pytest
 
 from kcm_lite import Cluster, SimulationWarning, workload
 from kcm_lite.testing import assert_converges, assert_expected
-from tests.support.simulate import container, pod_spec, simulate, upgrade
+from kcm_lite.trace import ApiWrite
+from tests.support.simulate import container, edited, pod_spec, simulate, upgrade
 
 WEB = workload("Deployment", "web", replicas=2)
 JOB = workload("Job", "report", backoffLimit=0)
@@ -130,3 +131,118 @@ def test_kubernetes_versions_an_entry_that_names_no_gate_can_have_one(release, g
     database = workload("StatefulSet", "db", replicas=0, ordinals={"start": 3})
     report = simulate([database], "--release", release, "--until", "1")
     assert ("ordinals" not in report.object("StatefulSet", "db")["spec"]) == gated
+
+
+@pytest.mark.parametrize(("key", "phase"), [("command", "Succeeded"), ("args", "Running")])
+def test_how_pods_behave_date_is_known_only_as_a_command(key, phase):
+    assert first_pod_status(container(JOB, **{key: ["date"]}), 5)["phase"] == phase
+
+
+def test_how_pods_behave_an_override_keeps_the_other_settings():
+    override = {"match": {"image": "app:1"}, "neverReady": True}
+    profile = {"initialRestartCount": 3, "overrides": [override]}
+    (status,) = first_pod_status(JOB, 5, profile=profile)["containerStatuses"]
+    assert (status["restartCount"], status["ready"]) == (3, False)
+
+
+def test_how_pods_behave_a_duration_replaces_the_exit_code_too():
+    report = simulate([container(JOB, command=["false"])], "--duration", "3s")
+    assert report.object("Job", "report")["status"]["succeeded"] == 1
+
+
+@pytest.mark.parametrize(("more", "phase"), [({}, "Running"), ({"startupProbe": FAILS}, "Pending")])
+def test_how_pods_behave_a_sidecar_must_pass_its_startup_probe(more, phase):
+    sidecar = {"name": "logs", "image": "logs:1", "restartPolicy": "Always"} | more
+    assert first_pod_status(pod_spec(JOB, initContainers=[sidecar]), 15)["phase"] == phase
+
+
+@pytest.mark.parametrize(
+    ("resource", "priority", "phase"),
+    [
+        ("cpu", "", "Failed"),
+        ("cpu", "system-node-critical", "Running"),
+        ("example.com/gpu", "", "Running"),
+    ],
+)
+def test_how_pods_behave_the_kubelet_checks_only_some_requests(resource, priority, phase):
+    job = container(JOB, resources={"limits": {resource: "100"}})
+    job = pod_spec(job, nodeName="node-1", priorityClassName=priority)
+    assert first_pod_status(job, 5)["phase"] == phase
+
+
+@pytest.mark.parametrize(
+    ("more", "phase"), [({}, "Failed"), ({"runtimeClassName": "vm"}, "Running")]
+)
+def test_how_pods_behave_a_runtime_class_allows_another_os(more, phase):
+    runtime = {
+        "apiVersion": "node.k8s.io/v1",
+        "kind": "RuntimeClass",
+        "metadata": {"name": "vm"},
+        "handler": "vm",
+    }
+    job = pod_spec(JOB, os={"name": "windows"}, **more)
+    assert first_pod_status([runtime, job], 5)["phase"] == phase
+
+
+def test_write_a_scenario_an_override_makes_only_the_job_exit():
+    override = {"match": {"image": "migrate:1"}, "exit": {"after": "10s"}}
+    scenario = {"version": 2, "id": "demo", "until": 30, "kubelet": {"overrides": [override]}}
+    report = simulate([WEB, container(JOB, image="migrate:1"), scenario])
+    assert report.object("Job", "report")["status"]["succeeded"] == 1
+    assert report.object("Deployment", "web")["status"]["readyReplicas"] == 2
+
+
+def test_inject_faults_after_write_skips_routine_writes():
+    with Cluster(faults=[{"fault": "callError", "error": "internal", "afterWrite": 12}]) as cluster:
+        cluster.apply(workload("StatefulSet", "db", replicas=10))
+        cluster.run_for(10)
+        writes = [
+            w
+            for w in cluster.trace.of(ApiWrite)
+            if w.agent not in {"user", "kubelet", "scheduler", "kube-apiserver", "cluster"}
+        ]
+    stored = [w for w in writes if w.code < 300]
+    counted = [w for w in stored if w.resource not in {"events", "leases", "serviceaccounts"}]
+    assert len(stored) > len(counted) == 12
+
+
+@pytest.mark.parametrize(
+    ("manifest", "code"),
+    [(WEB, 1), (edited(WEB, "spec", paused=True), 0), (edited(JOB, "spec", suspend=True), 0)],
+)
+def test_check_a_pull_request_a_paused_workload_is_not_stuck(manifest, code):
+    broken = container(manifest, image="App:1")
+    assert simulate([broken], "--fail-on", "stuck", "--until", "700").code == code
+
+
+@pytest.mark.parametrize(("kind", "code"), [("Deployment", 1), ("ReplicaSet", 0)])
+def test_check_a_pull_request_a_replica_set_has_no_outage(kind, code):
+    options = ["--do", "deletePod, pick: all", "--fail-on", "outage"]
+    assert simulate([workload(kind, "web", replicas=2)], *options).code == code
+
+
+@pytest.mark.parametrize("profile", [{"neverSchedule": True}, {"node": 1}])
+def test_scenario_file_a_node_name_overrides_the_scheduling_settings(profile):
+    with Cluster(profile=profile) as cluster:
+        cluster.apply(pod_spec(JOB, nodeName="node-2"))
+        cluster.run_for(5)
+        (pod,) = cluster.read_all("pods")
+    assert (pod["spec"]["nodeName"], pod["status"]["phase"]) == ("node-2", "Running")
+
+
+def test_scenario_file_node_configures_only_generated_nodes():
+    node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "own"}}
+    report = simulate([node, WEB, {"id": "demo", "until": 1, "node": {"labels": {"disk": "ssd"}}}])
+    assert "disk" in report.object("Node", "node-1")["metadata"]["labels"]
+    assert "disk" not in report.object("Node", "own")["metadata"].get("labels", {})
+
+
+def test_scenario_file_one_failed_container_fails_the_pod():
+    containers = [{"name": each, "image": "app:1"} for each in ("app", "load")]
+    profile = {"version": 2, "exits": {"load": {"after": 8, "code": 0}}} | EXIT
+    status = first_pod_status(pod_spec(JOB, containers=containers), 15, profile=profile)
+    assert [each["state"]["terminated"]["exitCode"] for each in status["containerStatuses"]] == [
+        1,
+        0,
+    ]
+    assert status["phase"] == "Failed"

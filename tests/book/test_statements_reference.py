@@ -165,3 +165,30 @@ def test_api_a_deleted_pod_can_still_succeed():
     cluster.run_for(30)
     pods = [write.new for write in cluster.trace.of(ApiWrite, resource="pods") if write.new]
     assert pods[-1].status.phase == "Succeeded"
+
+
+def test_glossary_a_backoff_limit_of_zero_needs_a_restart():
+    job = workload("Job", "work", command="sleep 5; exit 1", backoffLimit=0)
+    job["spec"]["template"]["spec"]["restartPolicy"] = "OnFailure"
+    cluster = run(job, 4)
+    assert reasons(cluster, "job/work") == {}
+    cluster.run_for(30)
+    assert reasons(cluster, "job/work")["Failed"] == "BackoffLimitExceeded"
+
+
+@pytest.mark.parametrize(
+    ("strategy", "reason"),
+    [("RollingUpdate", "MinimumReplicasAvailable"), ("Recreate", "MinimumReplicasUnavailable")],
+)
+def test_conditions_recreate_needs_every_replica(strategy, reason):
+    web = workload("Deployment", "web", replicas=4, strategy={"type": strategy})
+    profile = {"overrides": [{"match": {"index": 1}, "neverReady": True}]}
+    assert reasons(run(web, 5, profile=profile), "deploy/web")["Available"] == reason
+
+
+def test_deviations_the_scheduler_ignores_resource_claims():
+    job = workload("Job", "work", command="true")
+    job["spec"]["template"]["spec"]["resourceClaims"] = [
+        {"name": "gpu", "resourceClaimName": "missing"}
+    ]
+    assert "Complete" in reasons(run(job, 5), "job/work")
