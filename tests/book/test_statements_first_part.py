@@ -1,17 +1,21 @@
 """Counterexamples to statements that the first part could easily get wrong."""
 
+from collections import Counter
 from contextlib import closing
 from itertools import accumulate, count
 
 import pytest
 
 from kcm_lite.mini import workqueue
+from kcm_lite.mini.client import Client
 from kcm_lite.mini.controller import Controller
+from kcm_lite.mini.expectations import Expectations
 from kcm_lite.mini.manager import run
-from kcm_lite.mini.objects import condition
+from kcm_lite.mini.objects import changed, condition, timestamp
 from kcm_lite.mini.options import new_config
+from kcm_lite.mini.pods import is_active, is_ready
 from kcm_lite.notebook import workload
-from kcm_lite.sim import Sandbox
+from kcm_lite.sim import Cluster, Sandbox
 
 
 @pytest.fixture
@@ -136,3 +140,199 @@ def test_chapter_5_a_rollback_reuses_its_replica_set(sandbox):
     (pod,) = sandbox.read_all("pods")
     assert pod["spec"]["containers"][0]["image"] == "app:1"
     assert sandbox.created("replicasets") == 2
+
+
+def counts(sandbox, test, since=0):
+    return [pods for seconds, pods in sandbox.history("pods", test) if seconds >= since]
+
+
+def rolling(surge, unavailable):
+    strategy = {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}
+    return workload("Deployment", "web", replicas=2, command="sleep 1000", strategy=strategy)
+
+
+def test_chapter_1_the_first_minute_is_the_busiest_but_need_not_have_most_retries():
+    retries = accumulate(map(workqueue.retry_delay, range(1, 41)))
+    minutes = Counter(seconds // 60 for seconds in retries)
+    first = minutes.pop(0)
+    assert max(minutes.values()) < first < minutes.total()
+
+
+def test_chapter_2_a_busy_controller_leaves_the_tokens_of_the_others(sandbox):
+    sandbox.start(run, new_config("--kube-api-qps=0.1", "--kube-api-burst=5"))
+    sandbox.apply(workload("ReplicaSet", "web", replicas=20))
+    sandbox.run_for(1)
+    before = sandbox.created("pods")
+    sandbox.apply(workload("Job", "report"))
+    sandbox.run_for(1)
+    assert sandbox.created("pods") == before + 1 < 20
+
+
+def test_chapter_3_the_api_server_keeps_some_zeros(sandbox):
+    sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web", replicas=0))
+    sandbox.run_for(1)
+    assert sandbox.read("rs/web")["status"] == {"replicas": 0, "observedGeneration": 1}
+
+
+@pytest.mark.parametrize(("controls", "owners"), [(True, 1), (False, 2)])
+def test_chapter_3_only_another_controller_prevents_an_adoption(sandbox, controls, owners):
+    other = {"apiVersion": "v1", "kind": "ConfigMap"}
+    sandbox.apply(other | {"metadata": {"name": "other"}})
+    uid = sandbox.read("configmap/other")["metadata"]["uid"]
+    reference = other | {"name": "other", "uid": uid, "controller": controls}
+    web = workload("ReplicaSet", "web")
+    template = web["spec"]["template"]
+    metadata = template["metadata"] | {"name": "stray", "ownerReferences": [reference]}
+    sandbox.apply(template | {"apiVersion": "v1", "kind": "Pod", "metadata": metadata})
+    sandbox.start(run, new_config()).apply(web)
+    sandbox.run_for(1)
+    assert len(sandbox.read("pod/stray")["metadata"]["ownerReferences"]) == owners
+
+
+def test_chapter_3_a_killed_container_does_not_finish_its_pod(sandbox):
+    sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web", command="exit 137"))
+    sandbox.run_for(20)
+    (pod,) = sandbox.read_all("pods")
+    assert is_active(pod) and pod["status"]["containerStatuses"][0]["restartCount"] > 0
+
+
+@pytest.mark.parametrize(("policy", "names"), [("Background", ["web"]), ("Orphan", [])])
+def test_chapter_3_a_pod_can_still_name_its_deleted_owner(sandbox, policy, names):
+    sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web", command="sleep 1000"))
+    sandbox.run_for(3)
+    sandbox.delete("rs/web", propagation=policy)
+    sandbox.run_for(3)
+    (pod,) = sandbox.read_all("pods")
+    assert [owner["name"] for owner in pod["metadata"].get("ownerReferences", [])] == names
+
+
+def test_chapter_4_each_of_several_failed_pods_doubles_the_delay(sandbox):
+    job = workload("Job", "report", command="exit 1", parallelism=3)
+    sandbox.start(run, new_config()).apply(job)
+    for seconds, pods in [(39, 3), (45, 6)]:
+        sandbox.run_until(seconds)
+        assert sandbox.created("pods") == pods
+
+
+def test_chapter_5_no_status_shows_a_terminating_pod(sandbox):
+    sandbox.start(run, new_config()).apply(workload("Deployment", "web", command="sleep 1000"))
+    sandbox.run_for(3)
+    sandbox.scale("deployment/web", 0)
+    sandbox.run_for(1)
+    owners = sandbox.read_all("replicasets") + sandbox.read_all("deployments")
+    assert sandbox.read_all("pods") and owners[0]["status"]["replicas"] == 0
+    sandbox.run_for(35)
+    assert not sandbox.read_all("pods")
+    assert sandbox.read_all("replicasets") + sandbox.read_all("deployments") == owners
+
+
+def test_chapter_5_the_counters_of_a_stuck_rollout_which_a_newer_version_repairs(sandbox):
+    sandbox.start(run, new_config())
+    fields = ("replicas", "updatedReplicas", "availableReplicas", "unavailableReplicas")
+    for image, nodes, expected in [
+        ("app:1", {}, [1, 1, 1, 0]),
+        ("app:2", {"disk": "missing"}, [2, 1, 1, 1]),
+        ("app:3", {}, [1, 1, 1, 0]),
+    ]:
+        web = workload("Deployment", "web", image=image)
+        web["spec"]["template"]["spec"]["nodeSelector"] = nodes
+        sandbox.apply(web)
+        sandbox.run_for(5)
+        status = sandbox.read("deployment/web")["status"]
+        assert [status.get(field, 0) for field in fields] == expected
+
+
+def test_chapter_5_the_surge_limits_only_active_pods(sandbox):
+    sandbox.start(run, new_config()).apply(rolling(0, 1))
+    sandbox.run_for(5)
+    sandbox.set_image("deployment/web", "app:2")
+    sandbox.run_for(5)
+    assert max(counts(sandbox, is_active)) == 2 < len(sandbox.read_all("pods"))
+
+
+def test_chapter_5_rounding_to_two_zeros_lets_one_pod_be_down(sandbox):
+    sandbox.start(run, new_config()).apply(rolling(0, "10%"))
+    sandbox.run_for(5)
+    sandbox.set_image("deployment/web", "app:2")
+    sandbox.run_for(5)
+    assert min(counts(sandbox, lambda pod: is_active(pod) and is_ready(pod), since=5)) == 1
+
+
+def test_chapter_5_two_explicit_zeros_are_invalid(sandbox):
+    path = "/apis/apps/v1/namespaces/default/deployments"
+    answer = sandbox.call(lambda connection: connection.request("POST", path, rolling(0, 0)))
+    assert answer["reason"] == "Invalid" and "maxUnavailable" in answer["message"]
+
+
+def test_chapter_6_a_stale_deletion_succeeds(sandbox):
+    stale = sandbox.call(apply, "ours", {"page": "1"})
+    sandbox.call(apply, "ours", {"page": "2"})
+
+    async def delete(connection):
+        await Client(connection).delete(stale)
+
+    sandbox.call(delete)
+    assert "a" not in [each["metadata"]["name"] for each in sandbox.read_all("configmaps")]
+
+
+@pytest.mark.parametrize(("lag", "expected"), [(0.002, {1}), (0.2, {0, 1, 2})])
+def test_chapter_6_only_a_slow_watch_makes_the_count_swing(monkeypatch, lag, expected):
+    monkeypatch.setattr(Expectations, "satisfied", lambda self, key: True)
+    with closing(Sandbox(lag=lag)) as sandbox:
+        sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web"))
+        sandbox.run_for(4)
+        assert set(counts(sandbox, is_active, since=0.001)) == expected
+
+
+def test_chapter_6_the_full_manager_reports_while_it_waits_for_expectations():
+    with closing(Cluster(controllers=["replicaset"], release="1.34")) as cluster:
+        cluster.run_for(1)
+        cluster.inject({"fault": "watchLag", "resource": "pods", "seconds": 60})
+        for replicas in (1, 2):
+            cluster.apply(workload("ReplicaSet", "web", replicas=replicas))
+            cluster.run_for(2)
+        assert cluster.created("pods") == 1
+        assert cluster.read("rs/web")["status"]["observedGeneration"] == 2
+
+
+def test_page_9_removed_replicas_return_to_one(sandbox):
+    async def replicas_after(connection, spec):
+        path = "/apis/apps/v1/namespaces/default/deployments/web?fieldManager=ours&force=true"
+        web = await connection.request("PATCH", path, workload("Deployment", "web", **spec))
+        return web["spec"]["replicas"]
+
+    assert [sandbox.call(replicas_after, spec) for spec in ({"replicas": 3}, {})] == [3, 1]
+
+
+@pytest.mark.parametrize(("limit", "fails"), [(8, True), (9, False), (10, False)])
+def test_chapter_4_a_limit_of_nine_or_more_outlasts_ten_minutes(sandbox, limit, fails):
+    job = workload("Job", "report", command="exit 1", parallelism=3, backoffLimit=limit)
+    sandbox.start(run, new_config("--leader-elect=false")).apply(job)
+    sandbox.run_for(600)
+    assert bool(condition(sandbox.read("job/report"), "Failed")) == fails
+
+
+def test_chapter_6_a_lost_response_and_a_late_event_cause_a_surplus_pod(sandbox):
+    lost = {"fault": "callError", "error": "reset", "verb": "create", "resource": "pods"}
+    sandbox.inject(lost | {"times": 1})
+    sandbox.inject({"fault": "watchLag", "resource": "pods", "seconds": 2})
+    sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web"))
+    sandbox.run_for(15)
+    assert (sandbox.created("pods"), len(sandbox.read_all("pods"))) == (2, 1)
+
+
+@pytest.mark.parametrize(
+    ("suspend", "reported", "refusal"),
+    [(True, "True", None), (False, "False", None), (False, "True", "Invalid")],
+)
+def test_page_7_when_a_start_time_can_change(sandbox, suspend, reported, refusal):
+    async def report(connection, start, status):
+        conditions = [{"type": "Suspended", "status": status}]
+        job = sandbox.read("job/report")
+        job = changed(job, "status", startTime=timestamp(start), conditions=conditions)
+        path = "/apis/batch/v1/namespaces/default/jobs/report/status"
+        return await connection.request("PUT", path, job)
+
+    sandbox.apply(workload("Job", "report", suspend=suspend))
+    assert sandbox.call(report, 100, "True")["kind"] == "Job"
+    assert sandbox.call(report, 200, reported).get("reason") == refusal

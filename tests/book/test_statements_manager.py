@@ -12,15 +12,16 @@ from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions
 from kcm_lite.apiserver.patch import strategic_merge
 from kcm_lite.apiserver.server import route
+from kcm_lite.client.ratelimit import BucketRateLimiter
 from kcm_lite.manager.endpoints import CONFIGZ, Endpoints, handle_get
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.groups import KubeControllerManagerConfiguration as Component
-from kcm_lite.manager.settings import set_defaults, to_internal
+from kcm_lite.manager.settings import set_defaults, to_internal, to_versioned
 from kcm_lite.manager.start import new_context, run
 from kcm_lite.manager.validation import InvalidOptions
 from kcm_lite.notebook import workload
 from kcm_lite.sim import Cluster
-from kcm_lite.sim.manager.replicas import manager_config
+from kcm_lite.sim.manager.replicas import Replicas, manager_config
 from tests.notebook.solutions import load_strictly
 
 
@@ -147,3 +148,81 @@ def test_deletion_in_the_foreground_waits_only_for_blocking_dependents(blocks):
     cluster.run_for(5)
     assert cluster.object("configmap/held").metadata.deletion_timestamp
     assert bool(cluster.objects(Job)) == blocks
+
+
+def test_overview_the_trace_has_writes_but_no_reads():
+    cluster = Cluster(controllers=())
+    cluster.apply(workload("Job", "web"))
+    cluster.run_for(1)
+    client = cluster.client_for("reader")
+    before = len(cluster.trace.records)
+    cluster.clock.run(client.list(Job))
+    assert len(cluster.trace.records) == before
+    cluster.clock.run(client.delete(Job, "default", "web"))
+    assert len(cluster.trace.records) > before
+
+
+def test_startup_in_depth_pods_keep_running_without_controllers():
+    cluster = Cluster(controllers=())
+    replicas = Replicas(cluster, 1, config=manager_config("--controllers=replicaset"))
+    cluster.apply(workload("ReplicaSet", "web"))
+    cluster.run_for(5)
+    replicas.kill("kcm-1")
+    cluster.run_for(600)
+    assert [pod.status.phase for pod in cluster.objects(Pod)] == ["Running"]
+
+
+def test_leader_election_a_restart_counts_as_a_transition():
+    cluster = Cluster(controllers=())
+    replicas = Replicas(cluster, 1, config=manager_config("--controllers=replicaset"))
+    cluster.run_for(5)
+    replicas.kill("kcm-1")
+    replicas.start("kcm-1")
+    cluster.run_for(25)
+    assert replicas.changes()[-1].transitions == 1
+
+
+@pytest.mark.parametrize(("renewing", "overlap"), [(False, 10), (True, 0)])
+def test_leader_election_the_overlap_depends_on_when_the_leader_froze(renewing, overlap):
+    cluster = Cluster(controllers=())
+    replicas = Replicas(cluster, 2, config=manager_config("--controllers=replicaset"))
+    cluster.run_for(5)
+    if renewing:
+        replicas.cut("kcm-1")
+        cluster.run_for(3)
+    replicas.freeze("kcm-1")
+    cluster.run_for(30)
+    cluster.clock.call_at(cluster.now, replicas.thaw, "kcm-1")
+    resumed = cluster.now
+    cluster.run_for(15)
+    _, new, old = replicas.spans
+    assert new.start < resumed
+    assert old.end - resumed == pytest.approx(overlap, abs=0.1)
+
+
+def test_options_in_depth_some_flags_bypass_the_component_config():
+    def component(*flags):
+        return to_versioned(manager_config(*flags).config.component)
+
+    assert component("-v=4", "--bind-address=127.0.0.1") == component()
+    assert component("--concurrent-job-syncs=2") != component()
+
+
+@pytest.mark.parametrize(("kind", "reports"), [("ReplicaSet", True), ("Job", False)])
+def test_api_server_not_every_controller_reports_a_generation(kind, reports):
+    cluster = Cluster(controllers=[kind.lower()])
+    cluster.apply(workload(kind, "web"))
+    cluster.run_for(1)
+    assert ("observedGeneration" in cluster.read(f"{kind}/web")["status"]) == reports
+
+
+@pytest.mark.parametrize(("kind", "tokens"), [("ReplicaSet", True), ("Job", False)])
+def test_work_queue_not_every_queue_limits_its_total_retries(monkeypatch, kind, tokens):
+    taken = []
+    monkeypatch.setattr(BucketRateLimiter, "when", lambda self, key: taken.append(key) or 0)
+    fault = {"fault": "callError", "error": "internal", "verb": "create", "resource": "pods"}
+    cluster = Cluster(controllers=[kind.lower()], faults=[fault | {"times": 2}])
+    cluster.apply(workload(kind, "web"))
+    cluster.run_for(10)
+    assert cluster.created("pods") == 1
+    assert bool(taken) == tokens
