@@ -1,13 +1,20 @@
 """The conditions under which the library's arguments apply. Each name starts with its page."""
 
+import json
 import logging
+from argparse import Namespace
 
 import pytest
 
-from kcm_lite import Cluster, Sandbox, workload
+from kcm_lite import Cluster, Sandbox, SimulationWarning, plot, to_pandas, workload
+from kcm_lite.api.errors import NotFound
+from kcm_lite.cli._serve import scenario_of
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
-from kcm_lite.testing import assert_converges
+from kcm_lite.serve.command import begin
+from kcm_lite.sim.kubectl import CommandError
+from kcm_lite.testing import assert_converges, assert_never_fewer, assert_never_more
+from kcm_lite.viz.frames import syncs
 
 
 def test_library_guide_a_function_sees_a_taint_within_a_minute():
@@ -91,3 +98,209 @@ def test_sandbox_guide_only_one_logger_is_recorded(name, listed):
     with Sandbox() as sandbox:
         sandbox.call(log)
         assert ("hello" in str(sandbox.log)) == listed
+
+
+def manifest(kind, version="v1", name="web", **fields):
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": name}} | fields
+
+
+def running(*objects, kind=Cluster, seconds=5, **options):
+    cluster = kind(**options)
+    if kind is Sandbox:
+        cluster.start(run, new_config("--leader-elect=false"))
+    cluster.apply(list(objects))
+    cluster.run_for(seconds)
+    return cluster
+
+
+def served(*paths, scenario=None):
+    """Return the cluster that `serve` would start, without its HTTP server."""
+    return begin(
+        scenario_of(Namespace(nodes=None, seed=None, release=None, paths=paths, scenario=scenario))
+    )
+
+
+def cron_job():
+    template = {"spec": workload("Job", "web", command="sleep 5")["spec"]}
+    return manifest("CronJob", "batch/v1", spec={"schedule": "* * * * *", "jobTemplate": template})
+
+
+def test_library_guide_only_a_wait_without_a_function_warns(recwarn):
+    with running(workload("Deployment", "web", command="sleep 9; exit 1")) as cluster:
+        recwarn.clear()
+        cluster.wait("deploy/web", lambda web: web["status"]["readyReplicas"] == 1)
+        assert not recwarn
+        with pytest.warns(SimulationWarning, match="crash loop"):
+            cluster.wait("deploy/web")
+
+
+def test_python_library_an_omitted_counter_is_zero_only_with_brackets():
+    def differs(web):
+        return web["status"]["readyReplicas"] == 0 and web["status"].get("readyReplicas") is None
+
+    with running(workload("Deployment", "web", replicas=0)) as cluster:
+        assert cluster.wait("deploy/web", differs) < 5
+
+
+@pytest.mark.parametrize(("options", "pods"), [({}, 1), ({"controllers": []}, 0)])
+def test_sandbox_guide_a_deleted_pod_frees_its_quota_only_with_controllers(options, pods):
+    quota = manifest("ResourceQuota", spec={"hard": {"pods": "1"}})
+    with running(quota, workload("ReplicaSet", "web"), kind=Sandbox, **options) as sandbox:
+        (first,) = sandbox.read_all("pods")
+        sandbox.delete(f"pod/{first['metadata']['name']}")
+        sandbox.run_for(60)
+        assert len(sandbox.read_all("pods")) == pods
+
+
+@pytest.mark.parametrize(("controllers", "pods"), [(["garbage-collector"], 0), ([], 1)])
+def test_sandbox_guide_the_garbage_collector_deletes_the_dependents(controllers, pods):
+    with running(workload("ReplicaSet", "web"), kind=Sandbox, controllers=controllers) as sandbox:
+        sandbox.delete("rs/web")
+        assert (len(sandbox.read_all("rs")), len(sandbox.read_all("pods"))) == (0, 1)
+        sandbox.run_for(40)
+        assert len(sandbox.read_all("pods")) == pods
+
+
+def test_sandbox_guide_a_traceback_of_another_logger_is_not_raised():
+    async def log(connection):
+        logging.getLogger("other").error("failed", exc_info=ValueError("ignored"))
+        logging.getLogger("controller-manager").error("failed", exc_info=KeyError("raised"))
+
+    with Sandbox() as sandbox, pytest.raises(Exception, match="raised"):
+        sandbox.start(log).run_for(1)
+
+
+@pytest.mark.parametrize(("method", "reported"), [("PUT", True), ("PATCH", False)])
+def test_sandbox_guide_an_unknown_field_of_a_patch_is_dropped_silently(method, reported):
+    path, body = "/api/v1/namespaces/default/configmaps/web", manifest("ConfigMap", typo=1)
+    with Sandbox() as sandbox:
+        sandbox.apply(manifest("ConfigMap"))
+        assert "typo" not in sandbox.call(lambda connection: connection.request(method, path, body))
+        assert ("typo" in str(sandbox.log)) is reported
+
+
+def test_sandbox_guide_only_some_methods_look_in_other_namespaces():
+    with Sandbox() as sandbox:
+        sandbox.apply(workload("ReplicaSet", "web"), namespace="shop")
+        assert sandbox.read("rs/web")["metadata"]["namespace"] == "shop"
+        with pytest.raises(NotFound, match="in namespace default"):
+            sandbox.delete("rs/web")
+
+
+def test_sandbox_guide_set_image_rejects_a_cron_job():
+    with (
+        running(cron_job(), kind=Sandbox) as sandbox,
+        pytest.raises(CommandError, match="pod template"),
+    ):
+        sandbox.set_image("cronjob/web", {"app": "app:2"})
+
+
+@pytest.mark.parametrize("kind", ["Job", "DaemonSet"])
+def test_sandbox_guide_scale_needs_a_replica_count(kind):
+    with (
+        running(workload(kind, "web"), kind=Sandbox) as sandbox,
+        pytest.raises(NotFound, match="requested resource"),
+    ):
+        sandbox.scale(f"{kind}/web", 2)
+
+
+def test_sandbox_guide_undo_rejects_a_paused_deployment():
+    with running(workload("Deployment", "web"), kind=Sandbox) as sandbox:
+        sandbox.set_image("deploy/web", "app:2")
+        sandbox.run_for(5)
+        sandbox.patch("deploy/web", {"spec": {"paused": True}})
+        with pytest.raises(CommandError, match="paused"):
+            sandbox.rollout.undo("deploy/web")
+
+
+@pytest.mark.parametrize(("key", "value"), [("for", 3), ("until", 3), ("resource", "pods")])
+def test_sandbox_guide_a_crash_has_no_duration_or_resource(key, value):
+    with pytest.raises(ValueError, match=rf"\b{key}\b"):
+        Sandbox(faults=[{"fault": "crashManager", "at": 1, key: value}])
+
+
+@pytest.mark.parametrize(
+    ("more", "phase"), [({"command": ["migrate"]}, "Succeeded"), ({}, "Running")]
+)
+def test_serve_guide_a_pod_finishes_only_if_every_container_has_a_command(more, phase):
+    first = {"name": "first", "image": "app:1", "command": ["migrate"]}
+    second = {"name": "second", "image": "app:1"} | more
+    with served() as cluster:
+        cluster.apply(pod(restartPolicy="Never", containers=[first, second]))
+        cluster.run_for(30)
+        assert cluster.object("pod/web").status.phase == phase
+
+
+def test_api_min_ready_seconds_counts_only_for_a_deployment():
+    workloads = [
+        workload(kind, "web", minReadySeconds=99) for kind in ("Deployment", "StatefulSet")
+    ]
+    with running(*workloads) as cluster:
+        assert_never_fewer(cluster, "sts/web", 1)
+        with pytest.raises(AssertionError):
+            assert_never_fewer(cluster, "deploy/web", 1)
+
+
+def test_api_the_pods_of_a_cron_job_count_only_for_its_job():
+    with running(cron_job(), seconds=70) as cluster:
+        (job,) = cluster.read_all("jobs")
+        assert_never_more(cluster, "cronjob/web", 0)
+        with pytest.raises(AssertionError):
+            assert_never_more(cluster, f"job/{job['metadata']['name']}", 0)
+
+
+@pytest.mark.parametrize(("kind", "split"), [("Deployment", True), ("StatefulSet", False)])
+def test_library_guide_only_a_deployment_is_plotted_by_revision(kind, split):
+    with running(workload(kind, "web")) as cluster:
+        names = [trace.name for trace in plot(cluster, f"{kind}/web").data]
+        assert ("revision" in str(names)) is split, names
+
+
+def test_serve_guide_a_class_named_standard_prevents_the_default(tmp_path):
+    path = tmp_path / "class.json"
+    path.write_text(
+        json.dumps(manifest("StorageClass", "storage.k8s.io/v1", "standard", provisioner="a.b"))
+    )
+    with served(str(path)) as cluster:
+        assert [each["provisioner"] for each in cluster.read_all("sc")] == ["a.b"]
+
+
+@pytest.mark.parametrize(("settings", "ready"), [("", True), ("kubelet: {startAfter: 1.1}", False)])
+def test_deviations_kubelet_settings_make_serve_wait_for_ready_after(tmp_path, settings, ready):
+    path = tmp_path / "scenario.yaml"
+    path.write_text(f"version: 2\nid: test\nuntil: 1h\n{settings}")
+    with served(scenario=str(path)) as cluster:
+        cluster.apply(pod(containers=[{"name": "app", "image": "app:1"}]))
+        cluster.wait("pod/web", lambda web: web["status"]["phase"] == "Running")
+        assert cluster.object("pod/web").status.container_statuses[0].ready is ready
+
+
+def test_library_guide_a_job_has_active_pods():
+    with running(workload("Job", "web", command="sleep 2"), seconds=10) as cluster:
+        active = list(to_pandas(cluster, "job/web")["active"])
+        assert (max(active), active[-1]) == (1, 0)
+
+
+def test_library_guide_a_status_without_a_generation_gets_two_seconds():
+    with running(workload("Job", "web", command="sleep 99")) as cluster:
+        cluster.patch("job/web", {"spec": {"backoffLimit": 1}})
+        assert cluster.wait("job/web", lambda job: job["status"]["active"] == 1) >= 2
+
+
+@pytest.mark.parametrize("detail", [True, False])
+def test_python_library_explain_needs_detail_to_show_errors(detail):
+    fault = {"fault": "callError", "error": "internal", "verb": "create"}
+    with running(
+        workload("Deployment", "web"), seconds=1, faults=[fault], detail=detail
+    ) as cluster:
+        text = str(cluster.explain("deploy/web"))
+        assert ("an error on the server" in text) is detail, text
+
+
+def test_api_syncs_omits_an_unfinished_sync():
+    web = workload("ReplicaSet", "web", replicas=10)
+    with running(web, controllers=["replicaset"], qps=1, burst=1) as cluster:
+        assert cluster.created("pods") > 0
+        assert syncs(cluster.trace).empty
+        cluster.run_for(20)
+        assert not syncs(cluster.trace).empty

@@ -8,9 +8,13 @@ from kcm_lite import Cluster, VirtualClock, workload
 from kcm_lite.client.reflector import Backoff
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
+from kcm_lite.mini import manager
+from kcm_lite.mini.options import new_config
 from kcm_lite.sim import Sandbox
 from kcm_lite.sim.faults.types import NodeDeath
+from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.trace import ApiWrite
+from tests.support.sim import scenario
 
 
 @pytest.mark.parametrize(("release", "counted"), [("1.31", False), ("1.32", True)])
@@ -192,3 +196,190 @@ def test_deviations_the_scheduler_ignores_resource_claims():
         {"name": "gpu", "resourceClaimName": "missing"}
     ]
     assert "Complete" in reasons(run(job, 5), "job/work")
+
+
+def manifest(kind, version="v1", **fields):
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": "web"}} | fields
+
+
+def bare_pod(**spec):
+    return manifest("Pod", spec={"containers": [{"name": "app", "image": "app:1"}]} | spec)
+
+
+def test_versions_a_field_that_is_not_dropped_can_still_be_unknown():
+    pod = bare_pod()
+    hooks = pod["spec"]["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": 1}}}
+    assert (
+        run(pod, 0, release="1.29").read("pod/web")["spec"]["containers"][0]["lifecycle"] == hooks
+    )
+    with pytest.raises(ValueError, match="sleep"):
+        run(pod, 0, release="1.25")
+
+
+@pytest.mark.parametrize(("release", "default"), [("1.36", None), ("1.37", 1)])
+def test_versions_only_1_37_adds_max_unavailable(release, default):
+    spec = run(workload("StatefulSet", "db"), 0, release=release).read("sts/db")["spec"]
+    assert spec["updateStrategy"]["rollingUpdate"].get("maxUnavailable") == default
+
+
+def test_glossary_a_stuck_rollout_keeps_more_than_the_history_limit():
+    web = workload("Deployment", "web", revisionHistoryLimit=0, strategy={"type": "Recreate"})
+    cluster = run(web, 5, profile={"readyAfter": 60})
+    cluster.set_image("deploy/web", "app:2")
+    cluster.run_for(40)
+    assert sorted(each["spec"]["replicas"] for each in cluster.read_all("rs")) == [0, 1]
+    cluster.run_for(60)
+    assert len(cluster.read_all("rs")) == 1
+
+
+def test_glossary_max_surge_does_not_count_terminating_pods():
+    strategy = {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}
+    cluster = run(workload("Deployment", "web", command="sleep 999", strategy=strategy), 5)
+    cluster.set_image("deploy/web", "app:2")
+    cluster.run_for(5)
+    assert len(cluster.read_all("pods")) == 2
+
+
+def test_glossary_recreate_does_not_wait_outside_a_rollout():
+    web = workload("Deployment", "web", command="sleep 999", strategy={"type": "Recreate"})
+    cluster = run(web, 5)
+    cluster.delete(f"pod/{cluster.read_all('pods')[0]['metadata']['name']}")
+    cluster.run_for(5)
+    assert len(cluster.read_all("pods")) == 2
+
+
+def test_glossary_a_stateful_set_needs_no_storage():
+    cluster = run(workload("StatefulSet", "db"), 5)
+    assert cluster.read("sts/db")["status"]["readyReplicas"] == 1
+    assert not cluster.read_all("pvc")
+
+
+def test_glossary_toleration_seconds_needs_no_execute():
+    toleration = {"key": "a", "effect": "NoSchedule", "tolerationSeconds": 5}
+    with pytest.raises(ValueError, match="NoExecute"):
+        run(bare_pod(tolerations=[toleration]), 0)
+
+
+def test_deviations_a_limit_is_the_default_request():
+    pod = bare_pod()
+    pod["spec"]["containers"][0]["resources"] = {"limits": {"cpu": "2"}}
+    stored = run(pod, 0).read("pod/web")["spec"]["containers"][0]
+    assert stored["resources"]["requests"] == {"cpu": "2"}
+
+
+def test_deviations_only_custom_yaml_tags_are_rejected():
+    text = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: web}\ndata: {a: !!binary YQ==}"
+    assert "a" in run(text, 0).read("cm/web")["data"]
+    with pytest.raises(ValueError, match="!custom"):
+        run(text.replace("!!binary", "!custom"), 0)
+
+
+def test_deviations_a_windows_user_name_is_checked_but_not_its_format():
+    run(bare_pod(securityContext={"windowsOptions": {"runAsUserName": r"a\b\c"}}), 0)
+    with pytest.raises(ValueError, match="runAsUserName"):
+        run(bare_pod(securityContext={"windowsOptions": {"runAsUserName": ""}}), 0)
+
+
+def test_deviations_a_manifest_is_decoded_strictly():
+    with pytest.raises(ValueError, match="typo"):
+        run(bare_pod(typo=1), 0)
+
+
+@pytest.mark.parametrize(
+    ("provisioner", "phase"),
+    [("example.com/disk", "Bound"), ("kubernetes.io/no-provisioner", "Pending")],
+)
+def test_deviations_the_driver_replaces_only_external_provisioners(provisioner, phase):
+    storage = manifest("StorageClass", "storage.k8s.io/v1", provisioner=provisioner)
+    spec = {
+        "storageClassName": "web",
+        "accessModes": ["ReadWriteOnce"],
+        "resources": {"requests": {"storage": "1Gi"}},
+    }
+    cluster = run([storage, manifest("PersistentVolumeClaim", spec=spec)], 5)
+    assert cluster.read("pvc/web")["status"]["phase"] == phase
+
+
+def test_deviations_only_the_default_nodes_report_1_36():
+    cluster = run(bare_pod(), 1, release="1.30")
+    cluster.apply(manifest("Node", status={"nodeInfo": {"kubeletVersion": "v1.29.0"}}))
+    cluster.run_for(5)
+    versions = {node["status"]["nodeInfo"]["kubeletVersion"] for node in cluster.read_all("nodes")}
+    assert versions == {"v1.36.2", "v1.29.0"}
+
+
+def test_deviations_a_small_job_counts_a_pod_that_finished_before_its_adoption():
+    selector = {"matchLabels": {"app": "web"}}
+    job = workload("Job", "web", command="true", manualSelector=True, selector=selector)
+    pod = manifest("Pod", spec=job["spec"]["template"]["spec"])
+    pod["metadata"]["labels"] = {"app": "web"}
+    with Sandbox().start(manager.run, new_config()) as sandbox:
+        for each in (pod, job):
+            sandbox.apply(each)
+            sandbox.run_for(5)
+        assert sandbox.read("job/web")["status"]["succeeded"] == sandbox.created("pods") == 1
+
+
+def test_deviations_an_old_version_lacks_a_removed_kind():
+    cluster = run(manifest("PodSecurityPolicy", "policy/v1beta1"), 0, release="1.24")
+    with pytest.raises(Exception, match="is not simulated"):
+        cluster.get("podsecuritypolicies")
+
+
+def test_all_52_controllers_only_an_implemented_name_can_omit_the_suffix():
+    Cluster(controllers=["job"])
+    with pytest.raises(ValueError, match="selinux-warning"):
+        Cluster(controllers=["selinux-warning"])
+
+
+def test_how_pods_behave_an_init_container_reads_its_variables():
+    init = {
+        "name": "init",
+        "image": "app:1",
+        "command": ["sh", "-c", "exit $CODE"],
+        "env": [{"name": "CODE", "value": "7"}],
+    }
+    status = run(bare_pod(initContainers=[init], restartPolicy="Never"), 5).read("pod/web")[
+        "status"
+    ]
+    assert status["initContainerStatuses"][0]["state"]["terminated"]["exitCode"] == 7
+
+
+def test_flags_a_zone_that_is_entirely_down_is_evicted_at_the_normal_rate():
+    cluster = Cluster(nodes=4, faults=[NodeDeath(node=n, at=10) for n in (1, 2, 3)])
+    cluster.patch("node/node-4", {"metadata": {"labels": {"topology.kubernetes.io/zone": "other"}}})
+    cluster.run_for(100)
+    taints = [taint for n in (1, 2, 3) for taint in cluster.object(f"node/node-{n}").spec.taints]
+    assert [taint.effect for taint in taints].count("NoExecute") == 3
+
+
+def test_api_a_persistent_volume_is_inert_although_a_controller_acts_on_it():
+    spec = {
+        "capacity": {"storage": "1Gi"},
+        "accessModes": ["ReadWriteOnce"],
+        "hostPath": {"path": "/data"},
+    }
+    cluster = run(manifest("PersistentVolume", spec=spec), 5)
+    assert [each.kind for each in cluster.inert] == ["PersistentVolume"]
+    assert cluster.read("pv/web")["status"]["phase"] == "Available"
+
+
+def test_api_a_field_can_have_several_errors():
+    with pytest.raises(ValueError) as error:
+        run(bare_pod(hostname="_" * 64), 0)
+    assert str(error.value).count("spec.hostname") == 2
+
+
+def test_how_pods_behave_a_trivial_probe_does_not_wait_for_the_application():
+    pod = bare_pod()
+    pod["spec"]["containers"][0]["readinessProbe"] = {"exec": {"command": ["true"]}}
+    cluster = run(pod, 20, profile={"version": 2, "readyAfter": 60})
+    assert cluster.object("pod/web").status.container_statuses[0].ready
+
+
+def test_glossary_a_drain_leaves_daemon_pods():
+    objects = [workload("DaemonSet", "agent"), workload("ReplicaSet", "web")]
+    drain = {"at": 5, "do": "drain", "node": 1}
+    cluster = run_scenario(scenario(objects=objects, nodes=1, until=20, actions=[drain])).cluster
+    evictions = cluster.trace.of(ApiWrite, subresource="eviction")
+    assert [write.name.split("-")[0] for write in evictions] == ["web"]
