@@ -3,9 +3,11 @@
 import pytest
 
 from kcm_lite import Cluster, SimulationWarning, workload
-from kcm_lite.testing import assert_converges, assert_expected
+from kcm_lite.cli import parser
+from kcm_lite.cli._serve import scenario_of
+from kcm_lite.testing import assert_converges, assert_expected, assert_never_more
 from kcm_lite.trace import ApiWrite
-from tests.support.simulate import container, edited, pod_spec, simulate, upgrade
+from tests.support.simulate import container, edited, pod_spec, save, simulate, upgrade
 
 WEB = workload("Deployment", "web", replicas=2)
 JOB = workload("Job", "report", backoffLimit=0)
@@ -246,3 +248,175 @@ def test_scenario_file_one_failed_container_fails_the_pod():
         0,
     ]
     assert status["phase"] == "Failed"
+
+
+def scheduled(job, schedule="* * * * *", **more):
+    spec = {"schedule": schedule, "jobTemplate": {"spec": job["spec"]}}
+    return job | {"kind": "CronJob", "spec": spec | more}
+
+
+@pytest.mark.parametrize(("value", "phase"), [("word", "Succeeded"), ("two words", "Running")])
+def test_how_pods_behave_a_script_reads_only_plain_values(value, phase):
+    job = container(JOB, command=["sh", "-c", 'test -n "$A"'], env=[{"name": "A", "value": value}])
+    assert first_pod_status(job, 5)["phase"] == phase
+
+
+@pytest.mark.parametrize(("word", "phase"), [("sleep", "Failed"), ("python", "Running")])
+def test_how_pods_behave_only_some_scripts_in_several_words_are_known(word, phase):
+    assert first_pod_status(container(JOB, command=["sh", "-c", word, "60"]), 5)["phase"] == phase
+
+
+def test_how_pods_behave_a_proxy_in_a_cron_job_exits():
+    containers = [{"name": each, "image": "app:1"} for each in ("app", "proxy")]
+    report = simulate([scheduled(pod_spec(JOB, containers=containers))], "--until=80")
+    assert report.verdict("CronJob/report")["complete"] == 1
+
+
+def test_how_pods_behave_an_unscheduled_pod_needs_no_time_to_stop():
+    with Cluster(profile={"neverSchedule": True, "terminationGrace": 20}) as cluster:
+        cluster.apply(JOB)
+        cluster.run_for(2)
+        assert cluster.read_all("pods")
+        cluster.delete("job/report")
+        cluster.run_for(5)
+        assert not cluster.read_all("pods")
+
+
+def test_simulate_your_manifests_the_first_rollout_has_no_lowest_availability():
+    assert "lowestAvailable" not in simulate([WEB]).verdict("Deployment/web")
+
+
+def test_simulate_your_manifests_a_built_in_priority_class_has_its_value():
+    with Cluster() as cluster:
+        cluster.apply(pod_spec(JOB, priorityClassName="system-node-critical"))
+        cluster.run_for(1)
+        assert cluster.read_all("pods")[0]["spec"]["priority"] == 2_000_001_000
+
+
+def test_simulate_your_manifests_a_replication_controller_can_be_scaled():
+    spec = {"template": WEB["spec"]["template"]}
+    legacy = WEB | {"apiVersion": "v1", "kind": "ReplicationController", "spec": spec}
+    report = simulate([legacy], "--scale=2")
+    assert report.object("ReplicationController", "web")["status"]["replicas"] == 2
+
+
+@pytest.mark.parametrize(("more", "jobs", "nodes"), [([], 0, 1), ([{"id": "a", "until": 1}], 1, 4)])
+def test_simulate_your_manifests_a_scenario_keeps_test_hooks_and_generated_nodes(more, jobs, nodes):
+    hook = edited(JOB, "metadata", annotations={"helm.sh/hook": "test"})
+    node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "own"}}
+    data = simulate([node, hook, edited(WEB, "spec", replicas=0), *more]).data
+    kinds = [each["kind"] for each in data["objects"]]
+    assert (kinds.count("Job"), kinds.count("Node")) == (jobs, nodes)
+
+
+def test_simulate_your_manifests_a_scenario_outlasts_its_workloads_and_three_runs():
+    report = simulate([scheduled(container(JOB, command=["true"])), {"id": "demo", "until": 270}])
+    assert (report.data["until"], report.verdict("CronJob/report")["jobs"]) == (270, 4)
+
+
+@pytest.mark.parametrize(("option", "jobs"), [("--duration=1s", 1), ("--do=restartManager", 0)])
+def test_simulate_your_manifests_do_does_not_wait_for_a_cron_job(option, jobs):
+    manifests = [scheduled(JOB, "5 1 * * *"), edited(WEB, "spec", replicas=0)]
+    report = simulate(manifests, "--target=cronjob/report", option)
+    assert report.verdict("CronJob/report")["jobs"] == jobs
+
+
+@pytest.mark.parametrize("suspend", [False, True])
+def test_simulate_your_manifests_a_suspended_cron_job_is_not_failing(suspend):
+    report = simulate([scheduled(container(JOB, command=["false"]), suspend=suspend)], "--until=1")
+    assert ("failing" in report.verdict("CronJob/report")) != suspend
+
+
+def test_check_a_pull_request_a_known_late_failure_is_found():
+    late = container(JOB, command=["sh", "-c", "sleep 100; exit 1"])
+    old, new = ([scheduled(job, "@daily")] for job in (JOB, late))
+    assert upgrade(old, new, "--until=40", "--fail-on=regression").code == 1
+
+
+@pytest.mark.parametrize(("policy", "ready"), [("OrderedReady", False), ("Parallel", True)])
+def test_check_a_pull_request_only_ordered_ready_waits_for_a_broken_pod(policy, ready):
+    database = workload("StatefulSet", "db", podManagementPolicy=policy)
+    with Cluster() as cluster:
+        for manifest in (container(database, readinessProbe=FAILS), database):
+            cluster.apply(manifest)
+            cluster.run_for(10)
+        assert_expected(cluster, {"pods": {"ready": ready}, "count": 1})
+
+
+@pytest.mark.parametrize(("options", "code"), [([], 0), (["--fail-on=rejected"], 1)])
+def test_write_a_scenario_fail_on_checks_a_rejected_action(options, code):
+    action = {"at": 1, "do": "delete", "kind": "Job", "name": "missing"}
+    assert simulate([JOB, {"id": "demo", "until": 2, "actions": [action]}], *options).code == code
+
+
+@pytest.mark.parametrize(("options", "printed"), [([], False), (["--fail-on=stuck"], True)])
+def test_check_a_pull_request_only_fail_on_prints_the_line_to_accept(options, printed):
+    report = upgrade([WEB], [container(JOB, command=["false"])], *options)
+    assert ("finding: stuck" in report.out + report.err) == printed
+
+
+@pytest.mark.parametrize(
+    ("fault", "key", "value"),
+    [("crashManager", "afterWrite", 1), ("crashManager", "for", 5), ("dropWatch", "verb", "get")],
+)
+def test_inject_faults_some_keys_do_not_apply_everywhere(fault, key, value):
+    report = simulate([JOB], "--do", f"{fault}, {key}: {value}")
+    assert report.code == 2
+    assert key in report.err
+
+
+def test_inject_faults_a_fault_on_the_command_line_does_not_start_at_zero():
+    timeline = simulate([JOB], "--do=crashManager", "--at=5").data["timeline"]
+    assert next(each["t"] for each in timeline if "crash" in each["text"]) == 5
+
+
+def test_pytest_plugin_finished_pods_are_not_counted():
+    with Cluster() as cluster:
+        cluster.apply(workload("Job", "report", command="true", completions=2))
+        cluster.run_for(10)
+        assert len(cluster.read_all("pods")) == 2
+        assert_never_more(cluster, "job/report", 1)
+
+
+SECRET = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "key"}}
+
+
+def test_check_a_pull_request_a_lost_pull_secret_is_damage():
+    web = pod_spec(WEB, imagePullSecrets=[{"name": "key"}])
+    (finding,) = upgrade([SECRET, web], [web], "--apply-with=helm").data["damage"]
+    assert "pulls its images with Secret/key" in finding
+
+
+def test_check_a_pull_request_an_autoscaler_of_zero_replicas_is_no_damage():
+    target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
+    autoscaler = WEB | {"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler"}
+    autoscaler["spec"] = {"scaleTargetRef": target, "maxReplicas": 2}
+    report = upgrade([edited(WEB, "spec", replicas=0)], [autoscaler], "--until=50")
+    assert report.verdict("HorizontalPodAutoscaler/web")["state"] == "stuck"
+    assert not any("cannot scale" in finding for finding in report.data["damage"])
+
+
+def test_simulate_an_upgrade_a_hook_can_use_an_object_that_is_assumed_to_exist():
+    web, job = (container(each, envFrom=[{"secretRef": {"name": "key"}}]) for each in (WEB, JOB))
+    hook = edited(job, "metadata", annotations={"helm.sh/hook": "pre-upgrade"})
+    (change,) = upgrade([web], [SECRET, web, hook], "--apply-with=helm").data["changes"]
+    assert [each["state"] for each in change["helm"]["hooks"]] == ["succeeded"]
+
+
+def test_simulate_an_upgrade_set_image_limits_the_options_to_one_workload():
+    report = upgrade([WEB], [JOB], "--set-image=b", "--fail-pull", "--until=50")
+    assert report.verdict("Deployment/web")["state"] != "finished"
+    assert report.verdict("Job/report")["state"] == "Complete"
+
+
+def test_check_a_pull_request_an_added_failure_does_not_hide_a_regression():
+    recreated = edited(container(WEB, image="b"), "spec", strategy={"type": "Recreate"})
+    report = upgrade([WEB], [recreated], "--do", "deletePod, pick: all, at: 60")
+    assert [finding["check"] for finding in report.data["regressions"]] == ["outage"]
+
+
+def test_serve_a_cluster_any_kubelet_setting_replaces_the_assumptions():
+    path = save("in.yaml", [{"id": "demo", "until": 1, "kubelet": {"initialRestartCount": 1}}])
+    profile = scenario_of(parser().parse_args(["serve", "--scenario", path])).profile
+    assert not first_pod_status(JOB, 1.5, profile=profile)["containerStatuses"][0]["ready"]
+    assert first_pod_status(JOB, 20, profile=profile)["phase"] == "Running"
