@@ -1,5 +1,9 @@
 """Counterexamples that limit what pages 09 to 19 of the second part can say."""
 
+import json
+from itertools import accumulate
+from unittest.mock import ANY
+
 import pytest
 
 from kcm_lite import Cluster
@@ -12,7 +16,8 @@ from kcm_lite.controllers.job.indexes import completion_index
 from kcm_lite.controllers.job.tracking import with_counted
 from kcm_lite.notebook import workload
 from kcm_lite.sim.input.check import BadInput
-from kcm_lite.trace import ApiWrite, ExpectationChange, SyncStart
+from kcm_lite.trace import ApiWrite, ExpectationChange, SyncEnd, SyncStart
+from tests.support.tools import ROOT
 
 BROKEN = {"overrides": [{"match": {"image": "app:broken"}, "neverReady": True}]}
 INDEX_0_FAILS = {
@@ -312,3 +317,230 @@ def test_list_of_cases_a_stuck_recreate_keeps_no_old_pod():
     roll_out(cluster, "app:broken")
     assert progress(cluster.object("deploy/web")) == TIMED_OUT
     assert sizes(cluster) == [0, 1]
+
+
+def test_page_09_a_relabeled_pod_enqueues_only_its_owner():
+    cluster = start("ReplicaSet")
+    cluster.apply(workload("ReplicaSet", "other", replicas=0))
+    cluster.run_until(20)
+    # A release would make the pod an orphan, which does enqueue the other ReplicaSet.
+    cluster.inject({"fault": "callError", "error": "internal", "resource": "pods", "verb": "patch"})
+    cluster.patch(first_pod(cluster), {"metadata": {"labels": {"app": "other"}}})
+    cluster.run_for(1)
+    assert {sync.key for sync in cluster.trace.of(SyncStart) if sync.t > 20} == {"default/web"}
+
+
+def test_page_10_a_scale_down_can_empty_the_fullest_node():
+    cluster = start("Deployment", replicas=4)
+    nodes = [pod.spec.node_name for pod in cluster.objects(Pod)]
+    assert len(set(nodes)) == 3
+    cluster.scale("deploy/web", 2)
+    cluster.run_for(5)
+    assert max(nodes, key=nodes.count) not in {pod.spec.node_name for pod in cluster.objects(Pod)}
+
+
+def test_page_11_each_pod_needs_a_creation_and_a_patch():
+    cluster = start("Job", {"exit": {"after": 2}}, completions=3, parallelism=3)
+    writes = cluster.trace.of(ApiWrite, agent="job-controller", resource="pods")
+    assert [write.verb for write in writes] == ["create"] * 3 + ["patch"] * 3
+
+
+def test_page_11_the_interim_condition_waits_for_expectations():
+    stall = {"fault": "stallWatch", "resource": "pods", "until": 20}
+    cluster = Cluster(release="1.35", controllers=["job"], profile=SLOW, faults=[stall])
+    cluster.apply(workload("Job", "web", activeDeadlineSeconds=5))
+    cluster.run_until(19)
+    assert not cluster.object("job/web").status.conditions
+    cluster.run_until(30)
+    conditions = cluster.object("job/web").status.conditions
+    assert [condition.type for condition in conditions] == ["FailureTarget", "Failed"]
+
+
+@pytest.mark.parametrize(("mode", "first"), [("NonIndexed", (0, 2)), ("Indexed", (3, 0))])
+def test_page_11_the_limit_on_uids_does_not_limit_completed_indexes(monkeypatch, mode, first):
+    monkeypatch.setattr("kcm_lite.controllers.job.tracking.MAX_UNCOUNTED_PODS", 2)
+    spec = {"completionMode": mode, "completions": 3, "parallelism": 3}
+    cluster = start("Job", {"exit": {"after": 3}}, **spec)
+    statuses = [w.new.status for w in cluster.trace.of(ApiWrite, resource="jobs", verb="update")]
+    counts = [(s.succeeded, len(s.uncounted_terminated_pods.succeeded)) for s in statuses]
+    assert next(filter(any, counts)) == first
+
+
+@pytest.mark.parametrize(("release", "fails"), [("1.26", True), ("1.36", False)])
+def test_page_11_a_failed_pod_used_to_fail_the_sync(release, fails):
+    cluster = Cluster(release=release, controllers=["job"])
+    cluster.apply(workload("Job", "web", command="sleep 2; exit 1"))
+    cluster.run_for(10)
+    assert any("failed pod" in sync.error for sync in cluster.trace.of(SyncEnd)) == fails
+
+
+def test_page_12_on_failure_replaces_a_deleted_pod_and_does_not_restart_a_success():
+    job = workload("Job", "web", command="sleep 60")
+    job["spec"]["template"]["spec"]["restartPolicy"] = "OnFailure"
+    cluster = Cluster(controllers=["job"])
+    cluster.apply(job)
+    cluster.run_for(5)
+    cluster.delete(first_pod(cluster))
+    cluster.wait("job/web", "Complete")
+    assert cluster.object("job/web").status.failed == 1
+    assert pod_creations(cluster)[1].t == pytest.approx(15, abs=1)  # timestamps are whole seconds
+    (pod,) = cluster.objects(Pod)
+    assert pod.status.container_statuses[0].restart_count == 0
+
+
+def test_page_12_an_index_with_a_terminating_pod_gets_another():
+    cluster = start("Job", SLOW | {"terminationGrace": 25}, **INDEXED)
+    cluster.delete(first_pod(cluster))
+    cluster.run_for(15)
+    assert [completion_index(pod) for pod in cluster.objects(Pod)] == [0, 0]
+
+
+@pytest.mark.parametrize(("seconds", "synced"), [(1, False), (500, True)])
+def test_page_12_an_update_does_not_enqueue_a_finished_job(seconds, synced):
+    cluster = start("Job", {"exit": {"after": seconds}})
+    cluster.patch("job/web", {"spec": {"backoffLimit": 1}})
+    cluster.run_for(5)
+    assert any(sync.t > 10 for sync in cluster.trace.of(SyncStart, key="default/web")) == synced
+
+
+def peak_of_rollout(cluster):
+    roll_out(cluster, "app:2", seconds=60)
+    writes = cluster.trace.of(ApiWrite, resource="pods")
+    return max(accumulate((w.old is None) - (w.new is None) for w in writes if w.code < 300))
+
+
+@pytest.mark.parametrize(("surge", "unavailable", "peak"), [("25%", "25%", 13), ("100%", 0, 20)])
+def test_page_13_a_full_surge_peaks_at_20_pods_instead_of_13(surge, unavailable, peak):
+    strategy = {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}
+    cluster = start("Deployment", BROKEN, replicas=10, strategy=strategy)
+    roll_out(cluster, "app:broken")  # holds the rollout at its peak
+    assert len(cluster.objects(Pod)) == peak
+
+
+@pytest.mark.parametrize(("seconds", "peak"), [(0, 6), (8, 4)])
+def test_page_13_min_ready_seconds_reduces_the_overlap_but_does_not_end_it(seconds, peak):
+    strategy = {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}
+    spec = {"replicas": 3, "strategy": strategy, "minReadySeconds": seconds}
+    assert peak_of_rollout(start("Deployment", {"terminationGrace": 7}, **spec)) == peak
+
+
+@pytest.mark.parametrize("other_error", [False, True])
+def test_page_13_in_a_terminating_namespace_the_error_decides_about_a_retry(other_error):
+    cluster = Cluster(namespace="shop", controllers=["deployment"])
+    cluster.apply(workload("Deployment", "web", paused=True))
+    cluster.delete("namespace/shop")
+    if other_error:
+        cluster.inject({"fault": "callError", "error": "internal", "verb": "create"})
+    cluster.run_until(5)
+    cluster.rollout.resume("deploy/web")
+    cluster.run_for(3)
+    assert not cluster.objects(ReplicaSet)
+    assert any(sync.t > 6 for sync in cluster.trace.of(SyncStart)) == other_error
+
+
+def test_page_15_sync_finishes_a_saturated_rollout():
+    cluster = start("Deployment", {"readyAfter": 5})
+    roll_out(cluster, "app:2", seconds=1)
+    cluster.rollout.pause("deploy/web")
+    assert sizes(cluster) == [1, 1]
+    cluster.run_for(10)
+    assert sizes(cluster) == [0, 1]
+
+
+@pytest.mark.parametrize(("replicas", "stale"), [(1, False), (3, True)])
+def test_page_17_the_stale_cache_check_does_not_wait_for_deletions(replicas, stale):
+    cluster = start("ReplicaSet", replicas=2)
+    cluster.inject({"fault": "stallWatch", "resource": "pods", "for": 400})
+    cluster.scale("rs/web", replicas)
+    cluster.run_for(2)
+    cluster.patch("rs/web", {"metadata": {"annotations": {"seen": "yes"}}})
+    cluster.run_for(1)
+    *_, last = cluster.trace.of(SyncEnd, controller="replicaset-controller")
+    assert ("not as new" in last.error) == stale
+
+
+def test_page_18_a_release_names_the_uid_and_changes_only_the_owner_references():
+    cluster = start("ReplicaSet")
+    cluster.patch(first_pod(cluster), {"metadata": {"labels": {"app": "debug"}}})
+    cluster.run_for(1)
+    (write,) = cluster.trace.of(ApiWrite, agent="replicaset-controller", verb="patch")
+    assert write.patch == {"metadata": {"uid": write.old.metadata.uid, "ownerReferences": ANY}}
+
+
+@pytest.mark.parametrize("policy", ["Background", "Foreground"])
+def test_page_19_a_dependent_is_kept_until_it_has_no_solid_reference(policy):
+    cluster = Cluster(controllers=["garbage-collector"])
+    kind = {"apiVersion": "v1", "kind": "ConfigMap"}
+    cluster.apply([kind | {"metadata": {"name": name}} for name in "ab"])
+    owners = [kind | {"name": n, "uid": cluster.object(f"cm/{n}").metadata.uid} for n in "ab"]
+    cluster.apply(kind | {"metadata": {"name": "c", "ownerReferences": owners}})
+    cluster.run_for(5)
+    cluster.delete("cm/a", propagation=policy)
+    cluster.run_for(5)
+    assert [owner.name for owner in cluster.object("cm/c").metadata.owner_references] == ["b"]
+    cluster.delete("cm/b", propagation=policy)
+    cluster.run_for(5)
+    assert not cluster.objects(ConfigMap)
+
+
+def test_list_of_cases_one_unavailable_pod_need_not_change_the_available_condition():
+    cluster = start("Deployment", {"readyAfter": 5}, replicas=4)
+    cluster.delete(first_pod(cluster))
+    cluster.run_for(2)
+    status = cluster.object("deploy/web").status
+    assert status.available_replicas == 3
+    assert find_condition(status, "Available").status == "True"
+
+
+def test_list_of_cases_a_failure_policy_waits_for_a_deleted_pod_which_can_succeed():
+    policy = {"rules": [{"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget"}]}]}
+    cluster = start("Job", command="sleep 20", podFailurePolicy=policy)
+    cluster.delete(first_pod(cluster))
+    cluster.run_for(30)
+    status = cluster.object("job/web").status
+    assert (status.succeeded, status.failed) == (1, 0)
+
+
+def test_list_of_cases_an_expired_expectation_needs_a_sync_to_cause_duplicates():
+    stall = {"fault": "stallWatch", "resource": "pods", "for": 400}
+    cluster = Cluster(release="1.35", controllers=["replicaset"], faults=[stall])
+    cluster.apply(workload("ReplicaSet", "web"))
+    cluster.run_for(310)
+    assert cluster.created("pods") == 1
+    cluster.patch("rs/web", {"metadata": {"annotations": {"seen": "yes"}}})
+    cluster.run_for(1)
+    assert cluster.created("pods") == 2
+
+
+@pytest.mark.parametrize(("release", "delay"), [("1.22", 0), ("1.36", 1)])
+def test_page_12_pod_events_were_not_always_batched(release, delay):
+    cluster = Cluster(release=release, controllers=["job"], profile=SLOW)
+    cluster.apply(workload("Job", "web"))
+    cluster.run_until(10)
+    cluster.patch(first_pod(cluster), {"metadata": {"annotations": {"seen": "yes"}}})
+    cluster.run_for(5)
+    assert [round(sync.t - 10) for sync in cluster.trace.of(SyncStart) if sync.t > 10] == [delay]
+
+
+def test_page_14_two_broken_pods_of_six_let_the_rollout_advance_before_it_is_stuck():
+    profile = {"overrides": [{"match": {"image": "app:2", "index": [9, 12]}, "neverReady": True}]}
+    cluster = start("Deployment", profile, replicas=6, progressDeadlineSeconds=10)
+    roll_out(cluster, "app:2")
+    status = by_creation(cluster.objects(ReplicaSet))[-1].status
+    assert (status.replicas, status.ready_replicas) == (6, 4)
+    assert progress(cluster.object("deploy/web")) == TIMED_OUT
+
+
+@pytest.mark.parametrize(("lag", "duplicates"), [(0.03, False), (0.5, True)])
+def test_page_17_one_worker_hides_only_a_short_lag(lag, duplicates):
+    notebook = json.loads((ROOT / "book/kubernetes/17_expectations_in_depth.ipynb").read_bytes())
+    page = {}
+    for cell in notebook["cells"]:
+        source = "".join(cell["source"])
+        if "class Rig" in source or "class NoExpectations" in source:
+            exec(source, page)
+    rig = page["Rig"](lag, expectations=page["NoExpectations"], workers=1)
+    for i in range(8):
+        rig.server.create(page["web"](3, f"web-{i}"))
+    rig.clock.run_for(2)
+    assert (len(pod_creations(rig)) > 24) == duplicates
