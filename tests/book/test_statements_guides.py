@@ -3,11 +3,20 @@
 import pytest
 
 from kcm_lite import Cluster, SimulationWarning, workload
+from kcm_lite._workbook.cells import read_cells
 from kcm_lite.cli import parser
 from kcm_lite.cli._serve import scenario_of
+from kcm_lite.mini.options import new_config
+from kcm_lite.notebook import check_manager
+from kcm_lite.notebook._chapters import package
+from kcm_lite.sim import Sandbox
 from kcm_lite.testing import assert_converges, assert_expected, assert_never_more
 from kcm_lite.trace import ApiWrite
+from tests.operator.rig import loaded_names
+from tests.support.placement import REQUIRED, ZONE, term
 from tests.support.simulate import container, edited, pod_spec, save, simulate, upgrade
+from tests.support.storage import claim, storage_class
+from tests.support.volumes import DISKS, only, wiki, zoned
 
 WEB = workload("Deployment", "web", replicas=2)
 JOB = workload("Job", "report", backoffLimit=0)
@@ -420,3 +429,128 @@ def test_serve_a_cluster_any_kubelet_setting_replaces_the_assumptions():
     profile = scenario_of(parser().parse_args(["serve", "--scenario", path])).profile
     assert not first_pod_status(JOB, 1.5, profile=profile)["containerStatuses"][0]["ready"]
     assert first_pod_status(JOB, 20, profile=profile)["phase"] == "Running"
+
+
+def test_simulate_your_manifests_the_namespace_controller_has_a_higher_rate_limit():
+    with Cluster(controllers=["namespace"], qps=1, burst=1) as cluster:
+        cluster.ensure_namespace("old")
+        cluster.delete("namespace/old")
+        cluster.run_for(7)  # it waits 5 s, and then sends requests for each kind
+        assert "old" not in [each["metadata"]["name"] for each in cluster.read_all("namespaces")]
+
+
+def test_simulate_your_manifests_a_piped_upgrade_starts_with_its_result_and_omits_outcomes():
+    other = workload("Deployment", "other")
+    assert "Deployment/other finished" in simulate([WEB, other]).out
+    out = upgrade([WEB, other], [container(WEB, image="b"), other]).out
+    assert out.startswith("PASSED")
+    assert "Deployment/web finished" in out
+    assert "Deployment/other finished" not in out
+
+
+def test_simulate_your_manifests_uncommon_warnings_are_not_summarized():
+    flags = [
+        "--concurrent-ephemeralvolume-syncs=0",
+        "--concurrent-service-endpoint-syncs=0",
+        "--max-endpoints-per-slice=0",
+        "--mirroring-concurrent-service-endpoint-syncs=0",
+        "--mirroring-max-endpoints-per-subset=0",
+    ]
+    report = simulate([WEB, {"id": "demo", "until": 1, "managerFlags": flags}])
+    assert report.out.count("its value is invalid") == 5
+
+
+@pytest.mark.parametrize(("options", "jobs"), [([], 1), (["--apply=in.yaml"], 0)])
+def test_simulate_your_manifests_apply_does_not_wait_for_a_targeted_cron_job(options, jobs):
+    manifests = [scheduled(JOB, "5 2 * * *"), edited(WEB, "spec", replicas=0)]
+    report = simulate(manifests, "--target=cronjob/report", "--duration=5s", *options)
+    assert report.verdict("CronJob/report")["jobs"] == jobs
+
+
+@pytest.mark.parametrize(
+    ("kind", "key", "code"), [("Deployment", "strategy", 0), ("DaemonSet", "updateStrategy", 1)]
+)
+def test_check_a_pull_request_only_a_deployment_may_wait_for_a_spare_node(kind, key, code):
+    apart = {"podAntiAffinity": {REQUIRED: [term("web")]}}
+    surge = {key: {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
+    replicas = {"replicas": 3} if kind == "Deployment" else {}
+    old = pod_spec(workload(kind, "web", **surge, **replicas), affinity=apart)
+    report = upgrade([old], [container(old, image="b")], "--fail-on=regression")
+    assert "anti-affinity" in report.out
+    assert report.code == code
+
+
+@pytest.mark.parametrize(
+    ("kind", "found"), [("Deployment", True), ("StatefulSet", True), ("ReplicaSet", False)]
+)
+def test_check_a_pull_request_the_autoscaler_finding_skips_other_kinds(kind, found):
+    target = {"apiVersion": "apps/v1", "kind": kind, "name": "web"}
+    autoscaler = WEB | {"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler"}
+    autoscaler["spec"] = {"scaleTargetRef": target, "maxReplicas": 2}
+    report = upgrade([workload(kind, "web")], [autoscaler], "--until=50")  # it requests no CPU
+    assert report.verdict("HorizontalPodAutoscaler/web")["state"] == "stuck"
+    assert any("cannot scale" in finding for finding in report.data["damage"]) == found
+
+
+@pytest.mark.parametrize(
+    ("mode", "key", "value"),
+    [("ReadWriteMany", ZONE, "b"), ("ReadWriteOnce", "kubernetes.io/os", "linux")],
+)
+def test_how_pods_behave_allowed_topologies_decide_whether_a_volume_has_a_zone(mode, key, value):
+    terms = [{"matchLabelExpressions": [{"key": key, "values": [value]}]}]
+    limited = storage_class(default=True, allowedTopologies=terms)
+    with zoned(limited, claim(modes=[mode])) as cluster:
+        cluster.run_for(5)
+        (volume,) = cluster.read_all("persistentvolumes")
+    assert volume["spec"]["nodeAffinity"] == only(key, value)
+
+
+@pytest.mark.parametrize(("unavailable", "finished"), [(0, False), (1, True)])
+def test_serve_a_cluster_max_unavailable_frees_a_read_write_once_volume(unavailable, finished):
+    deployment = wiki(strategy={"rollingUpdate": {"maxUnavailable": unavailable}})
+    report = simulate([DISKS, claim(), deployment], "--set-image=b", "--nodes=2", "--until=100")
+    assert (report.verdict("Deployment/wiki")["state"] == "finished") == finished
+    assert finished or "Multi-Attach" in report.out
+
+
+def test_use_the_sandbox_a_fault_can_affect_only_patches():
+    async def read_and_patch(connection):
+        path = "/apis/apps/v1/namespaces/default/deployments/web"
+        await connection.request("GET", path)
+        await connection.request("PATCH", path, {"spec": {"replicas": 1}})
+        await connection.request("DELETE", path)
+
+    with Sandbox(faults=[{"fault": "callError", "error": "internal", "verb": "patch"}]) as sandbox:
+        sandbox.apply(WEB)
+        sandbox.call(read_and_patch)
+        assert [request.code for request in sandbox.requests] == [200, 500, 200]
+
+
+def test_test_your_manager_time_cannot_advance_after_a_crash():
+    async def run(connection, config):
+        raise ValueError("a bug")
+
+    result = check_manager(run, new_config, rule="startup.syncs_existing_objects", show=False)
+    with result.sandbox as sandbox:
+        assert sandbox.read_all("replicasets")
+        with pytest.raises(RuntimeError, match="closed"):
+            sandbox.run_for(1)
+
+
+def test_toolkit_the_writes_of_a_sync_are_logged_but_not_those_of_the_lease():
+    async def sync(controller, key):
+        await controller.client.update(controller.cache[key])
+
+    def build(client, informers):
+        return reader.Controller(client, informers, "Deployment", sync)
+
+    with package.loaded(read_cells()), Sandbox() as sandbox:
+        reader = loaded_names()
+        sandbox.apply(WEB)
+        sandbox.start(reader.run, reader.new_config(known={"own": reader.supervised(build)}))
+        sandbox.run_for(5)
+    written = {request.path for request in sandbox.requests if request.method == "PUT"}
+    log = "\n".join(text for _, _, text in sandbox.log)
+    assert any("/leases/" in path for path in written)
+    assert "PUT /apis/apps/v1/namespaces/default/deployments/web" in log
+    assert "/leases" not in log
