@@ -1,5 +1,7 @@
 """Counterexamples to statements that the first part could easily get wrong."""
 
+import asyncio
+import json
 from collections import Counter
 from contextlib import closing
 from itertools import accumulate, count
@@ -16,6 +18,7 @@ from kcm_lite.mini.options import new_config
 from kcm_lite.mini.pods import is_active, is_ready
 from kcm_lite.notebook import workload
 from kcm_lite.sim import Cluster, Sandbox
+from tests.support.tools import ROOT
 
 
 @pytest.fixture
@@ -336,3 +339,54 @@ def test_page_7_when_a_start_time_can_change(sandbox, suspend, reported, refusal
     sandbox.apply(workload("Job", "report", suspend=suspend))
     assert sandbox.call(report, 100, "True")["kind"] == "Job"
     assert sandbox.call(report, 200, reported).get("reason") == refusal
+
+
+def cell_source(page, cell_id):
+    cells = json.loads((ROOT / f"book/{page}.ipynb").read_bytes())["cells"]
+    return next("".join(cell["source"]) for cell in cells if cell["id"] == cell_id)
+
+
+@pytest.mark.parametrize(("dead", "created"), [(False, 4), (True, 3)])
+def test_chapter_1_the_first_loop_counts_a_pod_whose_deletion_is_stuck(sandbox, dead, created):
+    page = {"asyncio": asyncio}
+    exec(cell_source("1_startup", "startup-loop").partition("sandbox =")[0], page)
+    sandbox.start(page["keep_three_pods"]).run_for(5)
+    pod = sandbox.read_all("pods")[0]
+    if dead:
+        sandbox.inject({"fault": "nodeDeath", "node": pod["spec"]["nodeName"]})
+    sandbox.run_for(1)
+    sandbox.delete("pod/" + pod["metadata"]["name"])
+    sandbox.run_for(40)
+    assert sandbox.created("pods") == created
+
+
+def test_chapter_3_a_pod_that_its_node_has_evicted_is_replaced(sandbox):
+    sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web"))
+    sandbox.run_for(5)
+    (pod,) = sandbox.read_all("pods")
+    path = f"/api/v1/namespaces/default/pods/{pod['metadata']['name']}/status"
+    evicted = changed(pod, "status", phase="Failed", reason="Evicted")
+    sandbox.call(lambda connection: connection.request("PUT", path, evicted))
+    sandbox.run_for(5)
+    assert sorted(p["status"]["phase"] for p in sandbox.read_all("pods")) == ["Failed", "Running"]
+
+
+def test_page_7_the_shares_of_the_solution_can_differ_from_the_full_managers():
+    solution = cell_source("7_run_your_manager", "feature-proportional-solution")
+    page = {}
+    exec(solution.partition("```python")[2].partition("```")[0], page)
+
+    def sizes():
+        sets = sorted(cluster.read_all("rs"), key=lambda rs: rs["metadata"]["creationTimestamp"])
+        return [rs["spec"]["replicas"] for rs in sets]
+
+    with Cluster(controllers=["deployment"]) as cluster:
+        strategy = {"rollingUpdate": {"maxSurge": 3, "maxUnavailable": 0}}
+        for image in ("app:1", "app:2"):
+            cluster.apply(workload("Deployment", "web", image=image, replicas=3, strategy=strategy))
+            cluster.run_for(1)
+        before = sizes()
+        cluster.patch("deployment/web", {"spec": {"replicas": 4, "paused": True}})
+        cluster.run_for(1)
+        assert sizes() == [3, 4]
+    assert page["proportional_sizes"](before, 7) == [4, 3]

@@ -3,14 +3,23 @@
 import json
 import logging
 from argparse import Namespace
+from collections import defaultdict
+from typing import ClassVar
+from unittest.mock import AsyncMock
 
 import pytest
 
 from kcm_lite import Cluster, Sandbox, SimulationWarning, plot, to_pandas, workload
+from kcm_lite._workbook.cells import read_cells
 from kcm_lite.api.errors import NotFound
+from kcm_lite.api.meta import Object, ObjectMeta
+from kcm_lite.api.scheme import Rules, register, unregister
 from kcm_lite.cli._serve import scenario_of
+from kcm_lite.controllers.registry import register_controller, unregister_controller
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
+from kcm_lite.notebook import step_through
+from kcm_lite.notebook._chapters import package
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.testing import assert_converges, assert_never_fewer, assert_never_more
@@ -304,3 +313,53 @@ def test_api_syncs_omits_an_unfinished_sync():
         assert syncs(cluster.trace).empty
         cluster.run_for(20)
         assert not syncs(cluster.trace).empty
+
+
+class Memo(Object, frozen=True, kw_only=True):
+    API_VERSION: ClassVar[str] = "example.com/v1"
+
+    status: str = ""
+
+
+@pytest.mark.parametrize(("subresource", "status"), [(True, ""), (False, "sent")])
+def test_api_rules_keep_a_status_that_is_not_a_subresource(request, subresource, status):
+    register(Memo, "memos", has_status=subresource, rules=Rules())
+    request.addfinalizer(lambda: unregister(Memo))
+    memo = Memo(metadata=ObjectMeta(name="web", namespace="default"), status="sent")
+    with Cluster(controllers=[]) as cluster:
+        assert cluster.server.create(memo).status == status
+
+
+@pytest.mark.parametrize(("controllers", "runs"), [(None, 1), (["job"], 0)])
+def test_api_a_registered_controller_runs_only_by_default(request, controllers, runs):
+    start = AsyncMock()
+    register_controller("memo-controller", lambda context: start)
+    request.addfinalizer(lambda: unregister_controller("memo-controller"))
+    with Cluster(controllers=controllers) as cluster:
+        cluster.run_for(1)
+    assert start.await_count == runs
+
+
+def test_toolkit_guide_reporting_needs_a_generation():
+    async def report(connection):
+        names = package.current
+        client, informers = names["Client"](connection), defaultdict(names["Informer"])
+        controller = names["Controller"](client, informers, "Service", None)
+        async with names["reporting"](controller, service, lambda *_: ((True, "Done", ""), {})):
+            pass
+
+    with package.loaded(read_cells()), Sandbox() as sandbox:
+        sandbox.apply(manifest("Service", spec={"ports": [{"port": 80}]}))
+        service = sandbox.read("service/web")
+        with pytest.raises(KeyError, match="generation"):
+            sandbox.call(report)
+
+
+@pytest.mark.parametrize("kind", ["ReplicaSet", "Deployment", "Job", "StatefulSet"])
+def test_api_the_last_step_compares_only_three_kinds(capsys, kind):
+    with Sandbox() as sandbox, step_through(sandbox, only_writes=True):
+        sandbox.apply(pod() | {"metadata": {"name": "other"}})
+        sandbox.apply(workload(kind, "web"))
+        sandbox.run_for(1)
+    last = capsys.readouterr().out.splitlines()[-1]
+    assert (f"{kind} web has" in last or f"{kind} web needs" in last) == (kind != "StatefulSet")

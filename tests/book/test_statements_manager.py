@@ -2,6 +2,7 @@
 
 import json
 import random
+from contextlib import closing
 
 import pytest
 
@@ -13,13 +14,15 @@ from kcm_lite.api.meta import DeleteOptions
 from kcm_lite.apiserver.patch import strategic_merge
 from kcm_lite.apiserver.server import route
 from kcm_lite.client.ratelimit import BucketRateLimiter
+from kcm_lite.client.workqueue import DelayingQueue
+from kcm_lite.clock import VirtualClock
 from kcm_lite.manager.endpoints import CONFIGZ, Endpoints, handle_get
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.groups import KubeControllerManagerConfiguration as Component
 from kcm_lite.manager.settings import set_defaults, to_internal, to_versioned
 from kcm_lite.manager.start import new_context, run
 from kcm_lite.manager.validation import InvalidOptions
-from kcm_lite.notebook import workload
+from kcm_lite.notebook import follow_calls, workload
 from kcm_lite.sim import Cluster
 from kcm_lite.sim.manager.replicas import Replicas, manager_config
 from tests.notebook.solutions import load_strictly
@@ -226,3 +229,30 @@ def test_work_queue_not_every_queue_limits_its_total_retries(monkeypatch, kind, 
     cluster.run_for(10)
     assert cluster.created("pods") == 1
     assert bool(taken) == tokens
+
+
+def test_follow_the_calls_no_handler_sends_a_request_in_a_rolling_update():
+    with Cluster(controllers=["deployment", "replicaset"]) as cluster:
+        cluster.apply(workload("Deployment", "web", replicas=10))
+        cluster.run_for(10)
+        with follow_calls(cluster, show=False) as calls:
+            cluster.set_image("deployment/web", {"app": "app:2"})
+            cluster.run_for(30)
+    requests = {}
+    for row in calls.rows:
+        if row["depth"] == 0:
+            root = row["name"]
+        requests[root] = requests.get(root, 0) + row["requests"]
+    assert {name for name, sent in requests.items() if sent} == {"syncDeployment", "syncReplicaSet"}
+    assert requests["deletePod"] == 0
+
+
+def test_work_queue_a_superseded_entry_stays_in_the_heap():
+    with closing(VirtualClock()) as clock:
+        queue = DelayingQueue(clock=clock)
+        queue.add_after("web", 10)
+        queue.add_after("web", 1)
+        assert len(queue._heap) == 2
+        clock.run_for(2)
+        assert list(queue.order) == ["web"]
+        assert not queue._heap

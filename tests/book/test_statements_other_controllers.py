@@ -1,7 +1,9 @@
 """Counterexamples that limit what pages 21 to 31 and the list of cases can claim."""
 
 import asyncio
-from contextlib import closing
+import json
+import runpy
+from contextlib import ExitStack, closing
 
 import pytest
 import yaml
@@ -10,8 +12,10 @@ from kcm_lite import Cluster
 from kcm_lite.api import load_documents
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Event, Pod
+from kcm_lite.api.scheme import unregister
 from kcm_lite.api.services import EndpointSlice
 from kcm_lite.clock import RunLimit, VirtualClock
+from kcm_lite.controllers.registry import unregister_controller
 from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.sim import Sandbox
 from kcm_lite.sim.input.check import BadInput
@@ -504,3 +508,41 @@ def test_page_28_duplicate_events_add_no_writes_to_a_simple_rollout():
             return [(write.verb, write.resource) for write in cluster.trace.of(ApiWrite)]
 
     assert writes({"fault": "duplicateEvents"}) == writes()
+
+
+@pytest.mark.parametrize(("restarts", "ready"), [(False, "Unknown"), (True, "True")])
+def test_page_24_a_restarted_controller_counts_its_first_status_as_a_heartbeat(restarts, ready):
+    def readiness():
+        conditions = cluster.object("node/node-1").status.conditions
+        return next(each.status for each in conditions if each.type == "Ready")
+
+    with Cluster(faults=[{"fault": "crashManager", "at": 40}] if restarts else []) as cluster:
+        cluster.run_for(10)
+        cluster.kubelets.fall_silent("node-1")
+        # Without a Lease, only the status can count as a heartbeat.
+        cluster.delete("lease/node-1", namespace="kube-node-lease")
+        cluster.run_until(85)
+        assert readiness() == ready
+        cluster.run_until(105)
+        assert readiness() == "Unknown"
+
+
+@pytest.mark.parametrize(("lag", "identical"), [(0, True), (1, False)])
+def test_page_30_both_versions_behave_identically_without_lag(lag, identical):
+    example = ROOT / "examples/fleet"
+    page = runpy.run_path(str(example / "controller.py")) | {"Cluster": Cluster}
+    for name in ("crd", "web"):
+        page[name.upper()] = (example / f"{name}.yaml").read_text(encoding="utf-8")
+    notebook = json.loads((ROOT / "book/kubernetes/30_your_own_controller.ipynb").read_bytes())
+    for cell in notebook["cells"]:
+        source = "".join(cell["source"])
+        if "def scale_up_and_down" in source or "def naive_scale" in source:
+            exec(source.partition("\nmost =")[0], page)
+    with ExitStack() as cleanup:
+        page["register_fleet_kind"]()
+        cleanup.callback(unregister, page["Fleet"])
+        histories = []
+        for name in ("naive_scale", "scale"):
+            cleanup.callback(unregister_controller, name.replace("_", "-"))
+            histories.append([(c.t, c.pods) for c in page["scale_up_and_down"](page[name], lag)])
+    assert (histories[0] == histories[1]) == identical

@@ -1,11 +1,17 @@
 """Counterexamples for the pages in book/reference. Each test's name starts with its page."""
 
 import random
+from contextlib import closing
+from unittest.mock import Mock
 
 import pytest
 
 from kcm_lite import Cluster, VirtualClock, workload
+from kcm_lite.api.core import ConfigMap, Event, Node, Pod
+from kcm_lite.api.meta import ObjectMeta
+from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.reflector import Backoff
+from kcm_lite.controllers._volume.attachdetach.state import attachment_name
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
 from kcm_lite.mini import manager
@@ -14,6 +20,9 @@ from kcm_lite.sim import Sandbox
 from kcm_lite.sim.faults.types import NodeDeath
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.trace import ApiWrite
+from tests.controllers.test_volumes import Rig
+from tests.support import metrics, storage
+from tests.support.metrics import Lab
 from tests.support.sim import scenario
 
 
@@ -383,3 +392,123 @@ def test_glossary_a_drain_leaves_daemon_pods():
     cluster = run_scenario(scenario(objects=objects, nodes=1, until=20, actions=[drain])).cluster
     evictions = cluster.trace.of(ApiWrite, subresource="eviction")
     assert [write.name.split("-")[0] for write in evictions] == ["web"]
+
+
+@pytest.mark.parametrize(("spec", "pods"), [({}, 3), ({"backoffLimitPerIndex": 3}, 2)])
+def test_glossary_a_success_does_not_reset_a_backoff_per_index(spec, pods):
+    failure = {"match": {"jobIndex": 0}, "exit": {"after": 1, "code": 1}}
+    job = workload("Job", "web", completionMode="Indexed", completions=2, parallelism=2, **spec)
+    cluster = run(job, 7, profile={"exit": {"after": 3}, "overrides": [failure]})
+    assert cluster.object("job/web").status.succeeded == 1
+    assert cluster.created("pods") == pods
+
+
+@pytest.mark.parametrize("ttl", [None, 20])
+def test_all_52_controllers_only_a_job_with_a_ttl_gets_a_timer(ttl):
+    lab = Lab()
+    lab.apply(workload("Job", "web", command="true", ttlSecondsAfterFinished=ttl), 10)
+    assert lab.cluster.object("job/web").status.completion_time
+    # The work queue counts each delayed add as a retry.
+    assert (("ttl_jobs_to_delete",) in lab.values("workqueue_retries_total")) == bool(ttl)
+
+
+def test_all_52_controllers_aggregation_uses_server_side_apply():
+    role = manifest("ClusterRole", "rbac.authorization.k8s.io/v1")
+    rules = [{"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}]
+    part = role | {"metadata": {"name": "part"}, "rules": rules}
+    cluster = run([part, role | {"aggregationRule": {"clusterRoleSelectors": [{}]}}], 2)
+    entries = cluster.read("clusterrole/web")["metadata"]["managedFields"]
+    operations = {entry["manager"]: entry["operation"] for entry in entries}
+    assert operations["clusterrole-aggregation-controller"] == "Apply"
+
+
+def test_deviations_a_simulated_informer_lists_everything_at_once(monkeypatch):
+    cluster = Cluster(controllers=[])
+    for number in range(501):  # one more than a page of client-go
+        cluster.server.create(
+            ConfigMap(metadata=ObjectMeta(name=f"c{number}", namespace="default"))
+        )
+    monkeypatch.setattr(cluster.server, "handle", Mock(wraps=cluster.server.handle))
+    informers = SharedInformerFactory(cluster.client_for("test"), cluster.clock, watch_list=False)
+    informer = informers.informer(ConfigMap)
+    informers.start()
+    cluster.run_for(1)
+    assert len(informer.indexer.list()) == 501
+    assert [call.args[0].verb for call in cluster.server.handle.call_args_list].count("list") == 1
+
+
+def test_deviations_node_lifecycle_has_only_work_queue_metrics(monkeypatch):
+    name = "node-lifecycle-controller"
+    monkeypatch.setattr(metrics, "ALL_BUILDS", {name: metrics.ALL_BUILDS[name]})
+    lines = Lab().registry.expose().splitlines()
+    assert {line.split("_")[0] for line in lines if not line.startswith("#")} == {"workqueue"}
+
+
+@pytest.mark.parametrize(("release", "exposed"), [("1.25", True), ("1.26", False)])
+def test_deviations_the_rate_limiter_gauges_end_after_1_25(release, exposed):
+    lab = Lab(gates=gates_for(FeatureGates.for_release(release)), qps=20)
+    assert ("rate_limiter_use" in lab.registry.expose()) == exposed
+
+
+@pytest.mark.parametrize(("script", "remaining"), [("sleep 20", 1), ("sleep $DELAY", 0)])
+def test_how_pods_behave_the_variables_of_a_hook_are_unknown(script, remaining):
+    pod = bare_pod()
+    pod["spec"]["containers"][0] |= {
+        "env": [{"name": "DELAY", "value": "20"}],
+        "lifecycle": {"preStop": {"exec": {"command": ["sh", "-c", script]}}},
+    }
+    cluster = run(pod, 5)
+    cluster.delete("pod/web")
+    cluster.run_for(15)
+    assert len(cluster.read_all("pods")) == remaining
+
+
+def test_deviations_the_argument_of_is_less_than_is_type_checked():
+    def crd(argument):
+        rule = {"rule": f"quantity('1').isLessThan({argument})"}
+        schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-validations": [rule]}}
+        spec = {
+            "group": "example.com",
+            "scope": "Namespaced",
+            "names": {"kind": "Disk", "plural": "disks"},
+            "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}],
+        }
+        metadata = {"name": "disks.example.com"}
+        return manifest(
+            "CustomResourceDefinition", "apiextensions.k8s.io/v1", metadata=metadata, spec=spec
+        )
+
+    run(crd("quantity('3')"), 0)
+    with pytest.raises(ValueError, match="no matching overload"):
+        run(crd("3"), 0)
+
+
+def test_deviations_hpa_conditions_have_no_observed_generation():
+    target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
+    spec = {"scaleTargetRef": target, "maxReplicas": 3}
+    autoscaler = manifest("HorizontalPodAutoscaler", "autoscaling/v2", spec=spec)
+    cluster = run([workload("Deployment", "web"), autoscaler], 20, release="1.37")
+    conditions = cluster.read("hpa/web")["status"]["conditions"]
+    assert {each.get("observedGeneration") for each in conditions} == {None}
+
+
+def test_deviations_an_unsupported_volume_gets_an_event_for_an_attach_but_not_a_detach():
+    disk = storage.volume(csi=None, awsElasticBlockStore={"volumeID": "vol-1"})
+    name = "kubernetes.io/csi/ebs.csi.aws.com^vol-1"
+    attached = [{"name": name, "devicePath": ""}]
+    spec = {
+        "attacher": "ebs.csi.aws.com",
+        "nodeName": "a",
+        "source": {"persistentVolumeName": "pv"},
+    }
+    metadata = {"name": attachment_name(name, "a")}
+    attachment = manifest("VolumeAttachment", "storage.k8s.io/v1", metadata=metadata, spec=spec)
+    rig = Rig()
+    with closing(rig.clock):
+        rig.add_node("a")
+        rig.create(disk, storage.claim())
+        rig.create(attachment, storage.consumer(nodeName="a"))
+        rig.patch(Node, "a", {"status": {"volumesAttached": attached}})
+        rig.delete(Pod, "app", wait=400)
+        assert rig.attachments()
+        assert [event.reason for event in rig.server.list(Event).items] == ["FailedAttachVolume"]

@@ -544,3 +544,11 @@ def test_page_17_one_worker_hides_only_a_short_lag(lag, duplicates):
         rig.server.create(page["web"](3, f"web-{i}"))
     rig.clock.run_for(2)
     assert (len(pod_creations(rig)) > 24) == duplicates
+
+
+def test_page_11_a_simultaneous_success_does_not_save_a_job_with_a_limit_of_zero():
+    cluster = start("Job", INDEX_0_FAILS, **INDEXED, parallelism=2, backoffLimit=0)
+    status = cluster.object("job/web").status
+    assert (status.succeeded, status.failed) == (1, 1)
+    assert status.conditions[-1].reason == "BackoffLimitExceeded"
+    assert cluster.created("pods") == 2
