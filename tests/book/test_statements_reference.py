@@ -1,17 +1,15 @@
 """Counterexamples for the pages in book/reference. Each test's name starts with its page."""
 
 import random
-from contextlib import closing
 from unittest.mock import Mock
 
 import pytest
 
 from kcm_lite import Cluster, VirtualClock, workload
-from kcm_lite.api.core import ConfigMap, Event, Node, Pod
+from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.reflector import Backoff
-from kcm_lite.controllers._volume.attachdetach.state import attachment_name
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
 from kcm_lite.mini import manager
@@ -20,8 +18,7 @@ from kcm_lite.sim import Sandbox
 from kcm_lite.sim.faults.types import NodeDeath
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.trace import ApiWrite
-from tests.controllers.test_volumes import Rig
-from tests.support import metrics, storage
+from tests.support import metrics
 from tests.support.metrics import Lab
 from tests.support.sim import scenario
 
@@ -490,25 +487,3 @@ def test_deviations_hpa_conditions_have_no_observed_generation():
     cluster = run([workload("Deployment", "web"), autoscaler], 20, release="1.37")
     conditions = cluster.read("hpa/web")["status"]["conditions"]
     assert {each.get("observedGeneration") for each in conditions} == {None}
-
-
-def test_deviations_an_unsupported_volume_gets_an_event_for_an_attach_but_not_a_detach():
-    disk = storage.volume(csi=None, awsElasticBlockStore={"volumeID": "vol-1"})
-    name = "kubernetes.io/csi/ebs.csi.aws.com^vol-1"
-    attached = [{"name": name, "devicePath": ""}]
-    spec = {
-        "attacher": "ebs.csi.aws.com",
-        "nodeName": "a",
-        "source": {"persistentVolumeName": "pv"},
-    }
-    metadata = {"name": attachment_name(name, "a")}
-    attachment = manifest("VolumeAttachment", "storage.k8s.io/v1", metadata=metadata, spec=spec)
-    rig = Rig()
-    with closing(rig.clock):
-        rig.add_node("a")
-        rig.create(disk, storage.claim())
-        rig.create(attachment, storage.consumer(nodeName="a"))
-        rig.patch(Node, "a", {"status": {"volumesAttached": attached}})
-        rig.delete(Pod, "app", wait=400)
-        assert rig.attachments()
-        assert [event.reason for event in rig.server.list(Event).items] == ["FailedAttachVolume"]

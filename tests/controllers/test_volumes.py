@@ -420,3 +420,30 @@ def test_a_simulation_starts_the_binder_with_the_first_volume_and_still_settles(
         assert cluster.settle(until=600) < 70
         assert cluster.object("pvc/data").status.phase == "Bound"
         assert "no persistent volumes available" in str(cluster.explain("pvc/other"))
+
+
+def test_deviations_an_unsupported_volume_gets_an_event_for_an_attach_but_not_a_detach():
+    disk = volume(csi=None, awsElasticBlockStore={"volumeID": "vol-1"})
+    name = "kubernetes.io/csi/ebs.csi.aws.com^vol-1"
+    attached = [{"name": name, "devicePath": ""}]
+    spec = {
+        "attacher": "ebs.csi.aws.com",
+        "nodeName": "a",
+        "source": {"persistentVolumeName": "pv"},
+    }
+    metadata = {"name": attachment_name(name, "a")}
+    attachment = {
+        "apiVersion": "storage.k8s.io/v1",
+        "kind": "VolumeAttachment",
+        "metadata": metadata,
+        "spec": spec,
+    }
+    rig = Rig()
+    with closing(rig.clock):
+        rig.add_node("a")
+        rig.create(disk, claim())
+        rig.create(attachment, consumer(nodeName="a"))
+        rig.patch(Node, "a", {"status": {"volumesAttached": attached}})
+        rig.delete(Pod, "app", wait=400)
+        assert rig.attachments()
+        assert [event.reason for event in rig.server.list(Event).items] == ["FailedAttachVolume"]
