@@ -51,7 +51,7 @@ class UnlinkOmitted(SphinxPostTransform):
     default_priority = 8  # before MyST warns about them (9)
 
     def run(self, **kwargs: object) -> None:
-        """A link without a text of its own shows its target."""
+        """A link without a label shows its target."""
         for link in list(self.document.findall(pending_xref)):
             if link["reftype"] in ("myst", "doc", "ref") and self._is_omitted(link):
                 text = link[0].children or [nodes.Text(link["reftarget"])]
