@@ -13,6 +13,7 @@ from contextlib import ExitStack, contextmanager, redirect_stdout
 from pathlib import Path
 
 import pytest
+import yaml
 
 from kcm_lite import cli
 from tests.book import guides
@@ -91,6 +92,26 @@ def test_the_upgrade_prints_what_is_shown(tmp_path):
     assert len(UPGRADE) > 2
     for step in UPGRADE:
         step.run(tmp_path)
+
+
+def test_the_guide_to_pods_works(tmp_path):
+    guides.follow("guides/how_pods_behave.md", tmp_path)
+
+
+@pytest.mark.parametrize(("image", "status"), [("shop:2", 0), ("Shop:2", 1)])
+def test_the_workflow_in_the_guide_checks_a_pull_request(image, status, tmp_path):
+    _, workflow = guides.blocks("guides/check_a_pull_request.md")[0]
+    script = yaml.safe_load(workflow)["jobs"]["check"]["steps"][-1]["run"]
+    manifest = (ROOT / "examples/deployment.yaml").read_text(encoding="utf-8")
+    guides.File("deploy/shop.yaml", manifest).run(tmp_path)
+    identity = "-c", "user.name=test", "-c", "user.email=test@example.com"
+    for words in (["init"], ["add", "."], ["commit", "-m", "first"]):
+        subprocess.run([require("git"), *identity, *words], check=True, capture_output=True)
+    guides.File("deploy/shop.yaml", manifest.replace("shop:1", image)).run(tmp_path)
+    env = {"BASE": "HEAD", "RUNNER_TEMP": "runner", "GITHUB_STEP_SUMMARY": "summary.md"}
+    guides.Command(script, "", status).run(tmp_path, env)
+    summary = (tmp_path / "summary.md").read_text(encoding="utf-8")
+    assert ("FAILED" if status else "PASSED") in summary
 
 
 @pytest.mark.parametrize("command", [c for c in SIMULATIONS if "|" in c.line], ids=lambda c: c.line)
