@@ -17,7 +17,7 @@ except ModuleNotFoundError:  # requirements.txt has pytest, but not what the tes
         "  pip install -r requirements-dev.txt"
     ) from None
 
-from kcm_lite import Cluster
+from kcm_lite import Cluster, Sandbox
 from tests.support.ports import reserved_port
 from tests.support.tools import ROOT
 from tests.support.trials import trials
@@ -87,6 +87,12 @@ def bare_cluster():
     cluster = Cluster(controllers=())
     yield cluster
     cluster.close()
+
+
+@pytest.fixture
+def sandbox():
+    with Sandbox() as sandbox:
+        yield sandbox
 
 
 @pytest.fixture

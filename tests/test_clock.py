@@ -11,7 +11,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import suppress
+from contextlib import closing, suppress
 from datetime import UTC, datetime, timedelta, timezone
 from functools import partial
 from pathlib import Path
@@ -1189,3 +1189,28 @@ def test_an_infinite_timer_never_fires(clock: VirtualClock, seconds: float) -> N
     for advance in (clock.run_for, clock.run_until):
         with pytest.raises(OverflowError):
             advance(seconds)
+
+
+def test_only_run_reports_a_deadlock_beside_background_work():
+    async def resync():
+        while True:
+            await clock.sleep(3600, background=True)
+
+    with closing(VirtualClock()) as clock:
+        clock.spawn(resync(), name="resync")
+        clock.spawn(asyncio.Event().wait(), name="blocked")
+        assert clock.settle() == 0
+        with pytest.raises(RunLimit):
+            clock.run(asyncio.Event().wait())
+
+
+def test_work_that_began_before_its_timeout_wins_a_tie():
+    async def race():
+        done = asyncio.Event()
+        clock.call_later(1, done.set)
+        async with asyncio.timeout(1):
+            await done.wait()
+        return clock.time()
+
+    with closing(VirtualClock()) as clock:
+        assert clock.run(race()) == 1

@@ -6,12 +6,14 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._kinds.defaults import default_deployment
 from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.meta import replace
 from kcm_lite.api.validation.field import aggregate
+from tests.support.library import cluster_after
 
 RULES = STRATEGIES[Deployment]
 ROLLBACK = "deprecated.deployment.rollback.to"
@@ -140,3 +142,15 @@ def test_the_selector_cannot_change() -> None:
     assert "spec.selector: Invalid value: null: field is immutable" in aggregate(
         RULES.validate_update(new, old)
     )
+
+
+def test_max_surge_and_max_unavailable_cannot_both_be_zero(bare_cluster):
+    strategy = {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 0}}
+    with pytest.raises(ValueError, match="maxUnavailable"):
+        bare_cluster.apply(workload("Deployment", "web", strategy=strategy))
+
+
+def test_annotations_change_the_generation_of_a_deployment():
+    cluster = cluster_after(workload("Deployment", "web"), 5)
+    cluster.patch("deploy/web", {"metadata": {"annotations": {"team": "shop"}}})
+    assert cluster.read("deploy/web")["metadata"]["generation"] == 2

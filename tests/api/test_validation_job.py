@@ -7,13 +7,17 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import Cluster, workload
 from kcm_lite.api._codec.serial import convert, decode
 from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api._rules.batch import check_indexes, overlap_of
 from kcm_lite.api.batch import Job, UncountedTerminatedPods
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.api.validation.field import text_of
+from kcm_lite.mini.objects import timestamp
+from kcm_lite.sim.input.check import BadInput
 from tests.support.manifests import job as manifest
+from tests.support.workloads import SLOW, start_workload
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
 UID = "11111111-2222-3333-4444-555555555555"
@@ -267,3 +271,37 @@ def test_generated_labels_reach_a_job_that_took_its_template_s() -> None:
     job = STRATEGY.prepare_for_create(replace(job, metadata=replace(job.metadata, uid=UID)))
     assert job.metadata.labels == job.spec.template.metadata.labels
     assert job.metadata.labels["batch.kubernetes.io/job-name"] == "batch"
+
+
+@pytest.mark.parametrize(
+    ("suspend", "reported", "refusal"),
+    [(True, "True", None), (False, "False", None), (False, "True", "Invalid")],
+)
+def test_a_start_time_can_change_only_while_suspended_or_with_the_condition(
+    sandbox, suspend, reported, refusal
+):
+    async def report(connection, start, status):
+        conditions = [{"type": "Suspended", "status": status}]
+        job = sandbox.read("job/report")
+        job["status"] = {"startTime": timestamp(start), "conditions": conditions}
+        path = "/apis/batch/v1/namespaces/default/jobs/report/status"
+        return await connection.request("PUT", path, job)
+
+    sandbox.apply(workload("Job", "report", suspend=suspend))
+    assert sandbox.call(report, 100, "True")["kind"] == "Job"
+    assert sandbox.call(report, 200, reported).get("reason") == refusal
+
+
+@pytest.mark.parametrize("policy", ["Always", None])
+def test_a_job_rejects_the_default_restart_policy(policy):
+    job = workload("Job", "web")
+    job["spec"]["template"]["spec"]["restartPolicy"] = policy
+    with pytest.raises(BadInput, match="restartPolicy"):
+        Cluster(controllers=[]).apply(job)
+
+
+def test_the_limits_of_a_running_job_are_mutable():
+    cluster = start_workload("Job", SLOW)
+    limits = {"backoffLimit": 1, "activeDeadlineSeconds": 99, "ttlSecondsAfterFinished": 5}
+    cluster.patch("job/web", {"spec": limits})
+    assert cluster.object("job/web").spec.backoff_limit == 1

@@ -11,6 +11,8 @@ from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api._rules.untyped import validate_stored
 from kcm_lite.api.core import Container, Pod, PodSpec
 from kcm_lite.api.meta import ObjectMeta
+from tests.support.library import cluster_after
+from tests.support.manifests import pod_with
 
 
 def problems(container: dict[str, Any], **spec: Any) -> list[str]:
@@ -209,3 +211,28 @@ def test_ingresses() -> None:
         'spec.rules[0].http.paths[0].path: Invalid value: "shop": must be an absolute path',
         "spec.rules[0].http.paths[0].backend: Required value: port name or number is required",
     ]
+
+
+def test_toleration_seconds_needs_no_execute():
+    toleration = {"key": "a", "effect": "NoSchedule", "tolerationSeconds": 5}
+    with pytest.raises(ValueError, match="NoExecute"):
+        cluster_after(pod_with(tolerations=[toleration]), 0)
+
+
+def test_a_limit_is_the_default_request():
+    pod = pod_with()
+    pod["spec"]["containers"][0]["resources"] = {"limits": {"cpu": "2"}}
+    stored = cluster_after(pod, 0).read("pod/p")["spec"]["containers"][0]
+    assert stored["resources"]["requests"] == {"cpu": "2"}
+
+
+def test_a_windows_user_name_is_checked_but_not_its_format():
+    cluster_after(pod_with(securityContext={"windowsOptions": {"runAsUserName": r"a\b\c"}}), 0)
+    with pytest.raises(ValueError, match="runAsUserName"):
+        cluster_after(pod_with(securityContext={"windowsOptions": {"runAsUserName": ""}}), 0)
+
+
+def test_a_field_can_have_several_errors():
+    with pytest.raises(ValueError) as error:
+        cluster_after(pod_with(hostname="_" * 64), 0)
+    assert str(error.value).count("spec.hostname") == 2

@@ -6,11 +6,14 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import Cluster
 from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.meta import replace
 from kcm_lite.api.validation.field import text_of
+from kcm_lite.sim.input.check import BadInput
+from tests.support.manifests import daemon_set
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 
@@ -137,3 +140,9 @@ def test_the_server_counts_the_templates_of_a_daemon_set() -> None:
     assert (later.metadata.annotations[name], later.metadata.generation) == ("2", 3)
     (text,) = wrong(manifest("DaemonSet", raw, annotations={name: "many"}))
     assert text == f'metadata.annotations[{name}]: Invalid value: "many": must be a number'
+
+
+def test_a_daemon_set_can_surge_only_with_a_max_unavailable_of_zero():
+    agent = daemon_set(updateStrategy={"rollingUpdate": {"maxSurge": 1}})
+    with Cluster(controllers=[]) as cluster, pytest.raises(BadInput, match="maxUnavailable"):
+        cluster.apply(agent)

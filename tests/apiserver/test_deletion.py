@@ -4,6 +4,7 @@ from datetime import timedelta
 
 import pytest
 
+from kcm_lite import Cluster, workload
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.core import (
     ConfigMap,
@@ -462,3 +463,38 @@ def test_preconditions_of_a_namespace() -> None:
         'Operation cannot be fulfilled on namespaces "team": Precondition failed: UID in '
         f"precondition: other, UID in object meta: {team.metadata.uid}"
     )
+
+
+@pytest.mark.parametrize(("grace", "phases"), [(30, {"Succeeded", "Failed"}), (0, {"Running"})])
+def test_a_pod_gets_a_final_phase_only_with_a_grace_period(grace, phases):
+    cluster = Cluster(controllers=["replicaset"])
+    cluster.apply(workload("ReplicaSet", "web", replicas=1))
+    cluster.run_for(10)
+    events = []
+    cluster.server.subscribe(Pod, events.append)
+    name = cluster.objects(Pod)[0].metadata.name
+    cluster.server.delete(Pod, "default", name, DeleteOptions(grace_period_seconds=grace))
+    cluster.run_for(40)
+    (removed,) = (event.object for event in events if event.type == "DELETED")
+    assert removed.status.phase in phases
+
+
+def test_removing_the_last_finalizer_is_stored_during_a_grace_period():
+    cluster = Cluster(controllers=["replicaset"])
+    cluster.apply(workload("ReplicaSet", "web", replicas=1))
+    cluster.run_for(10)
+    pod = f"pod/{cluster.objects(Pod)[0].metadata.name}"
+    cluster.patch(pod, {"metadata": {"finalizers": ["example.com/bucket"]}})
+    cluster.delete(pod)
+    cluster.patch(pod, {"metadata": {"finalizers": None}})
+    assert cluster.object(pod).metadata.deletion_timestamp
+    assert not cluster.object(pod).metadata.finalizers
+
+
+def test_deletion_also_changes_the_generation_and_the_grace_period():
+    cluster = Cluster(controllers=())
+    cluster.apply(workload("ReplicaSet", "web"))
+    cluster.patch("rs/web", {"metadata": {"finalizers": ["example.com/bucket"]}})
+    cluster.delete("rs/web")
+    metadata = cluster.object("rs/web").metadata
+    assert (metadata.generation, metadata.deletion_grace_period_seconds) == (2, 0)

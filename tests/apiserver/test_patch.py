@@ -531,3 +531,9 @@ def test_a_patch_of_what_is_going_keeps_the_mark() -> None:
 
 def test_a_json_pointer_is_unescaped_only_once():
     assert json_patch({"~1": 1, "/": 2}, [{"op": "remove", "path": "/~01"}]) == {"/": 2}
+
+
+def test_a_strategic_patch_replaces_a_list_without_a_merge_key():
+    pod = {"spec": {"tolerations": [{"key": "a"}]}}
+    patch = {"spec": {"tolerations": [{"key": "b"}]}}
+    assert strategic_merge(pod, patch, "core.v1.Pod") == patch

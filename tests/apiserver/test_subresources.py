@@ -4,8 +4,9 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api.apps import ReplicaSet, ReplicaSetStatus
+from kcm_lite.api.apps import DaemonSet, ReplicaSet, ReplicaSetStatus
 from kcm_lite.api.autoscaling import Scale, ScaleSpec
+from kcm_lite.api.batch import Job
 from kcm_lite.api.core import (
     Binding,
     Namespace,
@@ -17,7 +18,7 @@ from kcm_lite.api.core import (
 from kcm_lite.api.errors import BadRequest, Conflict, Forbidden, Invalid, NotFound
 from kcm_lite.api.meta import DeleteOptions, ObjectMeta, Preconditions, replace
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver.server import APIServer
+from kcm_lite.apiserver.server import APIServer, route
 from kcm_lite.trace import ApiWrite
 from tests.support.apiserver import WEB, Box, bind, meta, pod, replica_set, with_meta
 
@@ -291,3 +292,9 @@ def test_nothing_is_bound_or_evicted_in_a_namespace_that_is_going() -> None:
             )
         )
     assert caught.value.message == words
+
+
+@pytest.mark.parametrize("kind", [Job, DaemonSet])
+def test_some_workloads_have_no_scale_subresource(kind):
+    with pytest.raises(NotFound):
+        route(kind, "get", "scale")

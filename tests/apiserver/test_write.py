@@ -4,6 +4,7 @@ import random
 
 import pytest
 
+from kcm_lite import Cluster
 from kcm_lite.api.apps import ReplicaSet, ReplicaSetStatus
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import ConfigMap, Event, Namespace, Node, Pod
@@ -431,3 +432,11 @@ def test_events_are_objects_like_others() -> None:
         metadata=meta("e"), involved_object=replace(Event().involved_object, namespace="default")
     )
     assert server.create(event).metadata.name == "e"
+
+
+def test_a_service_has_no_generation():
+    cluster = Cluster(controllers=())
+    service = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}}
+    for port in (80, 81):
+        cluster.apply(service | {"spec": {"ports": [{"port": port}]}})
+    assert not cluster.object("service/web").metadata.generation

@@ -7,11 +7,16 @@ from itertools import pairwise
 from typing import Any
 
 import pytest
+import yaml
 
-from kcm_lite.sim.scenario.run import Run
+from kcm_lite.api import load_documents
+from kcm_lite.api.core import Pod
+from kcm_lite.sim.scenario.parse import parse_scenario
+from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite, SyncEnd
 from tests.support.manifests import deployment, job, replica_set
 from tests.support.sim import run
+from tests.support.tools import ROOT
 
 pytestmark = pytest.mark.slow
 
@@ -187,3 +192,21 @@ def test_a_rollout_of_pods_that_go_slowly_holds_both_generations(replicas: int) 
         until=250,
     )
     assert done.ok
+
+
+def test_a_standalone_replicaset_ignores_the_spread_of_its_pods():
+    case = yaml.safe_load((ROOT / "book/cases/rs-node-spread.yaml").read_bytes())
+    del case["objects"][-1]["metadata"]["ownerReferences"]
+    run = run_scenario(parse_scenario(load_documents(yaml.safe_dump(case))[0]))
+    assert [pod.spec.node_name for pod in run.cluster.objects(Pod)] == ["node-1", "node-1"]
+
+
+def test_the_ages_of_victims_are_exact_up_to_1_21():
+    case = yaml.safe_load((ROOT / "book/cases/rs-scaledown-log-exact.yaml").read_bytes())
+
+    def victims(release):
+        (document,) = load_documents(yaml.safe_dump(case | {"release": release}))
+        trace = run_scenario(parse_scenario(document)).cluster.trace
+        return [w.name for w in trace.of(ApiWrite, agent="replicaset-controller", verb="delete")]
+
+    assert victims("1.20") == victims("1.21") != victims("1.22")

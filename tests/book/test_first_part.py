@@ -1,12 +1,15 @@
 """The first part shows all of kcm_lite.mini, in order, and its experiments match its text."""
 
 import ast
+import asyncio
+import json
 import re
 from collections import Counter
 from itertools import pairwise
 
 import pytest
 
+from kcm_lite import Cluster, workload
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
 from kcm_lite._workbook.modules import assemble
 from kcm_lite.notebook._chapters import package
@@ -287,3 +290,43 @@ def test_a_method_is_shown_in_its_class_with_a_hole(blank):
         "..."
     ).body
     assert ast.unparse(ast.parse(listing)) == ast.unparse(book)
+
+
+def cell_source(page, cell_id):
+    cells = json.loads((ROOT / f"book/{page}.ipynb").read_bytes())["cells"]
+    return next("".join(cell["source"]) for cell in cells if cell["id"] == cell_id)
+
+
+@pytest.mark.parametrize(("dead", "created"), [(False, 4), (True, 3)])
+def test_the_first_loop_counts_a_pod_whose_deletion_is_stuck(sandbox, dead, created):
+    page = {"asyncio": asyncio}
+    exec(cell_source("1_startup", "startup-loop").partition("sandbox =")[0], page)
+    sandbox.start(page["keep_three_pods"]).run_for(5)
+    pod = sandbox.read_all("pods")[0]
+    if dead:
+        sandbox.inject({"fault": "nodeDeath", "node": pod["spec"]["nodeName"]})
+    sandbox.run_for(1)
+    sandbox.delete("pod/" + pod["metadata"]["name"])
+    sandbox.run_for(40)
+    assert sandbox.created("pods") == created
+
+
+def test_the_shares_of_the_proportional_solution_can_differ_from_the_full_managers():
+    solution = cell_source("7_run_your_manager", "feature-proportional-solution")
+    page = {}
+    exec(solution.partition("```python")[2].partition("```")[0], page)
+
+    def sizes():
+        sets = sorted(cluster.read_all("rs"), key=lambda rs: rs["metadata"]["creationTimestamp"])
+        return [rs["spec"]["replicas"] for rs in sets]
+
+    with Cluster(controllers=["deployment"]) as cluster:
+        strategy = {"rollingUpdate": {"maxSurge": 3, "maxUnavailable": 0}}
+        for image in ("app:1", "app:2"):
+            cluster.apply(workload("Deployment", "web", image=image, replicas=3, strategy=strategy))
+            cluster.run_for(1)
+        before = sizes()
+        cluster.patch("deployment/web", {"spec": {"replicas": 4, "paused": True}})
+        cluster.run_for(1)
+        assert sizes() == [3, 4]
+    assert page["proportional_sizes"](before, 7) == [4, 3]

@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.cli import main
 from tests.support.manifests import (
     autoscaler,
@@ -241,3 +242,19 @@ def test_a_service_that_never_worked_fails_the_check_only_if_it_is_new():
     assert upgrade([secret()], broken, "--fail-on", "outage").code == 1
     report = upgrade(broken, [*broken, secret()], "--fail-on", "outage")
     assert (report.code, "never had a ready endpoint" in report.out) == (0, True)
+
+
+@pytest.mark.parametrize(
+    ("new", "replicas"),
+    [(workload("Deployment", "web", replicas=2), 2), (workload("Deployment", "web"), 1)],
+)
+def test_a_scaled_count_is_lost_if_either_manifest_has_one(new, replicas):
+    report = upgrade(
+        [workload("Deployment", "web", replicas=2)],
+        [new],
+        "--at",
+        "20",
+        "--do",
+        "scale, replicas: 4, at: 10",
+    )
+    assert report.object("Deployment", "web")["spec"]["replicas"] == replicas

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kcm_lite import workload
 from tests.support.manifests import (
     annotated,
     config_map,
@@ -181,3 +182,15 @@ def test_an_export_keeps_a_udp_and_a_tcp_port_with_one_number():
         "UDP",
         "TCP",
     ]
+
+
+def test_a_hook_can_use_an_object_that_is_assumed_to_exist():
+    web, job = (
+        container(each, envFrom=[{"secretRef": {"name": "key"}}])
+        for each in (
+            workload("Deployment", "web", replicas=2),
+            workload("Job", "report", backoffLimit=0),
+        )
+    )
+    (change,) = upgrade([web], [secret("key"), web, hook(job, "pre-upgrade")]).data["changes"]
+    assert [each["state"] for each in change["helm"]["hooks"]] == ["succeeded"]

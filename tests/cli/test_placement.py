@@ -15,6 +15,8 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.parse import parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
+from tests.support.manifests import pod_with
+from tests.support.simulate import simulate
 
 WEB = """
 apiVersion: apps/v1
@@ -210,3 +212,16 @@ def test_a_node_written_by_hand_is_registered() -> None:
     assert node.metadata.labels["kubernetes.io/hostname"] == "mine"
     assert node.status.allocatable["pods"] == "110"
     assert [c.status for c in node.status.conditions if c.type == "Ready"] == ["True"]
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_node_options_apply_to_generated_nodes_and_an_empty_file_is_overwritten():
+    Path("out.json").touch()
+    node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "own"}}
+    report = simulate(
+        [node, pod_with(restartPolicy="Never")], "--nodes=1", "--node-label=disk=ssd", "--until=1"
+    )
+    generated = report.object("Node", "node-1")
+    assert generated["status"]["allocatable"]["pods"] == "1M"
+    assert "disk" in generated["metadata"]["labels"]
+    assert "disk" not in report.object("Node", "own")["metadata"].get("labels", {})

@@ -11,11 +11,14 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.cli import main
 from tests.support.manifests import deployment, replica_set
 from tests.support.sim import Screen
+from tests.support.simulate import container, simulate, upgrade
 
 Show = Callable[..., list[str]]
+WEB = workload("Deployment", "web", replicas=2)
 
 
 @pytest.fixture
@@ -160,3 +163,26 @@ def test_no_command_prints_control_characters(words, tmp_path, monkeypatch, caps
     assert not CONTROL.findall(out.partition("<script>")[0] + err)
     if "--json=-" in words:
         assert json.loads(out)["title"] == UNSAFE
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_a_piped_upgrade_starts_with_its_result_and_omits_outcomes():
+    other = workload("Deployment", "other")
+    assert "Deployment/other finished" in simulate([WEB, other]).out
+    out = upgrade([WEB, other], [container(WEB, image="b"), other]).out
+    assert out.startswith("PASSED")
+    assert "Deployment/web finished" in out
+    assert "Deployment/other finished" not in out
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_uncommon_warnings_are_not_summarized():
+    flags = [
+        "--concurrent-ephemeralvolume-syncs=0",
+        "--concurrent-service-endpoint-syncs=0",
+        "--max-endpoints-per-slice=0",
+        "--mirroring-concurrent-service-endpoint-syncs=0",
+        "--mirroring-max-endpoints-per-subset=0",
+    ]
+    report = simulate([WEB, {"id": "demo", "until": 1, "managerFlags": flags}])
+    assert report.out.count("its value is invalid") == 5

@@ -2,12 +2,14 @@ from __future__ import annotations
 
 import random
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kcm_lite.api.core import Node, Pod
+from kcm_lite import Cluster
+from kcm_lite.api.core import ConfigMap, Node, Pod
 from kcm_lite.api.errors import InternalError
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, object_key, replace
 from kcm_lite.api.request import ObjectList, WatchEvent
@@ -655,3 +657,18 @@ def test_a_controller_may_hear_only_while_another_cache_holds_something() -> Non
     rig.server.put(pod("b"))
     rig.clock.run_for(0)
     assert notes.take() == [("add", "b", False)]
+
+
+def test_a_simulated_informer_lists_everything_at_once(monkeypatch):
+    cluster = Cluster(controllers=[])
+    for number in range(501):  # one more than a page of client-go
+        cluster.server.create(
+            ConfigMap(metadata=ObjectMeta(name=f"c{number}", namespace="default"))
+        )
+    monkeypatch.setattr(cluster.server, "handle", Mock(wraps=cluster.server.handle))
+    informers = SharedInformerFactory(cluster.client_for("test"), cluster.clock, watch_list=False)
+    informer = informers.informer(ConfigMap)
+    informers.start()
+    cluster.run_for(1)
+    assert len(informer.indexer.list()) == 501
+    assert [call.args[0].verb for call in cluster.server.handle.call_args_list].count("list") == 1

@@ -336,3 +336,8 @@ def test_without_a_trace_nothing_is_noted() -> None:
     rig.start()
     rig.clock.run_for(5)
     assert rig.log.texts() == ["all [] at 0"]
+
+
+def test_a_relist_can_wait_a_minute():
+    backoff = Backoff(VirtualClock(), random.Random(0))
+    assert 55 < max(backoff.step() for _ in range(100)) <= 60

@@ -8,6 +8,7 @@ import os
 import subprocess
 import sys
 from collections import deque
+from contextlib import closing
 from typing import Any
 
 import pytest
@@ -692,3 +693,14 @@ def test_a_queue_in_real_time() -> None:
         return [first, await queue.get()]
 
     assert asyncio.run(main()) == ["a", "b"]
+
+
+def test_a_superseded_entry_stays_in_the_heap():
+    with closing(VirtualClock()) as clock:
+        queue = DelayingQueue(clock=clock)
+        queue.add_after("web", 10)
+        queue.add_after("web", 1)
+        assert len(queue._heap) == 2
+        clock.run_for(2)
+        assert list(queue.order) == ["web"]
+        assert not queue._heap

@@ -5,6 +5,8 @@ import pytest
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite
+from tests.support.library import cluster_after
+from tests.support.manifests import manifest
 
 AGENT = "clusterrole-aggregation-controller"
 
@@ -74,3 +76,13 @@ def test_an_invalid_selector_is_rejected(cluster):
     bad = role("bad") | {"aggregationRule": {"clusterRoleSelectors": [selector]}}
     with pytest.raises(ValueError, match="not a valid selector operator"):
         cluster.apply([bad])
+
+
+def test_aggregation_uses_server_side_apply():
+    role = manifest("rbac.authorization.k8s.io/v1", "ClusterRole", "web")
+    rules = [{"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}]
+    part = role | {"metadata": {"name": "part"}, "rules": rules}
+    cluster = cluster_after([part, role | {"aggregationRule": {"clusterRoleSelectors": [{}]}}], 2)
+    entries = cluster.read("clusterrole/web")["metadata"]["managedFields"]
+    operations = {entry["manager"]: entry["operation"] for entry in entries}
+    assert operations["clusterrole-aggregation-controller"] == "Apply"

@@ -25,8 +25,10 @@ from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.trace import ApiWrite
 from tests.support import manifests
+from tests.support.library import cluster_after
 from tests.support.releases import release
 from tests.support.sim import scenario
+from tests.support.simulate import pod_spec, simulate_scenario
 
 TARGETS = {
     "Deployment": "apps/v1",
@@ -510,3 +512,104 @@ def test_an_autoscaler_that_has_not_scaled_to_zero_is_not_reported_as_stuck():
     cluster.run_until(120)
     assert conditions(cluster)["ScaledToZero"] == "False NotScaledToZero"
     assert [outcome.data["state"] for outcome in autoscaler_outcomes(cluster)] == ["scaling"]
+
+
+def cpu_target(**target):
+    return [{"type": "Resource", "resource": {"name": "cpu", "target": target}}]
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+@pytest.mark.parametrize(("limits", "usage"), [({"cpu": "1"}, "2"), ({}, "5")])
+def test_load_is_capped_only_if_every_container_has_a_limit(limits, usage):
+    first = {"name": "app", "image": "app:1", "resources": {"limits": {"cpu": "1"}}}
+    report = simulate_scenario(
+        pod_spec(
+            workload(1),
+            containers=[
+                first,
+                {"name": "extra", "image": "extra:1", "resources": {"limits": limits}},
+            ],
+        ),
+        autoscaler(
+            minReplicas=1, maxReplicas=1, metrics=cpu_target(type="AverageValue", averageValue="1")
+        ),
+        load=[{"metric": "cpu", "target": "deployment/web", "total": 5}],
+        until=65,
+    )
+    (metric,) = report.object("HorizontalPodAutoscaler", "web")["status"]["currentMetrics"]
+    assert metric["resource"]["current"]["averageValue"] == usage
+
+
+def test_one_high_sample_keeps_doubling_the_count():
+    cpus = {0: 0.1, 55: 0.1, 56: 10, 65: 10, 66: 0.1}
+    with Cluster(load=[cpu(cpus)]) as cluster:
+        cluster.apply(workload(2, requests={"cpu": "100m"}))
+        cluster.apply(autoscaler(minReplicas=1, maxReplicas=30))
+        cluster.run_until(150)
+        assert replicas_of(cluster) == 30
+
+
+@pytest.mark.parametrize(
+    ("target", "replicas"),
+    [
+        ({"type": "Utilization", "averageUtilization": 50}, 4),
+        ({"type": "AverageValue", "averageValue": "50m"}, 3),
+    ],
+)
+def test_the_usage_assumed_for_a_missing_metric_depends_on_the_target(target, replicas):
+    load = {"target": "deployment/web", "metric": "cpu", "total": "40m", "unmeasured": 2}
+    with Cluster(load=[load]) as cluster:
+        cluster.apply(
+            [
+                workload(4, requests={"cpu": "100m"}),
+                autoscaler(minReplicas=1, metrics=cpu_target(**target)),
+            ]
+        )
+        cluster.run_until(400)
+        assert replicas_of(cluster) == replicas
+
+
+def test_the_ratio_multiplies_the_pods_and_not_the_desired_replicas():
+    with Cluster(load=[cpu("200m")]) as cluster:
+        cluster.apply(manifests.manifest("v1", "ResourceQuota", spec={"hard": {"pods": "2"}}))
+        cluster.apply(workload(3, requests={"cpu": "100m"}))
+        cluster.apply(autoscaler(minReplicas=1, maxReplicas=30))
+        cluster.run_until(100)
+        assert len(cluster.objects(Pod)) == 2
+        assert replicas_of(cluster) == 4
+
+
+def test_the_rate_limits_scaling_without_a_policy():
+    with Cluster(load=[cpu(1)]) as cluster:
+        cluster.apply(workload(1, requests={"cpu": "100m"}))
+        cluster.apply(autoscaler(minReplicas=1, maxReplicas=30))
+        cluster.wait("hpa/web", "ScalingLimited")
+        assert "ScaleUpLimit" in {c.reason for c in cluster.object("hpa/web").status.conditions}
+
+
+def test_a_scale_subresource_must_report_a_selector():
+    scale = {"specReplicasPath": ".spec.replicas", "statusReplicasPath": ".status.replicas"}
+    schema = {"x-kubernetes-preserve-unknown-fields": True}
+    target = {"apiVersion": "pools.example.com/v1", "kind": "Widget", "name": "web"}
+    with Cluster() as cluster:
+        cluster.apply(manifests.crd("pools", schema, subresources={"scale": scale}))
+        cluster.apply(manifests.widget("pools", "web", spec={"replicas": 2}))
+        cluster.apply(autoscaler(scaleTargetRef=target))
+        cluster.run_for(20)
+        assert "InvalidSelector" in {c.reason for c in cluster.object("hpa/web").status.conditions}
+
+
+@pytest.mark.parametrize(("window", "replicas"), [(None, 2), (0, 1)])
+def test_five_minutes_is_only_the_default_window(window, replicas):
+    hpa = autoscaler(minReplicas=1, maxReplicas=30)
+    hpa["spec"]["behavior"] = {"scaleDown": {"stabilizationWindowSeconds": window}}
+    with Cluster(load=[cpu("20m")]) as cluster:
+        cluster.apply([workload(2, requests={"cpu": "100m"}), hpa])
+        cluster.run_until(100)
+        assert replicas_of(cluster) == replicas
+
+
+def test_hpa_conditions_have_no_observed_generation():
+    cluster = cluster_after([workload(), autoscaler()], 20, release="1.37")
+    conditions = cluster.read("hpa/web")["status"]["conditions"]
+    assert {each.get("observedGeneration") for each in conditions} == {None}

@@ -9,6 +9,8 @@ from pkgutil import resolve_name
 
 import pytest
 
+from kcm_lite import workload
+from kcm_lite.client.ratelimit import BucketRateLimiter
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS, ALL_REGISTERED
 from kcm_lite.controllers._setup.standalone import standalone_context
 from kcm_lite.manager._runtime.report import RecordedSettings
@@ -76,3 +78,29 @@ def test_the_table_has_the_agent_queue_and_flags_of_a_controller(name, monkeypat
     assert agents == {registered.agent}
     assert registered.queue in queues
     assert set(registered.flags) <= settings.read
+
+
+@pytest.mark.parametrize(("kind", "reports"), [("ReplicaSet", True), ("Job", False)])
+def test_not_every_controller_reports_a_generation(kind, reports):
+    cluster = Cluster(controllers=[kind.lower()])
+    cluster.apply(workload(kind, "web"))
+    cluster.run_for(1)
+    assert ("observedGeneration" in cluster.read(f"{kind}/web")["status"]) == reports
+
+
+@pytest.mark.parametrize(("kind", "tokens"), [("ReplicaSet", True), ("Job", False)])
+def test_not_every_queue_limits_its_total_retries(monkeypatch, kind, tokens):
+    taken = []
+    monkeypatch.setattr(BucketRateLimiter, "when", lambda self, key: taken.append(key) or 0)
+    fault = {"fault": "callError", "error": "internal", "verb": "create", "resource": "pods"}
+    cluster = Cluster(controllers=[kind.lower()], faults=[fault | {"times": 2}])
+    cluster.apply(workload(kind, "web"))
+    cluster.run_for(10)
+    assert cluster.created("pods") == 1
+    assert bool(taken) == tokens
+
+
+def test_only_an_implemented_name_can_omit_the_suffix():
+    Cluster(controllers=["job"])
+    with pytest.raises(ValueError, match="selinux-warning"):
+        Cluster(controllers=["selinux-warning"])

@@ -13,6 +13,7 @@ from kcm_lite.api.core import Event
 from kcm_lite.api.errors import Invalid
 from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.trace import SyncEnd
 
 START = datetime(2026, 1, 1, 0, 0, 0, 200_000, tzinfo=UTC)
 
@@ -170,3 +171,43 @@ def test_a_run_that_misses_its_deadline_leaves_no_event():
     assert jobs(cluster) == reasons(cluster) == []
     cluster.run_until(121)
     assert reasons(cluster) == ["SuccessfulCreate"]
+
+
+@pytest.mark.parametrize(("schedule", "jobs"), [("0 * * * *", 1), ("0 9-17 * * *", 0)])
+def test_an_uneven_schedule_can_lose_its_last_missed_run(schedule, jobs):
+    with Cluster(controllers=["cronjob"]) as cluster:
+        cluster.run_until(12 * 3600)
+        cluster.apply(cron_job(suspend=True, schedule=schedule))
+        cluster.run_until(20 * 3600)
+        cluster.patch("cronjob/cj", {"spec": {"suspend": False}})
+        cluster.run_for(60)
+        assert len(cluster.objects(Job)) == jobs
+
+
+@pytest.mark.parametrize(("suspend", "requeued"), [(False, True), (True, False)])
+def test_a_suspended_cronjob_is_not_requeued(suspend, requeued):
+    with Cluster(controllers=["cronjob"]) as cluster:
+        cluster.apply(cron_job(suspend=suspend))
+        cluster.run_until(70)
+        assert any(sync.t > 10 for sync in cluster.trace.of(SyncEnd)) == requeued
+
+
+@pytest.mark.parametrize(("deadline", "jobs"), [(None, 2), (10, 1)])
+def test_a_forbidden_run_stays_due_only_until_its_deadline(deadline, jobs):
+    spec = {
+        "schedule": "* * * * *",
+        "concurrencyPolicy": "Forbid",
+        "startingDeadlineSeconds": deadline,
+    }
+    with Cluster(controllers=["cronjob", "job"], profile={"exit": {"after": 90}}) as cluster:
+        cluster.apply(cron_job(**spec))
+        cluster.run_until(170)
+        assert len(cluster.objects(Job)) == jobs
+
+
+def test_a_rejected_job_leaves_an_event():
+    fault = {"fault": "callError", "error": "internal", "resource": "jobs", "verb": "create"}
+    with Cluster(controllers=["cronjob"], faults=[fault]) as cluster:
+        cluster.apply(cron_job())
+        cluster.run_until(61)
+        assert "FailedCreate" in {event.reason for event in cluster.objects(Event)}

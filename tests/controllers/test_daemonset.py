@@ -226,3 +226,26 @@ def test_syncs_that_wait_for_the_cache_are_counted() -> None:
     lab.apply(manifest(), 0.1)
     lab.apply(manifest("app:2"), 10)
     assert lab.values("daemonset_controller_stale_sync_skips_total")
+
+
+def test_an_unready_node_keeps_its_daemon_pod_but_gets_no_new_one():
+    with Cluster(nodes=2) as cluster:
+        cluster.apply(manifest())
+        cluster.run_for(10)
+        cluster.kubelets.fall_silent("node-1")
+        cluster.run_for(400)
+        (pod,) = [pod for pod in cluster.objects(Pod) if pod.spec.node_name == "node-1"]
+        assert pod.metadata.deletion_timestamp is None
+        cluster.delete(f"pod/{pod.metadata.name}", grace_period_seconds=0)
+        cluster.run_for(60)
+        assert [pod.spec.node_name for pod in cluster.objects(Pod)] == ["node-2"]
+
+
+def test_a_surge_does_not_keep_an_unready_old_pod():
+    strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+    with Cluster(nodes=1, controllers=["daemonset"], profile={"neverReady": True}) as cluster:
+        cluster.apply(manifest(updateStrategy=strategy))
+        cluster.run_for(5)
+        cluster.set_image("daemonset/agent", "app:2")
+        cluster.run_for(40)
+        assert [pod.spec.containers[0].image for pod in cluster.objects(Pod)] == ["app:2"]

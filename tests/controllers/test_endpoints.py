@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.errors import Invalid
 from kcm_lite.api.meta import DeleteOptions, ObjectMeta, replace
@@ -22,11 +23,13 @@ from kcm_lite.api.services import (
 from kcm_lite.controllers.endpoints import truncated
 from kcm_lite.controllers.endpointslice.content import Ports, new_slice
 from kcm_lite.controllers.endpointslice.packing import identity, plan_writes
+from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError, CrashManager
 from kcm_lite.trace import ApiWrite
 from tests.support.manifests import pod, replica_set, service
+from tests.support.placement import ZONE
 from tests.support.sim import run
 
 PORTS: Ports = (EndpointPort(name="", protocol="TCP", port=80),)
@@ -375,3 +378,26 @@ def test_a_pod_change_writes_one_slice_and_every_pod_is_in_exactly_one():
         assert max(len(s.endpoints) for s in slices.values()) <= 10
         listed = [e.addresses for s in slices.values() for e in s.endpoints]
         assert sorted(listed) == sorted(e.addresses for e in endpoints(*pods))
+
+
+def test_a_partition_without_evictions_leaves_no_ready_endpoint():
+    with Cluster(nodes=1) as cluster:
+        cluster.apply([workload("Deployment", "web"), service()])
+        cluster.run_for(10)
+        assert is_pod_ready(cluster.objects(Pod)[0])
+        cluster.kubelets.fall_silent("node-1")
+        cluster.run_for(400)
+        (endpoint,) = cluster.objects(EndpointSlice)[0].endpoints
+        assert not endpoint.conditions.ready
+        assert not endpoint.conditions.terminating
+
+
+@pytest.mark.parametrize("zone", [None, "a"])
+def test_a_zone_hint_needs_a_zone(zone):
+    with Cluster(nodes=1) as cluster:
+        cluster.patch("node/node-1", {"metadata": {"labels": {ZONE: zone}}})
+        cluster.apply(service(trafficDistribution="PreferSameZone"))
+        cluster.apply(workload("ReplicaSet", "web"))
+        cluster.run_for(5)
+        (endpoint,) = cluster.objects(EndpointSlice)[0].endpoints
+        assert bool(endpoint.hints) == bool(zone)

@@ -8,6 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kcm_lite import Cluster, workload
+from kcm_lite.api.batch import Job
 from kcm_lite.api.core import ConfigMap, Event
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions, ObjectMeta, OwnerReference
@@ -200,3 +202,59 @@ def test_what_belongs_to_an_unknown_kind_is_left_alone() -> None:
     world.server.create(ConfigMap(metadata=meta))
     world.settle(600)
     assert world.names() == {"kept"}
+
+
+@pytest.mark.parametrize("blocks", [False, True])
+def test_deletion_in_the_foreground_waits_only_for_blocking_dependents(blocks):
+    cluster = Cluster(controllers=["garbage-collector"])
+    cluster.apply(workload("Job", "web"))
+    uid = cluster.object("job/web").metadata.uid
+    owner = {"apiVersion": "batch/v1", "kind": "Job", "name": "web", "uid": uid}
+    metadata = {
+        "name": "held",
+        "finalizers": ["example.com/bucket"],
+        "ownerReferences": [owner | {"blockOwnerDeletion": blocks}],
+    }
+    cluster.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
+    cluster.run_for(5)
+    cluster.delete("job/web", propagation="Foreground")
+    cluster.run_for(5)
+    assert cluster.object("configmap/held").metadata.deletion_timestamp
+    assert bool(cluster.objects(Job)) == blocks
+
+
+@pytest.mark.parametrize(
+    ("policy", "depth", "lags"),
+    [("Background", 2, 1), ("Background", 3, 2), ("Foreground", 2, 1), ("Foreground", 3, 3)],
+)
+def test_each_level_adds_one_or_two_watch_events(policy, depth, lags):
+    cluster = Cluster(controllers=["garbage-collector"])
+    kind = {"apiVersion": "v1", "kind": "ConfigMap"}
+    owners = []
+    for name in "abc"[:depth]:
+        cluster.apply(kind | {"metadata": {"name": name, "ownerReferences": owners}})
+        uid = cluster.object(f"configmap/{name}").metadata.uid
+        owners = [kind | {"name": name, "uid": uid, "blockOwnerDeletion": True}]
+    cluster.run_for(10)
+    cluster.inject({"fault": "watchLag", "resource": "configmaps", "seconds": 1})
+    cluster.delete("configmap/a", propagation=policy)
+    cluster.run_for(lags - 0.5)
+    assert cluster.objects(ConfigMap)
+    cluster.run_for(1)
+    assert not cluster.objects(ConfigMap)
+
+
+@pytest.mark.parametrize("policy", ["Background", "Foreground"])
+def test_a_dependent_is_kept_until_it_has_no_solid_reference(policy):
+    cluster = Cluster(controllers=["garbage-collector"])
+    kind = {"apiVersion": "v1", "kind": "ConfigMap"}
+    cluster.apply([kind | {"metadata": {"name": name}} for name in "ab"])
+    owners = [kind | {"name": n, "uid": cluster.object(f"cm/{n}").metadata.uid} for n in "ab"]
+    cluster.apply(kind | {"metadata": {"name": "c", "ownerReferences": owners}})
+    cluster.run_for(5)
+    cluster.delete("cm/a", propagation=policy)
+    cluster.run_for(5)
+    assert [owner.name for owner in cluster.object("cm/c").metadata.owner_references] == ["b"]
+    cluster.delete("cm/b", propagation=policy)
+    cluster.run_for(5)
+    assert not cluster.objects(ConfigMap)

@@ -7,8 +7,12 @@ from typing import Any
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from kcm_lite import workload
 from kcm_lite.api.core import Pod
 from kcm_lite.controllers.context import RELEASE_1_22, TODAY, Gates
+from kcm_lite.manager.featuregates import FeatureGates
+from kcm_lite.manager.start import gates_for
+from tests.support import metrics
 from tests.support.manifests import deployment, job, replica_set
 from tests.support.metrics import Lab
 
@@ -248,3 +252,25 @@ def test_in_1_22_the_limiters_of_clients_have_gauges_that_stay_0() -> None:
         "replication_controller_rate_limiter_use 0",
         "ttl_after_finished_controller_rate_limiter_use 0",
     }
+
+
+@pytest.mark.parametrize("ttl", [None, 20])
+def test_only_a_job_with_a_ttl_gets_a_timer(ttl):
+    lab = Lab()
+    lab.apply(workload("Job", "web", command="true", ttlSecondsAfterFinished=ttl), 10)
+    assert lab.cluster.object("job/web").status.completion_time
+    # The work queue counts each delayed add as a retry.
+    assert (("ttl_jobs_to_delete",) in lab.values("workqueue_retries_total")) == bool(ttl)
+
+
+def test_node_lifecycle_has_only_work_queue_metrics(monkeypatch):
+    name = "node-lifecycle-controller"
+    monkeypatch.setattr(metrics, "ALL_BUILDS", {name: metrics.ALL_BUILDS[name]})
+    lines = Lab().registry.expose().splitlines()
+    assert {line.split("_")[0] for line in lines if not line.startswith("#")} == {"workqueue"}
+
+
+@pytest.mark.parametrize(("release", "exposed"), [("1.25", True), ("1.26", False)])
+def test_the_rate_limiter_gauges_end_after_1_25(release, exposed):
+    lab = Lab(gates=gates_for(FeatureGates.for_release(release)), qps=20)
+    assert ("rate_limiter_use" in lab.registry.expose()) == exposed

@@ -127,3 +127,11 @@ def test_after_the_grace_period_a_finalizer_is_polled_every_eight_seconds() -> N
     cluster.run_for(120)
     syncs = [s.t for s in cluster.trace.of(SyncStart, controller="namespace-controller")]
     assert syncs[-1] - syncs[-2] == pytest.approx(8, abs=0.5)
+
+
+def test_the_namespace_controller_has_a_higher_rate_limit():
+    with Cluster(controllers=["namespace"], qps=1, burst=1) as cluster:
+        cluster.ensure_namespace("old")
+        cluster.delete("namespace/old")
+        cluster.run_for(7)  # it waits 5 s, and then sends requests for each kind
+        assert "old" not in [each["metadata"]["name"] for each in cluster.read_all("namespaces")]

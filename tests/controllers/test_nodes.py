@@ -16,7 +16,8 @@ from kcm_lite.controllers.tainteviction import min_toleration_time
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError, CrashManager, NodeDeath, StallWatch
 from kcm_lite.trace import ApiWrite, Decision
-from tests.support.manifests import deployment, pod, replica_set
+from tests.support.manifests import deployment, pod, pod_with, replica_set
+from tests.support.placement import ZONE
 from tests.support.releases import release
 
 pytestmark = pytest.mark.slow
@@ -380,3 +381,68 @@ def test_a_node_without_a_lease_is_marked_as_unhealthy():
     cluster.server.delete(Lease, "kube-node-lease", "node-1")
     cluster.run_until(120)
     assert ready(cluster) == "Unknown"
+
+
+def test_a_silent_zone_is_tainted_while_another_zone_is_healthy():
+    with Cluster(nodes=2) as cluster:
+        for name in ("node-1", "node-2"):
+            cluster.patch(f"node/{name}", {"metadata": {"labels": {ZONE: name}}})
+        for name, tainted in [("node-1", True), ("node-2", False)]:
+            cluster.kubelets.fall_silent(name)
+            cluster.run_for(80)
+            taints = cluster.object("node/node-1").spec.taints
+            assert any(taint.effect == "NoExecute" for taint in taints) == tainted
+
+
+def test_a_finished_pod_outlasts_its_node_by_over_40_seconds_and_does_not_fail():
+    with Cluster(nodes=1, profile={"exit": {"after": 1}}) as cluster:
+        cluster.apply(pod_with(restartPolicy="Never"))
+        cluster.run_for(5)
+        cluster.delete("node/node-1")
+        cluster.run_for(90)
+        (deletion,) = cluster.trace.of(ApiWrite, resource="pods", verb="delete")
+        assert deletion.t > 50
+        assert deletion.old.status.phase == "Succeeded"
+
+
+@pytest.mark.parametrize(("restarts", "ready"), [(False, "Unknown"), (True, "True")])
+def test_a_restarted_controller_counts_its_first_status_as_a_heartbeat(restarts, ready):
+    def readiness():
+        conditions = cluster.object("node/node-1").status.conditions
+        return next(each.status for each in conditions if each.type == "Ready")
+
+    with Cluster(faults=[{"fault": "crashManager", "at": 40}] if restarts else []) as cluster:
+        cluster.run_for(10)
+        cluster.kubelets.fall_silent("node-1")
+        # Without a Lease, only the status can count as a heartbeat.
+        cluster.delete("lease/node-1", namespace="kube-node-lease")
+        cluster.run_until(85)
+        assert readiness() == ready
+        cluster.run_until(105)
+        assert readiness() == "Unknown"
+
+
+def detection_time(release, settings=(), **timing):
+    fault = NodeDeath(node=1, at=20, **timing)
+    cluster = Cluster(release=release, settings=dict(settings), faults=[fault])
+    cluster.run_for(100)
+    writes = cluster.trace.of(ApiWrite, resource="nodes", agent="node-controller")
+    return round(min(write.t for write in writes) - fault.at)
+
+
+def test_the_grace_period_of_a_node_is_ten_seconds_longer_since_1_32():
+    today = detection_time("1.32")
+    assert detection_time("1.31") == today - 10
+    assert detection_time("1.31", {"node-monitor-grace-period": 50.0}) == today
+
+
+def test_the_release_does_not_change_a_custom_detection_time():
+    assert detection_time("1.31", detected_after=20) == detection_time("1.32", detected_after=20)
+
+
+def test_a_zone_that_is_entirely_down_is_evicted_at_the_normal_rate():
+    cluster = Cluster(nodes=4, faults=[NodeDeath(node=n, at=10) for n in (1, 2, 3)])
+    cluster.patch("node/node-4", {"metadata": {"labels": {"topology.kubernetes.io/zone": "other"}}})
+    cluster.run_for(100)
+    taints = [taint for n in (1, 2, 3) for taint in cluster.object(f"node/node-{n}").spec.taints]
+    assert [taint.effect for taint in taints].count("NoExecute") == 3

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any, Generic, cast
+from unittest.mock import ANY
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kcm_lite import workload
 from kcm_lite.api.apps import ReplicaSet, ReplicaSetSpec, ReplicaSetStatus
 from kcm_lite.api.core import (
     Container,
@@ -64,8 +67,9 @@ from kcm_lite.reconcile.podutil import (
     is_pod_ready,
 )
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.trace import ApiWrite, Decision, Trace
+from kcm_lite.trace import ApiWrite, Decision, SyncEnd, SyncStart, Trace
 from tests.support.objects import make_pod, owned_by, ready_condition
+from tests.support.workloads import first_pod, start_workload
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
 KEY = "ns/web"
@@ -816,3 +820,105 @@ def test_a_replication_controller_runs_beside_a_replica_set_with_the_same_labels
     assert sorted(kinds) == ["ReplicaSet"] * 5 + ["ReplicationController"] * 5
     assert cluster.object("rc/web").status.ready_replicas == 5
     assert not any(w.code == 409 for w in cluster.trace.of(ApiWrite))
+
+
+def test_the_status_is_written_while_expectations_are_pending():
+    with closing(Cluster(controllers=["replicaset"], release="1.34")) as cluster:
+        cluster.run_for(1)
+        cluster.inject({"fault": "watchLag", "resource": "pods", "seconds": 60})
+        for replicas in (1, 2):
+            cluster.apply(workload("ReplicaSet", "web", replicas=replicas))
+            cluster.run_for(2)
+        assert cluster.created("pods") == 1
+        assert cluster.read("rs/web")["status"]["observedGeneration"] == 2
+
+
+def test_under_watch_lag_the_stale_cache_check_precedes_expectations():
+    lag = {"fault": "watchLag", "resource": "pods", "seconds": 3}
+    with Cluster(controllers=["replicaset"], faults=[lag]) as cluster:
+        cluster.run_for(5)
+        cluster.apply(workload("ReplicaSet", "web", replicas=2))
+        cluster.run_for(10)
+        assert any("not as new" in sync.error for sync in cluster.trace.of(SyncEnd))
+        assert not any(cluster.trace.of(Decision, what="wait"))
+
+
+def set_quota(cluster, name, pods):
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": name}}
+    cluster.apply(quota | {"spec": {"hard": {"pods": str(pods)}}})
+
+
+def test_the_first_error_stays_and_a_pod_event_bypasses_the_backoff():
+    cluster = start_workload("ReplicaSet", replicas=1)
+    set_quota(cluster, "first", 1)
+    cluster.scale("rs/web", 2)
+    cluster.run_for(1)
+    set_quota(cluster, "second", 1)
+    set_quota(cluster, "first", 2)
+    cluster.run_for(200)
+    assert "quota: first" in cluster.object("rs/web").status.conditions[0].message
+    set_quota(cluster, "second", 2)
+    cluster.run_for(1)
+    assert len(cluster.objects(Pod)) == 1
+    cluster.patch(first_pod(cluster), {"metadata": {"annotations": {"seen": "yes"}}})
+    cluster.run_for(1)
+    assert len(cluster.objects(Pod)) == 2
+
+
+def test_a_replica_set_does_not_release_a_terminating_pod():
+    cluster = start_workload("ReplicaSet", {"terminationGrace": 20})
+    pod = first_pod(cluster)
+    cluster.delete(pod)
+    cluster.patch(pod, {"metadata": {"labels": {"app": "debug"}}})
+    cluster.run_for(5)
+    assert cluster.object(pod).metadata.owner_references
+
+
+def test_a_failed_release_ends_the_sync():
+    cluster = start_workload("ReplicaSet")
+    cluster.inject({"fault": "callError", "error": "internal", "resource": "pods", "verb": "patch"})
+    cluster.patch(first_pod(cluster), {"metadata": {"labels": {"app": "debug"}}})
+    cluster.run_for(5)
+    assert cluster.created("pods") == 1
+
+
+def test_a_relabeled_pod_enqueues_only_its_owner():
+    cluster = start_workload("ReplicaSet")
+    cluster.apply(workload("ReplicaSet", "other", replicas=0))
+    cluster.run_until(20)
+    # A release would make the pod an orphan, which does enqueue the other ReplicaSet.
+    cluster.inject({"fault": "callError", "error": "internal", "resource": "pods", "verb": "patch"})
+    cluster.patch(first_pod(cluster), {"metadata": {"labels": {"app": "other"}}})
+    cluster.run_for(1)
+    assert {sync.key for sync in cluster.trace.of(SyncStart) if sync.t > 20} == {"default/web"}
+
+
+@pytest.mark.parametrize(("replicas", "stale"), [(1, False), (3, True)])
+def test_the_stale_cache_check_does_not_wait_for_deletions(replicas, stale):
+    cluster = start_workload("ReplicaSet", replicas=2)
+    cluster.inject({"fault": "stallWatch", "resource": "pods", "for": 400})
+    cluster.scale("rs/web", replicas)
+    cluster.run_for(2)
+    cluster.patch("rs/web", {"metadata": {"annotations": {"seen": "yes"}}})
+    cluster.run_for(1)
+    *_, last = cluster.trace.of(SyncEnd, controller="replicaset-controller")
+    assert ("not as new" in last.error) == stale
+
+
+def test_a_release_names_the_uid_and_changes_only_the_owner_references():
+    cluster = start_workload("ReplicaSet")
+    cluster.patch(first_pod(cluster), {"metadata": {"labels": {"app": "debug"}}})
+    cluster.run_for(1)
+    (write,) = cluster.trace.of(ApiWrite, agent="replicaset-controller", verb="patch")
+    assert write.patch == {"metadata": {"uid": write.old.metadata.uid, "ownerReferences": ANY}}
+
+
+def test_an_expired_expectation_needs_a_sync_to_cause_duplicates():
+    stall = {"fault": "stallWatch", "resource": "pods", "for": 400}
+    cluster = Cluster(release="1.35", controllers=["replicaset"], faults=[stall])
+    cluster.apply(workload("ReplicaSet", "web"))
+    cluster.run_for(310)
+    assert cluster.created("pods") == 1
+    cluster.patch("rs/web", {"metadata": {"annotations": {"seen": "yes"}}})
+    cluster.run_for(1)
+    assert cluster.created("pods") == 2

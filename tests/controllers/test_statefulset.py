@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.api.apps import ControllerRevision, StatefulSet
 from kcm_lite.api.core import Event, PersistentVolumeClaim, Pod
 from kcm_lite.api.errors import Invalid
@@ -16,12 +17,16 @@ from kcm_lite.api.meta import Condition, replace
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
 from kcm_lite.reconcile._sync.owners import controlling_owner
+from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.testing import assert_expected
 from kcm_lite.trace import ApiWrite
+from tests.support.library import cluster_after
 from tests.support.metrics import Lab
 from tests.support.releases import release
+from tests.support.simulate import container
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 
@@ -457,3 +462,58 @@ def test_a_controller_without_the_gate_does_not_act_on_recreate():
     with running(manifest(updateStrategy=RECREATE), **arguments) as cluster:
         assert not cluster.objects(Pod)
         assert {event.reason for event in cluster.objects(Event)} >= {"UnknownStrategy"}
+
+
+@pytest.mark.parametrize(("policy", "ready"), [("OrderedReady", False), ("Parallel", True)])
+def test_only_ordered_ready_waits_for_a_broken_pod(policy, ready):
+    database = workload("StatefulSet", "db", podManagementPolicy=policy)
+    with Cluster() as cluster:
+        for raw in (container(database, readinessProbe={"exec": {"command": ["false"]}}), database):
+            cluster.apply(raw)
+            cluster.run_for(10)
+        assert_expected(cluster, {"pods": {"ready": ready}, "count": 1})
+
+
+def test_a_delayed_requeue_ends_the_wait_for_min_ready_seconds():
+    with Cluster(controllers=["statefulset"]) as cluster:
+        cluster.apply(manifest(2, minReadySeconds=20))
+        cluster.run_until(20)
+        assert len(cluster.objects(Pod)) == 1
+        cluster.run_until(25)
+        assert len(cluster.objects(Pod)) == 2
+
+
+@pytest.mark.parametrize(("policy", "pods"), [("OrderedReady", 1), ("Parallel", 2)])
+def test_ordering_and_claims_are_optional(policy, pods):
+    with Cluster(controllers=["statefulset"], profile={"neverReady": True}) as cluster:
+        cluster.apply(manifest(2, podManagementPolicy=policy))
+        cluster.run_for(5)
+        assert cluster.created("pods") == pods
+        assert cluster.created("persistentvolumeclaims") == 0
+
+
+def test_parallel_does_not_wait_for_the_new_ordinals():
+    with Cluster(controllers=["statefulset"], profile={"readyAfter": 10}) as cluster:
+        cluster.apply(manifest(1, podManagementPolicy="Parallel"))
+        cluster.run_for(15)
+        cluster.patch("sts/db", {"spec": {"ordinals": {"start": 5}}})
+        cluster.run_for(5)
+        assert [(p.metadata.name, is_pod_ready(p)) for p in cluster.objects(Pod)] == [
+            ("db-5", False)
+        ]
+
+
+def test_a_partition_counts_from_the_first_ordinal():
+    strategy = {"rollingUpdate": {"partition": 1}}
+    spec = {"replicas": 2, "ordinals": {"start": 5}, "updateStrategy": strategy}
+    cluster = cluster_after(workload("StatefulSet", "db", **spec), 10)
+    cluster.set_image("sts/db", "app:2")
+    cluster.run_for(20)
+    images = [cluster.object(f"pod/db-{n}").spec.containers[0].image for n in (5, 6)]
+    assert images == ["app:1", "app:2"]
+
+
+def test_a_stateful_set_needs_no_storage():
+    cluster = cluster_after(workload("StatefulSet", "db"), 5)
+    assert cluster.read("sts/db")["status"]["readyReplicas"] == 1
+    assert not cluster.read_all("pvc")

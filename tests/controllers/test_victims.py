@@ -25,6 +25,7 @@ from kcm_lite.reconcile.victims import (
     reason,
     select_pods_to_delete,
 )
+from tests.support.workloads import start_workload
 
 NOW = datetime(2026, 1, 1, 12, tzinfo=UTC)
 RULES = VictimRules(NOW)
@@ -263,3 +264,12 @@ def test_age_ratios(ages: list[int | None], victims: list[int | None], ratios: l
     assert age_ratios(pods(ages), pods(victims), NOW) == ratios
     unready = pod(ready=None, age=1)  # neither a measure nor measured
     assert age_ratios([*pods(ages), unready], [*pods(victims), unready], NOW) == ratios
+
+
+def test_a_scale_down_can_empty_the_fullest_node():
+    cluster = start_workload("Deployment", replicas=4)
+    nodes = [pod.spec.node_name for pod in cluster.objects(Pod)]
+    assert len(set(nodes)) == 3
+    cluster.scale("deploy/web", 2)
+    cluster.run_for(5)
+    assert max(nodes, key=nodes.count) not in {pod.spec.node_name for pod in cluster.objects(Pod)}

@@ -19,6 +19,8 @@ from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.endpoints import CONFIGZ, Endpoints, Response, Server, handle_get
 
 pytest.importorskip("cryptography")
+from kcm_lite.manager.featuregates import FeatureGates
+from kcm_lite.manager.groups import KubeControllerManagerConfiguration as Component
 
 TOKEN = "let-me-in"
 BEARER = f"Bearer {TOKEN}"
@@ -248,3 +250,10 @@ def test_a_port_in_use_is_an_error(server: Server) -> None:
     assert secure is not None
     with pytest.raises(OSError, match="in use"):
         Server(endpoints(completed), secure)
+
+
+@pytest.mark.parametrize(("release", "expected"), [("1.36", False), ("1.37", True)])
+def test_the_disruption_group_is_new_in_1_37(release, expected):
+    endpoints = Endpoints(Component(), str, "secret", _gates=FeatureGates.for_release(release))
+    served = json.loads(handle_get(endpoints, "/configz", "Bearer secret").body)
+    assert ("DisruptionController" in served[CONFIGZ]) is expected

@@ -26,6 +26,7 @@ from kcm_lite.manager.featuregates import (
     read_gate,
     text_of,
 )
+from kcm_lite.manager.start import gates_for
 from tests.support.tools import ROOT
 
 RELEASES = [f"1.{minor}" for minor in range(NEWEST_RELEASE[1] + 1)]
@@ -222,3 +223,8 @@ def test_the_simulation_can_use_gates_without_the_rest_of_the_manager() -> None:
     run = [sys.executable, "-c", code]
     done = subprocess.run(run, capture_output=True, text=True, check=True, cwd=ROOT)
     assert done.stdout == "['kcm_lite.manager.featuregates']\n"
+
+
+@pytest.mark.parametrize(("release", "counted"), [("1.31", False), ("1.32", True)])
+def test_sidecar_restarts_count_since_1_32(release, counted):
+    assert gates_for(FeatureGates.for_release(release)).replica_set.sidecar_restarts is counted

@@ -20,6 +20,7 @@ from kcm_lite.manager.groups import (
     KubeControllerManagerOptions,
     ReplicaSetControllerConfiguration,
 )
+from kcm_lite.manager.groups import KubeControllerManagerConfiguration as Component
 from kcm_lite.manager.options import new_default_component_config, new_options
 from kcm_lite.manager.settings import (
     Group,
@@ -29,6 +30,7 @@ from kcm_lite.manager.settings import (
     to_internal,
     to_versioned,
 )
+from kcm_lite.sim.manager.replicas import manager_config
 from tests.vectors import OWN, load
 
 TYPES: dict[str, type] = {
@@ -401,3 +403,34 @@ def test_the_default_in_the_help_is_not_what_was_typed() -> None:
 def test_a_group_alone_has_flags_too() -> None:
     assert list(flags_of(ReplicaSetControllerConfiguration())) == ["concurrent-replicaset-syncs"]
     assert "leader-elect" in flags_of(GenericControllerManagerConfiguration())
+
+
+def test_a_go_name_still_overrides_the_default():
+    before = set_defaults(Component, {"Generic": {"ClientConnection": {"QPS": 50}}})
+    after = set_defaults(Component, {})
+    after["Generic"]["ClientConnection"]["QPS"] = 50
+    for versioned in (before, after):
+        assert to_internal(Component, versioned).generic.client_connection.qps == 50
+
+
+def test_zero_workers_count_as_omitted():
+    file = {
+        "JobController": {"ConcurrentJobSyncs": 0},
+        "NodeLifecycleController": {"NodeEvictionRate": 0},
+    }
+    versioned = set_defaults(Component, file)
+    assert versioned["JobController"]["ConcurrentJobSyncs"] == 5
+    assert versioned["NodeLifecycleController"]["NodeEvictionRate"] == 0
+
+
+def test_a_flag_of_zero_workers_is_not_defaulted():
+    component = manager_config("--concurrent-deployment-syncs=0").config.component
+    assert component.deployment_controller.concurrent_deployment_syncs == 0
+
+
+def test_some_flags_bypass_the_component_config():
+    def component(*flags):
+        return to_versioned(manager_config(*flags).config.component)
+
+    assert component("-v=4", "--bind-address=127.0.0.1") == component()
+    assert component("--concurrent-job-syncs=2") != component()

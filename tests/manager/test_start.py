@@ -379,3 +379,13 @@ def test_a_descriptor_without_a_constructor_is_named_as_not_built(managed: Manag
     context = managed()
     assert build_controllers(context, {"mine": ControllerDescriptor("mine")}) == {}
     assert "mine" in context.skipped
+
+
+def test_a_builder_fails_before_the_informers_start(tmp_path):
+    cluster = Cluster(controllers=())
+    config = manager_config(f"--root-ca-file={tmp_path / 'missing'}")
+    context = new_context(config, cluster.transport, cluster.clock, rng=random.Random(0))
+    with pytest.raises(InvalidOptions):
+        cluster.clock.run(run(context))
+    assert context.controllers.informers.informers
+    assert not context.crew.tasks

@@ -10,12 +10,6 @@ from kcm_lite.sim import Sandbox
 
 
 @pytest.fixture
-def sandbox():
-    with closing(Sandbox()) as sandbox:
-        yield sandbox
-
-
-@pytest.fixture
 def start():
     """Return a function that starts the manager in a new sandbox, and applies manifests at t=0.
 

@@ -2,6 +2,10 @@
 
 import pytest
 
+from kcm_lite.mini.manager import run
+from kcm_lite.mini.objects import condition
+from kcm_lite.mini.options import new_config
+from kcm_lite.mini.pods import is_active, is_ready
 from kcm_lite.notebook import workload
 
 WEB = "deployment/web"
@@ -50,3 +54,83 @@ def test_a_replica_set_that_still_has_pods_is_not_pruned(deploy):
     sandbox.scale("rs/" + by_image(sandbox)["app:1"]["metadata"]["name"], 0)
     sandbox.run_for(10)
     assert sizes(sandbox) == {"app:1": 2}
+
+
+def test_a_version_that_breaks_after_it_is_ready_replaces_all_pods(sandbox):
+    sandbox.start(run, new_config()).apply(workload("Deployment", "web"))
+    sandbox.run_for(5)
+    sandbox.apply(workload("Deployment", "web", image="app:2", command="sleep 5; exit 1"))
+    sandbox.run_for(30)
+    (pod,) = sandbox.read_all("pods")
+    assert pod["status"]["containerStatuses"][0]["restartCount"] > 0
+
+
+def test_progressing_is_true_during_and_after_a_rollout(sandbox):
+    sandbox.start(run, new_config()).apply(workload("Deployment", "web"))
+    for seconds, reason in [(0.5, "ReplicaSetUpdated"), (5, "NewReplicaSetAvailable")]:
+        sandbox.run_until(seconds)
+        progressing = condition(sandbox.read("deployment/web"), "Progressing")
+        assert (progressing["status"], progressing["reason"]) == ("True", reason)
+
+
+def test_a_rollback_reuses_its_replica_set(sandbox):
+    sandbox.start(run, new_config())
+    for image in ("app:1", "app:2", "app:1"):
+        sandbox.apply(workload("Deployment", "web", image=image))
+        sandbox.run_for(10)
+    (pod,) = sandbox.read_all("pods")
+    assert pod["spec"]["containers"][0]["image"] == "app:1"
+    assert sandbox.created("replicasets") == 2
+
+
+def test_no_status_shows_a_terminating_pod(sandbox):
+    sandbox.start(run, new_config()).apply(workload("Deployment", "web", command="sleep 1000"))
+    sandbox.run_for(3)
+    sandbox.scale("deployment/web", 0)
+    sandbox.run_for(1)
+    owners = sandbox.read_all("replicasets") + sandbox.read_all("deployments")
+    assert sandbox.read_all("pods") and owners[0]["status"]["replicas"] == 0
+    sandbox.run_for(35)
+    assert not sandbox.read_all("pods")
+    assert sandbox.read_all("replicasets") + sandbox.read_all("deployments") == owners
+
+
+def test_the_counters_of_a_stuck_rollout_which_a_newer_version_repairs(sandbox):
+    sandbox.start(run, new_config())
+    fields = ("replicas", "updatedReplicas", "availableReplicas", "unavailableReplicas")
+    for image, nodes, expected in [
+        ("app:1", {}, [1, 1, 1, 0]),
+        ("app:2", {"disk": "missing"}, [2, 1, 1, 1]),
+        ("app:3", {}, [1, 1, 1, 0]),
+    ]:
+        web = workload("Deployment", "web", image=image)
+        web["spec"]["template"]["spec"]["nodeSelector"] = nodes
+        sandbox.apply(web)
+        sandbox.run_for(5)
+        status = sandbox.read("deployment/web")["status"]
+        assert [status.get(field, 0) for field in fields] == expected
+
+
+def counts(sandbox, test, since=0):
+    return [pods for seconds, pods in sandbox.history("pods", test) if seconds >= since]
+
+
+def rolling(surge, unavailable):
+    strategy = {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}
+    return workload("Deployment", "web", replicas=2, command="sleep 1000", strategy=strategy)
+
+
+def test_the_surge_limits_only_active_pods(sandbox):
+    sandbox.start(run, new_config()).apply(rolling(0, 1))
+    sandbox.run_for(5)
+    sandbox.set_image("deployment/web", "app:2")
+    sandbox.run_for(5)
+    assert max(counts(sandbox, is_active)) == 2 < len(sandbox.read_all("pods"))
+
+
+def test_rounding_to_two_zeros_lets_one_pod_be_down(sandbox):
+    sandbox.start(run, new_config()).apply(rolling(0, "10%"))
+    sandbox.run_for(5)
+    sandbox.set_image("deployment/web", "app:2")
+    sandbox.run_for(5)
+    assert min(counts(sandbox, lambda pod: is_active(pod) and is_ready(pod), since=5)) == 1

@@ -7,6 +7,7 @@ import sys
 
 import pytest
 
+from kcm_lite.mini.controller import Controller
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import compare_stories, workload
@@ -153,3 +154,20 @@ def test_retries_of_a_blocked_replica_set_do_not_multiply(sandbox):
     sandbox.run_for(2 * 3600)
     in_second_hour = [r for r in sandbox.requests if r.code == 403 and r.time > 3600]
     assert 3 <= len(in_second_hour) <= 12  # the backoff is 1,000 seconds by now
+
+
+def test_an_unknown_kind_is_found_after_the_lease_is_taken(sandbox):
+    config = new_config(known={"toy": lambda *parts: Controller(*parts, "Unheard", None)})
+    with pytest.raises(KeyError, match="Unheard"):
+        sandbox.start(run, config).run_for(1)
+    assert sandbox.read("lease/kube-controller-manager")["spec"]["holderIdentity"]
+
+
+def test_a_busy_controller_leaves_the_tokens_of_the_others(sandbox):
+    sandbox.start(run, new_config("--kube-api-qps=0.1", "--kube-api-burst=5"))
+    sandbox.apply(workload("ReplicaSet", "web", replicas=20))
+    sandbox.run_for(1)
+    before = sandbox.created("pods")
+    sandbox.apply(workload("Job", "report"))
+    sandbox.run_for(1)
+    assert sandbox.created("pods") == before + 1 < 20

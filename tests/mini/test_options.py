@@ -82,3 +82,16 @@ def test_the_help_explains_each_flag_with_its_default(monkeypatch, capsys):
         "--concurrent-job-syncs VALUE the number of workers (default: 5)",
     ):
         assert line in text
+
+
+def test_a_value_of_the_wrong_type_is_reported_alone(capsys):
+    with pytest.raises(SystemExit):
+        new_config("--kube-api-qps=-50", "--kube-api-burst=five")
+    message = capsys.readouterr().err.splitlines()[-1]
+    assert "--kube-api-burst" in message and "qps" not in message
+
+
+def test_a_frozen_config_does_not_protect_its_lease():
+    config = new_config()
+    config.lease["name"] = "Not Valid"
+    assert config.lease["name"] == "Not Valid"

@@ -6,14 +6,18 @@ from contextlib import aclosing, closing
 
 import pytest
 
+from kcm_lite.api.errors import NotFound
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import workload
 from kcm_lite.sim import Sandbox
 from kcm_lite.sim._sandbox import closing_sandboxes
 from kcm_lite.sim.faults.types import CrashManager
+from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.report.deployments import measure
 from kcm_lite.viz import figures, rollout_figure, rows, whole_cluster
+from tests.support.library import cluster_after, cron_job
+from tests.support.manifests import manifest, pod_with
 
 SETS = "/apis/apps/v1/namespaces/default/replicasets"
 WEB = workload("ReplicaSet", "web", replicas=2)
@@ -134,3 +138,99 @@ def test_a_dry_run_is_not_stored(sandbox):
     assert sandbox.call(create, "All")["kind"] == "ConfigMap"
     assert sandbox.call(create, "true")["message"] == 'dryRun: got "true", want "All"'
     assert sandbox.read_all("configmaps") == []
+
+
+@pytest.mark.parametrize(("version", "left"), [({}, 1), ({"version": 2}, 0)])
+def test_the_grace_period_is_a_limit_in_version_2(version, left):
+    with Sandbox(profile={"terminationGrace": 15} | version) as sandbox:
+        sandbox.apply(pod_with({"command": ["sleep", "20"]}, terminationGracePeriodSeconds=3))
+        sandbox.run_for(3)
+        sandbox.delete("pod/p")
+        sandbox.run_for(6)
+        assert len(sandbox.read_all("pods")) == left
+
+
+@pytest.mark.parametrize(("name", "listed"), [("controller-manager", True), ("other", False)])
+def test_only_one_logger_is_recorded(name, listed):
+    async def log(connection):
+        logging.getLogger(name).warning("hello")
+
+    with Sandbox() as sandbox:
+        sandbox.call(log)
+        assert ("hello" in str(sandbox.log)) == listed
+
+
+@pytest.mark.parametrize(("options", "pods"), [({}, 1), ({"controllers": []}, 0)])
+def test_a_deleted_pod_frees_its_quota_only_with_controllers(options, pods):
+    quota = manifest("v1", "ResourceQuota", "web", spec={"hard": {"pods": "1"}})
+    with cluster_after([quota, workload("ReplicaSet", "web")], 5, "small", **options) as sandbox:
+        (first,) = sandbox.read_all("pods")
+        sandbox.delete(f"pod/{first['metadata']['name']}")
+        sandbox.run_for(60)
+        assert len(sandbox.read_all("pods")) == pods
+
+
+@pytest.mark.parametrize(("controllers", "pods"), [(["garbage-collector"], 0), ([], 1)])
+def test_the_garbage_collector_deletes_the_dependents(controllers, pods):
+    with cluster_after(
+        workload("ReplicaSet", "web"), 5, "small", controllers=controllers
+    ) as sandbox:
+        sandbox.delete("rs/web")
+        assert (len(sandbox.read_all("rs")), len(sandbox.read_all("pods"))) == (0, 1)
+        sandbox.run_for(40)
+        assert len(sandbox.read_all("pods")) == pods
+
+
+def test_a_traceback_of_another_logger_is_not_raised():
+    async def log(connection):
+        logging.getLogger("other").error("failed", exc_info=ValueError("ignored"))
+        logging.getLogger("controller-manager").error("failed", exc_info=KeyError("raised"))
+
+    with Sandbox() as sandbox, pytest.raises(Exception, match="raised"):
+        sandbox.start(log).run_for(1)
+
+
+@pytest.mark.parametrize(("method", "reported"), [("PUT", True), ("PATCH", False)])
+def test_an_unknown_field_of_a_patch_is_dropped_silently(method, reported):
+    path, body = (
+        "/api/v1/namespaces/default/configmaps/web",
+        manifest("v1", "ConfigMap", "web", typo=1),
+    )
+    with Sandbox() as sandbox:
+        sandbox.apply(manifest("v1", "ConfigMap", "web"))
+        assert "typo" not in sandbox.call(lambda connection: connection.request(method, path, body))
+        assert ("typo" in str(sandbox.log)) is reported
+
+
+def test_only_some_methods_look_in_other_namespaces():
+    with Sandbox() as sandbox:
+        sandbox.apply(workload("ReplicaSet", "web"), namespace="shop")
+        assert sandbox.read("rs/web")["metadata"]["namespace"] == "shop"
+        with pytest.raises(NotFound, match="in namespace default"):
+            sandbox.delete("rs/web")
+
+
+def test_set_image_rejects_a_cron_job():
+    with (
+        cluster_after(cron_job("sleep 5", "* * * * *"), 5, "small") as sandbox,
+        pytest.raises(CommandError, match="pod template"),
+    ):
+        sandbox.set_image("cronjob/nightly", {"app": "app:2"})
+
+
+@pytest.mark.parametrize("kind", ["Job", "DaemonSet"])
+def test_scale_needs_a_replica_count(kind):
+    with (
+        cluster_after(workload(kind, "web"), 5, "small") as sandbox,
+        pytest.raises(NotFound, match="requested resource"),
+    ):
+        sandbox.scale(f"{kind}/web", 2)
+
+
+def test_undo_rejects_a_paused_deployment():
+    with cluster_after(workload("Deployment", "web"), 5, "small") as sandbox:
+        sandbox.set_image("deploy/web", "app:2")
+        sandbox.run_for(5)
+        sandbox.patch("deploy/web", {"spec": {"paused": True}})
+        with pytest.raises(CommandError, match="paused"):
+            sandbox.rollout.undo("deploy/web")

@@ -1,10 +1,12 @@
 """The rules of chapter 1: a key is queued once, synced by one worker, and retried with backoff."""
 
 import asyncio
-from itertools import pairwise
+from collections import Counter
+from itertools import accumulate, count, pairwise
 
 import pytest
 
+from kcm_lite.mini import workqueue
 from kcm_lite.mini.controller import Controller
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
@@ -111,3 +113,19 @@ def test_only_the_earliest_delayed_requeue_happens(sandbox, watch_syncs, seconds
     edit(sandbox, "a")
     sandbox.run_for(60)
     assert rounded(syncs) == [(0, "a"), (10, "a")]
+
+
+def test_a_lower_cap_can_notice_the_end_of_an_outage_later(monkeypatch):
+    def recovery(cap):
+        monkeypatch.setattr(workqueue, "RETRY_CAP", cap)
+        retries = accumulate(map(workqueue.retry_delay, count(1)))
+        return next(seconds for seconds in retries if seconds > 10)
+
+    assert recovery(cap=5) < recovery(cap=2) <= 10 + 2
+
+
+def test_the_first_minute_is_the_busiest_but_need_not_have_most_retries():
+    retries = accumulate(map(workqueue.retry_delay, range(1, 41)))
+    minutes = Counter(seconds // 60 for seconds in retries)
+    first = minutes.pop(0)
+    assert max(minutes.values()) < first < minutes.total()

@@ -553,3 +553,19 @@ def test_a_sandbox_and_a_nested_block_are_rejected():
     with pytest.raises(RuntimeError, match="already"), follow_calls(cluster), follow_calls(cluster):
         pass
     assert not _edits.FAST_PATHS_BYPASSED
+
+
+def test_no_handler_sends_a_request_in_a_rolling_update():
+    with Cluster(controllers=["deployment", "replicaset"]) as cluster:
+        cluster.apply(workload("Deployment", "web", replicas=10))
+        cluster.run_for(10)
+        with follow_calls(cluster, show=False) as calls:
+            cluster.set_image("deployment/web", {"app": "app:2"})
+            cluster.run_for(30)
+    requests = {}
+    for row in calls.rows:
+        if row["depth"] == 0:
+            root = row["name"]
+        requests[root] = requests.get(root, 0) + row["requests"]
+    assert {name for name, sent in requests.items() if sent} == {"syncDeployment", "syncReplicaSet"}
+    assert requests["deletePod"] == 0

@@ -19,6 +19,7 @@ from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._steps import narration, show
 from kcm_lite.sim import Sandbox
 from kcm_lite.viz.film.page import Film
+from tests.support.manifests import pod_with
 from tests.support.trials import trials
 
 PASSWORD = "hunter2-do-not-show"
@@ -313,3 +314,13 @@ def test_the_limits_explain_only_a_rolling_update(steps, edited, strategy, chang
             sandbox.run_for(6)
     assert "Scaled" in {beat.label for beat in steps.run.beats}
     assert any("The limits are" in sentence for sentence in steps.sentences) == has_limits
+
+
+@pytest.mark.parametrize("kind", ["ReplicaSet", "Deployment", "Job", "StatefulSet"])
+def test_the_last_step_compares_only_three_kinds(capsys, kind):
+    with Sandbox() as sandbox, step_through(sandbox, only_writes=True):
+        sandbox.apply(pod_with())
+        sandbox.apply(workload(kind, "web"))
+        sandbox.run_for(1)
+    last = capsys.readouterr().out.splitlines()[-1]
+    assert (f"{kind} web has" in last or f"{kind} web needs" in last) == (kind != "StatefulSet")

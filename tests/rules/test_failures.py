@@ -156,3 +156,14 @@ def test_the_command_checks_saved_notebooks(tmp_path, monkeypatch, capsys, body,
         assert "You wrote 1 of 6 blanks: create_pods." in output
         assert "  count_pods (chapter 4)\n" in output
         assert output.endswith("Written: 1 of 6 blanks. Other edited cells: 0.\n")
+
+
+def test_time_cannot_advance_after_a_crash():
+    async def run(connection, config):
+        raise ValueError("a bug")
+
+    result = check_manager(run, new_config, rule="startup.syncs_existing_objects", show=False)
+    with result.sandbox as sandbox:
+        assert sandbox.read_all("replicasets")
+        with pytest.raises(RuntimeError, match="closed"):
+            sandbox.run_for(1)

@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kcm_lite import workload
 from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._codec.yaml import dump
 from kcm_lite.api.apps import ReplicaSet
@@ -377,3 +378,12 @@ def test_a_kind_without_a_class_is_reported_as_kubectl_does_if_the_simulator_act
         f"storageclass.storage.k8s.io/fast {what}"
         for what in ("created", "unchanged", "configured")
     ]
+
+
+def test_removing_replicas_scales_to_one_pod_once():
+    with Cluster(controllers=[]) as cluster:
+        cluster.apply(workload("Deployment", "web", replicas=2))
+        for expected in (1, 8):
+            cluster.scale("deployment/web", 8)
+            cluster.apply(workload("Deployment", "web"))
+            assert cluster.object("deployment/web").spec.replicas == expected

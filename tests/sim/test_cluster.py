@@ -7,8 +7,10 @@ from datetime import UTC, datetime
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.api._codec.yaml import ManifestError, dump
 from kcm_lite.api.apps import ReplicaSet
+from kcm_lite.api.batch import Job
 from kcm_lite.api.core import ConfigMap, Namespace, Pod
 from kcm_lite.api.errors import Invalid, NotFound
 from kcm_lite.api.meta import ObjectMeta
@@ -296,3 +298,15 @@ def test_the_same_seed_gives_the_same_trace_whatever_the_hash_seed() -> None:
 def test_a_start_without_a_time_zone_is_in_utc() -> None:
     cluster = Cluster(start=datetime(2026, 5, 1, 12))  # noqa: DTZ001
     assert cluster.clock.now() == datetime(2026, 5, 1, 12, tzinfo=UTC)
+
+
+def test_the_trace_has_writes_but_no_reads():
+    cluster = Cluster(controllers=())
+    cluster.apply(workload("Job", "web"))
+    cluster.run_for(1)
+    client = cluster.client_for("reader")
+    before = len(cluster.trace.records)
+    cluster.clock.run(client.list(Job))
+    assert len(cluster.trace.records) == before
+    cluster.clock.run(client.delete(Job, "default", "web"))
+    assert len(cluster.trace.records) > before

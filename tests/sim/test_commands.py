@@ -14,7 +14,8 @@ from kcm_lite.api._codec.serial import convert
 from kcm_lite.api.core import Container
 from kcm_lite.sim._kubelet.containers import command_result
 from kcm_lite.sim._kubelet.shell.commands import interpret
-from tests.support.manifests import CONTAINER, manifest
+from tests.support.library import cluster_after, first_pod_status
+from tests.support.manifests import CONTAINER, manifest, pod_with
 from tests.support.trials import trials
 
 
@@ -182,3 +183,46 @@ PIECES = ["sleep", "exit", "exec", "set", "if", "then", "else", "fi", "$((", "$(
 def test_no_script_raises(pieces):
     result = interpret(["sh", "-c", "".join(pieces)], VARIABLES)
     assert result is None or (result.seconds >= 0 and 0 <= result.code < 256)
+
+
+@pytest.mark.parametrize(("key", "phase"), [("command", "Succeeded"), ("args", "Running")])
+def test_date_is_known_only_as_a_command(key, phase):
+    assert first_pod_status(pod_with({key: ["date"]}, restartPolicy="Never"), 5)["phase"] == phase
+
+
+@pytest.mark.parametrize(("value", "phase"), [("word", "Succeeded"), ("two words", "Running")])
+def test_a_script_reads_only_plain_values(value, phase):
+    fields = {"command": ["sh", "-c", 'test -n "$A"'], "env": [{"name": "A", "value": value}]}
+    assert first_pod_status(pod_with(fields, restartPolicy="Never"), 5)["phase"] == phase
+
+
+@pytest.mark.parametrize(("word", "phase"), [("sleep", "Failed"), ("python", "Running")])
+def test_only_some_scripts_in_several_words_are_known(word, phase):
+    pod = pod_with({"command": ["sh", "-c", word, "60"]}, restartPolicy="Never")
+    assert first_pod_status(pod, 5)["phase"] == phase
+
+
+def test_an_init_container_reads_its_variables():
+    init = {
+        "name": "init",
+        "image": "app:1",
+        "command": ["sh", "-c", "exit $CODE"],
+        "env": [{"name": "CODE", "value": "7"}],
+    }
+    status = cluster_after(pod_with(initContainers=[init], restartPolicy="Never"), 5).read("pod/p")[
+        "status"
+    ]
+    assert status["initContainerStatuses"][0]["state"]["terminated"]["exitCode"] == 7
+
+
+@pytest.mark.parametrize(("script", "remaining"), [("sleep 20", 1), ("sleep $DELAY", 0)])
+def test_the_variables_of_a_hook_are_unknown(script, remaining):
+    pod = pod_with()
+    pod["spec"]["containers"][0] |= {
+        "env": [{"name": "DELAY", "value": "20"}],
+        "lifecycle": {"preStop": {"exec": {"command": ["sh", "-c", script]}}},
+    }
+    cluster = cluster_after(pod, 5)
+    cluster.delete("pod/p")
+    cluster.run_for(15)
+    assert len(cluster.read_all("pods")) == remaining

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite._compat.kubelet import ready_delay
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.cli import main
@@ -14,6 +15,8 @@ from kcm_lite.sim._kubelet.containers import helpers
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.nodes.profile import parse_profile
+from tests.support.library import first_pod_status
+from tests.support.simulate import pod_spec
 
 POD = """
 apiVersion: v1
@@ -24,6 +27,7 @@ spec:
   %s
   containers: [{name: work, image: "app:1"}, {name: log, image: "app:1"}]
 """
+JOB = workload("Job", "report", backoffLimit=0)
 
 
 def run(seconds: float, *, policy: str = "Never", more: str = "", **profile: Any) -> Any:
@@ -196,3 +200,25 @@ def test_exits_are_checked() -> None:
     text = str(caught.value)
     assert "exits.a.after: the value must be a duration" in text
     assert "exits.b" in text and "exits.c" in text
+
+
+@pytest.mark.parametrize(("name", "phase"), [("load", "Succeeded"), ("proxy", "Running")])
+def test_a_container_that_looks_like_a_sidecar_keeps_running(name, phase):
+    containers = [{"name": each, "image": "app:1"} for each in ("app", name)]
+    status = first_pod_status(pod_spec(JOB, containers=containers), 30, job_duration=10)
+    assert status["phase"] == phase
+
+
+def test_one_failed_container_fails_the_pod():
+    containers = [{"name": each, "image": "app:1"} for each in ("app", "load")]
+    profile = {
+        "version": 2,
+        "exits": {"load": {"after": 8, "code": 0}},
+        "exit": {"after": 5, "code": 1},
+    }
+    status = first_pod_status(pod_spec(JOB, containers=containers), 15, profile=profile)
+    assert [each["state"]["terminated"]["exitCode"] for each in status["containerStatuses"]] == [
+        1,
+        0,
+    ]
+    assert status["phase"] == "Failed"

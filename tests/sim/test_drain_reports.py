@@ -8,8 +8,9 @@ import pytest
 
 from kcm_lite.cli._report import report
 from kcm_lite.sim._analysis.blockers import drain_lines, drain_reports
-from tests.support.manifests import deployment
+from tests.support.manifests import deployment, pod_with
 from tests.support.sim import run
+from tests.support.simulate import simulate_scenario
 
 
 def budget(name: str = "web", **spec: Any) -> dict[str, Any]:
@@ -62,3 +63,15 @@ def test_a_drain_has_an_answer(budgets: list[Any], more: dict[str, Any], told: s
 
 def test_without_a_drain_there_is_none() -> None:
     assert drain_reports(run(objects=[deployment(1)], until=5).cluster) == []
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_only_an_unfinished_pod_rejects_a_drain():
+    report = simulate_scenario(
+        pod_with(restartPolicy="Never"),
+        kubelet={"exit": {"after": 4}},
+        actions=[{"at": at, "do": "drain", "node": 1} for at in (3, 7)],
+        expect=[{"refused": {"action": "drain"}, "count": 1}],
+    )
+    assert report.data["ok"]
+    assert [drain["drained"] for drain in report.data["drains"]] == [True]

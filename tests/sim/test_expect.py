@@ -4,15 +4,18 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.expect import Outcome
 from kcm_lite.sim.scenario.run import run_scenario
 from tests.support.manifests import replica_set
 from tests.support.sim import run, scenario
+from tests.support.simulate import simulate, simulate_scenario
 
 pytestmark = pytest.mark.slow
 
 SET = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "data": {"a": "xyz"}}
+JOB = workload("Job", "report", backoffLimit=0)
 
 
 def outcome(entry: dict[str, Any], **more: Any) -> Outcome:
@@ -328,3 +331,38 @@ def test_labels_may_have_any_name() -> None:
 def test_expect_must_be_a_list() -> None:
     with pytest.raises(BadInput, match=r"expect: got \{\}, want a list|expect"):
         scenario(expect={"pods": {}})
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_omitted_fields_and_a_count_beside_equals():
+    expect = [
+        {"object": "Job/report", "path": "spec.backoffLimit", "exists": True},
+        {"object": "Job/report", "path": "status.failed", "exists": False},
+        {"object": "Job/report", "path": "status.failed", "equals": 0},
+        {"pods": {}, "count": 1, "equals": 7},
+        {"object": "Job/report", "path": "spec.template.spec.hostNetwork", "equals": False},
+    ]
+    results = simulate_scenario(JOB, expect=expect).data["expect"]
+    assert [result["ok"] for result in results] == [True, True, True, True, False]
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_a_cron_job_has_no_verdict():
+    spec = {"schedule": "@daily", "jobTemplate": {"spec": JOB["spec"]}}
+    states = ("complete", "failing", "progressing")
+    expect = [{"object": "CronJob/report", "verdict": state} for state in states]
+    results = simulate_scenario(JOB | {"kind": "CronJob", "spec": spec}, expect=expect).data[
+        "expect"
+    ]
+    assert [result["ok"] for result in results] == [False, False, False]
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_a_string_fails_a_numeric_comparison():
+    revision = "metadata.annotations['deployment.kubernetes.io/revision']"
+    field = {"object": "Deployment/web", "path": revision}
+    expect = [field | {"atLeast": 0}, field | {"atMost": 4}, field | {"equals": "1"}]
+    report = simulate(
+        [workload("Deployment", "web", replicas=2), {"id": "demo", "until": 1, "expect": expect}]
+    )
+    assert [result["ok"] for result in report.data["expect"]] == [False, False, True]

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.sim.cluster import Cluster
@@ -33,8 +34,9 @@ from kcm_lite.sim.input.chance import Range
 from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite, Delivery, Note, QueueOp, SyncEnd
-from tests.support.manifests import deployment, job, replica_set
+from tests.support.manifests import deployment, job, pod_with, replica_set
 from tests.support.sim import scenario
+from tests.support.simulate import simulate_scenario
 
 pytestmark = pytest.mark.slow
 
@@ -555,3 +557,46 @@ def test_a_fault_that_does_not_begin_changes_no_write() -> None:
 
 def test_notes_can_be_written_down() -> None:
     json.dumps([n.data for n in notes(troubled())])
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+@pytest.mark.parametrize(
+    ("tolerations", "keys", "evicted"),
+    [
+        ([], {}, True),
+        ([{"operator": "Exists"}], {}, False),
+        ([], {"managerFlags": ["--node-monitor-grace-period=5m"]}, False),
+        ([], {"managerFlags": ["--node-eviction-rate=0"]}, False),
+    ],
+)
+def test_the_times_of_a_node_death_can_be_overridden(tolerations, keys, evicted):
+    death = {"fault": "nodeDeath", "at": 3, "node": 1, "detectedAfter": 20, "evictedAfter": 25}
+    pod = pod_with(restartPolicy="Never", nodeName="node-1", tolerations=tolerations)
+    report = simulate_scenario(pod, faults=[death], nodes=2, until=45, **keys)
+    assert ("deletionTimestamp" in report.object("Pod", "p")["metadata"]) == evicted
+
+
+def test_after_write_skips_routine_writes():
+    with Cluster(faults=[{"fault": "callError", "error": "internal", "afterWrite": 12}]) as cluster:
+        cluster.apply(workload("StatefulSet", "db", replicas=10))
+        cluster.run_for(10)
+        writes = [
+            w
+            for w in cluster.trace.of(ApiWrite)
+            if w.agent not in {"user", "kubelet", "scheduler", "kube-apiserver", "cluster"}
+        ]
+    stored = [w for w in writes if w.code < 300]
+    counted = [w for w in stored if w.resource not in {"events", "leases", "serviceaccounts"}]
+    assert len(stored) > len(counted) == 12
+
+
+def test_duplicate_events_add_no_writes_to_a_simple_rollout():
+    def writes(*faults):
+        with Cluster(controllers=["deployment", "replicaset"], faults=faults) as cluster:
+            cluster.apply(workload("Deployment", "web", replicas=2))
+            cluster.run_for(10)
+            cluster.set_image("deploy/web", "app:2")
+            cluster.run_for(10)
+            return [(write.verb, write.resource) for write in cluster.trace.of(ApiWrite)]
+
+    assert writes({"fault": "duplicateEvents"}) == writes()

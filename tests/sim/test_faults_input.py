@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._runtime.plans import entry_of, read_plan
 from kcm_lite.sim.faults.types import (
@@ -19,6 +20,7 @@ from kcm_lite.sim.faults.types import (
 from kcm_lite.sim.input.chance import Exponential, LogNormal, Range, Times
 from kcm_lite.sim.input.check import BadInput
 from tests.support.sim import scenario
+from tests.support.simulate import simulate
 
 MINIMAL: dict[str, dict[str, Any]] = {
     "callError": {"error": "conflict"},
@@ -190,3 +192,16 @@ def test_the_error_for_a_missing_key_names_the_accepted_values():
 def test_a_fault_is_written_back_as_it_was_read(seconds):
     entry = {"fault": "watchLag", "seconds": seconds}
     assert [entry_of(fault) for fault in read_plan(entry)] == [entry]
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+@pytest.mark.parametrize(
+    ("fault", "key", "value"),
+    [("crashManager", "afterWrite", 1), ("crashManager", "for", 5), ("dropWatch", "verb", "get")],
+)
+def test_some_keys_do_not_apply_everywhere(fault, key, value):
+    report = simulate(
+        [workload("Job", "report", backoffLimit=0)], "--do", f"{fault}, {key}: {value}"
+    )
+    assert report.code == 2
+    assert key in report.err

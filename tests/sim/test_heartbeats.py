@@ -60,3 +60,9 @@ def test_nodes_fail_at_the_same_times_as_with_written_renewals(seed):
     history = readiness_over_time(seed, lazy=True)
     assert "Unknown" in {status for _, _, status in history}
     assert history == readiness_over_time(seed, lazy=False)
+
+
+def test_idle_nodes_do_not_write_their_leases():
+    with Cluster() as cluster:
+        cluster.run_for(600)
+        assert [w for w in cluster.trace.of(ApiWrite, resource="leases") if w.t > 10] == []

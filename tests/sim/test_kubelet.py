@@ -9,16 +9,26 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kcm_lite import Cluster, workload
 from kcm_lite.api.core import Container, Node, Pod, PodSpec, Taint, Toleration
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
+from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.sim._kubelet.kubelet import Kubelets
 from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.nodes.machines import Machines, node_object, with_ready
 from kcm_lite.sim.nodes.profile import parse_profile
+from kcm_lite.testing import assert_expected
 from kcm_lite.trace import ApiWrite, Trace
+from tests.support.library import cluster_after, first_pod_status
+from tests.support.manifests import pod_with
+from tests.support.simulate import container, edited, pod_spec
+
+LONE_POD = pod_with(restartPolicy="Never")
+EXTRA = {"name": "extra", "image": "extra:1"}
+JOB = workload("Job", "report", backoffLimit=0)
 
 
 class Lab:
@@ -388,3 +398,137 @@ def test_a_bound_pod_is_started_whoever_bound_it() -> None:
     lab.server.create(obj)
     lab.clock.run_until(5)
     assert [what for _, what in lab.steps()] == ["Pending", "Running", "ready"]
+
+
+def pod_after(seconds, manifest, **profile):
+    with Cluster(nodes=1, profile={"version": 2} | profile) as cluster:
+        cluster.apply(manifest)
+        cluster.run_for(seconds)
+        return cluster.read_all("pods")[0]
+
+
+def test_schedule_after_only_delays_the_first_attempt():
+    pod = pod_after(3, edited(LONE_POD, "spec", nodeSelector={"disk": "ssd"}), scheduleAfter=2)
+    (condition,) = pod["status"]["conditions"]
+    assert condition["reason"] == "Unschedulable"
+    assert condition["lastTransitionTime"].endswith("00:00:02Z")
+
+
+def test_start_after_starts_only_the_first_init_container():
+    manifest = edited(LONE_POD, "spec", initContainers=[EXTRA | {"command": ["sleep", "60"]}])
+    status = pod_after(5, manifest, startAfter=3)["status"]
+    assert status["phase"] == "Pending"
+    assert status["initContainerStatuses"][0]["state"]["running"]["startedAt"].endswith(":03Z")
+
+
+@pytest.mark.parametrize(
+    ("delay", "probe", "ready"),
+    [
+        (0, {"httpGet": {"port": 80}, "initialDelaySeconds": 30}, False),
+        (60, {"exec": {"command": ["true"]}}, True),
+    ],
+)
+def test_a_probe_can_override_ready_after(delay, probe, ready):
+    pod = pod_after(15, container(JOB, readinessProbe=probe), readyAfter=delay)
+    assert pod["status"]["containerStatuses"][0]["ready"] == ready
+
+
+def test_restarts_does_not_end_the_kills_of_a_probe():
+    pod = pod_after(
+        30,
+        container(
+            workload("Deployment", "web", replicas=1),
+            livenessProbe={"exec": {"command": ["false"]}, "periodSeconds": 1},
+        ),
+        restarts=1,
+    )
+    assert pod["status"]["containerStatuses"][0]["restartCount"] > 1
+
+
+@pytest.mark.parametrize(
+    ("more", "code"),
+    [
+        ({}, 137),
+        ({"terminationGrace": 1}, 143),
+        ({"terminationExitCode": 7}, 7),
+        ({"terminationExitCode": 7, "terminationGrace": 60}, 137),
+    ],
+)
+def test_the_termination_exit_code_needs_a_stop_on_sigterm(more, code):
+    pod = edited(LONE_POD, "spec", containers=[EXTRA | {"command": ["sleep", "1h"]}])
+    with Cluster(nodes=1, profile={"version": 2} | more) as cluster:
+        cluster.apply(edited(pod, "metadata", finalizers=["example.com/keep"]))
+        cluster.run_for(3)
+        cluster.delete("pod/p")
+        cluster.run_for(35)
+        path = "status.containerStatuses[0].state.terminated.exitCode"
+        assert_expected(cluster, {"object": "Pod/p", "path": path, "equals": code})
+
+
+@pytest.mark.parametrize(("delay", "ready"), [(0, 2), (1, 1)])
+def test_gap_does_not_delay_pods_that_start_ready(delay, ready):
+    with Cluster(nodes=1, profile={"gap": 20, "readyAfter": delay}) as cluster:
+        cluster.apply(workload("ReplicaSet", "web", replicas=2))
+        cluster.run_for(5)
+        assert_expected(cluster, {"pods": {"ready": True}, "count": ready})
+
+
+@pytest.mark.parametrize(("other", "added"), [(1, True), (5, False)])
+def test_only_the_last_exit_adds_its_conditions(other, added):
+    manifest = edited(LONE_POD, "spec", containers=[*LONE_POD["spec"]["containers"], EXTRA])
+    ending = {"after": 3, "podConditions": [{"type": "Done", "status": "True"}]}
+    status = pod_after(10, manifest, exit=ending, exits={"extra": {"after": other}})["status"]
+    assert status["phase"] == "Succeeded"
+    assert ("Done" in {each["type"] for each in status["conditions"]}) == added
+
+
+def test_an_exit_code_does_not_end_a_pod_that_restarts():
+    status = first_pod_status(
+        workload("Deployment", "web", replicas=2),
+        10,
+        profile={"version": 2, "exit": {"after": 5, "code": 1}},
+    )
+    assert status["phase"] == "Running"
+    assert status["containerStatuses"][0]["restartCount"] == 1
+
+
+def test_an_override_keeps_the_other_settings():
+    override = {"match": {"image": "app:1"}, "neverReady": True}
+    profile = {"initialRestartCount": 3, "overrides": [override]}
+    (status,) = first_pod_status(JOB, 5, profile=profile)["containerStatuses"]
+    assert (status["restartCount"], status["ready"]) == (3, False)
+
+
+@pytest.mark.parametrize("profile", [{"neverSchedule": True}, {"node": 1}])
+def test_a_node_name_overrides_the_scheduling_settings(profile):
+    with Cluster(profile=profile) as cluster:
+        cluster.apply(pod_spec(JOB, nodeName="node-2"))
+        cluster.run_for(5)
+        (pod,) = cluster.read_all("pods")
+    assert (pod["spec"]["nodeName"], pod["status"]["phase"]) == ("node-2", "Running")
+
+
+def test_an_unscheduled_pod_needs_no_time_to_stop():
+    with Cluster(profile={"neverSchedule": True, "terminationGrace": 20}) as cluster:
+        cluster.apply(JOB)
+        cluster.run_for(2)
+        assert cluster.read_all("pods")
+        cluster.delete("job/report")
+        cluster.run_for(5)
+        assert not cluster.read_all("pods")
+
+
+def test_a_terminating_pod_can_stay_ready():
+    with Cluster(controllers=[], profile={"terminationGrace": 3}) as cluster:
+        cluster.apply(pod_with())
+        cluster.run_for(5)
+        cluster.delete("pod/p")
+        cluster.run_for(2.5)
+        assert is_pod_ready(cluster.object("pod/p"))
+
+
+def test_a_trivial_probe_does_not_wait_for_the_application():
+    pod = pod_with()
+    pod["spec"]["containers"][0]["readinessProbe"] = {"exec": {"command": ["true"]}}
+    cluster = cluster_after(pod, 20, profile={"version": 2, "readyAfter": 60})
+    assert cluster.object("pod/p").status.container_statuses[0].ready

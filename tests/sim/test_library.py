@@ -13,7 +13,18 @@ from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import both_managers
 from kcm_lite.sim import BadInput, CommandError
-from tests.support.library import JOB, WEB, cron_job, job, new_cluster, web, with_pod_spec
+from tests.support.library import (
+    JOB,
+    WEB,
+    cluster_after,
+    cron_job,
+    job,
+    new_cluster,
+    web,
+    with_pod_spec,
+)
+from tests.support.manifests import pod_with
+from tests.support.storage import volume
 
 both = pytest.mark.parametrize("manager", ["full", "small"])
 
@@ -711,3 +722,55 @@ def test_a_failure_that_rests_on_an_unknown_command_is_logged(manager, condition
 def test_a_guessed_argument_names_the_nearest_one(kind, guess, remedy):
     with pytest.raises(TypeError, match=rf"^{kind.__name__}\(\).*'{guess}'.*{remedy}"):
         kind(**{guess: 5})
+
+
+@pytest.mark.filterwarnings("error")
+def test_only_wait_warns_about_an_exit_without_a_version():
+    with Cluster(profile={"exit": {"after": 5, "code": 1}}) as cluster:
+        cluster.apply(workload("Deployment", "web", replicas=2))
+        cluster.run_for(10)
+        with pytest.warns(SimulationWarning, match="version"):
+            cluster.wait("deployment/web")
+
+
+@pytest.mark.parametrize(("controllers", "pods"), [(["-job"], 0), (["*", "-job"], 1)])
+def test_a_minus_only_excludes_a_controller_from_the_star(controllers, pods):
+    with Cluster(controllers=controllers) as cluster:
+        cluster.apply(workload("ReplicaSet", "web", replicas=1))
+        cluster.run_for(1)
+        assert cluster.created("pods") == pods
+
+
+@pytest.mark.parametrize(("policy", "phase"), [("Never", "Succeeded"), ("Always", "Running")])
+@pytest.mark.filterwarnings("ignore:.*will be in a crash loop")
+def test_wait_needs_a_pod_that_restarts_only_to_be_ready(policy, phase):
+    with Cluster() as cluster:
+        cluster.apply(pod_with({"command": ["sleep", "20"]}, restartPolicy=policy))
+        cluster.wait("pod/p")
+        assert cluster.read("pod/p")["status"]["phase"] == phase
+
+
+@pytest.mark.parametrize("detail", [True, False])
+def test_explain_needs_detail_to_show_errors(detail):
+    fault = {"fault": "callError", "error": "internal", "verb": "create"}
+    with cluster_after(workload("Deployment", "web"), 1, faults=[fault], detail=detail) as cluster:
+        text = str(cluster.explain("deploy/web"))
+        assert ("an error on the server" in text) is detail, text
+
+
+def test_only_custom_yaml_tags_are_rejected():
+    text = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: web}\ndata: {a: !!binary YQ==}"
+    assert "a" in cluster_after(text, 0).read("cm/web")["data"]
+    with pytest.raises(ValueError, match="!custom"):
+        cluster_after(text.replace("!!binary", "!custom"), 0)
+
+
+def test_a_manifest_is_decoded_strictly():
+    with pytest.raises(ValueError, match="typo"):
+        cluster_after(pod_with(typo=1), 0)
+
+
+def test_a_persistent_volume_is_inert_although_a_controller_acts_on_it():
+    cluster = cluster_after(volume("web"), 5)
+    assert [each.kind for each in cluster.inert] == ["PersistentVolume"]
+    assert cluster.read("pv/web")["status"]["phase"] == "Available"

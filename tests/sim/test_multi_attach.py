@@ -6,10 +6,15 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import Cluster
+from kcm_lite.api.core import Pod
 from kcm_lite.cli._report import report
+from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.sim._analysis.assumptions import multi_attach_warnings
 from tests.support.manifests import deployment
 from tests.support.sim import run
+from tests.support.simulate import simulate
+from tests.support.volumes import DISKS, wiki
 
 NEW = {"at": 10, "do": "setImage", "kind": "Deployment", "name": "web", "image": "app:2"}
 
@@ -53,3 +58,39 @@ def test_a_claim_on_two_nodes_at_once(objects: list[Any], nodes: int, told: str)
     if told:
         assert lines[0].startswith("PVC data is ReadWriteOnce, but web-") and told in lines[0]
         assert lines[0] in "\n".join(report(done))
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+@pytest.mark.parametrize(("unavailable", "finished"), [(0, False), (1, True)])
+def test_max_unavailable_frees_a_read_write_once_volume(unavailable, finished):
+    deployment = wiki(strategy={"rollingUpdate": {"maxUnavailable": unavailable}})
+    report = simulate(
+        [DISKS, claim("ReadWriteOnce"), deployment], "--set-image=b", "--nodes=2", "--until=100"
+    )
+    assert (report.verdict("Deployment/wiki")["state"] == "finished") == finished
+    assert finished or "Multi-Attach" in report.out
+
+
+def test_deleting_the_old_pod_can_end_the_deadlock():
+    with Cluster() as cluster:
+        cluster.apply([DISKS, claim("ReadWriteOnce"), wiki()])
+        cluster.run_for(20)
+        (old,) = cluster.objects(Pod)
+        cluster.patch(f"node/{old.spec.node_name}", {"spec": {"unschedulable": True}})
+        cluster.set_image("deploy/wiki", "app:2")
+        cluster.run_for(60)
+        assert len(cluster.objects(Pod)) == 2
+        cluster.delete(f"pod/{old.metadata.name}")
+        cluster.run_for(100)
+        (new,) = cluster.objects(Pod)
+        assert is_pod_ready(new)
+        assert new.spec.node_name != old.spec.node_name
+
+
+def test_a_rolling_update_on_one_node_has_no_deadlock():
+    with Cluster(nodes=1) as cluster:
+        cluster.apply([DISKS, claim("ReadWriteOnce"), wiki()])
+        cluster.run_for(20)
+        cluster.set_image("deploy/wiki", "app:2")
+        cluster.run_for(20)
+        assert [pod.spec.containers[0].image for pod in cluster.objects(Pod)] == ["app:2"]

@@ -6,13 +6,14 @@ import runpy
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, ClassVar
+from unittest.mock import AsyncMock
 
 import pytest
 
 from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference
-from kcm_lite.api.scheme import RESOURCES, register, unregister
+from kcm_lite.api.scheme import RESOURCES, Rules, register, unregister
 from kcm_lite.cli import main
 from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.controllers.registry import register_controller, unregister_controller
@@ -230,3 +231,28 @@ def test_short_names_come_from_the_registry() -> None:
     register(Folder, "folders", short_names=["fo"])
     assert resource_named("FO").type is Folder
     assert resource_named("Folder.example.com").type is Folder
+
+
+class Memo(Object, frozen=True, kw_only=True):
+    API_VERSION: ClassVar[str] = "example.com/v1"
+
+    status: str = ""
+
+
+@pytest.mark.parametrize(("subresource", "status"), [(True, ""), (False, "sent")])
+def test_rules_keep_a_status_that_is_not_a_subresource(request, subresource, status):
+    register(Memo, "memos", has_status=subresource, rules=Rules())
+    request.addfinalizer(lambda: unregister(Memo))
+    memo = Memo(metadata=ObjectMeta(name="web", namespace="default"), status="sent")
+    with Cluster(controllers=[]) as cluster:
+        assert cluster.server.create(memo).status == status
+
+
+@pytest.mark.parametrize(("controllers", "runs"), [(None, 1), (["job"], 0)])
+def test_a_registered_controller_runs_only_by_default(request, controllers, runs):
+    start = AsyncMock()
+    register_controller("memo-controller", lambda context: start)
+    request.addfinalizer(lambda: unregister_controller("memo-controller"))
+    with Cluster(controllers=controllers) as cluster:
+        cluster.run_for(1)
+    assert start.await_count == runs

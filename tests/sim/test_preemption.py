@@ -6,7 +6,7 @@ from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.errors import Forbidden
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import Decision
-from tests.support.manifests import workload
+from tests.support.manifests import pod_with, workload
 from tests.support.placement import budget, cluster_with, node, pod, priority_class
 
 CLASSES = [priority_class("mid", 10), priority_class("high", 100)]
@@ -137,3 +137,10 @@ def test_only_a_class_that_the_input_never_defines_is_assumed():
 def test_an_exported_pod_keeps_its_priority():
     cluster = cluster_with(pod(priorityClassName="absent", priority=70))
     assert cluster.object("pod/new").spec.priority == 70
+
+
+def test_a_built_in_priority_class_has_its_value():
+    with Cluster() as cluster:
+        cluster.apply(pod_with(priorityClassName="system-node-critical"))
+        cluster.run_for(1)
+        assert cluster.read_all("pods")[0]["spec"]["priority"] == 2_000_001_000

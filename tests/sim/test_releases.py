@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.batch import Job
@@ -16,7 +17,9 @@ from kcm_lite.sim._manifests.reading import Inert, read_manifest
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.input.releases import api_note
-from tests.support.manifests import job, manifest, service, stateful_set
+from tests.support.library import cluster_after
+from tests.support.manifests import job, manifest, pod_with, service, stateful_set
+from tests.support.simulate import simulate
 
 
 def cluster(release: str) -> Cluster:
@@ -157,3 +160,44 @@ def test_an_ambiguous_address_is_rejected_only_since_1_36(obj):
         cluster(release).apply(obj)
     with pytest.raises(BadInput, match="must not"):
         Cluster(controllers=[]).apply(obj)
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+@pytest.mark.parametrize(("release", "gated"), [("1.26", True), ("1.27", False)])
+def test_stateful_set_ordinals_are_dropped_before_1_27(release, gated):
+    database = workload("StatefulSet", "db", replicas=0, ordinals={"start": 3})
+    report = simulate([database], "--release", release, "--until", "1")
+    assert ("ordinals" not in report.object("StatefulSet", "db")["spec"]) == gated
+
+
+def test_a_field_that_is_not_dropped_can_still_be_unknown():
+    pod = pod_with()
+    hooks = pod["spec"]["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": 1}}}
+    assert (
+        cluster_after(pod, 0, release="1.29").read("pod/p")["spec"]["containers"][0]["lifecycle"]
+        == hooks
+    )
+    with pytest.raises(ValueError, match="sleep"):
+        cluster_after(pod, 0, release="1.25")
+
+
+@pytest.mark.parametrize(("release", "default"), [("1.36", None), ("1.37", 1)])
+def test_only_1_37_adds_max_unavailable(release, default):
+    spec = cluster_after(workload("StatefulSet", "db"), 0, release=release).read("sts/db")["spec"]
+    assert spec["updateStrategy"]["rollingUpdate"].get("maxUnavailable") == default
+
+
+def test_only_the_default_nodes_report_1_36():
+    cluster = cluster_after(pod_with(), 1, release="1.30")
+    cluster.apply(manifest("v1", "Node", "web", status={"nodeInfo": {"kubeletVersion": "v1.29.0"}}))
+    cluster.run_for(5)
+    versions = {node["status"]["nodeInfo"]["kubeletVersion"] for node in cluster.read_all("nodes")}
+    assert versions == {"v1.36.2", "v1.29.0"}
+
+
+def test_an_old_version_lacks_a_removed_kind():
+    cluster = cluster_after(
+        manifest("policy/v1beta1", "PodSecurityPolicy", "web"), 0, release="1.24"
+    )
+    with pytest.raises(Exception, match="is not simulated"):
+        cluster.get("podsecuritypolicies")

@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kcm_lite import workload
 from kcm_lite.api.core import Pod
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.files import ControllerLeader, LeaderMigration
@@ -390,3 +391,41 @@ def test_same_seed_same_trace() -> None:
         for seed in ("0", "1")
     }
     assert len(outputs) == 1 and outputs != {""}
+
+
+def test_pods_keep_running_without_controllers():
+    cluster = Cluster(controllers=())
+    replicas = Replicas(cluster, 1, config=manager_config("--controllers=replicaset"))
+    cluster.apply(workload("ReplicaSet", "web"))
+    cluster.run_for(5)
+    replicas.kill("kcm-1")
+    cluster.run_for(600)
+    assert [pod.status.phase for pod in cluster.objects(Pod)] == ["Running"]
+
+
+def test_a_restart_counts_as_a_transition():
+    cluster = Cluster(controllers=())
+    replicas = Replicas(cluster, 1, config=manager_config("--controllers=replicaset"))
+    cluster.run_for(5)
+    replicas.kill("kcm-1")
+    replicas.start("kcm-1")
+    cluster.run_for(25)
+    assert replicas.changes()[-1].transitions == 1
+
+
+@pytest.mark.parametrize(("renewing", "overlap"), [(False, 10), (True, 0)])
+def test_the_overlap_depends_on_when_the_leader_froze(renewing, overlap):
+    cluster = Cluster(controllers=())
+    replicas = Replicas(cluster, 2, config=manager_config("--controllers=replicaset"))
+    cluster.run_for(5)
+    if renewing:
+        replicas.cut("kcm-1")
+        cluster.run_for(3)
+    replicas.freeze("kcm-1")
+    cluster.run_for(30)
+    cluster.clock.call_at(cluster.now, replicas.thaw, "kcm-1")
+    resumed = cluster.now
+    cluster.run_for(15)
+    _, new, old = replicas.spans
+    assert new.start < resumed
+    assert old.end - resumed == pytest.approx(overlap, abs=0.1)

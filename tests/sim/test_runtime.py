@@ -6,17 +6,22 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kcm_lite import Cluster
+from kcm_lite import Cluster, workload
 from kcm_lite.api import Event, Pod
 from kcm_lite.reconcile import is_pod_ready
-from kcm_lite.sim import BadInput
+from kcm_lite.sim import BadInput, Sandbox
 from kcm_lite.trace import ApiWrite
+from tests.support.library import first_pod_status
 from tests.support.manifests import config_map, job, pod_with, secret
+from tests.support.simulate import container, pod_spec
 from tests.support.trials import trials
 
 V2 = {"version": 2}
 HTTP = {"httpGet": {"port": 80}}
 FALSE = {"exec": {"command": ["/bin/false"]}}
+FAILS = {"exec": {"command": ["false"]}}
+JOB = workload("Job", "report", backoffLimit=0)
+WEB = workload("Deployment", "web", replicas=2)
 
 
 def sh(script):
@@ -453,3 +458,71 @@ def test_statuses_stay_consistent(main, probes, first, sidecar, policy, profile,
         assert old.status.phase in ("Pending", "Running", new.status.phase)
         assert (old.status.phase, new.status.phase) != ("Running", "Pending")
         assert not is_pod_ready(new) or all(c.state.running for c in new.status.container_statuses)
+
+
+@pytest.mark.parametrize("probe", ["startupProbe", "livenessProbe"])
+def test_a_failed_probe_follows_the_restart_policy(probe):
+    status = first_pod_status(container(JOB, readinessProbe=HTTP, **{probe: FAILS}), 60)
+    assert status["phase"] == "Failed"
+    assert status["containerStatuses"][0]["restartCount"] == 0
+
+
+@pytest.mark.parametrize(("more", "ready"), [({}, True), ({"startupProbe": HTTP}, False)])
+def test_a_startup_probe_delays_readiness(more, ready):
+    status = first_pod_status(container(WEB, livenessProbe=HTTP, **more), 5)
+    assert status["containerStatuses"][0]["ready"] == ready
+
+
+def test_exit_spares_init_containers_and_a_sidecar_only_has_to_start():
+    setup = {"name": "setup", "image": "setup:1", "command": ["true"]}
+    sidecar = {"name": "logs", "image": "logs:1", "restartPolicy": "Always"}
+    raw = pod_spec(WEB, initContainers=[sidecar, setup])
+    status = first_pod_status(raw, 4, profile={"version": 2, "exit": {"after": 5, "code": 1}})
+    sidecar_state, setup_state = (each["state"] for each in status["initContainerStatuses"])
+    assert "running" in sidecar_state
+    assert setup_state["terminated"]["exitCode"] == 0
+
+
+@pytest.mark.parametrize(("more", "phase"), [({}, "Running"), ({"startupProbe": FAILS}, "Pending")])
+def test_a_sidecar_must_pass_its_startup_probe(more, phase):
+    sidecar = {"name": "logs", "image": "logs:1", "restartPolicy": "Always"} | more
+    assert first_pod_status(pod_spec(JOB, initContainers=[sidecar]), 15)["phase"] == phase
+
+
+@pytest.mark.parametrize(
+    ("resource", "priority", "phase"),
+    [
+        ("cpu", "", "Failed"),
+        ("cpu", "system-node-critical", "Running"),
+        ("example.com/gpu", "", "Running"),
+    ],
+)
+def test_the_kubelet_admits_a_pod_by_only_some_of_its_requests(resource, priority, phase):
+    job = container(JOB, resources={"limits": {resource: "100"}})
+    job = pod_spec(job, nodeName="node-1", priorityClassName=priority)
+    assert first_pod_status(job, 5)["phase"] == phase
+
+
+@pytest.mark.parametrize(
+    ("more", "phase"), [({}, "Failed"), ({"runtimeClassName": "vm"}, "Running")]
+)
+def test_a_runtime_class_allows_another_os(more, phase):
+    runtime = {
+        "apiVersion": "node.k8s.io/v1",
+        "kind": "RuntimeClass",
+        "metadata": {"name": "vm"},
+        "handler": "vm",
+    }
+    job = pod_spec(JOB, os={"name": "windows"}, **more)
+    assert first_pod_status([runtime, job], 5)["phase"] == phase
+
+
+@pytest.mark.parametrize(("kind", "ready"), [(Sandbox, [True]), (Cluster, [])])
+def test_the_kubelet_ignores_no_execute_taints(kind, ready):
+    cluster = kind()
+    cluster.patch("node/node-1", {"spec": {"taints": [{"key": "a", "effect": "NoExecute"}]}})
+    spec = {"nodeName": "node-1", "containers": [{"name": "app", "image": "app:1"}]}
+    cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": spec})
+    cluster.run_for(10)
+    statuses = [pod["status"]["containerStatuses"][0] for pod in cluster.read_all("pods")]
+    assert [status["ready"] for status in statuses] == ready

@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.api.core import ConfigMap, Node, Pod
 from kcm_lite.cli._report import report
@@ -17,8 +18,11 @@ from kcm_lite.sim.scenario.parse import is_scenario, parse_scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite, Note
 from tests.golden.replay import OWN
-from tests.support.manifests import pod, replica_set
+from tests.support.manifests import pod, pod_with, replica_set
 from tests.support.sim import run, scenario
+from tests.support.simulate import container, simulate, simulate_scenario
+
+WEB = workload("Deployment", "web", replicas=2)
 
 
 def test_defaults() -> None:
@@ -574,3 +578,52 @@ def test_a_run_has_settled_only_if_it_ended_early(settle, until, settled):
     given = scenario(objects=[replica_set()], kubelet={"readyAfter": 2})
     done = run_scenario(dataclasses.replace(given, settle=settle, until=until))
     assert (done.settled, done.scenario.until < until) == (settled, settled)
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_a_taint_is_overwritten_and_an_added_node_has_none():
+    old, new = ({"key": "pool", "value": value, "effect": "NoSchedule"} for value in "ab")
+    actions = [{"at": 1, "do": "addNode"}, {"at": 1, "do": "taintNode", "node": 1, "taints": [new]}]
+    report = simulate_scenario(
+        pod_with(restartPolicy="Never"), node={"taints": [old]}, actions=actions
+    )
+    assert report.object("Node", "node-1")["spec"]["taints"] == [new]
+    assert "taints" not in report.object("Node", "node-2").get("spec", {})
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_fail_probe_need_not_restart_the_container():
+    job = container(
+        workload("Job", "report", backoffLimit=0),
+        livenessProbe={"httpGet": {"port": 80}, "periodSeconds": 1},
+    )
+    action = {"at": 3, "do": "failProbe", "pick": "all", "probe": "liveness", "for": 9}
+    report = simulate_scenario(job, actions=[action], until=15)
+    assert report.verdict("Job/report")["state"] == "Failed"
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_an_override_makes_only_the_job_exit():
+    override = {"match": {"image": "migrate:1"}, "exit": {"after": "10s"}}
+    scenario = {"version": 2, "id": "demo", "until": 30, "kubelet": {"overrides": [override]}}
+    report = simulate(
+        [WEB, container(workload("Job", "report", backoffLimit=0), image="migrate:1"), scenario]
+    )
+    assert report.object("Job", "report")["status"]["succeeded"] == 1
+    assert report.object("Deployment", "web")["status"]["readyReplicas"] == 2
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_node_configures_only_generated_nodes():
+    node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "own"}}
+    report = simulate([node, WEB, {"id": "demo", "until": 1, "node": {"labels": {"disk": "ssd"}}}])
+    assert "disk" in report.object("Node", "node-1")["metadata"]["labels"]
+    assert "disk" not in report.object("Node", "own")["metadata"].get("labels", {})
+
+
+def test_a_drain_leaves_daemon_pods():
+    objects = [workload("DaemonSet", "agent"), workload("ReplicaSet", "web")]
+    drain = {"at": 5, "do": "drain", "node": 1}
+    cluster = run_scenario(scenario(objects=objects, nodes=1, until=20, actions=[drain])).cluster
+    evictions = cluster.trace.of(ApiWrite, subresource="eviction")
+    assert [write.name.split("-")[0] for write in evictions] == ["web"]

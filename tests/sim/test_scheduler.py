@@ -9,10 +9,13 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kcm_lite import workload
 from kcm_lite.api._codec.serial import decode
 from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.meta import replace
 from kcm_lite.sim.cluster import Cluster
+from tests.support.library import cluster_after
+from tests.support.workloads import condition_reasons
 
 ZONES = {"a": {"zone": "1"}, "b": {"zone": "1"}, "x": {"zone": "2"}, "y": {"zone": "2"}}
 """Four nodes in two zones; each also has the label ``node`` with its name."""
@@ -408,3 +411,11 @@ def test_what_is_kept_up_to_date_is_what_counting_anew_finds(steps: list[Any]) -
             )
         )
     assert fit(made, new) == fit(again, new)
+
+
+def test_the_scheduler_ignores_resource_claims():
+    job = workload("Job", "work", command="true")
+    job["spec"]["template"]["spec"]["resourceClaims"] = [
+        {"name": "gpu", "resourceClaimName": "missing"}
+    ]
+    assert "Complete" in condition_reasons(cluster_after(job, 5), "job/work")

@@ -6,11 +6,13 @@ from collections.abc import Iterator
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.report.verdicts import verdict_of
 from tests.support.manifests import daemon_set, stateful_set
+from tests.support.simulate import simulate_scenario
 
 BROKEN = {"overrides": [{"match": {"image": "app:bad"}, "neverReady": True}]}
 
@@ -79,3 +81,16 @@ def test_tables(cluster: Cluster) -> None:
     assert cluster.get("ds").rows[0][:7] == ("agent", "3", "3", "3", "3", "3", "<none>")
     owners = {row["CONTROLLER"] for row in cluster.get("controllerrevisions")}
     assert owners == {"statefulset.apps/db", "daemonset.apps/agent"}
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+@pytest.mark.parametrize("strategy", [{"type": "OnDelete"}, {"rollingUpdate": {"partition": 1}}])
+def test_a_restart_can_be_complete_without_replacing_a_pod(strategy):
+    report = simulate_scenario(
+        workload("StatefulSet", "db", replicas=1, updateStrategy=strategy),
+        actions=[{"at": 5, "do": "restart", "kind": "StatefulSet", "name": "db"}],
+        expect=[{"object": "StatefulSet/db", "verdict": "complete"}],
+    )
+    status = report.object("StatefulSet", "db")["status"]
+    assert status["currentRevision"] != status["updateRevision"]
+    assert report.data["ok"]

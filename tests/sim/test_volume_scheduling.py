@@ -328,3 +328,16 @@ def test_the_work_per_pod_does_not_depend_on_the_pods_that_wait(monkeypatch, mod
     cluster.run_for(120)
     assert cluster.object("sts/db").status.ready_replicas == 60
     assert len(attempts) <= 4 * 60 and len(visits) <= 20 * 60
+
+
+@pytest.mark.parametrize(
+    ("mode", "key", "value"),
+    [("ReadWriteMany", ZONE, "b"), ("ReadWriteOnce", "kubernetes.io/os", "linux")],
+)
+def test_allowed_topologies_decide_whether_a_volume_has_a_zone(mode, key, value):
+    terms = [{"matchLabelExpressions": [{"key": key, "values": [value]}]}]
+    limited = storage_class(default=True, allowedTopologies=terms)
+    with zoned(limited, claim(modes=[mode])) as cluster:
+        cluster.run_for(5)
+        (volume,) = cluster.read_all("persistentvolumes")
+    assert volume["spec"]["nodeAffinity"] == only(key, value)

@@ -4,8 +4,8 @@ import math
 
 import pytest
 
-from kcm_lite import WaitError
-from tests.support.library import JOB, WEB, job, new_cluster, web
+from kcm_lite import Cluster, SimulationWarning, WaitError, workload
+from tests.support.library import JOB, WEB, cluster_after, job, new_cluster, web
 
 
 def new_workload():
@@ -90,3 +90,33 @@ def test_each_function_returns_with_its_twin_that_has_only_one_reading(situation
 def test_an_error_names_a_true_result_that_was_discarded_earlier():
     with pytest.raises(WaitError, match=r"was true at 7\.\d s.*test a pod counter with == 0"):
         seconds_until(lambda s: int(s["replicas"]) + int(s["readyReplicas"]) == 0, recreate)
+
+
+def test_a_function_sees_a_taint_within_a_minute():
+    with Cluster(controllers=[]) as cluster:
+        taints = {"spec": {"taints": [{"key": "gpu", "effect": "NoSchedule"}]}}
+        cluster.clock.call_at(5, cluster.patch, "node/node-1", taints)
+        assert 5 <= cluster.wait("node/node-1", lambda node: node["spec"]["taints"]) <= 65
+
+
+def test_only_a_wait_without_a_function_warns(recwarn):
+    with cluster_after(workload("Deployment", "web", command="sleep 9; exit 1"), 5) as cluster:
+        recwarn.clear()
+        cluster.wait("deploy/web", lambda web: web["status"]["readyReplicas"] == 1)
+        assert not recwarn
+        with pytest.warns(SimulationWarning, match="crash loop"):
+            cluster.wait("deploy/web")
+
+
+def test_an_omitted_counter_is_zero_only_with_brackets():
+    def differs(web):
+        return web["status"]["readyReplicas"] == 0 and web["status"].get("readyReplicas") is None
+
+    with cluster_after(workload("Deployment", "web", replicas=0), 5) as cluster:
+        assert cluster.wait("deploy/web", differs) < 5
+
+
+def test_a_status_without_a_generation_gets_two_seconds():
+    with cluster_after(workload("Job", "web", command="sleep 99"), 5) as cluster:
+        cluster.patch("job/web", {"spec": {"backoffLimit": 1}})
+        assert cluster.wait("job/web", lambda job: job["status"]["active"] == 1) >= 2

@@ -1,4 +1,4 @@
-"""Clusters and manifests for the tests of `wait`, `plot` and `to_pandas`."""
+"""Clusters and manifests for the tests that use the Python library as its users do."""
 
 from kcm_lite import Cluster, Sandbox, workload
 from kcm_lite.mini.manager import run
@@ -36,3 +36,20 @@ def cron_job(command, schedule="0 2 * * *"):
 def with_pod_spec(manifest, **fields):
     manifest["spec"]["template"]["spec"] |= fields
     return manifest
+
+
+def scheduled(job, schedule="* * * * *", **more):
+    """Return a CronJob with the name and the spec of a Job."""
+    spec = {"schedule": schedule, "jobTemplate": {"spec": job["spec"]}}
+    return job | {"kind": "CronJob", "spec": spec | more}
+
+
+def cluster_after(manifests, seconds, manager="full", **options):
+    cluster = new_cluster(manifests, manager, **options)
+    cluster.run_for(seconds)
+    return cluster
+
+
+def first_pod_status(manifests, seconds, **options):
+    with cluster_after(manifests, seconds, **options) as cluster:
+        return cluster.read_all("pods")[0]["status"]

@@ -59,3 +59,8 @@ def pod_spec(workload, **fields):
     out = copy.deepcopy(workload)
     out["spec"].get("jobTemplate", out)["spec"]["template"]["spec"] |= fields
     return out
+
+
+def simulate_scenario(*manifests, **keys):
+    """Run the manifests with a scenario, which by default has one node and lasts ten seconds."""
+    return simulate([*manifests, {"version": 2, "id": "demo", "nodes": 1, "until": 10} | keys])

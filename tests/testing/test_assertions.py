@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.api.core import Pod
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
@@ -17,6 +18,8 @@ from kcm_lite.testing.assertions import (
     assert_never_fewer,
     assert_never_more,
 )
+from tests.support.library import cluster_after, cron_job
+from tests.support.simulate import container
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 
@@ -132,3 +135,51 @@ def test_a_condition_that_would_always_be_true_is_rejected(rolled: Cluster) -> N
     for wrong in (condition, True):
         with pytest.raises(TypeError, match=r"^condition "):
             assert_eventually(rolled, wrong)
+
+
+def test_a_failed_job_has_converged():
+    with Cluster() as cluster:
+        cluster.apply(container(workload("Job", "report", backoffLimit=0), command=["false"]))
+        assert_converges(cluster, within=30)
+        assert_expected(cluster, {"object": "Job/report", "verdict": "failing"})
+
+
+def test_finished_pods_are_not_counted():
+    with Cluster() as cluster:
+        cluster.apply(workload("Job", "report", command="true", completions=2))
+        cluster.run_for(10)
+        assert len(cluster.read_all("pods")) == 2
+        assert_never_more(cluster, "job/report", 1)
+
+
+def test_a_job_with_a_ttl_converges_when_it_is_deleted():
+    with Cluster() as cluster:
+        cluster.apply(workload("Job", "report", command="true", ttlSecondsAfterFinished=20))
+        assert assert_converges(cluster, within=60) > 20
+
+
+def test_a_suspended_job_does_not_converge():
+    with Cluster() as cluster:
+        cluster.apply(workload("Job", "report", command="true", suspend=True))
+        with pytest.raises(AssertionError):
+            assert_converges(cluster, within=10)
+        cluster.patch("job/report", {"spec": {"suspend": False}})
+        assert_converges(cluster, within=10)
+
+
+def test_min_ready_seconds_counts_only_for_a_deployment():
+    workloads = [
+        workload(kind, "web", minReadySeconds=99) for kind in ("Deployment", "StatefulSet")
+    ]
+    with cluster_after(workloads, 5) as cluster:
+        assert_never_fewer(cluster, "sts/web", 1)
+        with pytest.raises(AssertionError):
+            assert_never_fewer(cluster, "deploy/web", 1)
+
+
+def test_the_pods_of_a_cron_job_count_only_for_its_job():
+    with cluster_after(cron_job("sleep 5", "* * * * *"), 70) as cluster:
+        (job,) = cluster.read_all("jobs")
+        assert_never_more(cluster, "cronjob/nightly", 0)
+        with pytest.raises(AssertionError):
+            assert_never_more(cluster, f"job/{job['metadata']['name']}", 0)

@@ -2,6 +2,10 @@ from __future__ import annotations
 
 import pytest
 
+from kcm_lite import workload
+from kcm_lite.viz.frames import syncs
+from tests.support.library import cluster_after
+
 pd = pytest.importorskip("pandas")
 
 from kcm_lite.viz import frames  # noqa: E402
@@ -123,3 +127,12 @@ def test_frames_of_a_run_without_workloads_are_empty_but_have_their_columns() ->
     trace = run(objects=[pod()]).cluster.trace
     assert len(frames.rollouts(trace, end=20)) == 0 == len(frames.jobs(trace))
     assert frames.set_sizes(trace, end=20).columns.tolist() == ["workload", "t", "set", "size"]
+
+
+def test_syncs_omits_an_unfinished_sync():
+    web = workload("ReplicaSet", "web", replicas=10)
+    with cluster_after(web, 5, controllers=["replicaset"], qps=1, burst=1) as cluster:
+        assert cluster.created("pods") > 0
+        assert syncs(cluster.trace).empty
+        cluster.run_for(20)
+        assert not syncs(cluster.trace).empty

@@ -8,7 +8,16 @@ import kcm_lite.viz
 from kcm_lite import plot, to_pandas, workload
 from kcm_lite.trace import Decision
 from kcm_lite.viz._workloads.attempts import SYNC_TIME, attempts_of
-from tests.support.library import JOB, WEB, cron_job, job, new_cluster, web, with_pod_spec
+from tests.support.library import (
+    JOB,
+    WEB,
+    cluster_after,
+    cron_job,
+    job,
+    new_cluster,
+    web,
+    with_pod_spec,
+)
 from tests.support.manifests import manifest
 
 both = pytest.mark.parametrize("manager", ["full", "small"])
@@ -244,3 +253,16 @@ def test_no_line_continues_past_the_present():
     cluster.wait(WEB)
     for line in plot(cluster, WEB).data:
         assert cluster.now - 0.001 < max(line.x) <= cluster.now
+
+
+@pytest.mark.parametrize(("kind", "split"), [("Deployment", True), ("StatefulSet", False)])
+def test_only_a_deployment_is_plotted_by_revision(kind, split):
+    with cluster_after(workload(kind, "web"), 5) as cluster:
+        names = [trace.name for trace in plot(cluster, f"{kind}/web").data]
+        assert ("revision" in str(names)) is split, names
+
+
+def test_a_job_has_active_pods():
+    with cluster_after(workload("Job", "web", command="sleep 2"), 10) as cluster:
+        active = list(to_pandas(cluster, "job/web")["active"])
+        assert (max(active), active[-1]) == (1, 0)

@@ -1,4 +1,7 @@
-"""The site's typing, drafts, saving and loading, under Node. tests/browser has the controls."""
+"""How the site stores a reader's work: typing, drafts, saving and loading, under Node.
+
+tests/workbook/test_site.py runs the cells, and tests/browser has the controls.
+"""
 
 import json
 import os

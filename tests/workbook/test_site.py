@@ -1,4 +1,7 @@
-"""The site's way to run a cell of the first part, without a browser."""
+"""How the site runs a cell of the first part, under CPython and without a browser.
+
+tests/work/test_site.py covers how the site stores, saves and loads the reader's edits.
+"""
 
 import asyncio
 import base64

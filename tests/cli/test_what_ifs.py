@@ -1,0 +1,67 @@
+"""Which objects the what-if options of ``simulate`` change, and when."""
+
+import pytest
+
+from kcm_lite import workload
+from tests.support.library import scheduled
+from tests.support.simulate import container, edited, pod_spec, simulate, upgrade
+
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
+
+WEB = workload("Deployment", "web", replicas=2)
+JOB = workload("Job", "report", backoffLimit=0)
+
+
+@pytest.mark.parametrize(
+    ("options", "state", "seconds"), [([], "Failed", 2), (["--exit-code=0"], "Complete", 10)]
+)
+def test_an_exit_code_replaces_the_time_of_a_command(options, state, seconds):
+    job = container(JOB, command=["sh", "-c", "sleep 2; exit 3"])
+    verdict = simulate([job], *options).verdict("Job/report")
+    assert verdict["state"] == state
+    assert seconds < verdict["seconds"] < seconds + 4
+
+
+@pytest.mark.parametrize("option", ["--crash=0.5s", "--fail-ready=100%", "--fail-pull"])
+@pytest.mark.parametrize(("change", "spared"), [("--scale=3", False), ("--set-image=b", True)])
+def test_failures_can_affect_the_first_pods(option, change, spared):
+    report = simulate([WEB], option, change, "--until", "3")
+    assert (report.verdict("Deployment/web")["state"] == "finished") == spared
+
+
+def test_a_duration_replaces_the_exit_code_too():
+    report = simulate([container(JOB, command=["false"])], "--duration", "3s")
+    assert report.object("Job", "report")["status"]["succeeded"] == 1
+
+
+def test_a_proxy_in_a_cron_job_exits():
+    containers = [{"name": each, "image": "app:1"} for each in ("app", "proxy")]
+    report = simulate([scheduled(pod_spec(JOB, containers=containers))], "--until=80")
+    assert report.verdict("CronJob/report")["complete"] == 1
+
+
+def test_a_replication_controller_can_be_scaled():
+    spec = {"template": WEB["spec"]["template"]}
+    legacy = WEB | {"apiVersion": "v1", "kind": "ReplicationController", "spec": spec}
+    report = simulate([legacy], "--scale=2")
+    assert report.object("ReplicationController", "web")["status"]["replicas"] == 2
+
+
+@pytest.mark.parametrize(("more", "jobs", "nodes"), [([], 0, 1), ([{"id": "a", "until": 1}], 1, 4)])
+def test_a_scenario_keeps_test_hooks_and_generated_nodes(more, jobs, nodes):
+    hook = edited(JOB, "metadata", annotations={"helm.sh/hook": "test"})
+    node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "own"}}
+    data = simulate([node, hook, edited(WEB, "spec", replicas=0), *more]).data
+    kinds = [each["kind"] for each in data["objects"]]
+    assert (kinds.count("Job"), kinds.count("Node")) == (jobs, nodes)
+
+
+def test_a_fault_on_the_command_line_does_not_start_at_zero():
+    timeline = simulate([JOB], "--do=crashManager", "--at=5").data["timeline"]
+    assert next(each["t"] for each in timeline if "crash" in each["text"]) == 5
+
+
+def test_set_image_limits_the_options_to_one_workload():
+    report = upgrade([WEB], [JOB], "--set-image=b", "--fail-pull", "--until=50")
+    assert report.verdict("Deployment/web")["state"] != "finished"
+    assert report.verdict("Job/report")["state"] == "Complete"

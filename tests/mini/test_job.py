@@ -1,0 +1,73 @@
+"""Details of the small Job controller. `test_chapters.py` has the chapter's rules."""
+
+import pytest
+
+from kcm_lite import workload
+from kcm_lite.mini.controller import Controller
+from kcm_lite.mini.manager import run
+from kcm_lite.mini.objects import condition
+from kcm_lite.mini.options import new_config
+from kcm_lite.sim import Sandbox
+from tests.support.manifests import manifest
+
+
+@pytest.mark.parametrize("filters", [False, True])
+def test_a_job_completes_only_if_a_change_of_its_status_enqueues_it(sandbox, monkeypatch, filters):
+    enqueue = Controller.enqueue
+
+    def skip_status(controller, old, new):
+        if not (old and new and old["spec"] == new["spec"]):
+            enqueue(controller, old, new)
+
+    if filters:
+        monkeypatch.setattr(Controller, "enqueue", skip_status)
+    sandbox.inject({"fault": "watchLag", "resource": "jobs", "seconds": 2})
+    sandbox.start(run, new_config()).apply(workload("Job", "report", command="sleep 5"))
+    sandbox.run_for(60)
+    assert bool(condition(sandbox.read("job/report"), "Complete")) != filters
+
+
+def test_a_deleted_pod_counts_as_failed_under_on_failure(sandbox):
+    job = workload("Job", "report", backoffLimit=0)
+    job["spec"]["template"]["spec"]["restartPolicy"] = "OnFailure"
+    sandbox.start(run, new_config()).apply(job)
+    sandbox.run_for(5)
+    sandbox.delete("pod/" + sandbox.read_all("pods")[0]["metadata"]["name"])
+    sandbox.run_for(5)
+    assert condition(sandbox.read("job/report"), "Failed")["reason"] == "BackoffLimitExceeded"
+
+
+def test_deleting_the_failed_pod_ends_the_backoff(sandbox):
+    sandbox.start(run, new_config()).apply(workload("Job", "report", command="exit 1"))
+    sandbox.run_for(3)
+    sandbox.delete("pod/" + sandbox.read_all("pods")[0]["metadata"]["name"])
+    sandbox.run_for(1)
+    assert sandbox.created("pods") == 2
+
+
+def test_each_of_several_failed_pods_doubles_the_delay(sandbox):
+    job = workload("Job", "report", command="exit 1", parallelism=3)
+    sandbox.start(run, new_config()).apply(job)
+    for seconds, pods in [(39, 3), (45, 6)]:
+        sandbox.run_until(seconds)
+        assert sandbox.created("pods") == pods
+
+
+@pytest.mark.parametrize(("limit", "fails"), [(8, True), (9, False), (10, False)])
+def test_a_limit_of_nine_or_more_outlasts_ten_minutes(sandbox, limit, fails):
+    job = workload("Job", "report", command="exit 1", parallelism=3, backoffLimit=limit)
+    sandbox.start(run, new_config("--leader-elect=false")).apply(job)
+    sandbox.run_for(600)
+    assert bool(condition(sandbox.read("job/report"), "Failed")) == fails
+
+
+def test_a_job_counts_a_pod_that_finished_before_its_adoption():
+    selector = {"matchLabels": {"app": "web"}}
+    job = workload("Job", "web", command="true", manualSelector=True, selector=selector)
+    pod = manifest("v1", "Pod", "web", spec=job["spec"]["template"]["spec"])
+    pod["metadata"]["labels"] = {"app": "web"}
+    with Sandbox().start(run, new_config()) as sandbox:
+        for each in (pod, job):
+            sandbox.apply(each)
+            sandbox.run_for(5)
+        assert sandbox.read("job/web")["status"]["succeeded"] == sandbox.created("pods") == 1

@@ -1,0 +1,65 @@
+"""Details of the small ReplicaSet controller. `test_chapters.py` has the chapter's rules."""
+
+from contextlib import closing
+
+import pytest
+
+from kcm_lite import Sandbox, workload
+from kcm_lite.mini.expectations import Expectations
+from kcm_lite.mini.manager import run
+from kcm_lite.mini.objects import changed
+from kcm_lite.mini.options import new_config
+from kcm_lite.mini.pods import is_active
+
+
+@pytest.mark.parametrize(("label", "pods"), [("note", 1), ("app", 2)])
+def test_only_a_selected_label_releases_a_pod(sandbox, label, pods):
+    sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web"))
+    sandbox.run_for(5)
+    name = sandbox.read_all("pods")[0]["metadata"]["name"]
+    sandbox.patch(f"pod/{name}", {"metadata": {"labels": {label: "debug"}}})
+    sandbox.run_for(5)
+    assert sandbox.created("pods") == pods
+
+
+def test_an_empty_status_keeps_its_replica_count(sandbox):
+    sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web", replicas=0))
+    sandbox.run_for(1)
+    assert sandbox.read("rs/web")["status"] == {"replicas": 0, "observedGeneration": 1}
+
+
+def test_a_killed_container_does_not_finish_its_pod(sandbox):
+    sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web", command="exit 137"))
+    sandbox.run_for(20)
+    (pod,) = sandbox.read_all("pods")
+    assert is_active(pod) and pod["status"]["containerStatuses"][0]["restartCount"] > 0
+
+
+@pytest.mark.parametrize(("lag", "expected"), [(0.002, {1}), (0.2, {0, 1, 2})])
+def test_without_expectations_only_a_slow_watch_makes_the_count_swing(monkeypatch, lag, expected):
+    monkeypatch.setattr(Expectations, "satisfied", lambda self, key: True)
+    with closing(Sandbox(lag=lag)) as sandbox:
+        sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web"))
+        sandbox.run_for(4)
+        history = sandbox.history("pods", is_active)
+        assert {pods for seconds, pods in history if seconds > 0} == expected
+
+
+def test_a_lost_response_and_a_late_event_cause_a_surplus_pod(sandbox):
+    lost = {"fault": "callError", "error": "reset", "verb": "create", "resource": "pods"}
+    sandbox.inject(lost | {"times": 1})
+    sandbox.inject({"fault": "watchLag", "resource": "pods", "seconds": 2})
+    sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web"))
+    sandbox.run_for(15)
+    assert (sandbox.created("pods"), len(sandbox.read_all("pods"))) == (2, 1)
+
+
+def test_a_pod_that_its_node_has_evicted_is_replaced(sandbox):
+    sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web"))
+    sandbox.run_for(5)
+    (pod,) = sandbox.read_all("pods")
+    path = f"/api/v1/namespaces/default/pods/{pod['metadata']['name']}/status"
+    evicted = changed(pod, "status", phase="Failed", reason="Evicted")
+    sandbox.call(lambda connection: connection.request("PUT", path, evicted))
+    sandbox.run_for(5)
+    assert sorted(p["status"]["phase"] for p in sandbox.read_all("pods")) == ["Failed", "Running"]
