@@ -4,8 +4,6 @@
 
 Sizes are in simulated hours. The scenario is ``examples/busy-day.yaml``, and the target for the
 full day is 60 s of CPU time.
-
-See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@
 One server has a 10 kB ConfigMap that is updated repeatedly. Another has five Deployments of three
 pods, which are replaced one at a time, a simulated minute apart.
 
-Requires Linux. See book/reference/performance.md for results.
+Requires Linux.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ Workers take keys from a queue. For each key, a worker does one read (a sleep) a
 writes (each a task with two sleeps), then sets a timer for the watch event. The benchmark fails
 unless both versions count the same events and finish at the same virtual time. It reports the
 lowest CPU time of each, and alternates between them so that background load affects both equally.
-
-See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

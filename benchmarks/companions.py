@@ -5,8 +5,6 @@
 Each run creates a workload and updates its image with the default client rate limits, so its pods
 change one at a time and every change triggers a sync. Each row compares two runs. The exit status
 is 1 if a ratio exceeds its target.
-
-See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

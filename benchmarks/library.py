@@ -5,8 +5,6 @@
 The workloads have PODS pods, by default 1,000, and then a tenth as many. The Deployment is created
 and updated, and one in twenty of the Job's pods fails. Each figure is the fastest of five runs,
 so it leaves out the imports. The exit status is 1 if a target is missed.
-
-See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

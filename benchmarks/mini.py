@@ -6,7 +6,7 @@ Each run has its own kcm-lite serve, and all runs are concurrent, so that they s
 A manager with only the ReplicaSet, Deployment and Job controllers creates the pods, in one
 namespace. Deployments then roll out a new image, and the Job runs to completion.
 
-Requires Linux. See book/reference/performance.md for results.
+Requires Linux.
 """
 
 from __future__ import annotations

@@ -11,8 +11,6 @@ Each size runs twice: once with a rate limit too high to matter, and once with t
 default of 20 requests per second and a burst of 30. For the second run, "least" is the minimum time
 that the limit allows, at one request per pod creation or deletion. "ratio" is the measured time
 divided by that minimum.
-
-See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

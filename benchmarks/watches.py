@@ -7,8 +7,6 @@ another kind, and half are for the same kind in another namespace. The writes co
 minute, so the measurement includes a bookmark for every watch. Each watch needs a file descriptor
 in both processes, so the system's hard limit can reduce their number. The table shows how many were
 open.
-
-See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ guarantees. Each result is the best of several rounds, which are interleaved so 
 affects all operations equally. The last column is client-go's rate for the same loop (go1.27.3, one
 goroutine, 2 vCPUs). It was measured once, in a separate run, so compare only the order of
 magnitude.
-
-See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

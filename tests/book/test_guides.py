@@ -244,21 +244,12 @@ def test_the_readme_reports_the_recorded_results():
     assert not any(other_endings), "Fidelity must account for every story"
 
 
-@pytest.mark.parametrize(
-    ("heading", "name"),
-    [
-        ("## Stories", "differential"),
-        ("## Pods on a real kubelet", "differential_kubelet"),
-        ("## The small manager", "differential_mini"),
-        ("## Faults after each write", "convergence"),
-    ],
-)
-def test_fidelity_names_the_version_of_a_result(heading, name):
-    result = recorded(name)
-    (version,) = {row["kcm_lite"] for row in result.get("scenarios", [result])}
-    cells = json.loads((guides.BOOK / "reference/fidelity.ipynb").read_bytes())["cells"]
-    (section,) = ("".join(c["source"]) for c in cells if c["source"][0].startswith(heading))
-    assert f"from kcm-lite {version.rpartition('.')[0]}." in section
+def test_fidelity_reports_the_recorded_run_of_all_conformance_tests():
+    """The page's other recorded results are read from their files when it runs."""
+    groups = recorded("conformance")["groups"]
+    results = [result for tests in groups.values() for result in tests.values()]
+    page = (guides.BOOK / "reference/fidelity.ipynb").read_text(encoding="utf-8")
+    assert f"{results.count('passed')} of {len(results)} passed" in page
 
 
 def test_the_performance_page_lists_every_benchmark():
