@@ -205,6 +205,17 @@ def test_a_forbidden_run_stays_due_only_until_its_deadline(deadline, jobs):
         assert len(cluster.objects(Job)) == jobs
 
 
+@pytest.mark.parametrize(
+    ("schedule", "deadline", "jobs"),
+    [("@every 1h", 200, 0), ("@every 1h", 3700, 2), ("0 * * * *", 200, 2)],
+)
+def test_an_interval_that_is_longer_than_the_deadline_never_comes_due(schedule, deadline, jobs):
+    with Cluster(controllers=["cronjob"]) as cluster:
+        cluster.apply(cron_job(schedule=schedule, startingDeadlineSeconds=deadline))
+        cluster.run_until(2.5 * 3600)
+        assert len(cluster.objects(Job)) == jobs
+
+
 def test_a_rejected_job_leaves_an_event():
     fault = {"fault": "callError", "error": "internal", "resource": "jobs", "verb": "create"}
     with Cluster(controllers=["cronjob"], faults=[fault]) as cluster:
