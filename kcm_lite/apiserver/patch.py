@@ -12,6 +12,7 @@ from typing import Any
 from kcm_lite.api._codec.fieldtable import type_of
 from kcm_lite.api._codec.patchmeta import patch_meta
 from kcm_lite.api._codec.serial import DecodeError, convert, decode, encode, to_wire
+from kcm_lite.api._codec.wire import without_unknown_fields
 from kcm_lite.api.errors import BadRequest, Invalid
 from kcm_lite.api.meta import Object, OpenStruct, Struct, replace
 from kcm_lite.api.request import Request
@@ -218,9 +219,10 @@ def patch(reg: Registry, table: Table, request: Request) -> Object:
     if request.patch_type == "apply":
         return _server_side_apply(reg, table, request)
     old = as_requested(request, find(table, request.namespace, request.name))
-    new = in_namespace(
-        table.resource, request.namespace, patched(old, request.patch_type, request.body)
-    )
+    new = patched(old, request.patch_type, request.body)
+    if request._has_unknown_fields:
+        new = without_unknown_fields(new)
+    new = in_namespace(table.resource, request.namespace, new)
     check_name(new, request.name, request.namespace)
     return write(reg, table, request, old, new)
 

@@ -32,6 +32,7 @@ from kcm_lite.api.scheme import Scaling, resource_of
 from kcm_lite.api.selectors import label_selector_as_selector, selector_from_set
 from kcm_lite.api.validation.field import aggregate, not_supported, required
 from kcm_lite.api.validation.field import invalid as invalid_value
+from kcm_lite.api.validation.meta import validate_labels
 from kcm_lite.apiserver._apply.fieldmanager import POD_SUBRESOURCES, nested, record_scaling
 from kcm_lite.apiserver._requests.conversion import as_requested
 from kcm_lite.apiserver.budgets import charge_budget
@@ -40,8 +41,10 @@ from kcm_lite.apiserver.patch import merge_patch, patch, patched
 from kcm_lite.apiserver.registry import (
     Registry,
     chain,
+    check_name,
     conflict,
     find,
+    in_namespace,
     invalid,
     key_of,
     record,
@@ -112,6 +115,12 @@ def write_scale(reg: Registry, table: Table, request: Request) -> Scale:
     else:
         scale = request.body
     meta, replicas = scale.metadata, scale.spec.replicas
+    in_namespace(table.resource, request.namespace, scale)
+    if meta.name:  # a caller in this process may leave it out
+        check_name(scale, request.name, "")
+    is_built_in = not table.resource.schema  # a custom resource's Scale has unchecked metadata
+    if is_built_in and (causes := validate_labels(meta.labels, "metadata.labels")):
+        raise invalid(Scale, old.metadata.name, causes)
     if replicas < 0:
         why = "must be greater than or equal to 0"
         raise invalid(Scale, old.metadata.name, [invalid_value("spec.replicas", replicas, why)])
@@ -152,6 +161,7 @@ def bind(reg: Registry, table: Table, request: Request) -> None:
     name, target = request.name, binding.target
     if name != binding.metadata.name:
         raise BadRequest("name in URL does not match name in Binding object")
+    in_namespace(table.resource, request.namespace, binding)
     if target.kind not in ("", "Node"):
         cause = not_supported("target.kind", target.kind, ("Node", "<empty>"))
         raise BadRequest(aggregate([cause]))

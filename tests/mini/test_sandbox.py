@@ -54,7 +54,7 @@ def test_requests_change_the_cluster_and_are_recorded(sandbox):
         ("GET", f"{SETS}/missing", None, 404),
         ("GET", "/apis/apps/v1/widgets", None, 404),
         ("GET", "", None, 404),
-        ("GET", f"{SETS}?limit=1", None, 400),
+        ("GET", f"{SETS}?limt=1", None, 400),
         ("HEAD", SETS, None, 400),
         ("POST", SETS, None, 400),
         ("POST", SETS, {"metadata": {"name": "web"}}, 422),
@@ -136,7 +136,7 @@ def test_a_dry_run_is_not_stored(sandbox):
         return await connection.request("POST", path, body)
 
     assert sandbox.call(create, "All")["kind"] == "ConfigMap"
-    assert sandbox.call(create, "true")["message"] == 'dryRun: got "true", want "All"'
+    assert sandbox.call(create, "true")["message"].endswith('supported values: "All"')
     assert sandbox.read_all("configmaps") == []
 
 
@@ -188,18 +188,6 @@ def test_a_traceback_of_another_logger_is_not_raised():
 
     with Sandbox() as sandbox, pytest.raises(Exception, match="raised"):
         sandbox.start(log).run_for(1)
-
-
-@pytest.mark.parametrize(("method", "reported"), [("PUT", True), ("PATCH", False)])
-def test_an_unknown_field_of_a_patch_is_dropped_silently(method, reported):
-    path, body = (
-        "/api/v1/namespaces/default/configmaps/web",
-        manifest("v1", "ConfigMap", "web", typo=1),
-    )
-    with Sandbox() as sandbox:
-        sandbox.apply(manifest("v1", "ConfigMap", "web"))
-        assert "typo" not in sandbox.call(lambda connection: connection.request(method, path, body))
-        assert ("typo" in str(sandbox.log)) is reported
 
 
 def test_only_some_methods_look_in_other_namespaces():

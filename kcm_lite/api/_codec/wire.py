@@ -7,7 +7,15 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kcm_lite.api._codec.fieldcheck import ADDED, Reading, check_fields, type_checker
-from kcm_lite.api._codec.fieldtable import canonical, fields_of, has_kind, kinds, type_of
+from kcm_lite.api._codec.fieldtable import (
+    canonical,
+    fields_of,
+    has_kind,
+    is_struct,
+    kinds,
+    manifest_fields,
+    type_of,
+)
 from kcm_lite.api._codec.scalars import UNKNOWN_FIELD, DecodeError
 from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._custom.schemas import unknown as unknown_fields
@@ -28,6 +36,7 @@ JSON_TYPES = {
     list: "array",
     tuple: "array",
 }
+_PARSED_FROM_STRINGS = "[]byte", "quantity", "Time"
 
 
 def wire_form(obj: Object) -> dict[str, Any]:
@@ -77,6 +86,13 @@ def check_type_meta(raw: Any, kind: type[Object], api_version: str) -> None:
         )
 
 
+def cannot_handle(raw: Mapping[str, Any], kind: type[Object]) -> str:
+    """Return the start of the message about a body that cannot be decoded."""
+    short = str(raw.get("apiVersion") or kind.API_VERSION).rpartition("/")[2]
+    name = raw.get("kind") or kind.KIND
+    return f'{name} in version "{short}" cannot be handled as a {kind.KIND}: '
+
+
 def read_object(
     raw: Any,
     kind: type[Object],
@@ -102,9 +118,9 @@ def read_object(
     if not isinstance(raw, Mapping):
         raise BadRequest(f"the object provided is unrecognized (must be of type {kind.KIND})")
     version, name = raw.get("apiVersion") or kind.API_VERSION, raw.get("kind") or kind.KIND
-    short = str(version).rpartition("/")[2]
-    cannot = f'{name} in version "{short}" cannot be handled as a {kind.KIND}: '
+    cannot = cannot_handle(raw, kind)
     if name != kind.KIND:
+        short = str(version).rpartition("/")[2]
         package = kind.API_VERSION.rpartition("/")[0].partition(".")[0] or "core"
         ours = f"({short}.{name}) to ({package}.{kind.KIND})"
         raise BadRequest(f"{cannot}converting {ours}: unknown conversion")
@@ -121,9 +137,32 @@ def read_object(
     if unknown and validation == "Strict":
         raise BadRequest(f"{cannot}strict decoding error: {', '.join(unknown)}")
     try:
-        return decode(full, kind), unknown if validation == "Warn" else []
+        obj = decode(full, kind)
     except DecodeError as error:
         raise BadRequest(cannot + unmarshal_error(error, kind)) from None
+    if unknown:
+        obj = without_unknown_fields(obj)
+    return obj, unknown if validation == "Warn" else []
+
+
+def without_unknown_fields(obj: Object) -> Object:
+    """Drop the unknown fields that `decode` keeps in the raw parts of a built-in kind."""
+    name = type_of(obj.API_VERSION, obj.KIND)
+    return decode(_known_part(encode(obj), name), type(obj)) if name else obj
+
+
+def _known_part(value: Any, type_name: str) -> Any:
+    if type_name.startswith("[]"):
+        return [_known_part(item, type_name[2:]) for item in value]
+    if type_name.startswith("{}"):
+        return {key: _known_part(item, type_name[2:]) for key, item in value.items()}
+    if not is_struct(type_name) or not isinstance(value, Mapping):
+        return value
+    known = {}
+    for field in manifest_fields(type_name):
+        if value.get(field.name) is not None:
+            known[field.name] = _known_part(value[field.name], field.json_type)
+    return known
 
 
 def field_errors(
@@ -166,7 +205,11 @@ def unmarshal_error(error: DecodeError, kind: type[Object]) -> str:
     if error.expected == "MicroTime":
         layout = quote("2006-01-02T15:04:05.000000Z07:00")
         return f"parsing time {quote(value)} as {layout}: {error.path} needs six decimal places"
+    if isinstance(value, str) and error.expected in _PARSED_FROM_STRINGS:
+        return error.message
     found = "object" if isinstance(value, Mapping) else JSON_TYPES.get(type(value), "value")
+    if isinstance(value, float) and error.expected.startswith("int"):
+        found += f" {value}"
     path = re.sub(r"\[[^]]*\]", "", error.path)
     expected = error.expected
     if expected in ("map", "[]", "list"):

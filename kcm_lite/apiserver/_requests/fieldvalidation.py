@@ -13,6 +13,7 @@ from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._codec.wire import field_errors, read_object, unmarshal_error, wire_form
 from kcm_lite.api._custom.versions import in_version
+from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.errors import BadRequest, Invalid, StatusError
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object
@@ -23,6 +24,7 @@ from kcm_lite.apiserver._requests.conversion import as_requested
 from kcm_lite.apiserver.patch import PATCHES, plain, well_formed
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.apiserver.store import Table
+from kcm_lite.apiserver.subresources import scale_of
 
 GO_TYPES = {str: "string", bool: "bool", int: "int64", float: "float64", list: "slice"}
 CONVERTS = frozenset({"int64 string", "float64 string", "float64 int32", "float64 int64"})
@@ -38,8 +40,12 @@ def current_object(table: Table, request: Request) -> Object | None:
 def validate_fields(request: Request, old: Object | None) -> list[str]:
     """Return a warning for each unknown field, or raise if ``field_validation`` is Strict."""
     body, patch_type, mode = request.body, request.patch_type, request.field_validation
-    if request.subresource not in ("", "status"):
+    if request.subresource in ("binding", "eviction"):
         return []
+    if request.subresource == "scale":
+        if old is None or patch_type not in PATCHES or not well_formed(patch_type, body):
+            return []
+        return unknown_fields_in_patch(scale_of(old, request.api_version), patch_type, body, mode)
     if isinstance(body, Object):
         return read_object(encode(body), request.type, mode, request.api_version)[1]
     if patch_type == "apply":
@@ -56,7 +62,7 @@ def duplicate_fields_in_patch(request: Request, duplicates: list[str]) -> list[s
             about = "error strict decoding YAML: error converting YAML to JSON"
             raise BadRequest(f"{about}: {duplicates[0]}")
         problem = f"strict decoding error: {', '.join(duplicates)}"
-        raise _invalid_patch(request.patch_type, request.body, request.body, problem)
+        raise invalid_patch(request.patch_type, request.body, request.body, problem)
     return duplicates
 
 
@@ -74,7 +80,7 @@ def unknown_fields_in_patch(
     if validation == "Ignore":
         return []
     head = {"apiVersion": old.API_VERSION, "kind": old.KIND}
-    schema = in_version(resource_of(old), api_version).schema
+    schema = {} if isinstance(old, Scale) else in_version(resource_of(old), api_version).schema
     if how != "json" and not field_errors({**plain(body), **head}, schema)[1]:
         return []  # the common case, which avoids encoding the whole object
     if (result := preview(old, how, body)) is None:
@@ -84,7 +90,7 @@ def unknown_fields_in_patch(
         stored = field_errors(wire_form(old), schema)[1]
         unknown = [text for text in unknown if text not in stored]
     if unknown and validation == "Strict":
-        raise _invalid_patch(how, body, result, f"strict decoding error: {', '.join(unknown)}")
+        raise invalid_patch(how, body, result, f"strict decoding error: {', '.join(unknown)}")
     return unknown
 
 
@@ -107,16 +113,20 @@ def patch_error(old: Object, how: str, body: Any, refusal: Invalid) -> Invalid:
     except DecodeError as error:
         strategic = how == "strategic"
         problem = conversion_error(error) if strategic else unmarshal_error(error, type(old))
-        return _invalid_patch(how, body, result, problem)
+        return invalid_patch(how, body, result, problem)
     return refusal
 
 
-def _invalid_patch(patch_type: str, body: Any, result: Mapping[str, Any], problem: str) -> Invalid:
+def invalid_patch(patch_type: str, body: Any, result: Any, problem: str) -> Invalid:
     """Build the error. It quotes a strategic merge patch, or the result of any other patch."""
     strategic = patch_type == "strategic"
-    text = go_text(body) if strategic else to_json({key: result[key] for key in sorted(result)})
+    text = go_text(body) if strategic else to_json(_with_sorted_keys(result))
     cause = invalid("patch", text, problem)
     return Invalid(f' "" is invalid: {aggregate([cause])}', causes=(cause,))
+
+
+def _with_sorted_keys(value: Any) -> Any:
+    return dict(sorted(value.items())) if isinstance(value, Mapping) else value
 
 
 def conversion_error(error: DecodeError) -> str:

@@ -134,7 +134,7 @@ class FaultyWire(InMemoryTransport):
         for rule in self.failing:
             if (fate := rule(request)) is not None:
                 break
-        handler = handler or self.server.handle
+        handler = handler or request._answer or self.server.handle
         if self._runner is None:
             self._respond(request, reply, back, fate, handler)
         else:

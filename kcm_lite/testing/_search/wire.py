@@ -90,7 +90,8 @@ class OperatorWire(FaultyWire):
 
     async def call(self, request: Request, answer: Answer | None = None) -> Any:
         """Send a request of the current process."""
-        handler = partial(self._record_write, self.process, answer or self.server.handle)
+        answer = answer or request._answer or self.server.handle
+        handler = partial(self._record_write, self.process, answer)
         return await super().call(request, handler)
 
     def _record_write(self, sender: int | None, answer: Answer, request: Request) -> Any:

@@ -1,0 +1,60 @@
+"""Which of a sandbox's programs start again after a crash."""
+
+import asyncio
+from functools import partial
+
+import numpy as np
+import pytest
+
+from kcm_lite.mini.manager import run
+from kcm_lite.mini.options import new_config
+
+CRASH = {"fault": "crashManager"}
+
+
+@pytest.fixture
+def started():
+    return []
+
+
+@pytest.fixture
+def main(started):
+    async def main(connection, name):
+        started.append(name)
+        await asyncio.Event().wait()
+
+    return main
+
+
+def restarted(sandbox, started, fault=CRASH):
+    sandbox.run_for(1)
+    started.clear()
+    sandbox.inject(fault)
+    sandbox.run_for(60)
+    return started
+
+
+@pytest.mark.parametrize("fault", [CRASH, {"fault": "loseLease"}])
+def test_each_distinct_program_starts_again_once(sandbox, main, started, fault):
+    sandbox.start(main, "manager").start(main, "operator").start(main, "manager")
+    for _ in range(2):
+        assert restarted(sandbox, started, fault) == ["manager", "operator"]
+
+
+def test_replicas_can_have_separate_but_equal_arguments(sandbox, main):
+    for _ in range(2):
+        sandbox.start(run, new_config()).start(partial(main, name="operator"))
+    restarted(sandbox, [])
+    assert len(sandbox.manager.processes) == 2
+
+
+def test_arguments_need_not_be_comparable(sandbox, main, started):
+    sandbox.start(main, np.zeros(2)).start(main, np.zeros(2))
+    assert len(restarted(sandbox, started)) == 2
+
+
+def test_a_program_that_was_replaced_or_killed_does_not_return(sandbox, main, started):
+    sandbox.start(main, "old").manager.kill()
+    sandbox.start(main, "new").start(main, "other")
+    sandbox.manager.kill(sandbox.manager.processes[1:])
+    assert restarted(sandbox, started) == ["new"]
