@@ -1,7 +1,10 @@
 """Each of a teacher's files belongs to a row or is listed, in a folder and in a ZIP file."""
 
 import io
+import struct
+import unicodedata
 import zipfile
+import zlib
 
 import pytest
 
@@ -70,6 +73,18 @@ LAYOUTS = {
         ["a", "b"],
     ),
     "copies": ({"a/4_job (1).ipynb": FOUR, "a/4_job (2).ipynb": FOUR, "b.zip": WORK}, ["a!", "b"]),
+    "the same chapter in numbered folders": (
+        {"lab1/4_job.ipynb": FOUR, "lab2/3_replicaset.ipynb": THREE, "lab2/c.ipynb": FOUR},
+        ["lab1", "lab2"],
+    ),
+    "one name twice": ({"a/4_job.ipynb": FOUR, "A (1)/4_job.ipynb": FOUR}, ["A (1)", "a"]),
+    "a folder and a ZIP file": ({"lab1/4_job.ipynb": FOUR, "lab2.zip": WORK}, ["lab1", "lab2"]),
+    "only one has work": ({"a/4_job.ipynb": FOUR, "b/essay.pdf": b""}, ["a", "b"]),
+    "names that differ in a mark": ({"นิด/c.ipynb": THREE, "นัด/c.ipynb": FOUR}, ["นัด", "นิด"]),
+    "a student's backup": (
+        {"a.zip": archive({"4_job.ipynb": FOUR, "old/4_job.ipynb": FOUR}), "b.zip": WORK},
+        ["a", "a/old", "b"],
+    ),
     "a student's data": ({"4_job.ipynb": FOUR, "data.tgz": b""}, ["class", "skipped data.tgz"]),
     "a student's folders": (
         {
@@ -91,6 +106,80 @@ def test_a_folder_and_its_zip_file_give_the_same_rows(tmp_path, layout):
     assert search(tmp_path / "class") == expected
     for entries in files, wrapped | {"__MACOSX/._class": b""}:
         assert search(zipped(tmp_path / "class.zip", entries)) == expected
+
+
+def test_a_students_chapters_in_several_folders_are_one_row_with_a_note(tmp_path):
+    files = {"ch3/c.ipynb": THREE, "ch4/c.ipynb": FOUR, "img/p.png": b""}
+    (row,) = submissions.find([zipped(tmp_path / "ada.zip", files)], tmp_path).rows
+    assert row.name == "ada" and "ada.zip/ch3, " in row.note
+
+
+def test_each_of_several_zip_files_is_a_student_whatever_their_folders_are_called(tmp_path):
+    files = {"project/4_job.ipynb": FOUR, "img/p.png": b""}
+    paths = [zipped(tmp_path / name, files) for name in ("ada.zip", "bo.zip")]
+    assert [row.name for row in submissions.find(paths, tmp_path).rows] == ["ada", "bo"]
+
+
+class Undeclared(zipfile.ZipInfo):
+    """An entry without the UTF-8 flag. cp437 gives each byte of its name a character."""
+
+    def _encodeFilenameFlags(self):
+        return self.filename.encode("cp437"), self.flag_bits
+
+
+def class_in(encoding, names, path, with_unicode_path=False):
+    """Give each student another chapter, so that only their names keep them apart."""
+    with zipfile.ZipFile(path, "w") as file:
+        for number, name in enumerate(names, 3):
+            text = f"{name}/c.ipynb"
+            entry = Undeclared(text.encode(encoding).decode("cp437"))
+            if with_unicode_path:
+                field = struct.pack("<BL", 1, zlib.crc32(text.encode(encoding))) + text.encode()
+                entry.extra = struct.pack("<HH", 0x7075, len(field)) + field
+            file.writestr(entry, chapter(number))
+    return path
+
+
+@pytest.mark.parametrize(
+    ("encoding", "names"),
+    [
+        ("utf-8", ["José", "王伟"]),
+        ("gbk", ["王伟", "张敏"]),
+        ("gbk", ["李明", "陈静"]),  # also valid in Korean
+        ("gbk", ["卢平", "2024_刘婷"]),  # the first is also valid in UTF-8
+        ("cp950", ["許志明", "陳怡君"]),  # the second byte of 許 is a backslash
+        ("cp932", ["山田", "能登"]),  # and so is that of 能
+        ("cp949", ["김민수", "이한빛"]),
+        ("cp866", ["Иван", "Ева"]),
+        ("cp850", ["Björn", "Müller"]),
+        ("cp437", ["José", "Zoë"]),
+        ("cp852", ["Dvořák", "Šťastný"]),
+    ],
+)
+def test_names_without_a_declared_encoding_are_readable(tmp_path, encoding, names):
+    found = submissions.find([class_in(encoding, names, tmp_path / "class.zip")], tmp_path)
+    assert [row.name for row in found.rows] == sorted(names)
+    assert bool(found.guesses) == (encoding != "utf-8")
+
+
+def test_finders_separate_accents_are_joined(tmp_path):
+    names = [unicodedata.normalize("NFD", name) for name in ("José", "김민수")]
+    assert search(class_in("utf-8", names, tmp_path / "class.zip")) == ["José", "김민수"]
+
+
+def test_a_name_that_is_repeated_in_unicode_needs_no_guess(tmp_path):
+    path = class_in("cp737", ["Νίκος", "Ελένη"], tmp_path / "class.zip", with_unicode_path=True)
+    found = submissions.find([path], tmp_path)
+    assert [row.name for row in found.rows] == ["Ελένη", "Νίκος"] and not found.guesses
+
+
+@pytest.mark.parametrize(
+    ("encoding", "names"), [("cp737", ["Νίκος", "Ελένη"]), ("cp874", ["สม", "มล"])]
+)
+def test_a_wrong_guess_is_reported_and_merges_no_students(tmp_path, encoding, names):
+    found = submissions.find([class_in(encoding, names, tmp_path / "class.zip")], tmp_path)
+    assert len({row.name for row in found.rows}) == 2
+    assert "class.zip does not say how its names are encoded" in found.guesses[0]
 
 
 def test_a_student_beyond_a_limit_does_not_stop_the_class(tmp_path, monkeypatch):

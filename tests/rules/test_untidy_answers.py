@@ -4,14 +4,15 @@ import re
 
 import pytest
 
-from kcm_lite._workbook.cells import Cell
+from kcm_lite._workbook.cells import Cell, read_cells
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._exercises import UNANSWERED
-from kcm_lite.notebook._grading import exercises, magics
+from kcm_lite.notebook._grading import exercises, magics, statements
 from kcm_lite.notebook._grading.catalog import EXERCISES
 from tests.workbook.front_end import Editor, started_kernel
 
 (EXERCISE,) = (each for each in EXERCISES if each.name == "time_to_fail")
+(EXAMPLE,) = (cell for cell in read_cells() if cell.id == "job-lost-count")
 NAME = EXERCISE.function
 CHECK = f'check("mini.time_to_fail", {NAME})\n'
 STARTER = f"def {NAME}(n, s):\n    raise NotImplementedError\n{CHECK}"
@@ -28,7 +29,8 @@ def answer(cap="CAP"):
     return f"def {NAME}(n, s):\n    return (n + 1) * s + {delays}\n"
 
 
-# CAP becomes the right value or a wrong one. The book's cell starts with @.
+# CAP becomes the right value or a wrong one. The book's cell starts with @, and an edited
+# example with ^.
 UNTIDY = {
     "a copy above": [answer() + CHECK, f"@{STARTER}"],
     "a new cell": [f"@{STARTER}", f"{answer()}result = {CHECK}"],
@@ -37,6 +39,16 @@ UNTIDY = {
     "an alias": ["caps = [600]\nb = caps", "b.append(CAP)", f"@{answer('caps[-1]')}{CHECK}"],
     "a shared list": ["a = [600]\nb = {0: a}", "a.append(CAP)", f"@{answer('b[0][-1]')}{CHECK}"],
     "a helper": ["def go():\n    global cap\n    cap = CAP\ngo()", f"@{answer('cap')}{CHECK}"],
+    "a helper in an example": [
+        "caps = [5]\ndef remember(cap):\n    caps.append(cap)",
+        "^remember(CAP)",
+        f"@{answer('caps[-1]')}{CHECK}",
+    ],
+    "an alias in an example": [
+        "caps = [5]",
+        "^b = caps\nb += [CAP]",
+        f"@{answer('caps[-1]')}{CHECK}",
+    ],
     "an example's variable": [f"@{answer('CAP + example[0]')}{CHECK}"],
     "a hidden function": ["same = 3", f"@{answer('same(CAP)')}{CHECK}"],
     "a trial": [f"@{answer()}display({NAME}(example[0], 1))\n{CHECK}"],
@@ -61,6 +73,8 @@ def notebook(sources, cap=600):
         text = source.replace("CAP", str(cap))
         if text.startswith("@"):
             cells.append(Cell(4, EXERCISE.cell_id, text[1:], ("exercise",)))
+        elif text.startswith("^"):
+            cells.append(Cell(4, EXAMPLE.id, text[1:]))
         else:
             cells.append(Cell(4, f"mine-{index}", text))
     return cells
@@ -113,6 +127,18 @@ def test_the_note_names_what_the_grader_could_not_run(above):
 def test_a_value_whose_change_is_skipped_earns_no_credit(change):
     above = f"caps = [5, 600]\nlines = !echo 5\ncaps.{change}"
     assert not feedback(notebook([above, f"@{answer('caps[-1]')}{CHECK}"])).passed
+
+
+def test_an_example_is_the_students_only_after_an_edit():
+    def is_needed(source):
+        cells = notebook([f"^{source}", f"@{answer('caps[-1]')}{CHECK}"])
+        cells.insert(0, Cell(4, "mine", "caps = []\ndef workload(*_):\n    caps.append(600)"))
+        found = statements.needed(list(statements.split(cells)), "mini.time_to_fail", NAME)
+        return any(each.cell.id == EXAMPLE.id for each in found)
+
+    assert not is_needed(EXAMPLE.source)
+    assert not is_needed(EXAMPLE.source.replace('"', "'"))
+    assert is_needed(EXAMPLE.source + "\nworkload()")
 
 
 def test_a_broken_copy_is_an_attempt():

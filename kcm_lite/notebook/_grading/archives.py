@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import re
 import shutil
+import struct
 import zipfile
+import zlib
 from dataclasses import dataclass
 from pathlib import Path
 
 from kcm_lite._workbook import transfer
 from kcm_lite._workbook.transfer import WorkError
+from kcm_lite.notebook._grading import code_pages
 
 MAX_BYTES = 1_000_000_000
 MAX_FILES = 100_000
@@ -17,6 +20,9 @@ MAX_DEPTH = 3
 MAX_FOLDERS = 50
 """The search is recursive, and the name of an entry can have thousands of parts."""
 OTHER_FORMATS = {".tar", ".gz", ".tgz", ".bz2", ".xz", ".zst", ".7z", ".rar"}
+UTF8_FLAG = 0x800
+UNICODE_PATH = 0x7075
+"""The extra field in which some programs repeat a name in UTF-8."""
 
 
 @dataclass
@@ -44,10 +50,14 @@ class Allowance:
         raise WorkError(f"{name} exceeds the limit of {limit}. Pass its notebooks in a folder.")
 
 
-def unpack(path: Path, folder: Path, allowance: Allowance, depth: int) -> None:
-    """Unpack an archive, or raise a `WorkError`. A file that cannot be work is left empty."""
+def unpack(path: Path, folder: Path, allowance: Allowance, depth: int) -> str:
+    """Unpack an archive, and return the encoding of its names, or raise a `WorkError`.
+
+    A file that cannot be work is left empty.
+    """
     try:
         with zipfile.ZipFile(path) as archive:
+            encoding = _decode_names(archive.infolist())
             entries = [entry for entry in archive.infolist() if _is_visible(entry)]
             allowance.take(entries, path.name, depth)
             folder.mkdir()
@@ -61,6 +71,39 @@ def unpack(path: Path, folder: Path, allowance: Allowance, depth: int) -> None:
         raise WorkError(
             f"{path.name} is not a complete ZIP file, or has a password. Save or download it again."
         ) from None
+    return encoding
+
+
+def _decode_names(entries: list[zipfile.ZipInfo]) -> str:
+    """Correct the names that `zipfile` has read as cp437, and return their encoding."""
+    undeclared = {}
+    for entry in entries:
+        if entry.flag_bits & UTF8_FLAG or entry.orig_filename.isascii():
+            continue
+        name = entry.orig_filename.encode("cp437")
+        if declared := _unicode_path(entry.extra, name):
+            entry.filename = declared
+        else:
+            undeclared[entry] = name
+    # Each part counts once, or one folder with many files would outweigh the other students.
+    parts = {part for name in undeclared.values() for part in name.split(b"/")}
+    encoding = code_pages.guess(sorted(parts))
+    for entry, name in undeclared.items():
+        entry.filename = name.decode(encoding)
+    return encoding
+
+
+def _unicode_path(extra: bytes, name: bytes) -> str:
+    """Return the name in the `UNICODE_PATH` field, which `zipfile` reads only since Python 3.12."""
+    # The field starts with its version, and a checksum that shows whether it is outdated.
+    start = struct.pack("<BL", 1, zlib.crc32(name))
+    while len(extra) >= 4:
+        kind, size = struct.unpack_from("<HH", extra)
+        content = extra[4 : 4 + size]
+        if kind == UNICODE_PATH and content.startswith(start):
+            return content.removeprefix(start).decode()
+        extra = extra[4 + size :]
+    return ""
 
 
 def _extract(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, target: Path) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import unicodedata
 from pathlib import Path
 
 from kcm_lite._workbook.cells import CHAPTERS, NOTEBOOKS, is_chapter
@@ -19,11 +20,21 @@ NUMBERING = re.compile(rf"\(\d+\)|\b({NUMBERED}) ?0?\d?\b")
 
 def label(name: str) -> str:
     """Return what can name a student: ``ada`` in ``Ada_4_job``, and nothing in ``4_job (1)``."""
-    text = re.sub(r"[-_. ]+", " ", name.casefold())
+    text = re.sub(r"[-_. ]+", " ", unicodedata.normalize("NFC", name).casefold())
     for title in NOTEBOOKS:
         text = re.sub(rf"{title.replace('_', ' ')}( \d$)?", " ", text)
-    words = re.findall(r"\w+", NUMBERING.sub(" ", text))
+    words = _words(NUMBERING.sub(" ", text))
     return " ".join(word for word in words if word not in USUAL_WORDS)
+
+
+def _words(text: str) -> list[str]:
+    """Two Thai or Hindi names can differ only in a mark, and two misread ones only in a symbol."""
+    kept = ""
+    for character in text:
+        category = unicodedata.category(character)
+        is_in_word = character.isalnum() or category.startswith("M") or category == "So"
+        kept += character if is_in_word else " "
+    return kept.split()
 
 
 def chapters_in(folder: Path) -> dict[Path, int]:
@@ -34,6 +45,17 @@ def chapters_in(folder: Path) -> dict[Path, int]:
         for chapter, title in zip(CHAPTERS, NOTEBOOKS, strict=True)
         if (path.stem == title if path.stem in NOTEBOOKS else is_chapter(path, chapter))
     }
+
+
+def share_a_chapter(folders: list[Path]) -> bool:
+    """Return whether any chapter is in more than one of the folders."""
+    seen: set[int] = set()
+    for folder in folders:
+        chapters = set(chapters_in(folder).values())
+        if chapters & seen:
+            return True
+        seen |= chapters
+    return False
 
 
 def are_mixed(chapters: dict[Path, int], owner: str, has_classmates: bool) -> bool:

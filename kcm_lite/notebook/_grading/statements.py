@@ -18,6 +18,8 @@ from types import CodeType, MappingProxyType
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.modules import Import
+from kcm_lite._workbook.outlines import outline
+from kcm_lite._workbook.shapes import shape
 from kcm_lite.notebook._grading import magics
 
 ANY = "*"
@@ -57,6 +59,16 @@ class Statement:
 def is_own(cell: Cell) -> bool:
     """Return whether a plain cell is the student's, and not one of the book's."""
     return cell.id not in editions.example_ids() or "scratch" in cell.tags
+
+
+def is_edited(cell: Cell) -> bool:
+    """Return whether a cell differs from each edition's in more than its layout."""
+    written = shape(cell.source)
+    for edition in [editions.current(), *editions.released()]:
+        for entry in outline(edition, cell.chapter):
+            if entry.id == cell.id and entry.shape == written:
+                return False
+    return True
 
 
 def split(cells: Sequence[Cell]) -> Iterator[Statement]:
@@ -144,9 +156,13 @@ def _effects(
     """Yield each statement with the names whose values it may change."""
     sources: dict[str, set[str]] = {}
     variables = {exercise}
+    students_cells = set()
+    for cell in {each.cell for each in statements}:
+        if is_own(cell) or "exercise" in cell.tags or is_edited(cell):
+            students_cells.add(cell)
     for each in statements:
         variables |= each.changes
-        is_students = is_own(each.cell) or "exercise" in each.cell.tags
+        is_students = each.cell in students_cells
         if each.is_passive:
             yield each, each.binds
         else:

@@ -7,6 +7,7 @@ unpacked and searched like a folder, so a file has both its real path and one to
 from __future__ import annotations
 
 import os
+import unicodedata
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
@@ -26,6 +27,10 @@ MIXED = (
 RIVALS = (
     "These are copies of a chapter, and it is unclear which counts: {}. Keep one, or give each "
     "student a folder."
+)
+GUESSED = (
+    "{} does not say how its names are encoded, so they are read as {}. If they look wrong, "
+    "unpack it on the computer that made it, and pass the folder."
 )
 
 
@@ -52,18 +57,21 @@ class Submission:
 
 @dataclass
 class Found:
-    """The rows, and the files and folders that count for none of them."""
+    """The rows, the files and folders that count for none of them, and guesses about names."""
 
     rows: list[Submission] = field(default_factory=list)
     left_out: list[Path] = field(default_factory=list)
+    guesses: list[str] = field(default_factory=list)
 
 
 def find(paths: Sequence[Path], temporary: Path) -> Found:
     """Return the work in some paths. A student's folder has a row even if it has none."""
     rows: dict[Path, Submission] = {}
     left_out: list[Path] = []
+    guesses: list[str] = []
     for root in paths:
-        found = _Search(temporary).visit(root, root, is_top=True)
+        found = _Search(temporary, is_only_path=len(paths) == 1).visit(root, root, is_top=True)
+        guesses += found.guesses
         left_out += found.left_out if found.rows else []
         for row in found.rows or [Submission(root, root)]:
             rows.setdefault(
@@ -72,7 +80,7 @@ def find(paths: Sequence[Path], temporary: Path) -> Found:
     uses = Counter(row.name for row in rows.values())
     named = [r if uses[r.name] == 1 else replace(r, name=str(r.shown)) for r in rows.values()]
     unused = [path for path in dict.fromkeys(left_out) if Path(os.path.realpath(path)) not in rows]
-    return Found(named, unused)
+    return Found(named, unused, guesses)
 
 
 @dataclass(frozen=True)
@@ -84,6 +92,7 @@ class _Search:
     depth: int = 0
     allowance: archives.Allowance | None = None
     has_classmates: bool = False
+    is_only_path: bool = False
 
     def visit(self, path: Path, shown: Path, is_top: bool = False) -> Found:
         if path.is_dir() and os.access(path, os.R_OK | os.X_OK):
@@ -111,6 +120,7 @@ class _Search:
             if inner.rows:
                 found.rows += inner.rows
                 found.left_out += inner.left_out
+                found.guesses += inner.guesses
             elif child not in chapters:
                 rest.append(child)
         students = {p for row in found.rows for p in _own_parts(row.shown.relative_to(shown))[:1]}
@@ -143,23 +153,50 @@ class _Search:
         folder = Path(mkdtemp(dir=self.temporary), path.name)
         allowance = self.allowance or archives.Allowance()
         try:
-            archives.unpack(path, folder, allowance, self.depth + 1)
+            encoding = archives.unpack(path, folder, allowance, self.depth + 1)
         except transfer.WorkError as error:
             return Found([Submission(path, shown, str(error))])
         inside = replace(self, depth=self.depth + 1, allowance=allowance)
         while len(children := _children(folder)) == 1 and children[0].is_dir():
             folder = children[0]  # the folder that was zipped names no student
         found = inside.visit(folder, shown, is_top=True)
-        work = [row for row in found.rows if row.has_work]
-        owners = {grouping.label(" ".join(_own_parts(r.shown.relative_to(shown)))) for r in work}
-        direct = [row for row in work if row.path.is_relative_to(folder) and has_chapter(row.path)]
-        if len(owners) > 1 or (found.rows and not direct):
+        direct = []
+        for row in found.rows:
+            if row.has_work and row.path.is_relative_to(folder) and has_chapter(row.path):
+                direct.append(row)
+        if found.rows and not self._is_one_student(found.rows, direct, shown):
+            names = "".join(str(row.shown.relative_to(shown)) for row in found.rows)
+            if encoding != "utf-8" and not names.isascii():
+                found.guesses.append(GUESSED.format(shown, encoding))
             return found
-        # It is one student's, whose chapters can be in several folders.
+        notes = [row.note for row in direct if row.note]
+        if len(direct) > 1:
+            folders = ", ".join(str(row.shown) for row in direct)
+            notes.append(f"Counted as one student's folders: {folders}")
         others = [row.shown for row in found.rows if row not in direct]
-        note = " ".join(row.note for row in direct).strip()
-        whole = Submission(path, shown, note=note, has_work=bool(direct))
+        whole = Submission(path, shown, note=" ".join(notes), has_work=bool(direct))
         return Found([whole], found.left_out + others)
+
+    def _is_one_student(
+        self, rows: list[Submission], direct: list[Submission], archive: Path
+    ) -> bool:
+        """Return whether an archive's rows are one student's, as ``ch3/`` and ``ch4/`` can be.
+
+        ``direct`` has the rows that are folders with chapters, and not in another archive.
+        """
+        work = [row for row in rows if row.has_work]
+        owners = set()
+        for row in work:
+            owners.add(grouping.label(" ".join(_own_parts(row.shown.relative_to(archive)))))
+        if not direct or len(owners) > 1:
+            return False
+        if grouping.share_a_chapter([row.path for row in direct]):
+            return False
+        if self.is_only_path and not self.has_classmates:
+            # It is probably the whole class, in which the other rows must not be skipped.
+            is_named = owners != {""}
+            return direct == (rows if is_named else work)
+        return True
 
 
 def has_chapter(folder: Path) -> bool:
@@ -199,7 +236,8 @@ def _children(folder: Path) -> list[Path]:
 
 
 def _name(path: Path, root: Path) -> str:
-    return "/".join(_own_parts(path.relative_to(root)) or _own_parts(root)[-1:]) or str(path)
+    name = "/".join(_own_parts(path.relative_to(root)) or _own_parts(root)[-1:]) or str(path)
+    return unicodedata.normalize("NFC", name)  # macOS stores a letter and its accent separately
 
 
 def _own_parts(path: Path) -> list[str]:
