@@ -77,6 +77,10 @@ LAYOUTS = {
         {"lab1/4_job.ipynb": FOUR, "lab2/3_replicaset.ipynb": THREE, "lab2/c.ipynb": FOUR},
         ["lab1", "lab2"],
     ),
+    "other chapters in numbered folders": (
+        {"lab1/3_replicaset.ipynb": THREE, "lab2/4_job.ipynb": FOUR},
+        ["lab1", "lab2"],
+    ),
     "one name twice": ({"a/4_job.ipynb": FOUR, "A (1)/4_job.ipynb": FOUR}, ["A (1)", "a"]),
     "a folder and a ZIP file": ({"lab1/4_job.ipynb": FOUR, "lab2.zip": WORK}, ["lab1", "lab2"]),
     "only one has work": ({"a/4_job.ipynb": FOUR, "b/essay.pdf": b""}, ["a", "b"]),
@@ -115,7 +119,7 @@ def test_a_students_chapters_in_several_folders_are_one_row_with_a_note(tmp_path
 
 
 def test_each_of_several_zip_files_is_a_student_whatever_their_folders_are_called(tmp_path):
-    files = {"project/4_job.ipynb": FOUR, "img/p.png": b""}
+    files = {"week1/c.ipynb": THREE, "week2/c.ipynb": FOUR, "img/p.png": b""}
     paths = [zipped(tmp_path / name, files) for name in ("ada.zip", "bo.zip")]
     assert [row.name for row in submissions.find(paths, tmp_path).rows] == ["ada", "bo"]
 

@@ -47,6 +47,12 @@ def chapters_in(folder: Path) -> dict[Path, int]:
     }
 
 
+def names_its_chapter(folder: Path) -> bool:
+    """Return whether a folder's name has the number of a chapter in it, as ``ch3`` does."""
+    numbers = {int(digits) for digits in re.findall(r"\d+", folder.name)}
+    return not numbers.isdisjoint(chapters_in(folder).values())
+
+
 def share_a_chapter(folders: list[Path]) -> bool:
     """Return whether any chapter is in more than one of the folders."""
     seen: set[int] = set()

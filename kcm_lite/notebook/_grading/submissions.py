@@ -192,11 +192,14 @@ class _Search:
             return False
         if grouping.share_a_chapter([row.path for row in direct]):
             return False
-        if self.is_only_path and not self.has_classmates:
-            # It is probably the whole class, in which the other rows must not be skipped.
-            is_named = owners != {""}
-            return direct == (rows if is_named else work)
-        return True
+        if self.parents or not self.is_only_path:
+            return True
+        # The command's only argument is probably a whole class, so a merge needs more evidence.
+        if len(direct) > 1 and not all(grouping.names_its_chapter(row.path) for row in direct):
+            return False
+        if owners == {""}:  # beside homework/, a folder without work is no classmate
+            return direct == work
+        return direct == rows
 
 
 def has_chapter(folder: Path) -> bool:
