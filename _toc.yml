@@ -70,6 +70,7 @@ parts:
           - file: book/guides/use_the_python_library
           - file: book/guides/edit_and_export_the_code
           - file: book/guides/test_your_manager
+          - file: book/guides/grade_a_class
           - file: book/guides/use_the_sandbox
           - file: book/guides/build_and_publish_the_book
           - file: book/guides/paste_your_deployment

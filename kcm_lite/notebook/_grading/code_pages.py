@@ -60,7 +60,7 @@ def _is_common_korean(character: str) -> bool:
     code = character.encode("cp949")
     if not b"\xb0\xa1" <= code <= b"\xc8\xfe" or code[1] < 0xA1:  # the syllables of KS X 1001
         return False
-    initial, _vowel, *final = unicodedata.normalize("NFD", character)
+    initial, _vowel, *final = list(unicodedata.normalize("NFD", character))
     is_doubled = "SSANG" in unicodedata.name(initial)
     return not is_doubled and USUAL_FINALS.issuperset(final)
 
