@@ -96,6 +96,12 @@ def sandbox():
 
 
 @pytest.fixture
+def intended_notes(monkeypatch):
+    """Keep the notes that a test provokes out of pytest's summary."""
+    monkeypatch.setattr("kcm_lite._notes.LISTENERS", [])
+
+
+@pytest.fixture
 def in_tmp_path(tmp_path, monkeypatch):
     """Run the test in its own temporary directory."""
     monkeypatch.chdir(tmp_path)

@@ -23,6 +23,8 @@ SETS = {name: RULES[name] for name in ("numbered", "in order", "one a node")}
 NODES = {name: RULES[name] for name in ("vouched", "evicted", "forced", "noted")}
 SERVICES = {name: RULES[name] for name in ("reachable", "within")}
 
+CONVERGED_STATES = ("finished", "complete", "Complete", "deleted", "paused", "Suspended")
+
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 IGNORED: dict[str, str] = {}
 

@@ -71,6 +71,7 @@ from kcm_lite.sim._manifests.reading import (
     in_namespace,
     live_owners,
 )
+from kcm_lite.sim._manifests.unserved import why_unserved
 from kcm_lite.sim._scheduler.binder import Binder
 from kcm_lite.sim._storage.driver import Driver
 from kcm_lite.sim._storage.state import Storage
@@ -444,8 +445,8 @@ class Cluster:
             ref: ``kind/name``, such as ``deployment/web``.
             condition: What to wait for instead: a condition's type, such as ``"Failed"`` or
                 ``"Available=False"``, a phase, ``"delete"``, or a function. The function gets the
-                object's dictionary after each change of its status, but about a minute late at
-                worst if only its spec changes. A counter that the status omits reads as 0,
+                object's dictionary after each change of its status, or two seconds after a
+                change of only its spec. A counter that the status omits reads as 0,
                 and any other ``KeyError`` counts as false. A comparison between counters that are
                 all 0 does not count during a rollout.
             timeout: The limit in simulated time. The default is an hour, or longer if the manifest
@@ -510,7 +511,8 @@ class Cluster:
             if stored is not None:
                 objects.append(stored)
             if isinstance(obj, Inert) and not self._serves(obj):
-                lines.append(f"{obj} skipped, because its CRD is missing")
+                reason = why_unserved(obj.api_version, obj.kind) or "its CRD is missing"
+                lines.append(f"{obj} skipped, because {reason}")
             else:
                 lines.append(outcome(obj, stored, self.trace.records[before:]))
         if any(item.has_exported_owner for item in items):

@@ -18,6 +18,7 @@ from typing import Any
 from kcm_lite.api._codec.redaction import redact_patch
 from kcm_lite.api._codec.serial import format_time, to_wire
 from kcm_lite.api.apps import ControllerRevision, DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.batch import CronJob
 from kcm_lite.api.core import Container, Pod, PodSpec, PodTemplateSpec
 from kcm_lite.api.errors import Invalid, NotFound, StatusError
 from kcm_lite.api.meta import Object
@@ -102,7 +103,9 @@ def set_image(server: APIServer, target: Target, images: Mapping[str, str]) -> s
     patch = {key: part for key, group in groups.items() if (part := _changes(group, images))}
     if not patch:
         return ""
-    body = patch if resource.type is Pod else {"template": {"spec": patch}}
+    body: dict[str, Any] = patch if resource.type is Pod else {"template": {"spec": patch}}
+    if resource.type is CronJob:
+        body = {"jobTemplate": {"spec": body}}
     server.patch(resource.type, namespace, name, {"spec": body}, patch_type="strategic")
     return said(target, "image updated")
 
@@ -114,6 +117,8 @@ def pod_spec_of(obj: Object) -> PodSpec:
         CommandError: The object is not a Pod and has no pod template.
     """
     spec: Any = getattr(obj, "spec", None)
+    if isinstance(obj, CronJob):
+        spec = obj.spec.job_template.spec
     found = spec if isinstance(obj, Pod) else getattr(getattr(spec, "template", None), "spec", None)
     if not isinstance(found, PodSpec):
         text = f"the object is not a pod or does not have a pod template: {obj.KIND}"

@@ -8,31 +8,43 @@
 >>> assert_never_more(cluster, "deployment/web", 13)
 
 A failure message gives the time of the violation and the surrounding timeline. pytest's traceback
-points to the calling line in your test.
+points to the calling line in your test. An assertion that passes without evidence gets a note,
+which is a record of the logger ``kcm_lite.sim``, and appears in pytest's summary.
 """
 
 from __future__ import annotations
 
 import math
+import re
 import time
 from collections.abc import Callable, Mapping
 from inspect import iscoroutine
 from typing import Any, TypeVar
 
-from kcm_lite.sim._analysis.workloads import workload_outcomes
+from kcm_lite._notes import log_note
+from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.apps import DaemonSet
+from kcm_lite.api.scheme import resource_of
+from kcm_lite.sim._library.convergence import convergence_notes, is_converged, why_not_converged
+from kcm_lite.sim._library.lookup import is_custom
+from kcm_lite.sim._library.waiting import trusted_from
+from kcm_lite.sim._manifests.kinds import custom_kinds
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.input.fields import COMPARISONS
+from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.report._common.podhistory import REPLICA_CONTROLLERS
 from kcm_lite.sim.report.timeline import around, timeline
+from kcm_lite.sim.scenario._evidence.notes import assertion_notes
+from kcm_lite.sim.scenario._placeholders import substituted
 from kcm_lite.sim.scenario.expect import check_expect, evaluate
-from kcm_lite.sim.scenario.run import has_converged
+from kcm_lite.sim.scenario.parse import expected_too_late
+from kcm_lite.testing._counts import counts_of
 from kcm_lite.testing.podcounts import Count, pod_counts
 from kcm_lite.testing.served import Served
 
 _T = TypeVar("_T")
-
-DONE = ("finished", "complete", "Complete", "deleted", "paused", "Suspended")
-"""The workload states that count as converged."""
 
 WATCH_LAG = 0.1
 """Seconds that the controllers need to observe a change, unless a fault delays them."""
@@ -41,8 +53,9 @@ WATCH_LAG = 0.1
 def assert_converges(cluster: Cluster, within: float) -> float:
     """Run until every workload has reached its desired state and no pod is terminating.
 
-    A Job must finish, so one that has failed counts, but a suspended one does not. If it sets
-    ``ttlSecondsAfterFinished``, it must also have been deleted.
+    A workload has reached it when `Cluster.wait` would return. A Job only has to finish, and to be
+    deleted if it sets ``ttlSecondsAfterFinished``. A failed Job, a crash loop, and an unready pod
+    that belongs to no built-in workload pass with a note.
 
     Args:
         within: The time limit, in simulated seconds from now.
@@ -56,15 +69,19 @@ def assert_converges(cluster: Cluster, within: float) -> float:
     """
     __tracebackhide__ = True
     start = cluster.now
+    end = round(start + within, 9)  # the clock counts nanoseconds
     cluster.run_until(start + min(WATCH_LAG, within))  # let the controllers observe recent writes
-    while not has_converged(cluster) and cluster.now < start + within:
-        cluster.run_until(min(math.floor(cluster.now) + 1.0, start + within))
-    if has_converged(cluster):
-        return cluster.now - start
-    found = [o for o in workload_outcomes(cluster, cluster.now) if o.state not in DONE]
-    lines = [line for outcome in found for line in outcome.lines()]
-    lines = lines or ["all workloads are finished, but pods are still terminating"]
-    raise AssertionError("\n".join([f"not converged within {within:g} s", *lines]))
+    for daemon_set in cluster.objects(DaemonSet, namespace=""):  # a new node is no new generation
+        target = resource_of(daemon_set), daemon_set.metadata.namespace, daemon_set.metadata.name
+        cluster.run_until(max(cluster.now, min(trusted_from(cluster, target), end)))
+    while not is_converged(cluster):
+        if not cluster.now < end:
+            lines = why_not_converged(cluster)
+            raise AssertionError("\n".join([f"not converged within {within:g} s", *lines]))
+        cluster.run_until(min(math.floor(cluster.now) + 1.0, end))
+    for note in convergence_notes(cluster):
+        log_note(f"assert_converges: {note}")
+    return cluster.now - start
 
 
 def assert_eventually(
@@ -120,7 +137,8 @@ def assert_never_fewer(
 ) -> None:
     """Check that a workload's available pod count never fell below a minimum (``least``).
 
-    ``minReadySeconds`` counts only for a Deployment. A CronJob has no pods, so name its Job.
+    `pod_counts` says which pods count. If the check passes only because ``minReadySeconds`` is
+    ignored for the workload's kind, you get a note.
 
     Args:
         ref: ``kind/name``, such as ``deployment/web``.
@@ -131,19 +149,39 @@ def assert_never_fewer(
     Raises:
         AssertionError: The number of available pods fell below ``least`` or never reached it.
         LookupError: The workload never existed.
+        ValueError: Its kind has no pods, or ``start`` is in the future.
     """
     __tracebackhide__ = True
-    counts = _counts_until_now(cluster, ref, namespace)
+    _check_start(cluster, start)
+    counts = pod_counts(cluster, ref, namespace)
+    if shortage := _first_shortage(counts, least, start):
+        text = f"{ref}: {shortage.available} available pods, expected at least {least}"
+        if start is None and all(count.available < least for count in counts):
+            raise AssertionError(
+                f"{ref}: never had {least} available pods, only {shortage.available}"
+            )
+        raise AssertionError(_with_timeline(cluster, text, shortage.t))
+    target = resource, where, name = cluster.locate(ref, namespace)
+    if resource.type not in REPLICA_CONTROLLERS:
+        return
+    writes = accepted_writes(cluster.trace, resource=resource.name, namespace=where, name=name)
+    if any(value_at(obj, "spec.minReadySeconds") for _, obj in writes):
+        strict = [Count(*count) for count in counts_of(cluster, target, min_ready=True)]
+        if _first_shortage(strict, least, start):
+            log_note(
+                f"assert_never_fewer: {ref} passes only because its ready pods count as available "
+                "before minReadySeconds; to be strict, check its status with assert_expected"
+            )
+
+
+def _first_shortage(counts: list[Count], least: int, start: float | None) -> Count | None:
+    """Return the first count below a minimum, or the highest if none has reached the minimum."""
     if start is None:
         reached = [count.t for count in counts if count.available >= least]
         if not reached:
-            most = max(count.available for count in counts)
-            raise AssertionError(f"{ref}: never had {least} available pods, only {most}")
+            return max(counts, key=lambda count: count.available)
         start = reached[0]
-    for count in _since(counts, start):
-        if count.available < least:
-            text = f"{ref}: {count.available} available pods, expected at least {least}"
-            raise AssertionError(_with_timeline(cluster, text, count.t))
+    return next((count for count in _since(counts, start) if count.available < least), None)
 
 
 def assert_never_more(
@@ -151,7 +189,7 @@ def assert_never_more(
 ) -> None:
     """Check that a workload's pod count never exceeded a maximum (``most``).
 
-    Terminating and finished pods are not counted. A CronJob has no pods, so name its Job.
+    Terminating and finished pods are not counted. `pod_counts` says which others are.
 
     Args:
         ref: ``kind/name``, such as ``job/report``.
@@ -161,12 +199,22 @@ def assert_never_more(
     Raises:
         AssertionError: The number of pods exceeded ``most``.
         LookupError: The workload never existed.
+        ValueError: Its kind has no pods, or ``start`` is in the future.
     """
     __tracebackhide__ = True
-    for count in _since(_counts_until_now(cluster, ref, namespace), start):
+    _check_start(cluster, start)
+    counts = pod_counts(cluster, ref, namespace)
+    for count in _since(counts, start):
         if count.pods > most:
             text = f"{ref}: {count.pods} pods, expected at most {most}"
             raise AssertionError(_with_timeline(cluster, text, count.t))
+    # With a maximum of 0, having no pods is the point, unless they merely lack an owner reference.
+    expects_pods = most > 0 or is_custom(cluster.locate(ref)[0])
+    if expects_pods and not any(count.pods for count in counts):
+        log_note(
+            f"assert_never_more: {ref} has never owned a pod, so nothing was counted; "
+            "to require pods, add assert_never_fewer"
+        )
 
 
 def assert_expected(cluster: Cluster, *expectations: Mapping[str, Any]) -> None:
@@ -180,22 +228,44 @@ def assert_expected(cluster: Cluster, *expectations: Mapping[str, Any]) -> None:
 
     Raises:
         AssertionError: An assertion failed.
-        BadInput: An assertion is malformed.
+        BadInput: An assertion is malformed, or its time is in the future.
     """
     __tracebackhide__ = True
     problems: list[Problem] = []
-    entries = [dict(entry) for entry in expectations]
-    found = check_expect(entries, "expect", problems, namespace=cluster.namespace)
-    if problems:
+    entries = [_with_placeholders_replaced(entry, cluster.namespace) for entry in expectations]
+    with custom_kinds([], cluster.server.kinds.own):
+        found = check_expect(entries, "expect", problems, namespace=cluster.namespace)
+    if problems := problems or expected_too_late(found, cluster.now):
         raise BadInput(problems)
-    for outcome in evaluate(found, cluster.trace, cluster.now):
+    outcomes = evaluate(found, cluster.trace, cluster.now)
+    for outcome in outcomes:
         if not outcome.ok:
             text = f"expected {outcome.expectation.text}; found {outcome.found!r}"
-            raise AssertionError(_with_timeline(cluster, text, outcome.t))
+            lines = [_with_timeline(cluster, text, outcome.t)]
+            lines += [note for _, note in assertion_notes(cluster, [outcome])]
+            raise AssertionError("\n".join(lines))
+    for expectation, note in assertion_notes(cluster, outcomes):
+        log_note(f"assert_expected({expectation.text}): {note}")
+    if not expectations:
+        log_note("assert_expected: nothing was checked; pass at least one assertion")
 
 
-def _counts_until_now(cluster: Cluster, ref: str, namespace: str) -> list[Count]:
-    return [count for count in pod_counts(cluster, ref, namespace) if count.t <= cluster.now]
+def _with_placeholders_replaced(entry: Mapping[str, Any], namespace: str) -> dict[str, Any]:
+    replaced = dict(entry)
+    for key, value in replaced.items():
+        # A value to compare can be a shell command that has a variable of the same name.
+        if key not in COMPARISONS or re.fullmatch(r"\$(NS|NODE\d+)", str(value)):
+            replaced[key] = substituted(value, namespace)
+    return replaced
+
+
+def _check_start(cluster: Cluster, start: float | None) -> None:
+    __tracebackhide__ = True
+    if start is not None and not start <= cluster.now:
+        raise ValueError(
+            f"start={start:g} is in the future, because the cluster has run for {cluster.now:g} s; "
+            "run it first, or pass an earlier time"
+        )
 
 
 def _since(counts: list[Count], start: float) -> list[Count]:

@@ -187,8 +187,10 @@ def _hooks(config: pytest.Config) -> ServedHooks:
     """Return the hooks, and register them once. A conftest.py may import from this module."""
     _check_versions()
     from kcm_lite.testing._fixtures.hooks import ServedHooks
+    from kcm_lite.testing._fixtures.notes import NoteHooks
 
     hooks = config.pluginmanager.get_plugin(_HOOKS)
     if not isinstance(hooks, ServedHooks):
         config.pluginmanager.register(hooks := ServedHooks(), _HOOKS)
+        config.pluginmanager.register(NoteHooks(), "kcm-lite-notes")
     return hooks

@@ -19,6 +19,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from kcm_lite._notes import log_note
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
 from kcm_lite.api.selectors import parse_selector
@@ -29,6 +30,8 @@ from kcm_lite.clock import RealClock
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.remote.transport import HttpTransport
 from kcm_lite.testing.podcounts import Count
+
+_NOTHING_MATCHED = "no pod has matched since the watch began; check its labels and its namespace"
 
 
 class PodWatch:
@@ -41,13 +44,17 @@ class PodWatch:
     def __init__(self) -> None:
         self.counts: list[Count] = []
         self._pods: tuple[Pod, ...] = ()
+        self._seen: set[str] = set()  # the names of all pods so far
         self._changed = threading.Condition()
         self._start, self._since = time.monotonic(), 0
 
     @property
     def lowest(self) -> int:
-        """The minimum number of ready pods since the first call to `wait` returned."""
-        return min(count.available for count in self.counts[self._since - 1 :])
+        """The minimum number of ready pods since `wait` first returned, or else since the start."""
+        if not self._seen:
+            log_note(f"PodWatch.lowest: {_NOTHING_MATCHED}")
+        counts = self.counts[max(self._since - 1, 0) :]
+        return min((count.available for count in counts), default=0)
 
     @property
     def names(self) -> frozenset[str]:
@@ -64,6 +71,7 @@ class PodWatch:
         Raises:
             TimeoutError: The wait timed out. The message gives the current pod counts.
         """
+        without = [without] if isinstance(without, str) else without
 
         def done() -> bool:
             all_ready = len(self._pods) == ready == sum(map(is_ready, self._pods))
@@ -73,12 +81,18 @@ class PodWatch:
             if not self._changed.wait_for(done, seconds):
                 last = self.counts[-1] if self.counts else Count(0.0, 0, 0)
                 text = f"{last.available} of {last.pods} pods ready, expected {ready}"
-                raise TimeoutError(f"{text} after {seconds:g} s")
+                hint = "" if self._seen else f"; {_NOTHING_MATCHED}"
+                raise TimeoutError(f"{text} after {seconds:g} s{hint}")
             self._since = self._since or len(self.counts)
+            if not self._seen:
+                log_note(f"PodWatch.wait: {_NOTHING_MATCHED}")
+            elif without and self._seen.isdisjoint(without):
+                log_note("PodWatch.wait: no pod in without was ever seen; take them from names")
 
     def see(self, pods: tuple[Pod, ...]) -> None:
         """Record the current state of the pods."""
         with self._changed:
+            self._seen.update(pod.metadata.name for pod in pods)
             self._pods = tuple(filter(is_pod_active, pods))
             elapsed = round(time.monotonic() - self._start, 3)
             now = Count(elapsed, len(self._pods), sum(map(is_ready, self._pods)))

@@ -66,6 +66,8 @@ class Command:
         report = f"$ {self.line}\n{result.stdout}"
         assert result.returncode == self.status, f"exit status {result.returncode}:\n{report}"
         assert matches(self.shown, result.stdout), f"{report}\nThe guide shows:\n{self.shown}"
+        for note in re.findall(r"kcm-lite notes|^expect\[\d+\]\.", result.stdout, re.MULTILINE):
+            assert note in self.shown, f"an assertion has passed without evidence:\n{report}"
 
 
 def environment(directory):

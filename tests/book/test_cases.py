@@ -13,6 +13,7 @@ from kcm_lite.sim.scenario.parse import Scenario, parse_scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite, ExpectationChange, SyncEnd, SyncStart
 from tests.golden.replay import OWN
+from tests.support.sim import assertion_notes_of
 
 pytestmark = pytest.mark.slow
 
@@ -91,6 +92,7 @@ def test_a_known_answer_comes_out(path: Path) -> None:
     ]
     assert run.outcomes, "the case expects nothing"
     assert not wrong, "\n".join(wrong)
+    assert assertion_notes_of(run) == []
 
 
 @pytest.mark.parametrize("path", CASES, ids=lambda path: path.stem)

@@ -16,6 +16,7 @@ from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.parse import is_scenario, parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
 from tests.book import guides
+from tests.support.sim import assertion_notes_of
 
 ROOT = Path(__file__).parents[2]
 sys.path.append(str(ROOT / "_ext"))
@@ -152,6 +153,7 @@ def test_example_validates_and_runs(name):
         assert not example.keys() & demo().keys()
         VALIDATOR.validate(demo() | example)
         run = run_scenario(parse(demo() | example), detail=False)
+        assert assertion_notes_of(run) == []
         run.cluster.close()
         assert run.ok
         assert bool(run.refused) == (name == "refusedFilter")

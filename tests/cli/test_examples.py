@@ -39,7 +39,9 @@ def test_an_example_and_the_commands_in_its_comments_run(
 ) -> None:
     commands = re.findall(r"^#   (kcm-lite .*)", path.read_text(), re.MULTILINE)
     for command in commands or [f"kcm-lite simulate examples/{path.name}"]:
-        assert simulate(command, monkeypatch)
+        lines = simulate(command, monkeypatch)
+        assert lines
+        assert not [line for line in lines if line.startswith(("expect[", "--fail-on"))]
 
 
 def test_there_are_examples() -> None:

@@ -29,9 +29,14 @@ def test_failures_can_affect_the_first_pods(option, change, spared):
     assert (report.verdict("Deployment/web")["state"] == "finished") == spared
 
 
-def test_a_duration_replaces_the_exit_code_too():
-    report = simulate([container(JOB, command=["false"])], "--duration", "3s")
-    assert report.object("Job", "report")["status"]["succeeded"] == 1
+@pytest.mark.parametrize("script", ["exit 3", "./migrate; exit 3"])
+def test_a_duration_replaces_the_exit_code_too(script):
+    job = container(JOB, command=["sh", "-c", script])
+    for report in (simulate([job], "--duration=3s"), upgrade([WEB], [job], "--duration=3s")):
+        assert report.object("Job", "report")["status"]["succeeded"] == 1
+        assert "--duration replaced the exit code 3 of container app" in report.out
+    assert "replaced" not in simulate([job], "--duration=3s", "--exit-code=3").out
+    assert "replaced" not in simulate([JOB], "--duration=3s").out
 
 
 def test_a_proxy_in_a_cron_job_exits():

@@ -198,12 +198,12 @@ def test_only_some_methods_look_in_other_namespaces():
             sandbox.delete("rs/web")
 
 
-def test_set_image_rejects_a_cron_job():
-    with (
-        cluster_after(cron_job("sleep 5", "* * * * *"), 5, "small") as sandbox,
-        pytest.raises(CommandError, match="pod template"),
-    ):
-        sandbox.set_image("cronjob/nightly", {"app": "app:2"})
+@pytest.mark.parametrize("images", ["app:2", {"*": "app:2"}])
+def test_set_image_changes_a_cron_job(images):
+    with cluster_after(cron_job("sleep 5", "* * * * *"), 5, "small") as sandbox:
+        assert sandbox.set_image("cronjob/nightly", images) == "cronjob.batch/nightly image updated"
+        (app,) = sandbox.object("cronjob/nightly").spec.job_template.spec.template.spec.containers
+        assert (app.image, app.command[-1]) == ("app:2", "sleep 5")
 
 
 @pytest.mark.parametrize("kind", ["Job", "DaemonSet"])

@@ -8,7 +8,7 @@ import pytest
 
 from kcm_lite.cli._report import report
 from kcm_lite.sim._analysis.blockers import drain_lines, drain_reports
-from tests.support.manifests import deployment, pod_with
+from tests.support.manifests import annotated, deployment, pod_with
 from tests.support.sim import run
 from tests.support.simulate import simulate_scenario
 
@@ -75,3 +75,10 @@ def test_only_an_unfinished_pod_rejects_a_drain():
     )
     assert report.data["ok"]
     assert [drain["drained"] for drain in report.data["drains"]] == [True]
+
+
+def test_a_drain_skips_a_mirror_pod():
+    mirror = annotated(pod_with(nodeName="node-1"), {"kubernetes.io/config.mirror": "hash"})
+    cluster = run(objects=[mirror], actions=[DRAIN]).cluster
+    assert [drain["drained"] for drain in drain_reports(cluster)] == [True]
+    assert len(cluster.read_all("pods")) == 1

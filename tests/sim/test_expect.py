@@ -343,7 +343,7 @@ def test_omitted_fields_and_a_count_beside_equals():
         {"object": "Job/report", "path": "spec.template.spec.hostNetwork", "equals": False},
     ]
     results = simulate_scenario(JOB, expect=expect).data["expect"]
-    assert [result["ok"] for result in results] == [True, True, True, True, False]
+    assert [result["ok"] for result in results] == [True, True, True, False, False]
 
 
 @pytest.mark.usefixtures("in_tmp_path")
@@ -358,11 +358,11 @@ def test_a_cron_job_has_no_verdict():
 
 
 @pytest.mark.usefixtures("in_tmp_path")
-def test_a_string_fails_a_numeric_comparison():
+def test_a_number_in_a_string_can_be_compared():
     revision = "metadata.annotations['deployment.kubernetes.io/revision']"
     field = {"object": "Deployment/web", "path": revision}
     expect = [field | {"atLeast": 0}, field | {"atMost": 4}, field | {"equals": "1"}]
     report = simulate(
         [workload("Deployment", "web", replicas=2), {"id": "demo", "until": 1, "expect": expect}]
     )
-    assert [result["ok"] for result in report.data["expect"]] == [False, False, True]
+    assert [result["ok"] for result in report.data["expect"]] == [True, True, True]

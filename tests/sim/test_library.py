@@ -701,6 +701,7 @@ def has_ended(obj):
 @pytest.mark.filterwarnings("error")
 @pytest.mark.parametrize("condition", ["Failed", has_ended])
 @pytest.mark.parametrize("command", ["./pi", "sleep 600"])
+@pytest.mark.usefixtures("intended_notes")
 def test_a_failure_that_rests_on_an_unknown_command_is_logged(manager, condition, command, caplog):
     with new_cluster(job(command, activeDeadlineSeconds=20), manager) as cluster:
         assert cluster.wait(JOB, condition) >= 20

@@ -423,7 +423,7 @@ def test_the_overlap_depends_on_when_the_leader_froze(renewing, overlap):
         cluster.run_for(3)
     replicas.freeze("kcm-1")
     cluster.run_for(30)
-    cluster.clock.call_at(cluster.now, replicas.thaw, "kcm-1")
+    replicas.thaw("kcm-1")
     resumed = cluster.now
     cluster.run_for(15)
     _, new, old = replicas.spans

@@ -4,14 +4,16 @@ import json
 
 import pytest
 
-from kcm_lite import Cluster
+from kcm_lite import Cluster, plot
 from kcm_lite.api import Invalid, NotFound, Pod, to_wire
 from kcm_lite.cli import main
 from kcm_lite.sim import violations
 from kcm_lite.sim._analysis.results import as_json, not_simulated
+from kcm_lite.testing import assert_expected
 from kcm_lite.trace import ApiWrite
-from tests.support.manifests import crd, deployment, manifest, secret, widget
+from tests.support.manifests import crd, cron_job, deployment, manifest, secret, widget
 from tests.support.sim import run
+from tests.support.simulate import simulate, upgrade
 
 SIZE = {"type": "integer", "maximum": 5, "default": 1}
 SPEC = {"type": "object", "properties": {"size": SIZE, "color": {"type": "string"}}}
@@ -65,6 +67,43 @@ def test_a_custom_resource_without_a_crd_is_not_called_stored(bare_cluster):
         "stored, not simulated: Secret/a",
         "skipped, because the CRD is missing: Widget/a",
     ]
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_a_group_without_a_dot_is_no_missing_crd():
+    misspelled = deployment() | {"apiVersion": "app/v1"}
+    report = upgrade([deployment()], [misspelled], "--fail-on=regression")
+    assert report.code != 0
+    assert 'in version "app/v1" (use apps/v1)' in report.err
+    stored_scenario = run(objects=[misspelled], until=1)
+    assert not_simulated(stored_scenario.cluster) == [
+        "skipped, because app/v1 does not exist (use apps/v1): Deployment/web"
+    ]
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_an_old_api_version_is_no_missing_crd():
+    old = cron_job() | {"apiVersion": "batch/v1beta1"}
+    reason = "because the simulator does not serve the old API version batch/v1beta1 (use batch/v1)"
+    for report in (simulate([old], "--release=1.24"), upgrade([old], [old], "--release=1.24")):
+        assert reason in report.out
+        assert "CRD" not in report.out
+
+
+def test_a_custom_kind_with_a_built_in_name_needs_its_group(bare_cluster):
+    definition = json.dumps(WIDGETS).replace("Widget", "CronJob").replace("widget", "cronjob")
+    bare_cluster.apply([json.loads(definition), widget("test", spec={}) | {"kind": "CronJob"}])
+    ref = "cronjob.test.example.com/a"
+    with pytest.raises(NotFound, match=f'means the built-in kind; use "{ref}"'):
+        bare_cluster.wait("cronjob/a")
+    with pytest.raises(NotFound, match=f'means the built-in kind; use "{ref}"'):
+        plot(bare_cluster, "cronjob/a")
+    with pytest.raises(ValueError, match=r"the custom kind CronJob\.test\.example\.com neither"):
+        bare_cluster.wait(ref)
+    with pytest.raises(ValueError, match="has a custom kind; name one of these built-in kinds"):
+        plot(bare_cluster, ref)
+    assert bare_cluster.wait(ref, lambda obj: obj["spec"]["size"] == 1) == 0
+    assert_expected(bare_cluster, {"object": ref, "path": "spec.size", "equals": 1})
 
 
 def test_a_version_that_the_crd_lacks_is_rejected(bare_cluster):

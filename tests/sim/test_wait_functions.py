@@ -5,7 +5,7 @@ import math
 import pytest
 
 from kcm_lite import Cluster, SimulationWarning, WaitError, workload
-from tests.support.library import JOB, WEB, cluster_after, job, new_cluster, web
+from tests.support.library import JOB, WEB, cluster_after, cron_job, job, new_cluster, web
 
 
 def new_workload():
@@ -92,11 +92,21 @@ def test_an_error_names_a_true_result_that_was_discarded_earlier():
         seconds_until(lambda s: int(s["replicas"]) + int(s["readyReplicas"]) == 0, recreate)
 
 
-def test_a_function_sees_a_taint_within_a_minute():
+def test_a_function_sees_a_taint_after_two_seconds():
     with Cluster(controllers=[]) as cluster:
         taints = {"spec": {"taints": [{"key": "gpu", "effect": "NoSchedule"}]}}
         cluster.clock.call_at(5, cluster.patch, "node/node-1", taints)
-        assert 5 <= cluster.wait("node/node-1", lambda node: node["spec"]["taints"]) <= 65
+        assert 5 <= cluster.wait("node/node-1", lambda node: node["spec"]["taints"]) < 7.1
+
+
+@pytest.mark.parametrize("manager", ["full", "small"])
+def test_a_function_sees_a_spec_that_changes_back(manager):
+    ref = "cronjob/nightly"
+    with new_cluster(cron_job("true"), manager) as cluster:
+        cluster.clock.call_at(5, cluster.patch, ref, {"spec": {"suspend": True}})
+        cluster.clock.call_at(35, cluster.patch, ref, {"spec": {"suspend": False}})
+        assert 5 <= cluster.wait(ref, lambda obj: obj["spec"]["suspend"], timeout=100) < 7.1
+        assert cluster.read(ref)["spec"]["suspend"]
 
 
 def test_only_a_wait_without_a_function_warns(recwarn):

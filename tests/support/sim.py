@@ -6,6 +6,7 @@ import io
 from typing import Any
 
 from kcm_lite.api._codec.yaml import Document
+from kcm_lite.sim._analysis.results import notes
 from kcm_lite.sim.scenario.parse import Scenario, parse_scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
 
@@ -17,6 +18,10 @@ def scenario(**raw: Any) -> Scenario:
 
 def run(**raw: Any) -> Run:
     return run_scenario(scenario(**raw))
+
+
+def assertion_notes_of(result: Run) -> list[str]:
+    return [note for group in notes(result) for note in group if note.startswith("expect[")]
 
 
 class Screen(io.StringIO):

@@ -18,8 +18,10 @@ from kcm_lite.testing.assertions import (
     assert_never_fewer,
     assert_never_more,
 )
-from tests.support.library import cluster_after, cron_job
-from tests.support.simulate import container
+from tests.support.library import cluster_after, new_cluster, scheduled, web
+from tests.support.manifests import crd, service, widget
+
+pytestmark = pytest.mark.usefixtures("intended_notes")
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 
@@ -36,10 +38,11 @@ def rolled() -> Iterator[Cluster]:
     cluster.close()
 
 
-def test_a_good_rollout_passes(rolled: Cluster) -> None:
+def test_a_good_rollout_passes(rolled: Cluster, caplog) -> None:
     assert_never_fewer(rolled, "deployment/shop", 8)
     assert_never_more(rolled, "deployment/shop", 13)
     assert_expected(rolled, {"object": "Deployment/shop", "verdict": "complete"})
+    assert caplog.get_records("setup") == caplog.records == []
 
 
 def test_a_dip_is_named_with_its_moment_and_what_happened_then(rolled: Cluster) -> None:
@@ -137,13 +140,6 @@ def test_a_condition_that_would_always_be_true_is_rejected(rolled: Cluster) -> N
             assert_eventually(rolled, wrong)
 
 
-def test_a_failed_job_has_converged():
-    with Cluster() as cluster:
-        cluster.apply(container(workload("Job", "report", backoffLimit=0), command=["false"]))
-        assert_converges(cluster, within=30)
-        assert_expected(cluster, {"object": "Job/report", "verdict": "failing"})
-
-
 def test_finished_pods_are_not_counted():
     with Cluster() as cluster:
         cluster.apply(workload("Job", "report", command="true", completions=2))
@@ -161,25 +157,113 @@ def test_a_job_with_a_ttl_converges_when_it_is_deleted():
 def test_a_suspended_job_does_not_converge():
     with Cluster() as cluster:
         cluster.apply(workload("Job", "report", command="true", suspend=True))
-        with pytest.raises(AssertionError):
+        with pytest.raises(AssertionError, match="Job/report is suspended"):
             assert_converges(cluster, within=10)
         cluster.patch("job/report", {"spec": {"suspend": False}})
         assert_converges(cluster, within=10)
 
 
-def test_min_ready_seconds_counts_only_for_a_deployment():
+def test_min_ready_seconds_counts_only_for_a_deployment(caplog):
     workloads = [
         workload(kind, "web", minReadySeconds=99) for kind in ("Deployment", "StatefulSet")
     ]
     with cluster_after(workloads, 5) as cluster:
         assert_never_fewer(cluster, "sts/web", 1)
+        assert "before minReadySeconds" in caplog.messages.pop()
         with pytest.raises(AssertionError):
             assert_never_fewer(cluster, "deploy/web", 1)
+        cluster.run_for(400)
+        caplog.clear()
+        assert_never_fewer(cluster, "sts/web", 1)
+        assert caplog.messages == []
 
 
-def test_the_pods_of_a_cron_job_count_only_for_its_job():
-    with cluster_after(cron_job("sleep 5", "* * * * *"), 70) as cluster:
-        (job,) = cluster.read_all("jobs")
-        assert_never_more(cluster, "cronjob/nightly", 0)
+@pytest.mark.parametrize(("policy", "most"), [("Allow", 2), ("Forbid", 1), ("Replace", 1)])
+def test_a_cron_job_has_the_pods_of_its_jobs(policy, most):
+    manifest = scheduled(workload("Job", "web", command="sleep 90"), concurrencyPolicy=policy)
+    with cluster_after(manifest, 200) as cluster:
+        assert_never_more(cluster, "cronjob/web", most)
         with pytest.raises(AssertionError):
-            assert_never_more(cluster, f"job/{job['metadata']['name']}", 0)
+            assert_never_more(cluster, "cronjob/web", most - 1)
+
+
+@pytest.mark.parametrize("is_controller", [True, False])
+def test_a_custom_resource_has_the_pods_of_its_deployment(is_controller, caplog):
+    with new_cluster([crd("test", {}), widget("test")]) as cluster:
+        assert_never_more(cluster, "widget/a", 1)
+        assert "has never owned a pod" in caplog.text
+        owner = {"apiVersion": "test.example.com/v1", "kind": "Widget", "name": "a", "uid": "$UID"}
+        child = web()
+        child["metadata"]["ownerReferences"] = [owner | {"controller": is_controller}]
+        cluster.apply(child)
+        cluster.run_for(5)
+        assert_never_fewer(cluster, "widget/a", 3)
+        with pytest.raises(AssertionError, match="3 pods, expected at most 1"):
+            assert_never_more(cluster, "widget/a", 1)
+
+
+def test_a_relabeled_pod_counts_only_while_it_is_owned():
+    with cluster_after(web(), 5) as cluster:
+        ref = f"pod/{cluster.get('pods').rows[0][0]}"
+        cluster.patch(ref, {"metadata": {"labels": {"app": "debug"}}})
+        cluster.run_for(5)
+        assert_never_more(cluster, "deploy/web", 3)
+        with pytest.raises(AssertionError, match="2 available pods"):
+            assert_never_fewer(cluster, "deploy/web", 3)
+        cluster.patch(ref, {"metadata": {"labels": {"app": "web"}}})
+        cluster.run_for(5)
+        assert_never_fewer(cluster, "deploy/web", 3, start=10)
+        with pytest.raises(AssertionError, match="4 pods"):
+            assert_never_more(cluster, "deploy/web", 3)
+
+
+def test_an_earlier_deployment_of_the_same_name_counts():
+    with cluster_after(web(), 5) as cluster:
+        cluster.delete("deploy/web")
+        cluster.run_for(60)
+        cluster.apply(web())
+        cluster.run_for(5)
+        with pytest.raises(AssertionError, match=r"0 available pods, .* at 00:05"):
+            assert_never_fewer(cluster, "deploy/web", 3)
+
+
+@pytest.mark.parametrize("check", [assert_never_fewer, assert_never_more])
+def test_what_cannot_be_judged_is_an_error(check):
+    with cluster_after([web(), service()], 20) as cluster:
+        with pytest.raises(ValueError, match="a Service owns no pods"):
+            check(cluster, "service/web", 3)
+        with pytest.raises(ValueError, match="start=600 is in the future"):
+            check(cluster, "deploy/web", 3, start=600)
+
+
+def test_a_status_that_nobody_updates_does_not_converge():
+    with cluster_after(web(), 5) as cluster:
+        cluster.manager.kill()
+        cluster.delete(f"pod/{cluster.get('pods').rows[0][0]}")
+        with pytest.raises(AssertionError, match="because the controller manager is down"):
+            assert_converges(cluster, within=60)
+
+
+@pytest.mark.parametrize(
+    ("manifests", "note"),
+    [
+        ([], "nothing was checked"),
+        (workload("Job", "report", command="false", backoffLimit=0), 'call wait("job/report")'),
+        (scheduled(workload("Job", "a", command="false", backoffLimit=0)), 'wait("cronjob/a")'),
+        (web(command="sleep 30; exit 1"), "Deployment/web is ready now, but"),
+    ],
+)
+def test_a_note_of_converges_names_its_subject(manifests, note, caplog):
+    with cluster_after(manifests, 70) as cluster:
+        assert_converges(cluster, within=600)
+    (message,) = caplog.messages
+    assert note in message
+
+
+def test_a_deleted_workload_converges_without_a_note(caplog):
+    failing = workload("Job", "report", command="false", backoffLimit=0)
+    with cluster_after([web(), failing], 10) as cluster:
+        cluster.delete("deploy/web")
+        cluster.delete("job/report")
+        assert_converges(cluster, within=60)
+        assert cluster.read_all("pods") == caplog.messages == []

@@ -57,6 +57,17 @@ def test_a_mistake_in_a_marker_is_named(tmp_path: Path, marker: str, message: st
     assert message in said
 
 
+def test_a_note_is_in_the_summary_and_fails_nothing(tmp_path: Path) -> None:
+    (tmp_path / "test_it.py").write_text(
+        "from kcm_lite.testing import assert_converges\n"
+        "def test_empty(kcm_cluster): assert_converges(kcm_cluster, within=1)\n"
+        "def test_other(): pass\n"
+    )
+    code, said = run_pytest(tmp_path, "-q", "-Werror", "--log-level=ERROR")
+    assert code == 0, said
+    assert re.search(r"kcm-lite notes =+\n\S*::test_empty\n  assert_converges: .*\n2 passed", said)
+
+
 def test_an_unused_plugin_costs_nothing(tmp_path: Path) -> None:
     (tmp_path / "test_it.py").write_text(
         "import re, sys\ndef test_it():\n"
@@ -126,6 +137,7 @@ def test_the_example_fails_a_change_whose_rollout_dips(tmp_path: Path) -> None:
     manifest.write_text(text.replace("shop:1", "shop:2"))
     code, said = run_pytest(tmp_path, BASE="HEAD")
     assert code == 0, said
+    assert "kcm-lite notes" not in said
     bold = text.replace("shop:1", "shop:2").replace("maxUnavailable: 25%", "maxUnavailable: 100%")
     manifest.write_text(bold)
     code, said = run_pytest(tmp_path, BASE="HEAD")

@@ -243,8 +243,8 @@ def records() -> dict[str, Record]:
         expect.FIELDS,
         within=INTERVAL,
         always=_either(ValueType("`true`", {"const": True}), INTERVAL),
-        atLeast=NUMBER,
-        atMost=NUMBER,
+        atLeast=_either(NUMBER, _named("quantity")),
+        atMost=_either(NUMBER, _named("quantity")),
         matches=STRING,
     )
     kubelet = _record(profile.profile_check(), profile.Behaviour)

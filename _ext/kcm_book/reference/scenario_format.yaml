@@ -754,7 +754,7 @@ action.drain:
   text: >-
     Cordons a node and evicts its pods, like `kubectl drain --ignore-daemonsets
     --delete-emptydir-data`. Evictions that a PodDisruptionBudget blocks are retried every 5
-    seconds. Later actions do not wait for the drain to finish.
+    seconds. Mirror pods stay. Later actions do not wait for the drain to finish.
   shares: [timing, onNode]
   keys:
     force: >-
@@ -1028,9 +1028,7 @@ assertion:
       interval lasts from the start of the run until that time.
     always: >-
       The assertion must hold throughout this interval. Use `true` for the whole run. If you specify
-      a single duration, the interval lasts from the start of the run until that time. If the
-      interval extends past `until`, the assertion is checked only until the run ends, and the
-      report includes a note about this.
+      a single duration, the interval lasts from the start of the run until that time.
     object: >-
       The object to check, as `Kind/name` or `Kind/namespace/name`. Requires `path`, `exists` or
       `verdict`.
@@ -1059,11 +1057,11 @@ assertion:
     equals: The field or count must equal this value. An omitted field does not equal `false`.
     notEquals: The field or count must differ from this value.
     atLeast: >-
-      The field or count must be greater than or equal to this number. A string, such as a quantity
-      or an annotation, always fails.
+      The field or count must be greater than or equal to this number. For a field, either side can
+      be a quantity, such as `250m`.
     atMost: >-
-      The field or count must be less than or equal to this number. A string, such as a quantity or
-      an annotation, always fails.
+      The field or count must be less than or equal to this number. For a field, either side can be
+      a quantity, such as `8Gi`.
     contains: The field must contain this substring, list item or map key.
     matches: >-
       The field must be a string that contains a match for this Python regular expression.
@@ -1087,7 +1085,8 @@ assertion:
       notEquals: Recreate
       contains: Update
       matches: ^Rolling
-    - object: Job/migrate
+    - object: Deployment/web
+      path: metadata.deletionTimestamp
       exists: false
 
 podsFilter:
@@ -1105,12 +1104,22 @@ podsFilter:
       `labels` is usually easier.
     labels: Labels that the pod must have.
     node: >-
-      Name of the pod's node, such as `node-1`. Node numbers are not accepted here. If no node with
-      this name existed during the run, the assertion is still evaluated, and the report includes a
-      note about the name.
+      Name of the pod's node, such as `node-1`. Node numbers are not accepted here.
     deleting: Whether the pod is terminating.
     name: Name of the pod.
   example: |
+    actions:
+    - at: 10
+      do: create
+      object:
+        apiVersion: apps/v1
+        kind: StatefulSet
+        metadata: {name: db}
+        spec:
+          selector: {matchLabels: {app: db}}
+          template:
+            metadata: {labels: {app: db}}
+            spec: {containers: [{name: db, image: "db:1"}]}
     expect:
     - pods:
         labels: {app: web}
@@ -1120,7 +1129,7 @@ podsFilter:
         deleting: false
       count: 1
     - pods: {owner: db, name: db-0}
-      count: 0
+      count: 1
 
 eventFilter:
   text: >-

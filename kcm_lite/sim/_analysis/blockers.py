@@ -85,6 +85,11 @@ class FinalState:
         """All ReplicaSets by the UID of their Deployment, the oldest first."""
         return grouped(by_creation(self.cluster.objects(ReplicaSet, namespace="")), owner_uid)
 
+    def pods_of(self, workload: Object) -> list[Pod]:
+        """Return the pods of a workload, and of its ReplicaSets."""
+        owners = [workload, *self.sets.get(workload.metadata.uid, [])]
+        return [pod for owner in owners for pod in self.pods.get(owner.metadata.uid, [])]
+
     @cached_property
     def min_ready(self) -> dict[str, int]:
         """The ``minReadySeconds`` of each controller of pods, by its UID."""

@@ -21,6 +21,7 @@ from kcm_lite.sim._analysis.findings import Ref as Ref
 from kcm_lite.sim._kubelet.config import references
 from kcm_lite.sim._manifests.files import HELM_HOOK
 from kcm_lite.sim._manifests.reading import Key, key_of
+from kcm_lite.sim._manifests.unserved import skipped_by_reason
 from kcm_lite.sim.apply import SERVERS_OWN
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
@@ -88,8 +89,11 @@ def _change(cluster: Cluster, applied: AppliedRelease, every_line: bool) -> Chan
     facts += [
         f"rejected: {label(ref_of(r))} ({r.document.where}): {_why(r)}" for r in results if r.error
     ]
-    if groups["skipped"]:
-        facts.append(f"skipped, because the CRD is missing: {listed(groups['skipped'])}")
+    skipped = []
+    for result, (ref, entry) in zip(results, entries, strict=True):
+        if entry["result"] == "skipped":
+            skipped.append((result.key[0], ref[0], label(ref)))
+    facts += [f"{why}: {listed(names)}" for why, names in skipped_by_reason(skipped).items()]
     restarting = dict.fromkeys(ref for ref, entry in entries if entry["restarts"])
     facts.append(f"restarts: {listed([*map(label, restarting)]) or 'no workload'}")
     warnings = [

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
+from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._analysis.blockers import (
     FinalState,
     describe_pods,
@@ -27,6 +29,7 @@ from kcm_lite.sim._analysis.workloads import WorkloadOutcome
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.history import noted
+from kcm_lite.sim.report._common.status import reported_ready
 from kcm_lite.sim.report.timeline import bare
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario._actions.helm import Operation
@@ -84,6 +87,7 @@ def _stuck(run: Run, found: Sequence[WorkloadOutcome]) -> Found:
     An object is skipped if it was unhealthy before ``--apply`` and the upgrade did not change it.
     """
     cluster = run.cluster
+    final = FinalState(cluster)
     before = objects_before_upgrade(cluster)
     unhealthy = {ref for ref, obj in before.items() if verdict_of(obj) not in (None, "complete")}
     restarted = any(step.where == RESTART for step in run.scenario.actions)
@@ -93,13 +97,12 @@ def _stuck(run: Run, found: Sequence[WorkloadOutcome]) -> Found:
         if (
             ref[0] != "HorizontalPodAutoscaler"
             and ref not in excused
-            and (text := _problem(outcome))
+            and (text := _problem(outcome) or _unreported_loss(final, outcome))
         ):
             comparable = ref in unhealthy or ref[0] == "CronJob"  # it may not have run yet
             yield Finding(
                 "stuck", ref, text, (ref,) if comparable else _lack_of_nodes(run, outcome)
             )
-    final = FinalState(cluster)
     pods = (pod for pod in stuck_pods(final) if ref_to(pod) not in excused)
     others = [(ref_to(pod), describe_pods(final, [pod], "standalone ")[0]) for pod in pods]
     for drain in drain_reports(cluster):
@@ -126,6 +129,18 @@ def _problem(outcome: WorkloadOutcome) -> str:
         return f"{outcome.label} has a Job that cannot start"
     if "failing" in data:
         return f"{outcome.label} is failing: {data['failing']}"
+    return ""
+
+
+def _unreported_loss(final: FinalState, outcome: WorkloadOutcome) -> str:
+    """Say if a ReplicaSet's status hides the loss of a pod. A rollout's course shows that."""
+    if outcome.state != "complete" or outcome.course is not None:
+        return ""
+    kind, namespace, name = outcome.ref
+    workload = final.cluster.object(f"{kind}/{name}", namespace=namespace)
+    ready = [pod for pod in final.pods_of(workload) if is_pod_active(pod) and is_ready(pod)]
+    if len(ready) < reported_ready(workload):
+        return f"{outcome.label} has not recovered all of its pods"
     return ""
 
 

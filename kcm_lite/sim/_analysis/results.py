@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from math import inf
 from typing import Any
 
 from kcm_lite.api._codec.redaction import redact
@@ -33,12 +32,13 @@ from kcm_lite.sim._analysis.changes import changes_of, unfinished_installation
 from kcm_lite.sim._analysis.checks import check, findings_of, is_upgrade
 from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.services import service_warnings
+from kcm_lite.sim._analysis.unchecked import check_notes
 from kcm_lite.sim._analysis.volumes import attachment_lines
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, workload_outcomes
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim._manifests.reading import SIMULATED_KINDS
+from kcm_lite.sim._manifests.unserved import skipped_by_reason
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.releases import api_note
 from kcm_lite.sim.report._common.history import noted
@@ -46,10 +46,10 @@ from kcm_lite.sim.report._common.wording import MAX_NAMES, counted, omitted
 from kcm_lite.sim.report.tables import Table
 from kcm_lite.sim.report.timeline import Line, around, timeline
 from kcm_lite.sim.scenario._actions.running import Invalid
+from kcm_lite.sim.scenario._evidence.notes import assertion_notes
 from kcm_lite.sim.scenario.expect import Outcome
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run
-from kcm_lite.trace import ApiWrite
 
 FINAL_STATE_KINDS = (
     "HorizontalPodAutoscaler",
@@ -125,7 +125,9 @@ def notes(run: Run, *, brief: bool = False) -> list[Sequence[str]]:
         count, what = len(late), ", ".join(f"{step.do} at {step.at:g}" for step in late)
         verb = "action is" if count == 1 else "actions are"
         out.append([f"{count} {verb} scheduled after the end of the run: {what}"])
-    out.append([*_unknown_nodes(run), *_unchecked_intervals(scenario)])
+    performed = {step.do for step in scenario.actions if step.at <= scenario.until}
+    out.append([note for _, note in assertion_notes(cluster, run.outcomes, performed)])
+    out.append(list(check_notes(run)))
     return [paragraph for paragraph in out if paragraph]
 
 
@@ -133,8 +135,8 @@ def not_simulated(cluster: Cluster, *, brief: bool = False) -> list[str]:
     """List the applied objects that no controller acts on, and those that could not be stored."""
     idle = (i for i in cluster.inert if i.kind not in SIMULATED_KINDS)
     stored = dict.fromkeys(str(i) for i in idle if cluster._serves(i))
-    skipped = dict.fromkeys(str(i) for i in cluster.inert if not cluster._serves(i))
-    groups = {"stored, not simulated": stored, "skipped, because the CRD is missing": skipped}
+    skipped = ((i.api_version, i.kind, str(i)) for i in cluster.inert if not cluster._serves(i))
+    groups = {"stored, not simulated": list(stored), **skipped_by_reason(dict.fromkeys(skipped))}
     return [f"{heading}: {_listed(names, brief)}" for heading, names in groups.items() if names]
 
 
@@ -144,31 +146,6 @@ def _listed(names: Collection[str], brief: bool) -> str:
         return ", ".join(names)
     kinds = dict.fromkeys(name.partition("/")[0] for name in names)
     return f"{len(names)} objects ({', '.join(kinds)})"
-
-
-def _unknown_nodes(run: Run) -> list[str]:
-    """Warn about unknown node names in assertions, because ``count: 0`` would always pass."""
-    assertions = [e for e in run.scenario.expect if e._node]
-    if not assertions:
-        return []
-    earlier = (w.old for w in run.cluster.trace.of(ApiWrite) if isinstance(w.old, Node))
-    names = sorted({node.metadata.name for node in (*run.cluster.objects(Node), *earlier)})
-    return [
-        f'{e.where}.pods.node: no node named "{e._node}" existed during the run'
-        f"{nearest(e._node, names)}"
-        for e in assertions
-        if e._node not in names
-    ]
-
-
-def _unchecked_intervals(scenario: Scenario) -> list[str]:
-    """Warn about ``always`` intervals that the run covers only in part."""
-    return [
-        f"{e.where}.always: the interval ends at {stamp(e.end)}, but the assertion was checked "
-        f"only until the run ended at {stamp(scenario.until)}"
-        for e in scenario.expect
-        if e.mode == "always" and scenario.until < e.end < inf
-    ]
 
 
 def title_of(run: Run) -> str:

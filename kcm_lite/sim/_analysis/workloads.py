@@ -202,8 +202,7 @@ class _Rollout:
 
 def _has_failed_pods(final: FinalState, obj: Object) -> bool:
     """Return whether a workload has failed pods that nobody has deleted."""
-    owners = [obj, *final.sets.get(obj.metadata.uid, [])]
-    pods = (pod for owner in owners for pod in final.pods.get(owner.metadata.uid, []))
+    pods = final.pods_of(obj)
     return any(pod.status.phase == "Failed" and not pod.metadata.deletion_timestamp for pod in pods)
 
 

@@ -18,13 +18,14 @@ from kcm_lite.sim._analysis.blockers import (
 )
 from kcm_lite.sim._analysis.containers import statuses_of
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, outdated_pods, workload_outcomes
-from kcm_lite.sim._library.goals import conditions_of, has_finished, is_canary, is_observed, pods_of
-from kcm_lite.sim._library.lookup import last_job, stored
+from kcm_lite.sim._library.goals import conditions_of, is_canary, matches_pods, pods_of
+from kcm_lite.sim._library.lookup import is_custom, last_job, stored
 from kcm_lite.sim._loader.whatif import LONG_RUNNING, WORKLOADS
 from kcm_lite.sim._sandbox import Sandbox
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.kubectl import Target
 from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
+from kcm_lite.sim.report._common.status import has_finished, is_observed
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.trace import ApiWrite
 
@@ -97,6 +98,8 @@ def _obstacles(final: FinalState, target: Target, obj: Any) -> list[str]:
 
 def _outcome_of(cluster: Cluster, target: Target, *, settled: bool) -> WorkloadOutcome | None:
     resource, namespace, name = target
+    if is_custom(resource):  # it can have the name of a built-in kind
+        return None
     outcomes = reversed(workload_outcomes(cluster, cluster.now, settled=settled))
     return next((each for each in outcomes if each.ref == (resource.kind, namespace, name)), None)
 
@@ -167,6 +170,11 @@ def _unattended(cluster: Cluster, obj: Any) -> Iterator[str]:
             "cronjob-controller" not in cluster._controllers and not obj.status.last_schedule_time
         )
     if is_observed(obj) and not is_blank:
+        # A running manager lags by milliseconds, which is no cause of anything.
+        is_lagging = not cluster.manager.alive or cluster.faults.busy
+        if (is_lagging or verdict_of(obj) == "complete") and not matches_pods(cluster, obj):
+            why = "" if cluster.manager.alive else ", because the controller manager is down"
+            yield f"its status does not match its pods{why}"
         return
     yield "no controller has written a status for its current spec"
     events = cluster.objects(Event, namespace=obj.metadata.namespace)

@@ -22,9 +22,10 @@ from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.trace import ApiWrite
 
 
-def caveats(cluster: Cluster, obj: Any) -> Iterator[str]:
+def caveats(cluster: Cluster, obj: Any, pods: list[Pod] | None = None) -> Iterator[str]:
     """Yield the caveats of a workload or a pod. Each continues a sentence after its name."""
-    pods = [obj] if isinstance(obj, Pod) else pods_of(cluster, obj)
+    if pods is None:
+        pods = [obj] if isinstance(obj, Pod) else pods_of(cluster, obj)
     if verdict_of(obj) == "complete":
         yield from _coming_exits(cluster, pods)
         yield from _rollout_caveats(cluster, obj)

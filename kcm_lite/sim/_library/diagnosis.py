@@ -7,10 +7,10 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Iterator
 from typing import Any
 
+from kcm_lite._notes import log_note
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.core import Pod
 from kcm_lite.sim._analysis.workloads import autoscaler_outcomes
@@ -35,10 +35,7 @@ def warn_about_caveats(cluster: Cluster, obj: Any) -> None:
 def log_expired_durations(cluster: Cluster, obj: Any) -> None:
     """Say if a Job met a deadline only because its command was assumed to run forever."""
     for note in expired_durations(cluster, obj):
-        # A Python warning would fail the programs that treat warnings as errors.
-        logging.getLogger("kcm_lite.sim").warning(
-            "%s/%s exceeded a deadline: %s", obj.KIND, obj.metadata.name, note
-        )
+        log_note(f"{obj.KIND}/{obj.metadata.name} exceeded a deadline: {note}")
 
 
 def error_lines(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list[str]:

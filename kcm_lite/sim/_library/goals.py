@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from inspect import iscoroutinefunction
 from typing import Any
 
@@ -11,31 +12,23 @@ import msgspec
 from kcm_lite.api._codec.serial import encode, to_wire
 from kcm_lite.api._objects.conditions import has_condition, is_ready
 from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
-from kcm_lite.api.batch import CronJob, Job, is_job_finished
+from kcm_lite.api.apps import Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import Resource
-from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
+from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._kubelet.containers import exit_of
 from kcm_lite.sim._library.counters import Status
+from kcm_lite.sim._library.lookup import kind_with_article
 from kcm_lite.sim._loader.whatif import LONG_RUNNING, WORKLOADS
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.report._common.history import owner_uid
+from kcm_lite.sim.report._common.status import CONDITIONS, has_finished, is_observed, reported_ready
 from kcm_lite.sim.report.verdicts import verdict_of
 
 Condition = str | Callable[[dict[str, Any]], Any] | None
-
-CONDITIONS = {
-    "Deployment": "Available Progressing ReplicaFailure",
-    "ReplicaSet": "ReplicaFailure",
-    "ReplicationController": "ReplicaFailure",
-    "Job": "Complete Failed Suspended FailureTarget SuccessCriteriaMet",
-    "Pod": "Ready ContainersReady Initialized PodScheduled PodReadyToStartContainers "
-    "DisruptionTarget Pending Running Succeeded Failed",
-}
-"""The condition types and phases of pods and workloads. The other workloads have none."""
 
 HEALTHY = ("available", "complete", "ready", "succeeded")
 
@@ -64,7 +57,7 @@ class Goal:
         if condition is None:
             if not is_workload:
                 raise ValueError(
-                    f"a {resource.kind} neither rolls out nor completes; "
+                    f"{kind_with_article(resource)} neither rolls out nor completes; "
                     'pass a condition\'s type, "delete" or a function'
                 )
             self.text = "roll out" if resource.type in LONG_RUNNING else "complete"
@@ -131,6 +124,8 @@ class Goal:
     def _is_complete(self, obj: Any) -> bool:
         if isinstance(obj, CronJob):
             return obj.status.last_successful_time != self._last_success
+        if isinstance(obj, LONG_RUNNING):
+            return has_rolled_out(obj, partial(pods_of, self.cluster))
         if verdict_of(obj) != "complete":
             return False
         if has_finished(obj):
@@ -142,7 +137,7 @@ class Goal:
             version = kubelets.profile.version
             exits = (exit_of(c, state.behaviour, obj.spec, version) for c in obj.spec.containers)
             return not all(exits)  # a pod that is going to finish can still fail
-        return matches_pods(self.cluster, obj)
+        return True
 
 
 def _check_type(kind: str, obj: Any, name: str) -> None:
@@ -165,13 +160,6 @@ def conditions_of(obj: Any) -> dict[str, str]:
     return found
 
 
-def has_finished(obj: Any) -> bool:
-    """Return whether an object is a Job or a pod whose status is final."""
-    if isinstance(obj, Pod):
-        return is_pod_terminal(obj)
-    return isinstance(obj, Job) and is_job_finished(obj)
-
-
 def is_canary(obj: Any) -> bool:
     """Return whether a StatefulSet's partition has let some of its pods be updated."""
     has_partition = value_at(obj, "spec.updateStrategy.rollingUpdate.partition")
@@ -181,13 +169,6 @@ def is_canary(obj: Any) -> bool:
 def is_overdue(obj: Any) -> bool:
     """Return whether an object is a Deployment that has exceeded its progress deadline."""
     return isinstance(obj, Deployment) and has_condition(obj, "Progressing", "False")
-
-
-def is_observed(obj: Any) -> bool:
-    """Return False if an object's status is known to describe an earlier spec."""
-    observed = value_at(obj, "status.observedGeneration") or 0
-    reports_it = observed or isinstance(obj, LONG_RUNNING)
-    return not reports_it or observed >= obj.metadata.generation or has_finished(obj)
 
 
 def pods_of(cluster: Cluster, obj: Any) -> list[Pod]:
@@ -201,12 +182,22 @@ def pods_of(cluster: Cluster, obj: Any) -> list[Pod]:
     return [pod for pod in pods if isinstance(pod, Pod) and owner_uid(pod) in owners]
 
 
+def has_rolled_out(workload: Any, find_pods: Callable[[Any], list[Pod]]) -> bool:
+    """Return whether a replicated workload's status is complete, and agrees with its pods."""
+    if verdict_of(workload) != "complete" or workload.metadata.deletion_timestamp is not None:
+        return False
+    return _agrees_with(workload, find_pods(workload))
+
+
 def matches_pods(cluster: Cluster, obj: Any) -> bool:
     """Compare a workload's status with its pods, whose changes leave its generation as it is."""
     if type(obj) not in (*LONG_RUNNING, Job) or has_finished(obj):
         return True
-    active = list(filter(is_pod_active, pods_of(cluster, obj)))
-    if isinstance(obj, Job):
-        return obj.status.active == len(active)
-    ready = obj.status.number_ready if isinstance(obj, DaemonSet) else obj.status.ready_replicas
-    return ready == sum(map(is_ready, active))
+    return _agrees_with(obj, pods_of(cluster, obj))
+
+
+def _agrees_with(workload: Any, pods: list[Pod]) -> bool:
+    active = list(filter(is_pod_active, pods))
+    if isinstance(workload, Job):
+        return workload.status.active == len(active)
+    return reported_ready(workload) == sum(map(is_ready, active))

@@ -26,8 +26,6 @@ from kcm_lite.sim._library.durations import unknown_durations
 from kcm_lite.sim._library.goals import (
     Condition,
     Goal,
-    has_finished,
-    is_observed,
     is_overdue,
     matches_pods,
 )
@@ -38,6 +36,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.kubectl import Target
 from kcm_lite.sim.report._common.history import is_owned_by
+from kcm_lite.sim.report._common.status import has_finished, is_observed
 from kcm_lite.trace import ApiWrite
 
 REACTION = 2.0
@@ -94,6 +93,7 @@ def wait(
         raise error.with_traceback(None) from None  # the event loop's frames explain nothing
     finally:
         waiter.is_over = True
+        waiter.cancel_recheck()
         unsubscribe()
     cluster._warn_about_version_1()
     if goal.means_health:
@@ -111,6 +111,7 @@ class _Waiter:
         self.goal = goal
         self.start = self.changed = cluster.now
         self.is_over = False
+        self.recheck_timer: Handle | None = None
         # A deadline that passed before the wait says nothing about the user's latest remedy.
         self.was_on_time = not is_overdue(obj)
 
@@ -119,7 +120,7 @@ class _Waiter:
         cluster = self.cluster
         patience = _default_timeout(cluster, self.obj) if timeout is None else timeout
         end = self.start + patience
-        trusted = _trusted_from(cluster, self.target)
+        trusted = trusted_from(cluster, self.target)
         if trusted > self.start:
             cluster.run_until(min(trusted, end))
         was_idle = False
@@ -153,10 +154,27 @@ class _Waiter:
         self.obj = obj
         self.changed = self.cluster.now
         self.was_on_time |= not is_overdue(obj)
-        if has_new_status or not exists or _trusted_from(self.cluster, self.target) <= self.changed:
+        if has_new_status or not exists or trusted_from(self.cluster, self.target) <= self.changed:
+            self.cancel_recheck()
             self.check(obj, exists)
+        elif callable(self.goal.condition):
+            self.recheck()
         if self.is_stuck():
             raise self.error()
+
+    def recheck(self) -> None:
+        """Call the function for a new spec as soon as the unchanged status can be trusted."""
+        self.cancel_recheck()
+        trusted = trusted_from(self.cluster, self.target)
+        if trusted > self.cluster.now:
+            self.recheck_timer = self.cluster.clock.call_at(trusted, self.recheck)
+        elif stored(self.cluster, self.target) and matches_pods(self.cluster, self.obj):
+            self.check(self.obj, exists=True)
+
+    def cancel_recheck(self) -> None:
+        if self.recheck_timer is not None:
+            self.recheck_timer.cancel()
+            self.recheck_timer = None
 
     def check(self, obj: Any, exists: bool) -> None:
         """End the wait if this version of the object decides it."""
@@ -271,7 +289,7 @@ def _default_timeout(cluster: Cluster, obj: Any) -> float:
     return limit + sum((run - now).total_seconds() for run in runs)
 
 
-def _trusted_from(cluster: Cluster, target: Target) -> float:
+def trusted_from(cluster: Cluster, target: Target) -> float:
     """Return the time from which an unchanged status counts as the response to the last change.
 
     Not every status has an ``observedGeneration``, and a DaemonSet's also depends on the nodes.
@@ -281,7 +299,7 @@ def _trusted_from(cluster: Cluster, target: Target) -> float:
         return 0.0
     reaction = REACTION + cluster.transport.latency.watch
     for write in reversed(cluster.trace.records):
-        if write.t + reaction <= cluster.now:
+        if round(write.t + reaction, 9) <= cluster.now:
             break
         if not isinstance(write, ApiWrite) or write.code >= 300 or write.old is write.new:
             continue

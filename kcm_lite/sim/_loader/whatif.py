@@ -212,6 +212,12 @@ def apply_what_if(
             if not problems:
                 steps += _steps(target, questions, problems)
                 overrides += [] if upgrade else _overrides(target, questions)
+        described = [target] if target else []
+        if upgrade:
+            workloads = (obj for obj in upgrade.objects if isinstance(obj, Workload))
+            described = [obj for obj in workloads if key_of(obj) in steps[0].args["overrides"]]
+        for workload in described:
+            notes += _replaced_exit_codes(workload, questions, scenario.namespace)
         if upgrade and questions.at is None and scenario.until < ACTION_TIME:
             text = (
                 f"the run would end before --apply, at {ACTION_TIME:g} s or later; "
@@ -505,6 +511,22 @@ def _overrides(target: Workload, what_if: WhatIf) -> list[Override]:
     if what_if.fail_pull:
         out.append(Override(match=new_pods, changes={"never_pull": broken}))
     return out
+
+
+def _replaced_exit_codes(target: Workload, what_if: WhatIf, namespace: str) -> Iterator[str]:
+    """Yield a note for each command that is known to fail, but succeeds under ``--duration``."""
+    sets_every_code = what_if.exit_code is not None and what_if.fail is None
+    if not isinstance(target, BATCH) or what_if.duration is None or sets_every_code:
+        return
+    spec = template_of(target).spec
+    for container in spec.containers:
+        verdict = command_verdict(container, spec, VERSION)
+        result = verdict.result if verdict else script_result(container, 0.0)
+        if result and result.code:
+            yield (
+                f"{name_of(target, namespace)}: --duration replaced the exit code {result.code} of "
+                f"container {container.name} with 0; to keep it, add --exit-code {result.code}"
+            )
 
 
 def _exit_override(pods: Match, code: int, duration: Span) -> Override:

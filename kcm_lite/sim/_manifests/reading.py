@@ -30,6 +30,7 @@ from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.manager.featuregates import FeatureGates, parse_release
 from kcm_lite.sim._manifests.rejections import described, refused, with_remedy, wrong_fields
+from kcm_lite.sim._manifests.unserved import is_misspelled_group, misspelled_group_error
 from kcm_lite.sim.input._gates import value_hint
 from kcm_lite.sim.input.check import BadInput, Problem, show
 
@@ -205,8 +206,7 @@ def _decode_manifest(raw: Mapping[str, Any], namespace: str, release: str) -> Lo
             problems = refused(raw, release)
         if problems:
             raise BadInput(problems)
-        name = str(meta.get("name") or meta.get("generateName"))
-        return Inert(version, kind, str(meta.get("namespace") or namespace), name, raw)
+        return _as_inert(raw, namespace)
     if problems := wrong_fields(raw, release):
         raise BadInput(problems)
     crd = definition_of(BY_KIND[version, kind].type, reversed(DEFINED.get()))
@@ -223,6 +223,12 @@ def _decode_manifest(raw: Mapping[str, Any], namespace: str, release: str) -> Lo
     return obj
 
 
+def _as_inert(raw: Mapping[str, Any], namespace: str) -> Inert:
+    meta = raw["metadata"]
+    name = str(meta.get("name") or meta.get("generateName"))
+    return Inert(raw["apiVersion"], raw["kind"], str(meta.get("namespace") or namespace), name, raw)
+
+
 def check_manifest(
     raw: Mapping[str, Any], path: str, problems: list[Problem], namespace: str, release: str
 ) -> Loaded | None:
@@ -230,6 +236,11 @@ def check_manifest(
     try:
         return read_manifest(raw, namespace=namespace, where=path, release=release)
     except BadInput as error:
+        if [problem.path for problem in error.problems] == [join(path, "kind")]:
+            version, kind = raw["apiVersion"], raw.get("kind")
+            if is_misspelled_group(version, str(kind)):
+                # Stored scenarios must still load. The report says why the object is skipped.
+                return _as_inert(raw, namespace)
         problems.extend(error.problems)
         return None
 
@@ -257,6 +268,8 @@ def without_generated(obj: T) -> T:
 def misnamed(api_version: str, kind: str, release: str = LATEST) -> str:
     """Return an error message if a built-in API group has no such version or kind."""
     known = (api_version, kind) in BY_KIND  # includes kinds registered at run time
+    if not known and is_misspelled_group(api_version, kind):
+        return misspelled_group_error(api_version, kind)
     return "" if known else no_match(api_version, kind, release)
 
 

@@ -68,12 +68,13 @@ class Process:
 
     def _notify(self) -> None:
         self.hindered = self.frozen or self.cut_off or not self.alive
+        if not self.frozen:
+            # The caller can be outside the event loop, which callbacks such as a timeout's need.
+            for callback in self._held:
+                self.clock.base.call_soon(self.due, callback)
+            self._held = []
         self._changed.set()
         self._changed = asyncio.Event()
-        if not self.frozen:
-            held, self._held = self._held, []
-            for callback in held:
-                callback()
 
     async def wait_while_frozen(self) -> None:
         """Wait until the process is resumed or killed."""

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from kcm_lite.api._objects.paths import follow
+from kcm_lite.sim.input._amounts import amount_of
 from kcm_lite.sim.input.check import Problem, show
 
 COMPARISONS = ("equals", "notEquals", "atLeast", "atMost", "contains", "matches")
@@ -45,21 +46,23 @@ def holds(word: str, wanted: Any, found: Any) -> bool:
     """Evaluate a comparison. A missing value counts as 0 when compared with a number.
 
     Args:
-        word: One of `COMPARISONS`.
+        word: One of `COMPARISONS`, or ``count``. The two bounds also compare quantities.
         wanted: The expected value, or a compiled pattern for ``matches``.
         found: The actual value, or None if it is missing.
     """
     if found is None and isinstance(wanted, int | float) and not isinstance(wanted, bool):
         found = 0
     match word:
-        case "equals":
+        case "equals" | "count":
             return bool(found == wanted)
         case "notEquals":
             return bool(found != wanted)
-        case "atLeast":
-            return isinstance(found, int | float) and found >= wanted
-        case "atMost":
-            return isinstance(found, int | float) and found <= wanted
+        case "atLeast" | "atMost":
+            amount = found if isinstance(found, int | float) else amount_of(found)
+            bound = amount_of(wanted)
+            if amount is None or bound is None:
+                return False
+            return amount >= bound if word == "atLeast" else amount <= bound
         case "contains" if isinstance(found, str):
             return isinstance(wanted, str) and wanted in found
         case "contains":

@@ -10,17 +10,14 @@ A pod is available when it has been ready for ``minReadySeconds`` and is not ter
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from itertools import groupby
 from typing import Any, NamedTuple
 
 import msgspec
 
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api._objects.semantic import semantic_equal
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
-from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.controllers.daemonset.manage import surge_count
 from kcm_lite.controllers.daemonset.rolling import unavailable_count
@@ -33,14 +30,11 @@ from kcm_lite.controllers.deployment.limits import (
 from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
 from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT as _AUTOSCALER
 from kcm_lite.controllers.statefulset.replicas import max_unavailable
-from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
+from kcm_lite.sim.report._common.podhistory import Counts, PodHistory
 from kcm_lite.sim.report._common.templates import is_new_template
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.trace import ApiWrite, Trace
-
-FRACTION = START.microsecond / 1e6  # fractional second of the wall clock at t=0
 
 
 class Point(NamedTuple):
@@ -98,41 +92,11 @@ class Course(msgspec.Struct):
         return [*before[-1:], *(p for p in self.points if self.changed < p.t <= stop)]
 
 
-Change = tuple[float, int, int, int]
-"""A time, and the changes in the active, terminating and available pod counts."""
-
-
-class _PodState(msgspec.Struct):
-    """The state tracked for a pod while reading the trace."""
-
-    owner: str  # UID of the ReplicaSet
-    terminating: bool = False
-    ready_since: float | None = None
-
-
-class _OwnerState(msgspec.Struct):
-    """The state tracked for a ReplicaSet while reading the trace.
-
-    Attributes:
-        spans: Ownership periods in order, as (Deployment UID, start, end).
-        changes: The changes in its pod counts.
-    """
-
-    min_ready: int = 0
-    size: int = -1
-    spans: list[tuple[str, float, float]] = []
-    changes: list[Change] = []
-
-    def count(self, t: float, *, pods: int = 0, terminating: int = 0, available: int = 0) -> None:
-        self.changes.append((t, pods, terminating, available))
-
-
 class _Reader(msgspec.Struct):
     """The state accumulated while reading the trace, indexed by UID."""
 
     courses: dict[str, Course] = {}
-    sets: dict[str, _OwnerState] = {}
-    pods: dict[str, _PodState] = {}
+    sets: dict[str, tuple[str, int]] = {}  # the Deployment and the last recorded size
     limits: dict[str, list[tuple[float, int, int, int]]] = {}  # t, wanted, floor, ceiling
     upgrade: float = math.inf
 
@@ -155,16 +119,9 @@ def courses(
             _read_workload(reader, w, obj)
         elif isinstance(obj, ReplicaSet):
             _read_replica_set(reader, w, obj)
-        elif isinstance(obj, Pod):
-            _read_pod(reader, w, obj)
-    for state in reader.pods.values():
-        _end_availability(reader, state, end, at_end=True)
-    changes: dict[str, list[Change]] = {uid: [] for uid in reader.courses}
-    for rs in reader.sets.values():
-        for uid, start, stop in rs.spans:
-            changes[uid] += _changes_between(rs, start, stop)
+    history = PodHistory(trace, end)
     for uid, course in reader.courses.items():
-        course.points = _points(reader.limits[uid], changes[uid])
+        course.points = _points(reader.limits[uid], history.totals({uid: course.created}))
     return [c for c in reader.courses.values() if all_kinds or isinstance(c.last, Deployment)]
 
 
@@ -177,9 +134,6 @@ def _read_workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
         keep = w.agent == _AUTOSCALER and course.changed >= reader.upgrade
         if not keep:
             _change(course, d, w.t)
-    if not isinstance(d, Deployment):  # it owns its pods directly
-        own = reader.sets.setdefault(uid, _OwnerState(spans=[(uid, w.t, math.inf)]))
-        own.min_ready = d.spec.min_ready_seconds
     course.last = d
     if w.new is None:
         course.gone = (w.t, w.agent)
@@ -233,85 +187,26 @@ def _change(course: Course, d: _Rolling, t: float) -> None:
 
 def _read_replica_set(reader: _Reader, w: ApiWrite, rs: ReplicaSet) -> None:
     owner = owner_uid(rs) if w.new is not None else ""
-    known = reader.sets.setdefault(rs.metadata.uid, _OwnerState())
-    known.min_ready = rs.spec.min_ready_seconds
-    current, start, end = known.spans[-1] if known.spans else ("", 0.0, 0.0)
-    current = current if end == math.inf else ""
-    if owner != current:
-        if current:
-            known.spans[-1] = (current, start, w.t)
-        if owner in reader.courses:
-            known.spans.append((owner, w.t, math.inf))
+    previous, known_size = reader.sets.get(rs.metadata.uid, ("", -1))
     size = 0 if w.new is None else wanted(rs)
-    course = reader.courses.get(owner or current)
-    if course is not None and (known.size != size or owner != current):
-        known.size = size
+    course = reader.courses.get(owner or previous)
+    if course is not None and (known_size != size or owner != previous):
+        known_size = size
         course.sizes.append((w.t, rs.metadata.name, size if owner else 0))
+    reader.sets[rs.metadata.uid] = owner if owner in reader.courses else "", known_size
 
 
-def _read_pod(reader: _Reader, w: ApiWrite, pod: Pod) -> None:
-    uid = pod.metadata.uid
-    state = reader.pods.get(uid)
-    if state is None:
-        owner = owner_uid(pod)
-        if owner not in reader.sets or w.new is None:
-            return
-        state = reader.pods[uid] = _PodState(owner)
-        reader.sets[owner].count(w.t, pods=1)
-    replica_set = reader.sets[state.owner]
-    if w.new is None:
-        _end_availability(reader, state, w.t)
-        replica_set.count(w.t, **{"terminating" if state.terminating else "pods": -1})
-        del reader.pods[uid]
-        return
-    inactive = not is_pod_active(pod)
-    if inactive and not state.terminating:
-        state.terminating = True
-        replica_set.count(w.t, pods=-1, terminating=1)
-    if inactive or not is_ready(pod):
-        _end_availability(reader, state, w.t)
-    elif state.ready_since is None:
-        state.ready_since = w.t
-
-
-def _end_availability(reader: _Reader, state: _PodState, t: float, *, at_end: bool = False) -> None:
-    """Record a pod's period of availability when that period or the run ends."""
-    if state.ready_since is None:
-        return
-    owner, since = reader.sets[state.owner], state.ready_since
-    if wait := owner.min_ready:  # counted from the time of the condition, which is in whole seconds
-        since = max(since, math.floor(since + FRACTION) - FRACTION + wait)
-    state.ready_since = None
-    if since <= t:
-        owner.count(since, available=1)
-        if not at_end:
-            owner.count(t, available=-1)
-
-
-def _changes_between(rs: _OwnerState, start: float, end: float) -> Iterator[Change]:
-    """Yield a ReplicaSet's pod count changes for the period in which a Deployment owned it."""
-    until = [c for c in rs.changes if c[0] < end]
-    yield _sum(start, [c for c in until if c[0] <= start])
-    yield from (c for c in until if c[0] > start)
-    if end < math.inf:
-        yield _sum(end, until, -1)
-
-
-def _sum(t: float, changes: list[Change], sign: int = 1) -> Change:
-    pods = sum(c[1] for c in changes)
-    terminating = sum(c[2] for c in changes)
-    available = sum(c[3] for c in changes)
-    return t, sign * pods, sign * terminating, sign * available
-
-
-def _points(limits: list[tuple[float, int, int, int]], changes: list[Change]) -> list[Point]:
+def _points(limits: list[tuple[float, int, int, int]], totals: list[Counts]) -> list[Point]:
     """Return a point for each time at which a limit or count changes."""
     limits_at = {step[0]: step[1:] for step in limits}
-    changes_at = {t: [*group] for t, group in groupby(sorted(changes), key=lambda c: c[0])}
-    current, total, out = limits[0][1:], _sum(0.0, []), []
-    for t in sorted(limits_at.keys() | changes_at.keys()):
-        current, total = limits_at.get(t, current), _sum(t, [total, *changes_at.get(t, ())])
-        out.append(Point(t, *current, *total[1:]))
+    totals_at = {total[0]: total[1:] for total in totals}
+    current = limits[0][1:]
+    counts = 0, 0, 0
+    out = []
+    for t in sorted(limits_at.keys() | totals_at.keys()):
+        current = limits_at.get(t, current)
+        counts = totals_at.get(t, counts)
+        out.append(Point(t, *current, *counts))
     return out
 
 

@@ -37,6 +37,7 @@ from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.sim._manifests.kinds import resource_named
+from kcm_lite.sim.input._amounts import amount_of
 from kcm_lite.sim.input._pattern import Pattern
 from kcm_lite.sim.input.check import (
     Check,
@@ -53,6 +54,7 @@ from kcm_lite.sim.input.check import (
 )
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.input.fields import COMPARISONS, Step, holds, steps_of, walk
+from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.sim.report.verdicts import VERDICTS, verdict_of
 from kcm_lite.sim.scenario import filters
 from kcm_lite.sim.scenario.filters import Key, filter_of, object_key
@@ -90,6 +92,7 @@ class Expectation(msgspec.Struct, frozen=True):
     compares: bool = False
     _node: str = ""  # the node that a pods filter names
     _secret: bool = False  # whether the field can hold a Secret's values
+    _terms: Mapping[str, Any] = {}  # the validated keys, for the notes about missing evidence
 
 
 class Outcome(msgspec.Struct, frozen=True):
@@ -152,7 +155,8 @@ def _entry(value: Any, path: str, problems: list[Problem], *, namespace: str) ->
         extract, test = _object(raw, path, problems)
         if len(problems) == before and "path" in raw:
             secret = _reads_secret(key[0], steps_of(raw["path"], path, problems))
-            _check_field(key[0], raw, path, problems, secret=secret)
+            if _check_field(raw, path, problems, secret=secret) == "quantity":
+                test = _with_equal_quantities(raw, test)
     else:
         for word in ("path", "verdict", "exists"):
             if word in raw:
@@ -166,9 +170,24 @@ def _entry(value: Any, path: str, problems: list[Problem], *, namespace: str) ->
     shown = {k: mask(v) if secret and k in COMPARISONS else v for k, v in value.items()}
     text = ", ".join(f"{k}: {_inline(v)}" for k, v in shown.items())
     node = raw.get("pods", {}).get("node", "")
+    if involved := raw.get("event", {}).get("object"):
+        raw["event"] |= {"object": object_key(involved, path, problems, namespace)}
     return Expectation(
-        path, text, mode, start, end, subject, key, extract, test, "path" in raw, node, secret
+        path, text, mode, start, end, subject, key, extract, test, "path" in raw, node, secret, raw
     )
+
+
+def _with_equal_quantities(raw: Mapping[str, Any], test: Test) -> Test:
+    """Let a test accept any spelling of a quantity, such as ``1024Mi`` for ``1Gi``."""
+
+    def test_quantity(found: Any) -> bool:
+        amount = amount_of(found)
+        for word in ("equals", "notEquals"):
+            if amount is not None and amount == amount_of(raw.get(word)):
+                return test(raw[word])
+        return test(found)
+
+    return test_quantity
 
 
 def _reads_secret(kind: str, steps: list[Step]) -> bool:
@@ -239,20 +258,25 @@ WORDS = {"string": "a string", "bool": "true or false"}
 
 
 def _check_field(
-    kind: str, raw: Mapping[str, Any], path: str, problems: list[Problem], *, secret: bool
-) -> None:
+    raw: Mapping[str, Any], path: str, problems: list[Problem], *, secret: bool
+) -> str:
     """Check that the field exists in the schema and that the expected value has its type.
 
     Otherwise, ``equals: 0`` would always pass for a misspelled field.
+
+    Returns:
+        The field's type in the schema.
     """
+    resource = resource_named(raw["object"].partition("/")[0])
+    kind = resource.kind
     steps = steps_of(raw["path"], path, problems)
     try:
-        found = type_at(resource_named(kind).type.API_VERSION, kind, steps)
+        found = type_at(resource.api_version, kind, steps)
     except DecodeError as error:
         hint = nearest(error.path.rpartition(".")[2], error.choices)
         text = f"got {show(raw['path'])}: {kind} has no such field{hint}"
         problems.append(Problem(f"{path}.path", text))
-        return
+        return ""
     types = SCALARS.get("string" if "|" in found else found)
     for word in ("equals", "notEquals"):
         expected = raw.get(word)
@@ -261,6 +285,7 @@ def _check_field(
         want = WORDS.get("string" if str in types else found, "a number")
         got = REDACTED if secret else show(expected)
         problems.append(Problem(f"{path}.{word}", f"got {got}, want {want}"))
+    return found
 
 
 def _only(raw: dict[str, Any], words: Iterable[str], path: str, problems: list[Problem]) -> None:
@@ -279,7 +304,7 @@ def _comparison(
             problems.append(
                 Problem(f"{path}.count", "count cannot be combined with path; use equals instead")
             )
-        given["equals"] = raw["count"]
+        given["count"] = raw["count"]
     if not given and default is not None:
         given["atLeast"] = default
     if not given:
@@ -287,8 +312,10 @@ def _comparison(
         problems.append(Problem(path, f"the assertion has no comparison; add one of {words}"))
     for word in ("atLeast", "atMost"):
         bound = given.get(word, 0)
-        if isinstance(bound, bool) or not isinstance(bound, int | float):
-            problems.append(Problem(f"{path}.{word}", f"got {show(bound)}, want a number"))
+        is_number = isinstance(bound, int | float) and not isinstance(bound, bool)
+        if not is_number and ("path" not in raw or amount_of(bound) is None):
+            want = "a number or a quantity" if "path" in raw else "a number"
+            problems.append(Problem(f"{path}.{word}", f"got {show(bound)}, want {want}"))
     if "matches" in given:
         try:
             given["matches"] = Pattern(given["matches"], f"{path}.matches")
@@ -360,19 +387,26 @@ class _Watcher:
 def evaluate(expectations: Iterable[Expectation], trace: Trace, end: float) -> list[Outcome]:
     """Evaluate assertions against the first ``end`` seconds of a trace."""
     watchers = [_Watcher(e, end) for e in expectations]
-    now = 0.0
-    for entry in trace.records:
-        if not isinstance(entry, ApiWrite | SyncEnd | Refusal):
-            continue
-        if entry.t > now:
-            for watcher in watchers:
-                watcher.decide(now, entry.t)
-            now = entry.t
-        for watcher in watchers:
-            watcher.observe(entry)
     for watcher in watchers:
+        now = 0.0
+        for entry in _records_for(watcher.e, trace):
+            if entry.t > now:
+                watcher.decide(now, entry.t)
+                now = entry.t
+            watcher.observe(entry)
         watcher.decide(now, inf)
     return [_reported(w.outcome, missing=w.missing) for w in watchers if w.outcome]
+
+
+def _records_for(expectation: Expectation, trace: Trace) -> list[Any]:
+    """Return the records that can change the value of an assertion."""
+    for kind, subject in COUNTED.items():
+        if subject == expectation.subject:
+            return [entry for entry in trace.records if type(entry) is kind]
+    if expectation.key is not None:
+        return [write for write, _ in accepted_writes(trace, name=expectation.key[2])]
+    resource = "pods" if expectation.subject == "pods" else "events"
+    return [write for write, _ in accepted_writes(trace, resource=resource)]
 
 
 def _reported(outcome: Outcome, *, missing: bool) -> Outcome:

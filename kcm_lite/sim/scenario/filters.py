@@ -139,7 +139,14 @@ def filter_of(
     if "controller" in raw:
         expected["controller"] = agent_of(raw["controller"])
     tests = [(_TESTS.get((subject, key)) or _has(key), value) for key, value in expected.items()]
-    return lambda item: all(test(item, value) for test, value in tests)
+
+    def matches(item: Any) -> bool:
+        for test, value in tests:  # noqa: SIM110 (a generator takes twice as long)
+            if not test(item, value):
+                return False
+        return True
+
+    return matches
 
 
 def _has(attribute: str) -> Callable[[Any, Any], bool]:
@@ -166,6 +173,7 @@ _TESTS: Mapping[tuple[str, str], Callable[[Any, Any], bool]] = {
     ("pods", "deleting"): lambda pod, deleting: bool(pod.metadata.deletion_timestamp) == deleting,
     ("pods", "name"): lambda pod, name: pod.metadata.name == name,
     ("event", "object"): _involves,
+    ("event", "type"): lambda event, name: event.type.lower() == name.lower(),
     ("event", "message"): lambda event, part: part in event.message,
     ("writes", "resource"): _writes_to,
     ("writes", "since"): lambda write, since: write.t >= since,

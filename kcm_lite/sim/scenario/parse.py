@@ -70,11 +70,11 @@ from kcm_lite.sim.input.check import (
 from kcm_lite.sim.input.durations import duration, moment
 from kcm_lite.sim.nodes.heartbeats import INTERVAL
 from kcm_lite.sim.nodes.load import Load, check_load
-from kcm_lite.sim.nodes.machines import node_name
 from kcm_lite.sim.nodes.profile import Profile, check_profile, snake
 from kcm_lite.sim.nodes.shape import PLAIN as PLAIN_NODE
 from kcm_lite.sim.nodes.shape import NodeShape, check_shape
 from kcm_lite.sim.scenario._actions.steps import Step, check_action, objects_of
+from kcm_lite.sim.scenario._placeholders import substituted
 from kcm_lite.sim.scenario.expect import Expectation, check_expect
 
 VERSION = SCENARIO_VERSION
@@ -236,7 +236,7 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
         text = f"got {show(name)}, want a namespace name: at most 63 characters of a-z, 0-9 and -"
         problems.append(Problem("id", text))
     written = ("objects", "actions", "expect")
-    raw = {k: _substituted(v, name) if k in written else v for k, v in raw.items()}
+    raw = {k: substituted(v, name) if k in written else v for k, v in raw.items()}
     qps, burst, settings, notes = _flags(raw, problems)
     profile = check_profile(raw.get("kubelet"), "kubelet", problems)
     profile = changed(profile, version=raw.get("version", 1))
@@ -321,20 +321,6 @@ def expected_too_late(expect: Iterable[Expectation], until: float) -> list[Probl
         "use an earlier time or make the run longer"
     )
     return [Problem(f"{e.where}.{e.mode}", text) for e in expect if until < e.start < math.inf]
-
-
-def _substituted(value: Any, namespace: str) -> Any:
-    """Return a document with ``$NS`` and ``$NODE<n>`` replaced in every string value."""
-    if isinstance(value, str):
-        if "$" not in value:
-            return value
-        value = value.replace("$NS", namespace)
-        return re.sub(r"\$NODE(\d+)", lambda m: node_name(int(m[1])), value)
-    if isinstance(value, Mapping):
-        return {k: _substituted(v, namespace) for k, v in value.items()}
-    if isinstance(value, list | tuple):
-        return [_substituted(v, namespace) for v in value]
-    return value
 
 
 def _flags(

@@ -1,1 +1,1 @@
-"""Tie served clusters and their isolation to the lifecycle of a pytest test."""
+"""Tie served clusters, their isolation and notes to the lifecycle of a pytest test."""

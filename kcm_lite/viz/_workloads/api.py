@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.sim._library.diagnosis import notes
-from kcm_lite.sim._library.lookup import look_up, not_found
+from kcm_lite.sim._library.lookup import is_custom, look_up, not_found
 from kcm_lite.sim._loader.whatif import BATCH, WORKLOADS
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
@@ -99,6 +99,8 @@ def _workload(
     target, obj = look_up(cluster, ref, namespace)
     if target[0].type not in allowed:
         kinds = ", ".join(kind.KIND for kind in allowed)
+        if is_custom(target[0]):
+            raise ValueError(f"{ref} has a custom kind; name one of these built-in kinds: {kinds}")
         raise ValueError(f"{ref} is not a workload; name one of these kinds: {kinds}")
     if obj is None:
         raise not_found(cluster, target)

@@ -14,7 +14,11 @@ K = TypeVar("K")
 
 def accepted_writes(trace: Trace, **equal: Any) -> Iterator[tuple[ApiWrite, Object]]:
     """Yield each accepted write with its object, which is the last state if it was deleted."""
-    for write in trace.of(ApiWrite, **equal):
+    # One filter at a time takes a fraction of the time of Trace.of.
+    writes = [record for record in trace.records if type(record) is ApiWrite]
+    for field, value in equal.items():
+        writes = [write for write in writes if getattr(write, field) == value]
+    for write in writes:
         obj = write.new if write.new is not None else write.old
         if write.code < 300 and obj is not None:
             yield write, obj

@@ -1,7 +1,7 @@
 """Simulate ``kubectl cordon`` and ``kubectl drain``, respecting PodDisruptionBudgets.
 
-A drain behaves as with ``--ignore-daemonsets --delete-emptydir-data``: DaemonSet pods stay, and
-emptyDir data is lost. See: upstream ``k8s.io/kubectl/pkg/drain``.
+A drain behaves as with ``--ignore-daemonsets --delete-emptydir-data``: DaemonSet pods and mirror
+pods stay, and emptyDir data is lost. See: upstream ``k8s.io/kubectl/pkg/drain``.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 from asyncio import Task
 from dataclasses import dataclass, field
 
+from kcm_lite.api._rules.core.pods import MIRROR_POD
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import NotFound, StatusError, TooManyRequests
 from kcm_lite.api.meta import DeleteOptions, controller_of, object_key, replace
@@ -100,6 +101,8 @@ def begin_drain(
 
 def is_drained(pod: Pod, node: str) -> bool:
     """Return whether draining the node evicts this pod."""
+    if MIRROR_POD in pod.metadata.annotations:  # only its kubelet can remove a static pod
+        return False
     ref = controller_of(pod)
     return pod.spec.node_name == node and (ref is None or ref.kind != "DaemonSet")
 

@@ -1,0 +1,20 @@
+"""Report that a check has passed without evidence, or by a rule that may surprise.
+
+A note is one line that says what was assumed, and how to be strict. It is a log record, because a
+Python warning would fail the programs that treat warnings as errors.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+
+LISTENERS: list[Callable[[str], None]] = []
+"""They receive every note, whichever log level the program has set."""
+
+
+def log_note(text: str) -> None:
+    """Log a note, and pass it to the listeners."""
+    logging.getLogger("kcm_lite.sim").warning("%s", text)
+    for listener in LISTENERS:
+        listener(text)

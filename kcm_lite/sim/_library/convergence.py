@@ -1,0 +1,182 @@
+"""Judge a whole cluster by the rules that `Cluster.wait` has for one workload."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from kcm_lite.api._objects.conditions import find_condition
+from kcm_lite.api.apps import Deployment
+from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.core import Namespace, Pod
+from kcm_lite.api.meta import controller_of
+from kcm_lite.api.scheme import resource_of
+from kcm_lite.sim._analysis.blockers import FinalState, describe_pods, stuck_pods
+from kcm_lite.sim._analysis.containers import statuses_of
+from kcm_lite.sim._library.caveats import caveats
+from kcm_lite.sim._library.diagnosis import error_lines
+from kcm_lite.sim._library.goals import has_rolled_out
+from kcm_lite.sim._library.lookup import last_job
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.report._common.history import accepted_writes, is_owned_by
+from kcm_lite.sim.report._common.status import REPLICATED, has_finished
+from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.scenario._actions import helm
+from kcm_lite.sim.scenario.run import is_leaving
+
+NOT_FINISHED = "has not finished"
+NOT_ROLLED_OUT = "has not rolled out"
+
+MAX_EXPLAINED = 10
+"""Each explanation reads the whole trace, and few users read more than these."""
+
+
+def is_converged(cluster: Cluster) -> bool:
+    """Return whether every workload has rolled out or finished, and nothing is being removed."""
+    return next(_unfinished(cluster), None) is None
+
+
+def why_not_converged(cluster: Cluster) -> list[str]:
+    """Return the lines that name each unfinished object, with the causes that `wait` gives."""
+    found = list(_unfinished(cluster))
+    # A rollout always has terminating pods and a ReplicaSet in progress, which explain nothing.
+    workloads = [(obj, state) for obj, state in found if isinstance(obj, (*REPLICATED, Job))]
+    found = [(obj, state) for obj, state in workloads if not is_owned_by(obj, Deployment)] or found
+    lines = []
+    for index, (obj, state) in enumerate(found):
+        if obj is None:
+            lines.append(state)
+            continue
+        heading = f"{_label(cluster, obj)} {state}"
+        details = []
+        if index < MAX_EXPLAINED:
+            target = resource_of(obj), obj.metadata.namespace, obj.metadata.name
+            details = error_lines(cluster, target, obj, settled=False)
+        # The first of a workload's details usually is a better heading.
+        if (
+            details
+            and details[0].startswith(f"{obj.KIND}/")
+            and state in (NOT_FINISHED, NOT_ROLLED_OUT)
+        ):
+            heading = details.pop(0)
+        lines += [heading, *(f"  {line.strip()}" for line in details)]
+    return lines
+
+
+def _unfinished(cluster: Cluster) -> Iterator[tuple[Any, str]]:
+    """Yield each object that has not converged and its state, or None and an operation."""
+    for node in sorted(cluster.draining):
+        yield None, f"{node} is being drained"
+    if cluster._upgrading or cluster in helm.BUSY:
+        yield None, "an upgrade is in progress"
+    for namespace in cluster.objects(Namespace):
+        if namespace.metadata.deletion_timestamp is not None:
+            yield namespace, "is terminating"
+    for job in cluster.objects(Job, namespace=""):
+        if not has_finished(job):
+            yield job, NOT_FINISHED
+        elif job.spec.ttl_seconds_after_finished is not None:
+            yield job, "has finished, but has not been deleted after its ttlSecondsAfterFinished"
+    final = FinalState(cluster)
+    # A status that is not complete decides without the cost of listing the pods.
+    for workload in sorted(_replicated(cluster), key=lambda obj: verdict_of(obj) == "complete"):
+        if not has_rolled_out(workload, final.pods_of):
+            yield workload, NOT_ROLLED_OUT
+    for state in cluster.kubelets.pods.values():
+        if is_leaving(cluster, state):
+            yield state.pod, "is terminating" if state.deleting else "must leave its node"
+
+
+def convergence_notes(cluster: Cluster) -> Iterator[str]:
+    """Say what is unhealthy or unproven in a cluster that has converged."""
+    final = FinalState(cluster)
+    workloads = [obj for obj in _replicated(cluster) if not is_owned_by(obj, Deployment)]
+    for workload in workloads:
+        yield from _workload_notes(final, workload)
+    for job in _last_jobs(cluster):
+        if verdict_of(job) == "failing":
+            failed = find_condition(job.status.conditions, "Failed")
+            yield (
+                f"{_label(cluster, job)} has failed ({failed.reason if failed else ''}), which "
+                f"counts as converged; to require success, call {_wait_call(cluster, job)}"
+            )
+    if pods := _unhealthy_pods_without_workload(final):
+        states = "; ".join(describe_pods(final, pods))
+        yield (
+            f"only built-in workloads are awaited, so this passes with {states}; "
+            f"to be strict, call {_wait_call(cluster, pods[0])}"
+        )
+    if not workloads and not _has_had_workloads(cluster):
+        yield "the cluster has had no pods, so nothing was checked; apply a workload first"
+
+
+def _workload_notes(final: FinalState, workload: Any) -> Iterator[str]:
+    cluster = final.cluster
+    label = _label(cluster, workload)
+    pods = final.pods_of(workload)
+    found = list(caveats(cluster, workload, pods))
+    # Finding a crash loop takes a pass over the trace, which a healthy run does not need.
+    has_restarts = any(status.restart_count for pod in pods for status in statuses_of(pod))
+    restarts = final.restarts.get(workload.metadata.uid) if has_restarts else None
+    if restarts and restarts.looping and not any("crash loop" in text for text in found):
+        found.append(f"is ready now, but is in a crash loop: {restarts.describe()}")
+    for text in found:
+        if "crash loop" in text:
+            text += f"; to be strict, call {_wait_call(cluster, workload)} with warnings as errors"
+        yield f"{label} {text}"
+
+
+def _last_jobs(cluster: Cluster) -> Iterator[Job]:
+    """Yield each CronJob's last Job, and the other Jobs, even if their TTL has deleted them."""
+    for cron_job in cluster.objects(CronJob, namespace=""):
+        if last := last_job(cluster, cron_job):
+            yield last
+    jobs: dict[tuple[str, str], Job] = {}
+    for write, job in accepted_writes(cluster.trace, resource="jobs"):
+        assert isinstance(job, Job)
+        key = write.namespace, write.name
+        has_expired = job.spec.ttl_seconds_after_finished is not None and write.agent != "user"
+        if write.new is None and not has_expired:
+            jobs.pop(key, None)
+        elif not is_owned_by(job, CronJob):
+            jobs[key] = job
+    yield from jobs.values()
+
+
+def _unhealthy_pods_without_workload(final: FinalState) -> list[Pod]:
+    """Return the standalone pods, and those of custom kinds, that `wait` would not accept yet."""
+    workload_kinds = {(kind.API_VERSION, kind.KIND) for kind in (*REPLICATED, Job)}
+    stuck = {pod.metadata.uid for pod in stuck_pods(final)}
+    found = []
+    for pods in final.pods.values():
+        owner = controller_of(pods[0])
+        if owner is None or (owner.api_version, owner.kind) not in workload_kinds:
+            found += [p for p in pods if verdict_of(p) != "complete" or p.metadata.uid in stuck]
+    return found
+
+
+def _has_had_workloads(cluster: Cluster) -> bool:
+    writes = accepted_writes(cluster.trace)
+    return any(isinstance(obj, (*REPLICATED, Job, Pod)) for _, obj in writes)
+
+
+def _replicated(cluster: Cluster) -> Iterator[Any]:
+    for kind in REPLICATED:
+        yield from cluster.objects(kind, namespace="")
+
+
+def _label(cluster: Cluster, obj: Any) -> str:
+    label = f"{obj.KIND}/{obj.metadata.name}"
+    namespace = obj.metadata.namespace
+    return label if namespace in ("", cluster.namespace) else f"{label} in {namespace}"
+
+
+def _wait_call(cluster: Cluster, obj: Any) -> str:
+    """Return the call that waits for an object, or for the next run of its CronJob."""
+    owner = controller_of(obj)
+    ref = f"{obj.KIND.lower()}/{obj.metadata.name}"
+    if owner is not None and owner.kind == CronJob.KIND:
+        ref = f"cronjob/{owner.name}"
+    if obj.metadata.namespace == cluster.namespace:
+        return f'wait("{ref}")'
+    return f'wait("{ref}", namespace="{obj.metadata.namespace}")'
