@@ -1,10 +1,12 @@
 """Cheap cases of the search's faults and reports, for ``make test``."""
 
+import json
 from urllib.parse import quote, quote_plus
 
 import pytest
 
-from tests.support.widget_search import CREATE, KEY, change, create, report, search
+from kcm_lite import workload
+from tests.support.widget_search import CREATE, KEY, change, create, delete, report, search
 
 pytestmark = pytest.mark.filterwarnings("ignore:kcm-lite. only")
 
@@ -70,3 +72,24 @@ def test_a_copy_of_a_password_is_hidden(copy):
     assert "data.url=<redacted" in text and "hunter2" not in text
     buggy = False
     search(sync, replay="crash:1")
+
+
+def test_a_step_can_be_a_dictionary_or_a_list_of_them():
+    async def sync(controller, widget):
+        seen.add(widget["metadata"]["name"])
+        await create(controller, "ConfigMap", widget["metadata"]["name"])
+
+    seen = set()
+    first = json.loads(CREATE)
+    others = [first | {"metadata": {"name": name}} for name in "bc"]
+    search(sync, [first, others], replay="crash:1", setup=[workload("Deployment", "web")])
+    assert seen == {"a", "b", "c"}
+    with pytest.raises(ValueError, match=r"workload\[0\]: got list, want .* dictionaries"):
+        search(sync, [[first, 1]])
+
+
+def test_the_uid_of_a_deleted_object_can_stay_as_a_key():
+    async def sync(controller, widget):
+        await create(controller, "ConfigMap", "a", data={widget["metadata"]["uid"]: "seen"})
+
+    search(sync, [CREATE, delete], replay="crash:1")

@@ -16,6 +16,7 @@ from typing import Any
 
 from kcm_lite._extras import install_hint
 from kcm_lite._progress import ProgressLine
+from kcm_lite.api.meta import Object
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.sim._arguments import profile_of
 from kcm_lite.sim.input.durations import START
@@ -59,8 +60,9 @@ def assert_fault_tolerant(
         operator: A command as a list, which runs in real time with ``KUBECONFIG`` set. Or, in
             virtual time, the name of a registered controller, or an ``async`` function that takes
             a connection, as for `Sandbox.start`.
-        workload: The steps. A step is YAML text, the `Path` of a manifest file or directory, or a
-            function that takes the `Cluster`. The operator settles before the next step.
+        workload: The steps. A step is YAML text, the `Path` of a manifest file or directory, a
+            dictionary, a list of dictionaries, or a function that takes the `Cluster`. The
+            operator settles before the next step.
         setup: Steps to perform before the operator starts, such as applying its CRDs.
         ignore: Objects and fields not to compare, such as ``ConfigMap/audit-*`` or
             ``status.attempts``.
@@ -196,12 +198,18 @@ def _selected(faults: Sequence[Fault], names: Sequence[str] | None) -> list[Faul
 def _steps(argument: str, given: Step | Sequence[Step]) -> list[Step]:
     steps: list[Any] = [*given] if isinstance(given, list | tuple) else [given]
     for i, step in enumerate(steps):
-        if not (isinstance(step, str | Path) or callable(step)):
-            want = "YAML text, a Path or a function that takes the cluster"
+        if not (isinstance(step, str | Path) or callable(step) or _is_manifests(step)):
+            want = "YAML text, a Path, dictionaries or a function that takes the cluster"
             raise ValueError(f"{argument}[{i}]: got {type(step).__name__}, want {want}")
         if isinstance(step, str) and ":" not in step:
             raise ValueError(f"{argument}[{i}]: this is not YAML; pass a file name as a Path")
     return steps
+
+
+def _is_manifests(step: object) -> bool:
+    """Return whether a step is an object for `Cluster.apply`, or a list of them."""
+    objects = step if isinstance(step, list | tuple) else [step]
+    return bool(objects) and all(isinstance(obj, Mapping | Object) for obj in objects)
 
 
 def _run_factory(

@@ -26,6 +26,7 @@ SETUP = -1
 """The number of the snapshot from before the operator's startup, which is step 0."""
 
 _NODE = "<node>"
+_UID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 _LIKE_JSON = re.compile(r'-?\d+(\.\d+)?|true|false|null|\[]|{}|".*"')
 
 
@@ -182,10 +183,11 @@ class Baseline:
         # A password can come from an object that is not compared.
         sources = set() if kinds is None else {_kind(label) for label, _ in self._generated.fields}
         needed = None if kinds is None else {*kinds, *sources}
-        return {step: self._state(run[step].objects, needed) for step in run if step != SETUP}
+        return {step: self._state(run[step], needed) for step in run if step != SETUP}
 
-    def _state(self, objects: Sequence[Object], kinds: Collection[str] | None) -> State:
+    def _state(self, snapshot: Snapshot, kinds: Collection[str] | None) -> State:
         """Flatten objects, and replace times and references to generated identities."""
+        objects = snapshot.objects
         aliases: dict[str, str] = {}
         for obj in objects:
             label = self._label(obj)
@@ -198,8 +200,11 @@ class Baseline:
                 aliases[address] = f"<IP of {label}>"
         aliases.pop("", None)  # the entries of a fake have no UIDs
         known = "|".join(map(re.escape, sorted(aliases, key=len, reverse=True)))
-        reference = re.compile(rf"(?<![a-z0-9])({known})(?![a-z0-9])")
-        resolve = partial(reference.sub, lambda match: aliases[match[0]])
+        reference = re.compile(rf"(?<![a-z0-9])({known}|{_UID})(?![a-z0-9])")
+        resolve = partial(reference.sub, lambda match: aliases.get(match[0], match[0]))
+        # `Generated` learns such a UID in a value, but a key must be the same in all runs.
+        key_aliases = dict.fromkeys(snapshot.deleted, "<UID of a deleted object>") | aliases
+        resolve_keys = partial(reference.sub, lambda match: key_aliases.get(match[0], match[0]))
 
         def fields(obj: Object) -> list[_Field]:
             found, ignored, is_typed = [], self._ignored, type_of(obj.API_VERSION, obj.KIND)
@@ -213,7 +218,9 @@ class Baseline:
                 is_ambiguous = text in ("", '""') or (not is_typed and _LIKE_JSON.fullmatch(text))
                 shown = f'"{text}"' if is_string and is_ambiguous else text
                 found.append(
-                    _Field(resolve(path), shown, text if value else "", entry, resolve(entry))
+                    _Field(
+                        resolve_keys(path), shown, text if value else "", entry, resolve_keys(entry)
+                    )
                 )
             return found
 

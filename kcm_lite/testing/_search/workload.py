@@ -16,14 +16,14 @@ from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._manifests.files import read_files
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.cluster import Cluster, Manifest
 from kcm_lite.sim.scenario.run import has_converged
 from kcm_lite.testing._search.fields import ROUTINE, classify, object_name
 from kcm_lite.testing._search.runs import Run
 from kcm_lite.testing._search.states import SETUP, Snapshot, Snapshots
 from kcm_lite.trace import ApiWrite
 
-Step = str | Path | Callable[[Cluster], object]
+Step = str | Path | Manifest | Sequence[Manifest] | Callable[[Cluster], object]
 
 _MAX_RESTARTS = 3
 
@@ -178,8 +178,9 @@ class Player:
     def _perform(self, step: Step) -> None:
         with self.run.calling_webhooks(self._wait_for_webhook):
             if not callable(step):
-                raw = step if isinstance(step, str) else [d.raw for d in read_files([str(step)])[0]]
-                for line in self.run.cluster.apply(raw).lines:
+                if isinstance(step, Path):
+                    step = [document.raw for document in read_files([str(step)])[0]]
+                for line in self.run.cluster.apply(step).lines:
                     if line.endswith("its CRD is missing"):
                         raise ValueError(f"{line}; add the CRD to the setup argument")
             elif iscoroutine(result := step(self.run.cluster)):
