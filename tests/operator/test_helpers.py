@@ -233,3 +233,46 @@ async def test_ensure_can_remove_a_field_that_exact_has_written(rig):
     await ensure(rig, rig.child("ConfigMap", data={"a": "1", "b": "2"}), exact=True)
     await ensure(rig, rig.child("ConfigMap", data={"a": "1"}))
     assert (await rig.read("ConfigMap"))["data"] == {"a": "1"}
+
+
+@in_sandbox
+@with_rig
+async def test_a_child_needs_a_fixed_name(rig):
+    without_key = rig.child("Job") | {"metadata": {"generateName": "a-"}}
+    for job in without_key, rig.child("Job", metadata={"name": None, "generateName": "a-"}):
+        with pytest.raises(ValueError, match="a desired Job needs a fixed name"):
+            await rig.reader.ensure(rig.controller, job)
+
+
+@in_sandbox
+@with_rig
+async def test_a_created_child_that_the_cache_cannot_have_is_logged_and_not_changed(rig):
+    reader, log = rig.reader, rig.connection.sandbox.log
+    reader.owns(rig.controller, "ConfigMap", "Secret")
+
+    async def create(**fields):
+        metadata = reader.child_metadata(rig.owner, name=None, generateName="a-", **fields)
+        return await rig.controller.client.create("ConfigMap", {"metadata": metadata})
+
+    await create(labels=reader.MANAGED_BY)
+    await create(ownerReferences=[])
+    assert log == []
+    assert "labels" not in (await create())["metadata"]
+    ((*_, text),) = log
+    assert "never be in the cache without the label app.kubernetes.io/managed-by=my-op" in text
+
+
+@with_rig
+async def test_reporting_writes_ready_once_for_a_kind_without_a_generation(rig):
+    async def report():
+        def status_of(controller, obj):
+            return (True, "Published", "It has a record"), {}
+
+        async with rig.reader.reporting(rig.controller, await rig.read("Service"), status_of):
+            pass
+
+    await rig.other.create("Service", rig.child("Service", spec={"ports": [{"port": 80}]}))
+    await report()
+    await report()
+    assert rig.reader.condition(await rig.read("Service"), "Ready")["status"] == "True"
+    assert rig.sent == ["PUT"]

@@ -11,7 +11,6 @@ from kcm_lite._workbook.cells import read_cells
 from kcm_lite.notebook._chapters import package
 from kcm_lite.sim import Sandbox
 from tests.operator.rig import loaded_names
-from tests.support.manifests import manifest
 
 START = "2026-01-01T00:00:00Z"
 
@@ -188,18 +187,3 @@ def test_the_writes_of_a_sync_are_logged_but_not_those_of_the_lease():
     assert any("/leases/" in path for path in written)
     assert "PUT /apis/apps/v1/namespaces/default/deployments/web" in log
     assert "/leases" not in log
-
-
-def test_reporting_needs_a_generation():
-    async def report(connection):
-        names = package.current
-        client, informers = names["Client"](connection), defaultdict(names["Informer"])
-        controller = names["Controller"](client, informers, "Service", None)
-        async with names["reporting"](controller, service, lambda *_: ((True, "Done", ""), {})):
-            pass
-
-    with package.loaded(read_cells()), Sandbox() as sandbox:
-        sandbox.apply(manifest("v1", "Service", "web", spec={"ports": [{"port": 80}]}))
-        service = sandbox.read("service/web")
-        with pytest.raises(KeyError, match="generation"):
-            sandbox.call(report)

@@ -65,3 +65,11 @@ def check_group(obj: Object) -> None:
         problem = f"{kind} {key_of(obj)} has the apiVersion {version}, but API_VERSIONS has {known}"
         limit = "An operator can use each kind from only one API group"
         raise ValueError(f'{problem}. {limit}; choose it with API_VERSIONS["{kind}"]')
+
+
+def check_named(desired: Object) -> None:
+    """Reject a child with a generated name, which no later sync could find by its key."""
+    if desired["metadata"].get("name") is None:
+        problem = f"a desired {desired['kind']} needs a fixed name, so it cannot use generateName"
+        remedy = 'pass name= to child_metadata; see "One Job for each generation" in TOOLKIT.md'
+        raise ValueError(f"{problem}; {remedy}")

@@ -8,7 +8,7 @@ write names the version that it expects, so a stale cache leads to a conflict an
 from base64 import b64encode
 from typing import Any
 
-from .belonging import CHILD, annotated_owner, check_group
+from .belonging import CHILD, annotated_owner, check_group, check_named
 from .belonging import is_ours as is_ours
 from .client import API_VERSIONS, CLUSTER_SCOPED, APIError, Client, ignoring
 from .controller import Controller
@@ -27,6 +27,7 @@ SHARED = ("apiVersion", "metadata", "status")  # even `exact` lets others write 
 
 def find_actual(controller: Controller, desired: Object) -> Object | None:
     """Return the cached object that has the same key, if it is ours."""
+    check_named(desired)
     check_group(desired)
     if desired["kind"] not in controller.informers:
         raise LookupError(f"{desired['kind']} has no informer; pass it to `owns` in the builder")

@@ -11,6 +11,7 @@ from .belonging import (
     annotated_owner,
     belongs_to,
     check_group,
+    check_named,
     is_managed,
     is_ours,
     is_stored,
@@ -20,7 +21,7 @@ from .belonging import owner_annotation as owner_annotation
 from .client import API_VERSIONS, Client, ignoring, path_of
 from .controller import Controller
 from .desired import set_finalizer
-from .filtering import cache_only
+from .filtering import cache_only, warn_about_uncached_children
 from .history import forget_manifest
 from .names import MANAGED_BY
 from .objects import Object, controller_of, is_terminating, key_of
@@ -54,6 +55,7 @@ def owns(controller: Controller, *kinds: str, filtered: bool = True) -> None:
         if kind not in INDEXES.setdefault(controller, {}):
             watch_children(controller, kind)
             watch_annotated_children(controller, kind)
+            warn_about_uncached_children(controller, kind)
 
 
 def watch_annotated_children(controller: Controller, kind: str) -> None:
@@ -134,6 +136,7 @@ def kept_keys(owner: Object, kind: str, keep: Iterable[Object]) -> set[str]:
     for child in keep:
         if not isinstance(child, dict):
             raise TypeError(f"keep has a {type(child).__name__}; pass a list of desired children")
+        check_named(child)
         check_group(child)
         if not belongs_to(child, owner):
             problem = f"{child['kind']} {key_of(child)} does not name {key_of(owner)} as its owner"
@@ -152,6 +155,7 @@ async def list_managed(client: Client, kind: str) -> dict[str, Object]:
 
 async def delete_if_ours(client: Client, desired: Object) -> None:
     """Delete one desired child, unless it is someone else's. This bypasses the cache."""
+    check_named(desired)
     check_group(desired)
     if is_stored(desired):  # it says who owns it, but not who is asking
         names = {field: desired["metadata"].get(field) for field in ("namespace", "name")}

@@ -24,7 +24,7 @@ async def reporting(
     async def report(readiness: Readiness | None) -> None:
         computed, fields = status_of(controller, obj)
         conditions = with_condition(controller.client, obj, "Ready", *(readiness or computed))
-        common = {"conditions": conditions, "observedGeneration": obj["metadata"]["generation"]}
+        common = {"conditions": conditions} | observed_generation(obj)
         # A status update ignores managedFields, and its expectation would keep them in memory.
         trimmed = changed(obj, "metadata", managedFields=None)
         await update_status(controller, trimmed, **(fields | common))
@@ -37,7 +37,7 @@ async def reporting(
             raise
         old = condition(obj, "Ready")
         is_known = old.get("reason") == reason
-        is_known &= old.get("observedGeneration") == obj["metadata"]["generation"]
+        is_known &= old.get("observedGeneration") == obj["metadata"].get("generation")
         # Each status update triggers a sync. If every message differed, that would bypass the
         # backoff, so a new message for a known failure waits for a later retry.
         history = history_of(controller.informers[controller.kind], key_of(obj))
@@ -49,6 +49,12 @@ async def reporting(
         await report((False, reason, message))
         raise
     await report(None)
+
+
+def observed_generation(obj: Object) -> Object:
+    """Return that field of a status. Some kinds, such as Service, have no generation."""
+    generation = obj["metadata"].get("generation")
+    return {"observedGeneration": generation} if generation else {}
 
 
 def describe_error(error: Exception) -> tuple[str, str]:
@@ -67,7 +73,7 @@ def with_condition(
     since = old.get("lastTransitionTime") if old.get("status") == str(status) else None
     new: Object = {"type": name, "status": str(status), "reason": reason, "message": message}
     new["lastTransitionTime"] = since or timestamp(client.now())
-    new["observedGeneration"] = obj["metadata"].get("generation", 0)
+    new |= observed_generation(obj)
     existing = obj.get("status", {}).get("conditions", [])
     return list({each["type"]: each for each in [*existing, new]}.values())
 
