@@ -48,7 +48,7 @@ def installed(archive):
     folder = unpack(archive, archive.parent)
     # The book's build has already searched this operator for faults, on page 9.
     # tests/rules runs every rule, so a few show that the download has the reader's code.
-    subset = "(test_operator and not no_crash) or survives_a"
+    subset = "((test_operator or test_website) and not no_crash) or survives_a"
     selection = trials(f"export PYTEST_ADDOPTS='-k \"{subset}\"'\n", full="")
     return folder, shell(selection + sh_blocks(folder / "README.md")[0], folder)
 
@@ -114,7 +114,7 @@ def test_the_projects_code_is_clean(folder):
 
 
 MISTAKES = [
-    (RBAC, ", delete]", "]", "deletion", "resources: [configmaps], verbs: [delete]"),
+    (RBAC, ", delete]", "]", "ready", "resources: [configmaps], verbs: [delete]"),
     (RBAC, "watch, ", "", "ready", "resources: [websites], verbs: [watch]"),
     (RBAC, "ServiceAccount, name: my-", "ServiceAccount, name: ", "ready", "[leases]"),
     (RBAC, "[leases]", "[leases], resourceNames: [a]", "ready", "[leases], verbs: [get"),
@@ -122,7 +122,7 @@ MISTAKES = [
         CODE,
         "owns(controller, *CHILD_KINDS)",
         "[informers[k] for k in CHILD_KINDS]",
-        "edits",
+        "edits_to",
         "1 failed",
     ),
     (CODE, '("ConfigMap", "Deployment")', '["ConfigMap"]', "ready", "pass it to `owns`"),
@@ -140,7 +140,8 @@ def test_the_projects_tests_notice_a_mistake(folder, tmp_path, path, old, new, t
     copy = shutil.copytree(folder, tmp_path / "copy", ignore=shutil.ignore_patterns(".venv"))
     assert old in (copy / path).read_text()
     (copy / path).write_text((copy / path).read_text().replace(old, new))
-    assert message in shell(f"! {folder}/.venv/bin/pytest tests/test_operator.py -k {test}", copy)
+    command = f"! {folder}/.venv/bin/pytest --ignore=tests/test_manager.py -k {test}"
+    assert message in shell(command, copy)
 
 
 @contextmanager

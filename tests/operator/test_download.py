@@ -54,7 +54,8 @@ def test_a_renamed_project_has_no_other_names_and_passes_its_tests(project, caps
     assert folder.name == "shop" and "Warning" not in capsys.readouterr().out
     assert "example.com" not in text and "my-operator" not in text
     assert "kubectl -n platform create token shop" in text
-    python(folder, "-m", "pytest", "tests/test_operator.py", "-k", "not no_crash")
+    selection = "becomes_ready or deletion or manifests or arguments"
+    python(folder, "-m", "pytest", "--ignore=tests/test_manager.py", "-k", selection)
 
 
 def test_the_names_default_to_those_on_the_page(project):

@@ -1,0 +1,264 @@
+"""The project's tests for any operator find ordinary bugs, and accept correct operators."""
+
+import os
+import shutil
+import subprocess
+import sys
+import textwrap
+from unittest.mock import patch
+
+import pytest
+import yaml
+
+from kcm_lite._workbook.cells import read_cells
+from kcm_lite.notebook._chapters import library, project
+from tests.book import guides
+from tests.mini.workloads import crd
+from tests.support.project import unpack
+from tests.support.trials import evenly_spaced, trials
+
+pytestmark = pytest.mark.slow
+
+CODE = "my_manager/website.py"
+RBAC = "manifests/2-rbac.yaml"
+DEPLOYMENT = "manifests/3-deployment.yaml"
+
+
+@pytest.fixture(scope="module")
+def original(tmp_path_factory):
+    scratch = tmp_path_factory.mktemp("download")
+    with patch.object(library, "build", bytes):
+        return unpack(project.build(read_cells(), scratch), scratch)
+
+
+@pytest.fixture
+def folder(original, tmp_path):
+    return shutil.copytree(original, tmp_path / "project")
+
+
+def edit(folder, name, old, new):
+    """Replace some text in a file. If there is no old text, append the new one."""
+    path = folder / name
+    text = path.read_text() if path.exists() else ""
+    assert old in text
+    path.write_text(text.replace(old, new) if old else f"{text}\n{new}\n")
+
+
+def run_tests(folder, selection):
+    command = [sys.executable, "-m", "pytest", "tests/test_operator.py", "-k", selection]
+    env = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST")}
+    result = subprocess.run(command, cwd=folder, env=env, capture_output=True, text=True)
+    return result.returncode, result.stdout + result.stderr
+
+
+def in_sync(*lines):
+    last = "    await ensure(controller, new_deployment(website))\n"
+    return CODE, last, last + "".join(f"    {line}\n" for line in lines)
+
+
+PAGES = 'fingerprint(website["spec"]["pages"])'
+FIELDS = '{"readyReplicas": actual["status"].get("readyReplicas", 0)}'
+NO_OWNER = '{"namespace": "default", "name": "blog"}, "data": pages'
+ROLE = '{"kind": "Role", "metadata": child_metadata(website), "rules": [RULE]}'
+KNOWS_ROLES = """\
+API_VERSIONS["Role"] = "rbac.authorization.k8s.io/v1"
+CHILD_KINDS += ("Role",)
+RULE = {"apiGroups": [""], "resources": ["pods"], "verbs": ["list"]}
+"""
+BUGS = {
+    "no resourceVersion": (
+        "settles and not loss",
+        "metadata.resourceVersion: Invalid value",
+        in_sync(
+            'names = {"namespace": "default", "name": "blog"}',
+            'await controller.client.update(website | {"metadata": names}, "/status")',
+        ),
+    ),
+    "no owner": (
+        "deletion and running",
+        "ConfigMap blog remains in default, because it has no owner reference",
+        (CODE, 'child_metadata(website), "data": pages', NO_OWNER),
+    ),
+    "hash": (
+        "restart_changes",
+        "Deployment blog: spec.template.metadata.annotations.example.com/pages",
+        (CODE, PAGES, 'str(hash(str(website["spec"]["pages"])))'),
+    ),
+    "escalation": (
+        "settles and not loss",
+        'Resources:["pods"], Verbs:["list"]',
+        in_sync(f"await ensure(controller, {ROLE})"),
+        (CODE, "", KNOWS_ROLES),
+    ),
+    "selector": (
+        "manifests",
+        "3-deployment.yaml: document 1, line 9",
+        (DEPLOYMENT, "{labels: {app: my-", "{labels: {app: "),
+    ),
+    "dependency": (
+        "image",
+        "imports cryptography; add cryptography",
+        (CODE, "", "def later():\n    import cryptography"),
+    ),
+    "hot loop": (
+        "settles and not loss",
+        "/websites/blog/status without end, which changes status.at",
+        (CODE, FIELDS, f'{FIELDS} | {{"at": str(datetime.now())}}'),
+        (CODE, "", "from datetime import datetime"),
+    ),
+    "finalizer": (
+        "deletion and running",
+        "Website blog is terminating, held by example.com/delete-record",
+        ("my_manager/owners.py", "name, keep=False", "name, keep=True"),
+    ),
+    "slow loop": (
+        "settles and not loss",
+        "keeps changing:\nWebsite blog: status.at",
+        (CODE, FIELDS, f'{FIELDS} | {{"at": controller.client.now() // 10}}'),
+        in_sync("controller.queue.add_after(key, 10)"),
+    ),
+    "order of a set": (
+        "restart_changes",
+        "A restart of the operator changes",
+        (CODE, PAGES, '",".join(set(website["spec"]["pages"]))'),
+    ),
+    "flag": (
+        "arguments",
+        "unrecognized arguments: --metric",
+        (DEPLOYMENT, "--metrics", "--metric"),
+    ),
+    "probe": ("probes", "--health-probe-bind-address=:8081", (DEPLOYMENT, "=:8081", "=:9090")),
+    "data file": (
+        "image",
+        "my_manager/page.html is not installed",
+        ("my_manager/page.html", "", "Hello"),
+        (CODE, "", 'TEMPLATE = "page.html"'),
+    ),
+    "file outside the package": (
+        "image",
+        "No such file or directory: 'example.yaml'",
+        in_sync('open("example.yaml").close()'),
+    ),
+}
+
+
+@pytest.mark.parametrize("bug", evenly_spaced(list(BUGS), usual=5))
+def test_a_bug_fails_with_its_cause(folder, bug):
+    selection, message, *edits = BUGS[bug]
+    for each in edits:
+        edit(folder, *each)
+    status, output = run_tests(folder, selection)
+    assert status == 1 and message in output, output
+
+
+def test_the_settings_allow_a_kept_child_and_a_changing_field(folder):
+    for bug in "no owner", "slow loop":
+        for each in BUGS[bug][2:]:
+            edit(folder, *each)
+    edit(folder, "tests/settings.py", "KEPT = []", 'KEPT = ["ConfigMap/bl*"]')
+    edit(folder, "tests/settings.py", "CHANGING = []", 'CHANGING = ["status.at"]')
+    status, output = run_tests(folder, "deletion and running")
+    assert status == 0, output
+
+
+TENANT = """\
+import base64
+import secrets
+
+from .client import API_VERSIONS
+from .controller import Controller
+from .desired import ensure, find_actual
+from .objects import is_terminating
+from .owners import child_metadata, owns, prune
+
+API_VERSIONS["Tenant"] = "example.com/v1"
+
+
+async def sync(controller, key):
+    tenant = controller.cache.get(key)
+    if tenant is None or is_terminating(tenant):
+        return
+    await ensure(controller, {"kind": "Namespace", "metadata": child_metadata(tenant)})
+    await add_entry(controller, tenant, key)
+
+
+async def sync_backup(controller, key):
+    backup = controller.cache.get(key)
+    if backup is not None and not is_terminating(backup):
+        await ensure_password(controller, backup)
+        await ensure_job(controller, backup)
+
+
+def new_tenant_controller(client, informers):
+    controller = Controller(client, informers, "Tenant", sync)
+    owns(controller, "Namespace", filtered=False)
+    return controller
+
+
+def new_backup_controller(client, informers):
+    API_VERSIONS["Backup"] = "example.com/v1"
+    controller = Controller(client, informers, "Backup", sync_backup)
+    owns(controller, "Job")
+    owns(controller, "Secret", filtered=False)
+    return controller
+"""
+BUILDERS = """\
+from .dns import new_dns_controller
+from .share import new_share_controller
+from .tenant import new_backup_controller, new_tenant_controller
+
+OPERATOR_CONTROLLERS = {
+    "dns": new_dns_controller,
+    "share": new_share_controller,
+    "tenant": new_tenant_controller,
+    "backup": new_backup_controller,
+}
+"""
+EXAMPLE = """\
+{apiVersion: v1, kind: Namespace, metadata: {name: test, labels: {tier: test}}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: shared, namespace: my-operator}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: login}, stringData: {user: me}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: shop}, spec: {ports: [{port: 80}]}}
+---
+apiVersion: example.com/v1
+kind: Share
+metadata: {name: login}
+spec: {secretName: login, namespaceLabels: {tier: test}}
+---
+{apiVersion: example.com/v1, kind: Tenant, metadata: {name: acme}}
+---
+{apiVersion: example.com/v1, kind: Backup, metadata: {name: nightly}, spec: {image: "dump:1"}}
+"""
+
+
+def test_the_guides_recipes_and_a_cluster_scoped_kind_pass_unchanged(folder):
+    for step in guides.steps(folder / "TOOLKIT.md"):
+        step.run(folder)
+    blocks = guides.blocks(folder / "TOOLKIT.md")
+    password, entry, job, *_ = (text for language, text in blocks if language == "python")
+    entry = "async def add_entry(controller, website, key):\n" + textwrap.indent(entry, "    ")
+    (folder / "my_manager/tenant.py").write_text("\n".join([TENANT, password, entry, job]))
+    edit(folder, "my_manager/dns.py", "return dns.cr", "return dns.find(host) or dns.cr")
+    edit(folder, "my_manager/operator.py", "OPERATOR_LEASE =", f"{BUILDERS}OPERATOR_LEASE =")
+    recipe = (folder / "tests/test_dns.py").read_text()
+    fake = recipe.partition("class ")[2].partition("def test")[0]
+    fakes = f'import uuid\n\nclass {fake}FAKES = {{"my_manager.dns.dns": FakeDNS}}'
+    edit(folder, "tests/settings.py", "FAKES = {}", fakes)
+    crds = [
+        crd("Share", "shares", "Namespaced"),
+        crd("Backup", "backups", "Namespaced"),
+        crd("Tenant", "tenants", "Cluster"),
+    ]
+    (folder / "manifests/1-crd.yaml").write_text(yaml.safe_dump_all(crds))
+    (folder / "example.yaml").write_text(EXAMPLE)
+    monitor = "{apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor, metadata: {name: a}}"
+    edit(folder, "manifests/monitor.yaml", "", monitor)
+    edit(folder, RBAC, "[websites]", "[shares, backups, tenants]")
+    edit(folder, RBAC, "websites/status", "shares/status")
+    edit(folder, RBAC, "[configmaps]", "[configmaps, secrets, services, namespaces]")
+    edit(folder, RBAC, "[apps]\n  resources: [deployments]", "[batch]\n  resources: [jobs]")
+    status, output = run_tests(folder, trials("not no_crash", full=""))
+    assert status == 0 and "warning" not in output, output
