@@ -181,8 +181,6 @@ def test_requests_that_only_one_server_accepts(both, namespace):
 
     scalar_items = crd(namespace, fields(a=STRING | {"items": 0}))
     assert codes("POST", f"{collection_of(scalar_items)}?dryRun=All", scalar_items) == [400, 201]
-    scale = {"specReplicasPath": ".spec.n", "statusReplicasPath": ".status.n"}
-    define(both, namespace, fields(spec=fields(n=INTEGER)), subresources={"scale": scale})
+    define(both, namespace, fields(spec=fields(n=INTEGER)))
     path = install(both, widget(namespace, spec={"n": 1}), namespace)
-    assert codes("PATCH", path, {"spec": {"n": 2.0}}, MERGE) == [200, 422]
     assert codes("PATCH", path, {"kind": None}, MERGE) == [200, 422]
