@@ -18,6 +18,7 @@ from kcm_lite._workbook.modules import (
     parse,
     replaced_by_answer,
 )
+from kcm_lite._workbook.repeats import Edit, is_repeated
 from kcm_lite._workbook.shapes import is_same_code
 
 
@@ -71,21 +72,30 @@ def lost_edits(book: Sequence[Cell], cells: Sequence[Cell]) -> list[tuple[Statem
         texts = (replaced_by_answer(base, answer) for base in bases(owner))
         return not any(is_same_code(dedent(each), dedent(text)) for each in texts)
 
-    lost = [(old, new) for old, new in replacements(cells) if is_edited(old)]
-    lost = [(old, new) for old, new in lost if not _is_repeated(book, old, new)]
+    def has_edit(later: Statement, old: Statement) -> bool:
+        for base in bases(old):
+            if merge(base.text, old.text, later.text) == later.text:
+                return True
+            # After *Start from my code*, the later version is a copy that the book does not have.
+            for later_base in bases(later) or [base]:
+                if is_repeated(Edit(base.text, old.text), Edit(later_base.text, later.text)):
+                    return True
+        return False
+
+    successors = dict(replacements(cells))
+    lost = []
+    for old, new in successors.items():
+        final = new
+        while final in successors:
+            final = successors[final]
+        if is_edited(old) and not has_edit(new, old) and not has_edit(final, old):
+            lost.append((old, new))
     return lost + [
         (owner, answer)
         for module in assemble(cells).values()
         for owner in module.body
         if (answer := module.answers.get(owner.name)) and hides_edit(owner, answer)
     ]
-
-
-def _is_repeated(book: Sequence[Cell], old: Statement, new: Statement) -> bool:
-    """Return whether a replacement has the edit too, as after *Start from my code*."""
-    cells = [cell for cell in book if cell.id == old.cell.id and cell.module]
-    bases = [each.text for cell in cells for each in parse(cell) if each.name == old.name]
-    return any(merge(base, old.text, new.text) == new.text for base in bases)
 
 
 def reverted_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:

@@ -68,6 +68,35 @@ def test_only_an_edit_to_a_replaced_definition_is_lost():
     assert (old.text, new.cell.id) == ("A = 9", "b")
 
 
+FIRST = "def f(a):\n    x = 1\n    y = g(20)\n    return x"
+SECOND = "def f(a, b):\n    x = 1\n    z = 5\n    y = g(20, b)\n    return x"
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "is_lost"),
+    [
+        (("x = 1", "x = 2"), ("x = 1", "x = 2"), False),
+        (("g(20", "g(50"), ("g(20", "g(50"), False),  # the book has rewritten that line
+        (("x = 1", "x = 1\n    w = 1"), ("z = 5", "z = 5\n    w = 1"), False),
+        (("x = 1", "x = 2"), ("x = 1", "x = 3"), True),
+        (("g(20", "g(50"), ("z = 5", "z = 6"), True),
+        (("g(20", "g(50"), ("", ""), True),
+        (("x = 1", "x = 1\n    x = 1"), ("", ""), True),
+        (("    x = 1\n", ""), ("", ""), True),
+    ],
+)
+def test_an_edit_is_not_lost_if_the_later_version_repeats_it(first, second, is_lost):
+    book = [exported("a", FIRST), exported("b", SECOND)]
+    drafts = {"a": FIRST.replace(*first), "b": SECOND.replace(*second)}
+    assert bool(lost_edits(book, with_drafts(book, drafts))) == is_lost
+
+
+def test_an_edit_is_not_lost_if_only_the_final_version_repeats_it():
+    book = [exported("a", FIRST), exported("b", SECOND), exported("c", f"{SECOND} + 1")]
+    drafts = {"a": FIRST.replace("20", "50"), "c": f"{SECOND} + 1".replace("20", "50")}
+    assert lost_edits(book, with_drafts(book, drafts)) == []
+
+
 EXAMPLES = [
     Cell(1, "other-chapter", "SIZE = 0"),
     Cell(2, "rig", "import os, sys\nimport ssl\ndef rig(): return os, SIZE\nresult = rig()"),
