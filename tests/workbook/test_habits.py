@@ -286,3 +286,25 @@ def test_the_debugger_stops_in_an_exported_cell(page, kernel):
     debug("disconnect", restart=False, terminateDebuggee=False)
     Path(path).unlink()
     assert (frame["name"], frame["line"], frame["source"]["path"]) == ("create_pods", line, path)
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "#| export mini.job\ndef longest():\n    return job_backoff(9)",
+        "#| export mini.job\nLONGEST = job_backoff(9)",
+        "#| export mini.mine\nfrom .job import job_backoff",
+    ],
+)
+def test_a_new_cell_that_needs_its_place_asks_to_be_saved(kernel, tmp_path, code):
+    page = Editor(kernel, "JupyterLab", tmp_path, BOOK, 4)
+    for cell_id in "job-setup", "job-backoff", "job-backoff-settings":
+        page.run(cell_id)
+    new = page.add(code, below="job-backoff")
+    error = page.run(new)
+    assert "runs above <chapter 4, cell job-backoff>" in error and "save the notebook" in error
+    assert "Did you mean" not in error
+    page.save()
+    assert page.run(new) == ""
+    page.rewrite(new, "#| export mini.job\ndef longest():\n    return job_backof(9)")
+    assert "Did you mean 'job_backoff'" in page.run(new)

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import difflib
 import os
+import re
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -46,6 +47,10 @@ from kcm_lite.viz.show import is_static
 
 SCRATCH = "scratch"
 """The tag of the empty cell at the end of a chapter."""
+MISSING_NAME = re.compile(
+    rf"'(\w+)' is not defined|cannot import name '(\w+)'|No module named '{package.NAME}\.(\w+)'"
+)
+"""Matches the errors of a package that lacks a name or a module."""
 
 
 class Chapter:
@@ -217,6 +222,7 @@ class Chapter:
             text = package.describe(error)
             cell = workbook.cells[index]
             if cell.module and cell.filename in text and not for_own_cell:
+                self._reject_early_use(text, workbook.cells, index)
                 raise
             raise CellError(
                 f"Your package does not load.\n{text}"
@@ -225,6 +231,26 @@ class Chapter:
         if is_furthest:
             self._last_working = workbook, index, cells
         return workbook, index
+
+    def _reject_early_use(self, error: str, cells: Sequence[Cell], index: int) -> None:
+        """Raise a `CellError` if a cell has failed because it runs above the code that it uses.
+
+        The kernel learns where a new or moved cell is only when the reader saves.
+        """
+        if not (match := MISSING_NAME.search(error)):
+            return
+        name = match[match.lastindex or 0]
+        above = [cell for cell in cells[: index + 1] if cell.module]
+        if any(name in names_in(cell) for cell in above):
+            return  # it only needs an import, which the error names
+        for cell in cells[index + 1 :]:
+            is_new_module = cell.module == name and all(c.module != name for c in above)
+            if cell.chapter == self.page.chapter and (is_new_module or _defines(cell, name)):
+                raise CellError(
+                    f"{name!r} is not defined yet, because this cell runs above {cell.filename}. "
+                    "Make sure that it is below that cell, save the notebook, and run it again. "
+                    "A new or moved cell gets its place only when you save."
+                ) from None
 
     def _for_debugger(self, cell: Cell) -> Cell:
         """The debugger writes a cell to a file, and stops only in code that has this file name."""
@@ -311,6 +337,11 @@ def _is_ended_by(experiment: package.Experiment, cell: Cell) -> bool:
     is_answered = experiment.name == cell.target.partition(".")[0]
     is_origin = experiment.origin is not None and experiment.origin.id == cell.id
     return is_answered or is_origin or experiment.cell.id == cell.id
+
+
+def _defines(cell: Cell, name: str) -> bool:
+    """A blank does not count, because the book's version below it has the definition."""
+    return bool(cell.module) and not cell.target and name in names_in(cell)
 
 
 def _report_end(names: Sequence[str]) -> None:
