@@ -128,7 +128,7 @@ def test_the_download_has_the_kernels_edits_and_those_saved_since(second, tmp_pa
     first.write_text(first.read_text().replace("return 2", "return 7"))
     assert "30 * batch()" in second.download("job")[1] and "return 7" in second.download("pods")[1]
     output = second.evaluate("%mkdir other\n%cd other\nwheel = download_manager()")
-    (path,) = tmp_path.glob("other/dist/*.whl")
+    (path,) = tmp_path.glob("other/dist/my_manager-*.whl")
     assert f"pip install {path.name}" in output and f'<a href="other/dist/{path.name}"' in output
 
 

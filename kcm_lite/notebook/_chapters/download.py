@@ -26,6 +26,7 @@ from kcm_lite.notebook._chapters import (
     archives,
     blanks,
     kernel,
+    library,
     package,
     project,
     saving,
@@ -89,30 +90,36 @@ def download_work(directory: str | os.PathLike[str] = "dist") -> Path:
 def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
     """Build a wheel of ``my_manager``, the package of the first part, with your edits.
 
-    In JupyterLab, save the other chapters first. The wheel does not depend on kcm-lite, and lacks
-    the operator; see `download_project`.
+    In JupyterLab, save the other chapters first. A wheel of kcm-lite comes with it, for the
+    simulator and its plots. Your wheel does not depend on that one, and lacks the operator; see
+    `download_project`.
 
     Args:
-        directory: Where to write the wheel.
+        directory: Where to write the two wheels.
 
     Returns:
-        The path of the wheel.
+        The path of the wheel of ``my_manager``.
 
     Raises:
         Exception: The package does not load. The error names the cell.
     """
     workbook = _checked_workbook(SHIPPED_CHAPTERS)
     path = wheel.build(workbook.cells, Path(directory))
+    simulator = path.with_name(library.NAME)
+    simulator.write_bytes(library.build())
     _print_edits(workbook)
     print(
-        "To install and run your manager, use these commands in the folder of the wheel:",
-        f"  pip install {path.name}",
+        "There are two wheels: your manager, and kcm-lite for the simulator and plots.",
+        "To install both, run this in their folder, in a virtual environment:",
+        f'  pip install {path.name} "{simulator.name}[viz]"',
+        "For a real cluster, you need only the first. Start your manager with:",
         f"  {wheel.COMMAND} --kubeconfig FILE",
         "If another manager holds the Lease, yours stands by, unless you add",
         f"--leader-elect-resource-name={wheel.COMMAND}.",
         sep="\n",
     )
     offer(path)
+    offer(simulator)
     return path
 
 
@@ -187,8 +194,8 @@ def _print_edits(workbook: Workbook) -> None:
         _warn(warning)
     for warning in blanks.check_answers(cells, toolkit.folder_of(workbook.edition)):
         _warn(warning)
-    for library, cell in _extra_libraries(cells).items():
-        _warn(f"{cell.filename} imports {library}. Add its package to your project's dependencies.")
+    for name, cell in _extra_libraries(cells).items():
+        _warn(f"{cell.filename} imports {name}. Add its package to your project's dependencies.")
 
 
 def _extra_libraries(cells: Sequence[Cell]) -> dict[str, Cell]:
@@ -201,7 +208,7 @@ def _extra_libraries(cells: Sequence[Cell]) -> dict[str, Cell]:
         for alias in node.names
         if not getattr(node, "level", 0)
     }
-    return {library: cell for library, cell in found.items() if library not in available}
+    return {name: cell for name, cell in found.items() if name not in available}
 
 
 def _warn(text: str) -> None:

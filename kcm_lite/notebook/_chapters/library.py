@@ -1,8 +1,9 @@
-"""A wheel of kcm-lite itself, which a reader's project needs because it is not on PyPI."""
+"""A wheel of kcm-lite itself, which a reader's downloads need because it is not on PyPI."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import lru_cache
 from pathlib import Path
 
 import kcm_lite
@@ -32,6 +33,8 @@ SUFFIXES = (
 """The modules, and the package data in ``pyproject.toml``."""
 FIELDS = ("Name", "Summary", "License-", "Requires-", "Provides-")
 
+Files = tuple[tuple[str, bytes], ...]
+
 
 def build() -> bytes:
     """Return the wheel of the package that is running, whether from a checkout or installed."""
@@ -52,9 +55,13 @@ def build() -> bytes:
         "METADATA": "\n".join([*metadata, ""]).encode(),
         "entry_points.txt": (installed.read_text("entry_points.txt") or "").encode(),
     }
-    content = archives.wheel_files(
-        PACKAGE.name, kcm_lite.__version__, dict(sorted(files.items())), info
-    )
+    return _wheel(tuple(sorted(files.items())), tuple(info.items()))
+
+
+@lru_cache(maxsize=1)
+def _wheel(files: Files, info: Files) -> bytes:
+    """Compressing takes most of a second, and a reader downloads again after each edit."""
+    content = archives.wheel_files(PACKAGE.name, kcm_lite.__version__, dict(files), dict(info))
     return archives.zipped(content, compress=True)
 
 
