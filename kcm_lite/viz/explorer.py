@@ -173,6 +173,9 @@ class Explorer:
             return ipywidgets.SelectionSlider(continuous_update=False, **settings)
         return ipywidgets.Dropdown(**settings)
 
+    def _update_inputs(self, inputs: Mapping[str, Any], moved: object) -> None:
+        """Let a subclass change the controls after the reader has moved one, before the redraw."""
+
     @cached_property
     def widget(self) -> ipywidgets.VBox:
         """A Jupyter widget that recomputes the figure in Python whenever a control changes."""
@@ -181,6 +184,7 @@ class Explorer:
         inputs = [self._input(name) for name in self._controls]
         plot = ipywidgets.Output()
         readout, caption = ipywidgets.HTML(), ipywidgets.HTML()
+        is_updating = False
 
         def draw() -> None:
             chosen = [control.value for control in inputs]
@@ -189,14 +193,21 @@ class Explorer:
             readout.value = _as_html(text)
             _show(plot, figure)
 
-        def redraw(_change: object) -> None:
+        def redraw(change: Any) -> None:
+            nonlocal is_updating
+            if is_updating:  # the change is not the reader's
+                return
+            is_updating = True
             try:
+                self._update_inputs(dict(zip(self._controls, inputs, strict=True)), change.owner)
                 draw()
             except Exception:
                 # JupyterLab would only log the error, and leave a stale plot on the screen.
                 _show(plot, None)
                 readout.value = _as_html(traceback.format_exc())
                 caption.value = "<b role='alert'>Fix the error above, then move a control.</b>"
+            finally:
+                is_updating = False
 
         draw()
         for control in inputs:

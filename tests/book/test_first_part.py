@@ -5,6 +5,7 @@ import asyncio
 import json
 import re
 from collections import Counter
+from dataclasses import replace
 from itertools import pairwise
 
 import pytest
@@ -330,3 +331,15 @@ def test_the_shares_of_the_proportional_solution_can_differ_from_the_full_manage
         cluster.run_for(1)
         assert sizes() == [3, 4]
     assert page["proportional_sizes"](before, 7) == [4, 3]
+
+
+def test_the_script_for_the_two_wheels_plots_the_readers_backoff(monkeypatch):
+    (text,) = [c.source for c in read(NOTEBOOKS[6]).cells if "## Reuse only" in c.source]
+    (script,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+    shown = []
+    monkeypatch.setattr("plotly.io.show", shown.append)
+    edited = [replace(c, source=c.source.replace("BASE = 10", "BASE = 30")) for c in EXPORTED]
+    with package.loaded(edited):
+        exec(script, {})
+    labels = [label.text for label in shown[0].layout.annotations]
+    assert labels == [f"{seconds} s backoff" for seconds in (30, 60, 120, 240)]

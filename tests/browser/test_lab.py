@@ -14,6 +14,7 @@ import pytest
 from jupyter_cache import get_cache
 from playwright.sync_api import Browser, Locator, Page, expect
 
+from kcm_lite.notebook._chapters.blanks import WITHOUT_KERNEL
 from kcm_lite.viz._plotting.jupyter import HEIGHT
 from kcm_lite.viz.explorer import MIME
 from tests.notebook import support
@@ -477,6 +478,8 @@ def shown(outputs: list[dict[str, Any]]) -> list[Any]:
             layout = {"height": HEIGHT, **data[PLOT]["layout"], "template": {}}  # styles differ
             # Jupyter shows a copy of the figure, and plotly drops empty settings when it copies.
             rest.append(go.Figure(data[PLOT]["data"], layout).to_dict())
+        elif "".join(data.get("text/html", "")) == WITHOUT_KERNEL:
+            continue
         elif set(data) <= {"text/plain", "text/html"}:
             plain, html = ("".join(data.get(f"text/{kind}", "")) for kind in ("plain", "html"))
             rest.append([plain, html.replace('.ipynb"', '.html"')])  # links to pages or notebooks

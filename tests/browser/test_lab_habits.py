@@ -119,7 +119,7 @@ def test_a_saved_edit_is_downloaded_after_a_change_of_directory(notebook):
     assert EDIT[1] in zipfile.Path(download.value.path(), "my_manager/pods.py").read_text()
 
 
-def test_a_saved_blank_asks_to_be_run_again_instead_of_showing_an_error(notebook):
+def test_a_saved_blank_asks_for_a_run_of_all_cells_instead_of_showing_an_error(notebook):
     notebook.run("your-slow-start")
     notebook.tab.evaluate(TRUST)  # as Run All would
     notebook.save()
@@ -130,4 +130,4 @@ def test_a_saved_blank_asks_to_be_run_again_instead_of_showing_an_error(notebook
     notebook.tab.evaluate(COMMAND, ["your-slow-start", "notebook:enter-command-mode"])
     error = notebook.tab.get_by_text("Error displaying widget")
     expect(error).to_have_css("font-size", "0px")
-    assert "run the cell again" in error.evaluate("(e) => getComputedStyle(e, '::after').content")
+    assert "Run All Cells" in error.evaluate("(e) => getComputedStyle(e, '::after').content")

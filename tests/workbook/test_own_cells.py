@@ -367,9 +367,12 @@ def test_a_widgets_change_belongs_to_the_cell_that_made_the_widget(job, kernel):
 
 
 def test_the_books_widget_names_experiments_in_its_caption(job, kernel):
-    limit, *_ = widgets(job, "job-widget", "SelectionSlider")
-    job.evaluate("BACKOFF_BASE, RETRY_CAP = 2, 5")
+    limit, base, _ = widgets(job, "job-widget", "SelectionSlider")
+    job.evaluate("BACKOFF_BASE, RETRY_CAP = 30.0, 5")
     messages = kernel.messages(kernel.send("comm_msg", update(limit, index=0)))
+    (caption,) = (str(m) for m in messages if "The last pod failed" in str(m))
+    assert "in effect: BACKOFF_BASE = 30.0, RETRY_CAP = 5" in caption
+    messages = kernel.messages(kernel.send("comm_msg", update(base, index=0)))
     (caption,) = (str(m) for m in messages if "The last pod failed" in str(m))
     assert (
         "effect: RETRY_CAP = 5" in caption and "without your experiment with BACKOFF_B" in caption

@@ -37,6 +37,9 @@ def run(*cells, settings=None, old=None, **drafts):
     request = json.dumps(asked)
     finished = asyncio.run(in_chapter.run(request, lambda item: items.append(json.loads(item))))
     output = {key: value for item in items for key, value in item.items()}
+    files = [item for item in items if "file" in item]
+    if files:  # the simulator's wheel follows the reader's
+        output |= files[0] | {"files": [item["file"] for item in files]}
     assert finished == ("traceback" not in output)
     return output | {"text": "".join(item.get("text", "") for item in items)}
 
@@ -95,6 +98,10 @@ class TestDrafts:
     def test_an_error_elsewhere_names_the_edits(self):
         error = run("sum", better="def batch(): return None")["traceback"]
         assert error.endswith("This run used your edits to <chapter 1, cell better>.\n")
+
+    def test_a_missing_library_is_not_blamed_on_the_edits(self):
+        error = run("sum", sum="import no_such_library", better="def batch(): return 7")
+        assert "No module named" in error["traceback"] and "your edits" not in error["traceback"]
 
     def test_the_package_replaces_an_earlier_examples_function(self):
         assert run("late", early="def extra(): return 100")["text"] == "late 2\n"
@@ -264,6 +271,8 @@ def test_a_draft_that_does_not_fit_stops_its_chapter_and_downloads_its_own_editi
     assert "edit to <chapter 2, cell parse-flags>," in output["traceback"]
     assert "choose Reset" in output["traceback"] and "merged" not in output
     output = run_old("closing-download", edits)
+    assert output["files"][1:] == [library.NAME]
+    assert f'pip install {output["file"]} "{library.NAME}[viz]"' in output["text"]
     assert "# Mine" in downloaded(output, "my_manager/options.py")
     assert "log_level" not in downloaded(output, "my_manager/options.py")
     assert "DURATION = 30" in downloaded(output, "my_manager/leaderelection.py")

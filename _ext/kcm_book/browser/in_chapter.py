@@ -42,8 +42,10 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
         request: A JSON object. ``cells`` has the IDs of the cells to run, ``drafts`` has the text
             of the edited cells by ID, ``bases`` has the book's text from which each draft started,
             ``editions`` has each draft's stamp, or null if it is too old to have one,
-            and ``settings`` has a widget's choices by control label. ``notebooks`` has the files of
-            the reader's work, for a download. With ``starter``, the cell does not run.
+            and ``settings`` has a widget's choices by control label. ``initial`` has the initial
+            values that the page knows, for the controls that have not moved since the last edit.
+            ``notebooks`` has the files of the reader's work, for a download. With ``starter``, the
+            cell does not run.
         send: Receives each item of output, as in `in_cell.run`. An item can also have ``file`` and
             ``content`` (in Base64), and a widget's figure comes with ``question`` and ``controls``.
             An item with ``steps`` has a run for the player.
@@ -188,7 +190,7 @@ def _on_site(
     rules_renderer = rules.renderer
     rules.renderer = show_failure
     before = figures.renderer, steps.renderer, download.reader_workbook, download.offer
-    figures.renderer = partial(_show_widget, output, asked.get("settings", {}), notices)
+    figures.renderer = partial(_show_widget, output, asked, notices)
     steps.renderer = lambda run: output.emit(steps=msgspec.to_builtins(run))
     download.reader_workbook, download.offer = drafts.for_download, offer
     try:
@@ -201,19 +203,25 @@ def _on_site(
 
 
 def _show_widget(
-    output: in_cell.Output, settings: Mapping[str, str], notices: Notices, widget: figures.Widget
+    output: in_cell.Output, asked: Mapping[str, Any], notices: Notices, widget: figures.Widget
 ) -> None:
     """Compute one plot. It comes with the controls, because the reader may have edited them."""
+    settings = asked.get("settings", {})
     arguments, controls = {}, []
     for name, control in widget.controls.items():
         label = control.label or name.replace("_", " ")
         options, values = zip(*control.options, strict=True)
         start = values.index(widget.start[name]) if name in widget.start else 0
-        if settings.get(label) in options:
+        initial = options[start]
+        # An edit that changes the initial value is newer than the control's position.
+        is_edited = asked.get("initial", {}).get(label, initial) != initial
+        if settings.get(label) in options and not is_edited:
             start = options.index(settings[label])
         arguments[name] = values[start]
         kind = "slider" if control.slides else "select"
-        controls.append({"label": label, "kind": kind, "options": options, "start": start})
+        controls.append(
+            {"label": label, "kind": kind, "options": options, "start": start, "initial": initial}
+        )
     plot = widget.plot(arguments, notices)
     output.plot(plot.figure, plot.caption, question=widget.question, controls=controls)
 
@@ -224,6 +232,8 @@ def _explain(error: BaseException, cells: Sequence[Cell]) -> str:
     above = [cell for cell in cells[:-1] if cell.chapter == cells[-1].chapter and not cell.module]
     if isinstance(error, NameError) and error.name:
         text += _explain_missing(error.name, above)
+    if isinstance(error, ModuleNotFoundError) and not package.has_module(error.name or ""):
+        return text  # no edit elsewhere has removed a library
     edited = [cell.filename for cell in edited_cells(book(), cells)]
     if edited and not any(name in text for name in edited):
         text += f"\nThis run used your edits to {', '.join(edited)}.\n"

@@ -19,7 +19,7 @@ folder = Path()
 """The folder of the notebooks, which has `UNUSED_ANSWERS`. Opening a chapter sets it."""
 evaluate: Callable[[str, Any], Any] | None = None
 """Returns a checker's feedback. `kcm_lite.notebook` sets it, as the checkers import this folder."""
-RUN_AGAIN = "To see the controls, run the cell again."
+RUN_AGAIN = "To see the controls, choose Run All Cells in the Run menu."
 WITHOUT_KERNEL = f"""<style>
 .jp-OutputArea-output.jupyter-widgets:not(:has(*)) {{ font-size: 0 }}
 .jp-OutputArea-output.jupyter-widgets:not(:has(*))::after {{
