@@ -24,6 +24,11 @@ class Handler(SimpleHTTPRequestHandler):
 
     extensions_map = TYPES
 
+    def end_headers(self) -> None:
+        """Make the browser ask whether a file has changed, because the book can be built again."""
+        self.send_header("Cache-Control", "no-cache")
+        super().end_headers()
+
 
 def main() -> None:
     """Serve until Ctrl-C."""

@@ -17,7 +17,7 @@ from sphinx.config import Config
 
 import kcm_lite
 from kcm_book import progress
-from kcm_book.assets import licenses, light
+from kcm_book.assets import licenses, light, versions
 from kcm_book.execution import cache, execute
 from kcm_book.pages import (
     appendix,
@@ -106,7 +106,9 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_autodocumenter(api.StructDocumenter)
     app.connect("autodoc-process-signature", api.readable)
     app.add_directive("public-api", api.PublicApi)
-    for script in ("kcm_book.js", "kcm_code.js", "kcm_lines.js", "kcm_link.js", "kcm_names.js"):
+    plotly: dict[str, Any] = {"data-plotly-version": light.PLOTLY.version}
+    app.add_js_file("kcm_book.js", loading_method="defer", **plotly)
+    for script in ("kcm_code.js", "kcm_lines.js", "kcm_link.js", "kcm_names.js"):
         app.add_js_file(script, loading_method="defer")
     app.add_css_file("kcm_book.css")
     cache.setup(app)
@@ -127,6 +129,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     search.setup(app)
     selection.setup(app)
     app.connect("build-finished", moved.write_old_addresses, priority=900)
+    app.connect("build-finished", versions.add_to_search_page, priority=900)
     app.connect("build-finished", light.lighten, priority=950)  # when every page is there
     return {
         "version": "1",

@@ -1,5 +1,7 @@
 """How a cell hands over to CodeMirror, and how that and the file view reach Python's analysis."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
@@ -19,7 +21,7 @@ def reader(watched):
 def hold(page, name):
     """Leave the requests for a file unanswered, and return the list that collects them."""
     routes = []
-    page.context.route(f"**/{name}", lambda route: routes.append(route))
+    page.context.route(f"**/{name}*", lambda route: routes.append(route))
     return routes
 
 
@@ -84,7 +86,8 @@ def test_completions_on_a_phone_stay_above_the_code(reader):
 def test_a_failed_download_leaves_a_plain_field_until_the_next_click(watched):
     reader = Reader(watched)
     hold(reader.page, "contents.json")
-    reader.page.route("**/codemirror.mjs", lambda route: route.fulfill(status=503))
+    first_address = re.compile(r"codemirror\.mjs\?v=\w+$")
+    reader.page.route(first_address, lambda route: route.fulfill(status=503))
     reader.open(2)
     cell = reader.cell("options-scratch")
     cell.editor.click()

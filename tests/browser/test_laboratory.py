@@ -62,6 +62,38 @@ def test_a_control_changes_the_figure_with_and_without_python(reader, chapter, c
     assert reader.unsaved.is_hidden(), "trying a value is not an edit"
 
 
+def test_the_plots_follow_an_edit_or_say_that_they_do_not(reader):
+    reader.open(4)
+    widget = reader.cell("job-widget")
+    base = widget.root.get_by_role("slider", name="base")
+    caption = widget.root.locator("figcaption")
+    opening = reader.page.locator("#kcm-opening .kcm-notice")
+    stored = caption.inner_text()
+    base.press("Home")
+    assert opening.is_hidden()
+
+    settings = reader.edit("job-backoff-settings", "BASE = 10", "BASE = 20")
+    expect(opening).to_contain_text("without your edits")
+    assert reader.page.locator(".tag_needs-kernel.kcm-affected").count() == 2
+    widget.run()
+    assert base.get_attribute("aria-valuetext") == "20 s" and "1220 s were" in caption.inner_text()
+    base.press("ArrowRight")
+    widget.output()
+    assert base.get_attribute("aria-valuetext") == "30 s" and "1530 s were" in caption.inner_text()
+    reader.page.wait_for_function("location.hash.includes('Base=30s')")
+
+    example = reader.cell("job-backs-off")
+    example.run()
+    reader.edit("job-backoff-settings", "BASE = 20", "BASE = 1")
+    expect(example.result).to_contain_class("kcm-before-edits")
+    widget.run()
+    assert base.get_attribute("aria-valuetext") == "1 s" and " 63 s were" in caption.inner_text()
+
+    settings.button("Reset").click()
+    expect(caption).to_have_text(stored)
+    assert base.get_attribute("aria-valuetext") == "10 s" and opening.is_hidden()
+
+
 @pytest.mark.parametrize("chapter", chosen(range(1, 7), usual=[4, 6]))
 def test_the_site_shows_the_table_and_the_figure_of_a_cell_that_needs_a_kernel(reader, chapter):
     reader.open(chapter)

@@ -29,9 +29,12 @@ class Visit:
         self.cell = Cell(self.page, {"id": "replicaset-works"})
         self.status = self.cell.root.get_by_role("status")
         self.files = []
+        self.scripts = []
         self.page.on("request", lambda request: self._record(request.url))
 
     def _record(self, url):
+        if re.search(r"\.m?js(\?|$)", url):
+            self.scripts.append(url)
         if ON_DEMAND.search(url):
             self.files.append(url.rpartition("/")[2])
 
@@ -109,7 +112,7 @@ def test_a_swipe_does_not_load_python_but_a_tap_does(browser, address):
             code.tap()
 
 
-def test_a_click_loads_all_that_the_run_needs_and_moves_nothing(visit):
+def test_a_click_loads_all_that_the_run_needs_with_versions_and_moves_nothing(visit):
     visit.open()
     visit.cell.editor.scroll_into_view_if_needed()
     height = visit.cell.root.bounding_box()["height"]
@@ -125,6 +128,14 @@ def test_a_click_loads_all_that_the_run_needs_and_moves_nothing(visit):
     assert stored.strip() in visit.cell.run()
     assert visit.files == before
     visit.check()
+
+    # After a release, a browser must not mix these with the scripts that it has cached.
+    visit.page.locator("#kcm-opening").scroll_into_view_if_needed()
+    visit.page.locator("#kcm-opening .kcm-plot[data-drawn]").wait_for()
+    visit.open("search.html")
+    for name in "plotly", "worker", "pyodide.asm", "codemirror", "searchindex":
+        assert any(name in url for url in visit.scripts), name
+    assert [url for url in visit.scripts if not re.search(r"\?(v|digest)=\w", url)] == []
 
 
 def test_loading_does_not_run_the_readers_code(visit):

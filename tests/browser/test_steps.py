@@ -129,3 +129,23 @@ def test_a_rename_gets_a_warning_and_a_long_run_says_how_to_stop(reader):
     expect(cell.root.get_by_role("status")).to_contain_text("press Stop")
     cell.button("Stop").click()
     expect(cell.root.get_by_role("status")).to_have_text("Stopped.")
+
+
+def test_the_player_and_an_error_recover_without_a_reload(watched):
+    reader = Reader(watched)
+    reader.page.route("**/steps.html*", lambda route: route.fulfill(status=503), times=1)
+    reader.open(4)
+    steps = reader.cell("job-lost-count")
+    steps.run()
+    expect(steps.result).to_contain_text("could not be downloaded")
+    steps.run()
+    expect(steps.result.locator(".kcm-film")).to_be_visible()
+
+    broken = reader.edit("job-backoff", "2 **", "2 ** **")
+    assert "SyntaxError" in broken.run()
+    reader.edit("job-backoff", "2 ** **", "2 **")
+    answer = "def seconds_until_failed(limit, seconds):\n"
+    answer += "    return (limit + 1) * seconds + sum(map(job_backoff, range(1, limit + 1)))\n"
+    answer += 'check("mini.time_to_fail", seconds_until_failed)'
+    assert reader.cell("job-exercise-time").run(answer).startswith("Passed")
+    assert broken.result.inner_text() == ""

@@ -27,7 +27,7 @@ DROP = """(target, [name, text]) => {
   dataTransfer.items.add(new File([text], name));
   target.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
 }"""
-HAS_ARRIVED = "(file) => performance.getEntries().some(({ name }) => name.endsWith(file))"
+HAS_ARRIVED = "(file) => performance.getEntries().some(({ name }) => name.includes(file))"
 SOURCE = "() => jupyterapp.shell.currentWidget.content.activeCell.model.sharedModel.source"
 
 
@@ -120,7 +120,7 @@ def test_work_goes_to_jupyter_and_returns_to_an_empty_browser(reader, browser, a
         expect(reader.panel).to_contain_text("Loaded 6 edits", timeout=120_000)
         assert "no new edits" in reader.load_work(project)
         reader.choose("Reset all")
-        assert "older version of 3 cells" in reader.load_work(work)
+        assert "For 3 cells, the file has a text that this browser had" in reader.load_work(work)
         reader.choose("Restore all from the file")
         reader.page.get_by_role("link", name="Continue: Run your manager").click()
         assert "In Jupyter" in reader.cell("closing-scratch").code.input_value()

@@ -17,7 +17,7 @@ from tools import serve
     ("suffix", "expected"),
     [(".js", "text/javascript"), (".mjs", "text/javascript"), (".wasm", "application/wasm")],
 )
-def test_a_wrong_mime_type_of_the_system_is_ignored(tmp_path, monkeypatch, suffix, expected):
+def test_a_file_has_our_mime_type_and_is_revalidated(tmp_path, monkeypatch, suffix, expected):
     mimetypes.init()
     monkeypatch.setitem(mimetypes.types_map, suffix, "text/plain")
     assert mimetypes.guess_type(f"file{suffix}")[0] == "text/plain"
@@ -27,6 +27,7 @@ def test_a_wrong_mime_type_of_the_system_is_ignored(tmp_path, monkeypatch, suffi
         url = f"http://127.0.0.1:{server.server_port}/file{suffix}?v=1"
         with build_opener(ProxyHandler({})).open(url) as response:
             assert response.headers["Content-Type"] == expected
+            assert response.headers["Cache-Control"] == "no-cache"
 
 
 def test_a_missing_site_and_a_port_in_use_are_explained(tmp_path, monkeypatch):

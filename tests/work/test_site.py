@@ -462,6 +462,18 @@ def test_the_last_pass_outlasts_any_number_of_edits(site, cell_id, check, group)
     assert site.last_pass(cell_id) == answer["code"] and answer["code"] in site.versions(cell_id)
 
 
+def test_the_verdict_of_the_last_pass_returns_with_its_text(site):
+    site.write("your-sync", answer := draft("your-sync"))
+    site.run("your-sync", PASSED)
+    for letter in "abc":
+        site.write("your-sync", answer | {"code": letter * 9})
+        site.run("your-sync", {"verdict": False})
+    assert not site.verdict("your-sync")["passed"]
+    site.write("your-sync", answer)
+    assert site.verdict("your-sync") == {"passed": True, "summary": "passed", "isCurrent": True}
+    assert len(json.loads(site.storage()["kcm-verdicts:/book/"])) == 2
+
+
 def test_versions_have_their_time_and_their_result(site):
     history = [["dd", 4, None], ["cc", 3, True], ["bb", 2, False], ["aa", 1, True]]
     for code, time, passed in reversed(history):
@@ -490,6 +502,9 @@ def test_an_edit_does_not_overwrite_a_pass_that_the_storage_has_no_room_for(site
         ("job-scratch", "NameError: name 'typo' is not defined", []),
         ("job-scratch", "NameError: name 'is_ready' is not defined", ["deletion-rank"]),
         ("job-scratch", "AssertionError", ["deletion-rank"]),
+        ("job-scratch", "ModuleNotFoundError: No module named 'pandas'", []),
+        ("job-scratch", "to_pandas needs Jupyter, so open this notebook on Binder", []),
+        ("deletion-rank", "ModuleNotFoundError: No module named 'pandas'", ["deletion-rank"]),
         ("your-queue-add", "KeyError: 'a'", ["your-queue-add", "deletion-rank"]),
     ],
 )
@@ -527,6 +542,22 @@ def test_each_cell_has_its_own_name(site):
     titles = [site.title(cell.id) for cell in CELLS.values() if part_one.is_runnable(cell)]
     assert len(set(titles)) == len(titles)
     assert site.title("your-slow-start") == "create_pods (chapter 3)"
+
+
+@pytest.mark.parametrize(
+    ("cell_id", "old", "new", "name"),
+    [
+        ("job-backoff", "2 **", "3 **", "job_backoff"),
+        ("job-backoff", "failures += 1", "failures += 2", "retry_at"),
+        ("job-backoff", "return", "return ", "job_backoff, finished_at and 1 more"),
+        ("job-backoff", "import parse_time", "import parse_time, key_of", "retry_at"),
+        ("job-backoff-settings", "600", "60", "BACKOFF_CAP"),
+    ],
+)
+def test_an_edit_is_named_after_what_it_changes(site, cell_id, old, new, name):
+    base = draft(cell_id)["base"]
+    site.write(cell_id, {"code": base.replace(old, new), "base": base})
+    assert site.title(cell_id) == f"{name} in job.py (chapter 4)"
 
 
 def test_the_storage_of_a_release_opens_whole(site, tmp_path):

@@ -18,7 +18,7 @@ from sphinx.environment import BuildEnvironment
 from sphinx.transforms.post_transforms import SphinxPostTransform
 from sphinx.util.docutils import SphinxDirective
 
-from kcm_book.assets import chapters
+from kcm_book.assets import chapters, versions
 from kcm_book.assets.runtime import FOLDER, collect
 from kcm_book.pages import finished_files, part_one
 from kcm_book.pages.folding import EXPORT
@@ -75,6 +75,7 @@ def prepare(app: Sphinx, env: BuildEnvironment) -> list[str]:
         finished_files.write_data(Path(app.srcdir), site / FOLDER)
         (site / FOLDER / "calls.html").write_text(calls_page.html(None), encoding="utf-8")
         (site / FOLDER / "library.whl").write_bytes(library.build())
+        versions.of_live_files.cache_clear()
     return pages
 
 
@@ -142,7 +143,9 @@ def add_script(
     """Give script and style to the pages that run Python."""
     if PAGES in app.env.metadata.get(pagename, {}) and is_there(app):
         scripts = [name for kind in app.env.metadata[pagename][PAGES] for name in SCRIPTS[kind]]
-        for script in ("kcm_live.js", *scripts):
+        version: dict[str, Any] = {"data-live-version": versions.of_live_files(Path(app.outdir))}
+        app.add_js_file("kcm_live.js", loading_method="defer", **version)
+        for script in scripts:
             app.add_js_file(script, loading_method="defer")
         app.add_css_file("kcm_live.css")
         app.add_css_file("kcm_work.css")

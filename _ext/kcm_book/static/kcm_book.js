@@ -1,14 +1,14 @@
 // Draws the book's plotly figures and Explorers without a kernel and without another site.
 (() => {
   "use strict";
-  const base = new URL(".", document.currentScript.src);
+  const { src, dataset } = document.currentScript;
   const roots = document.querySelectorAll(".kcm-figure, .kcm-explorer");
 
   let loading;
   function plotly() {
     loading ??= new Promise((resolve, reject) => {
       const script = document.createElement("script");
-      script.src = new URL("plotly.min.js", base).href;
+      script.src = new URL(`plotly.min.js?v=${dataset.plotlyVersion}`, src).href;
       script.onload = () => resolve(window.Plotly);
       script.onerror = () => {
         loading = undefined; // the next plot tries again

@@ -2,7 +2,7 @@
 // sets up those tagged "live", and web/chapter/ extends the class for the first part.
 (() => {
   "use strict";
-  const { ask, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
+  const { addressOf, ask, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
   const { store, cells, listVersions } = window.kcmWork;
   const NOT_SAVED = "This browser cannot save your edits. Choose Download the notebook, at the top, before you leave the page.";
   const OUTDATED = "The book's version of this cell has changed since you edited it. "
@@ -23,7 +23,7 @@
   }
 
   // The markup is the site's own. The reader's run is only data, which the tree inserts as text.
-  const TREE = new URL("live/calls.html", document.currentScript.src);
+  const TREE = addressOf("live/calls.html");
   let tree;
   async function showCalls(calls, holder) {
     holder.setAttribute("aria-live", "off"); // or a screen reader would read out every line

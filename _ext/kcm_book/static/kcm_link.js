@@ -23,7 +23,8 @@
     const fields = [...root.querySelectorAll(".kcm-controls input, .kcm-controls select")];
     const settings = controls.map(({ label, options }, i) => ({
       name: nameOf(label),
-      values: options.map(valueOf),
+      // A run can add the reader's value to the options.
+      get values() { return (JSON.parse(fields[i].dataset.options ?? "null") ?? options).map(valueOf); },
       field: fields[i],
       at: fields[i].type === "range" ? "value" : "selectedIndex",
     }));

@@ -3,7 +3,9 @@
 // Its output is always inserted as text, never as HTML.
 (() => {
   "use strict";
-  const base = new URL(".", document.currentScript.src);
+  const { src, dataset } = document.currentScript;
+  // The address of a file in _static. Its version keeps the browser from using an earlier release's.
+  const addressOf = (name) => new URL(`${name}?v=${dataset.liveVersion}`, src);
   let worker;
   let count = 0;
   const waiting = new Map();
@@ -42,7 +44,7 @@
   }
 
   function start() {
-    worker = new Worker(new URL("kcm_live_worker.mjs", base), { type: "module" });
+    worker = new Worker(addressOf("kcm_live_worker.mjs"), { type: "module" });
     failed = false;
     showProgress(0);
     worker.onmessage = ({ data }) => {
@@ -178,5 +180,5 @@
     node.replaceChildren();
   }
 
-  window.kcmLive = { ask, query, isIdle, load, runner, loadOnTouch, make, makePlot, clear };
+  window.kcmLive = { addressOf, ask, query, isIdle, load, runner, loadOnTouch, make, makePlot, clear };
 })();

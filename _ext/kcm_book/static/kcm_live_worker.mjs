@@ -1,7 +1,8 @@
 // Runs the package in a thread of its own, so that the page stays alive and can end it.
-import { loadPyodide } from "./live/pyodide.mjs";
 
 const files = new URL("live/", import.meta.url).href;
+// The scripts have the same version as this one.
+const importScript = (name) => import(`${files}${name}${new URL(import.meta.url).search}`);
 const FOLDER = "/packages";
 const CHOSEN = "/chosen";
 const RUNTIME = ["pyodide.asm.wasm", "python_stdlib.zip"];
@@ -33,7 +34,8 @@ function archiveNow(name) {
   return request.response;
 }
 
-// Reports how much of these files has arrived. Pyodide has no hook for that, so this wraps fetch.
+// Reports how much of these files has arrived, and revalidates Pyodide's own files too.
+// Pyodide has no hook for either, so this wraps fetch.
 // The sizes come from the build, because Content-Length is the compressed size on most hosts.
 function reportDownloads(sizes) {
   const total = Object.values(sizes).reduce((sum, size) => sum + size);
@@ -50,7 +52,7 @@ function reportDownloads(sizes) {
   }
   const plainFetch = fetch;
   self.fetch = (url, options) => {
-    const answer = plainFetch(url, options);
+    const answer = plainFetch(url, { ...options, cache: "no-cache" });
     // Pyodide only logs it if it cannot get one of its files, and then never finishes loading.
     if (String(url).split("/").pop() in sizes) answer.then((found) => count(checked(found).clone().body)).catch(fail);
     return answer;
@@ -77,10 +79,15 @@ for compiled in list(pathlib.Path("${FOLDER}/kcm_lite").rglob("*.pyc")):
         os.renames(compiled, importlib.util.cache_from_source(source))
 `;
 
+async function startPyodide() {
+  const [{ loadPyodide }, runtime] = await Promise.all(["pyodide.mjs", "pyodide.asm.mjs"].map(importScript));
+  return loadPyodide({ indexURL: files, createPyodideModule: runtime.default });
+}
+
 async function start(names) {
   const { sizes, modules } = await (await download("contents.json")).json();
   reportDownloads(Object.fromEntries([...RUNTIME, ...names].filter((name) => name in sizes).map((name) => [name, sizes[name]])));
-  const [python, ...contents] = await Promise.all([loadPyodide({ indexURL: files }), ...names.map(archive)]);
+  const [python, ...contents] = await Promise.all([startPyodide(), ...names.map(archive)]);
   python.setStdin({ stdin: () => null }); // input() raises EOFError
   names.forEach((name, i) => unpack(python, name, contents[i]));
   if (unpacked.has("sources.zip")) python.runPython(USE_SOURCES);

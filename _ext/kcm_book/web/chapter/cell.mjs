@@ -53,12 +53,12 @@ export class ChapterCell extends Cell {
     super.showDraftState();
     const lost = this.about.temporary.filter(({ text }) => !hasDefinition(this.editor.value, text));
     const text = lost.map(({ name, until }) =>
-      `Your edit to ${name} lasts only until ${until} replaces it, so it is not in the download. To keep it, repeat it there.`);
+      `Your edit to ${name} lasts only until ${until} replaces it. The download has the edit only if you repeat it there.`);
     this.#warning.replaceChildren(...(lost.length ? withLinks(text.join(" ")) : []));
     announce();
   }
 
-  /** @param {object} [chosen] A widget's settings. */
+  /** @param {object} [chosen] A widget's choices. */
   message(chosen) {
     // A draft counts even if the book has dropped its cell, because a download must not lose it.
     const drafts = [...work.draftsInUse()];
@@ -69,11 +69,11 @@ export class ChapterCell extends Cell {
       drafts: each("code"),
       bases: each("base"),
       editions: each("edition"),
-      settings: chosen ?? cells.get(this.about.example ?? this.id)?.widget?.settings,
+      ...chosen ?? cells.get(this.about.example ?? this.id)?.widget?.choices,
       notebooks: this.#notebooks,
     });
     const needsEditions = drafts.some(([, { edition }]) => edition !== this.edition);
-    return { does: "chapter", request, needsEditions, needsLibrary: this.source.includes("download_project") };
+    return { does: "chapter", request, needsEditions, needsLibrary: /download_(manager|project)/.test(this.source) };
   }
 
   /** The editor asks for messages too, so only this method records what a run has used. */
@@ -120,23 +120,29 @@ export class ChapterCell extends Cell {
     const transfer = needsNotebooks ? await importBundle("transfer") : undefined;
     const collected = transfer && await transfer.collect(work);
     this.#notebooks = collected?.files;
-    const failure = await super.run(started).finally(announce);
+    const status = await super.run(started).finally(announce);
     for (const warning of collected?.warnings ?? []) this.show({ warning });
     this.linkCells();
     const hasFailedRule = this.#run?.passed === false && Object.keys(this.#run.groups).length > 0;
     if (hasFailedRule || this.#run?.error) this.offerWayOut();
-    if (!failure) this.#clearCorrectedErrors();
-    if (failure || !this.header) return failure;
+    if (!this.#run?.error) this.clearCorrectedErrors();
+    if (status || !this.header) return status;
     if (this.result.querySelector(".kcm-notice")) return "The package loads, but see the warning below.";
     return this.about.example ? "The package loads. The result of the next example is below." : "Checked. The syntax is valid, and every name is defined.";
   }
 
+  /** Returns the cells that the last run used, and whose text has changed since. */
+  changedSinceRun() {
+    return this.#run?.changedSince(this.about.example ?? this.id) ?? [];
+  }
+
   /** The reader may correct a cell, and run only a later one. */
-  #clearCorrectedErrors() {
-    for (const [id, cell] of cells) {
-      const isCorrected = cell.#run?.drafts.get(id)?.code !== this.#run?.drafts.get(id)?.code;
-      if (isCorrected && !cell.running && cell.result.querySelector(".kcm-problem")) cell.clearResult();
+  clearCorrectedErrors() {
+    for (const cell of cells.values()) {
+      const hasError = !cell.running && cell.#run?.error && cell.result.querySelector(".kcm-problem");
+      if (hasError && cell.changedSinceRun().length) cell.clearResult();
     }
+    announce();
   }
 
   /** @param {import("./page.mjs").Item} item */
@@ -147,7 +153,7 @@ export class ChapterCell extends Cell {
     else if (item.warning) this.result.append(element("p", "kcm-notice", ...withLinks(item.warning)));
     else if (item.section) this.result.append(element("p", "", "See ", sectionLink(item.section, item.href), "."));
     else if (item.steps) showSteps(this.result, item.steps);
-    else if (item.controls) showWidget(this.result, item, (settings) => this.message(settings));
+    else if (item.controls) showWidget(this.result, item, (choices) => this.message(choices));
     else if (item.file) saveFile(this.result, item);
     else super.show(item);
   }

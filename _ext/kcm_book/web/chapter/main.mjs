@@ -24,6 +24,15 @@ document.addEventListener("kcm-drafts", () => {
   for (const [id, cell] of cells) {
     cell.root.classList.toggle("kcm-affected", work.positionOf(id) >= start);
     if (cell.about.check) cell.showVerdict(remembered.get(id));
+    // A check and a widget say this in their own words, and the status covers the cell's own text.
+    const hasResult = !cell.about.check && !cell.widget && cell.result.hasChildNodes();
+    cell.result.classList.toggle("kcm-before-edits", hasResult && cell.changedSinceRun().some((other) => other !== id));
+  }
+  // A cell that needs Jupyter, such as a lab, has only its stored output.
+  let isAffected = false;
+  for (const root of document.querySelectorAll(".cell:has(> .kcm-live-cell), .cell.tag_needs-kernel")) {
+    if (root.matches(".tag_needs-kernel")) root.classList.toggle("kcm-affected", isAffected);
+    else isAffected = root.matches(".kcm-affected");
   }
 });
 // After a load or a choice in the panel, any result may be from code that is no longer in use.

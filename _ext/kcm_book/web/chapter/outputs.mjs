@@ -1,5 +1,5 @@
 // The outputs that only the first part has: a run for the player, a file and a new widget.
-import { SCRIPT } from "../bundles.mjs";
+import { downloadText } from "../bundles.mjs";
 import { element } from "../work/elements.mjs";
 import { ask, Widget } from "./page.mjs";
 
@@ -17,12 +17,13 @@ export async function showSteps(result, run) {
   const holder = result.appendChild(element("div", ""));
   holder.setAttribute("aria-live", "off"); // the player announces each step itself
   try {
-    player ??= await (await fetch(new URL("steps.html", SCRIPT))).text();
+    player ??= await downloadText("steps.html");
     const fragment = new Range().createContextualFragment(player);
     const data = /** @type {Element} */ (fragment.querySelector(".kcm-data"));
     data.textContent = JSON.stringify({ runs: [run], invite: run.title || run.beats[0].say });
     holder.append(fragment);
   } catch {
+    holder.append(element("p", "kcm-notice", "The player could not be downloaded, so these are its steps. Run the cell again to get it."));
     holder.append(element("pre", "", run.beats.map(({ say }) => say).join("\n")));
   }
 }
@@ -40,7 +41,7 @@ export function saveFile(result, { file, content }) {
  * Any cell can call `explore`. A move runs the cell again, and replaces only this figure.
  * @param {HTMLElement} result
  * @param {Item} first
- * @param {(settings: object) => Message} message
+ * @param {(choices: object) => Message} message
  */
 export function showWidget(result, first, message) {
   const position = result.querySelectorAll(".kcm-explorer").length;
@@ -53,7 +54,7 @@ export function showWidget(result, first, message) {
       moved = false;
       /** @type {Item[]} */
       const items = [];
-      await ask(message(widget.settings), { started() {}, output: (item) => items.push(item) })
+      await ask(message(widget.choices), { started() {}, output: (item) => items.push(item) })
         .catch((error) => items.push({ traceback: error.message }));
       const figure = items.filter(({ controls }) => controls)[position];
       problem.textContent = figure ? "" : items.at(-1)?.traceback ?? "";

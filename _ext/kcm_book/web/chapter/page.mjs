@@ -18,7 +18,7 @@
  *   run(started: () => void): Promise<string | undefined>,
  *   show(item: Item): unknown,
  * }} LiveCell See kcm_cells.js.
- * @typedef {{ root: HTMLElement, plot: HTMLElement, settings: object, show(item: Item): void, showStored(): void }} LiveWidget
+ * @typedef {{ root: HTMLElement, plot: HTMLElement, choices: object, show(item: Item): void, showStored(): void, forgetMoves(): void }} LiveWidget
  * @typedef {object} Globals
  * @property {{
  *   Cell: new (controls: HTMLElement, key: string, action: string) => LiveCell,

@@ -1,4 +1,5 @@
 // A widget's stored figures are right until the reader edits code that it could use.
+import { element } from "../work/elements.mjs";
 import { ChapterCell } from "./cell.mjs";
 import { draftOf, edits } from "./drafts.mjs";
 import { ask, clear, Widget, work } from "./page.mjs";
@@ -10,11 +11,14 @@ export class WidgetCell extends ChapterCell {
   #moved = false;
   #isRestoring = false;
   #edits = "[]";
+  /** The copy at the top of the page has only the stored figures. */
+  #openingNotice = element("p", "kcm-notice");
 
   /** @param {HTMLElement} controls @param {import("../work/work.mjs").Entry} entry */
   constructor(controls, entry) {
     super(controls, entry);
     this.widget.plot.before(this.status, this.result);
+    if (this.root.matches(".tag_opening")) document.getElementById("kcm-opening")?.prepend(this.#openingNotice);
     document.addEventListener("kcm-drafts", () => this.#followEdits());
   }
 
@@ -33,8 +37,11 @@ export class WidgetCell extends ChapterCell {
     const now = JSON.stringify(edits(this.#upToHere).map(({ id }) => [id, draftOf(id)?.code]));
     if (now === this.#edits) return this.say(this.status.textContent || this.hint);
     this.#edits = now;
+    this.widget.forgetMoves();
     if (now === "[]") this.clearResult();
     this.say(this.hint);
+    const link = Object.assign(element("a", "", "Run it with your edits"), { href: `#${this.root.id}` });
+    this.#openingNotice.replaceChildren(...(now === "[]" ? [] : ["This plot shows the book's code, without your edits. ", link, "."]));
   }
 
   clearResult() {
@@ -66,6 +73,8 @@ export class WidgetCell extends ChapterCell {
     } while (this.#moved);
     this.linkCells();
     classList.toggle("kcm-outdated", !finished);
+    if (finished) this.clearCorrectedErrors();
+    if (finished && this.changedSinceRun().length) return this.hint; // the reader has typed during the run
     if (finished) return edits(this.#upToHere).length ? "Computed with your edits." : "Computed in your browser.";
     this.offerWayOut();
     return "Failed. Fix the error below, and then move a control.";

@@ -1,4 +1,5 @@
 // Keeps a view supplied with the reader's files. Python is needed only if they have edited any.
+import { downloadText } from "../bundles.mjs";
 import { draftsOf, page } from "../editor/page.mjs";
 
 /**
@@ -22,7 +23,7 @@ let unedited;
 /** Downloads the files without the reader's edits, once. */
 export async function booksFiles() {
   try {
-    unedited ??= await (await fetch(new URL(`files-${lastCell.number}.json`, import.meta.url))).json();
+    unedited ??= JSON.parse(await downloadText(`files-${lastCell.number}.json`));
     return unedited;
   } catch {
     return undefined;

@@ -1,4 +1,4 @@
-// What the panel says after a load, and its offers of the older texts that the load has left out.
+// What the panel says after a load, and its offers of the texts that the load has left out.
 import { announceReplacement, button, counted, element, listing } from "./elements.mjs";
 
 /**
@@ -43,7 +43,8 @@ export function offerOlder(work, offered, used) {
     const text = element("details", "", element("summary", "", work.titleOf(edit.id, edit.draft)), listing(edit.draft.code));
     return element("li", "", text, button("Restore", () => use([edit])));
   });
-  const summary = element("p", "", `The file has an older version of ${counted(offered.length, "cell")}, so your later changes stay.`);
+  // The file can still be the newest, if the reader has gone back to an earlier text in another browser.
+  const summary = element("p", "", `For ${counted(offered.length, "cell")}, the file has a text that this browser had before. Your current text stays, unless you restore the file's.`);
   const all = offered.length > 1 ? [button("Restore all from the file", () => use(offered))] : [];
   return element("div", "kcm-offers", summary, problem, ...all, element("ul", "", ...rows));
 }

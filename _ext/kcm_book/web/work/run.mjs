@@ -8,6 +8,8 @@ import { isExported } from "./work.mjs";
 
 /** The errors whose cause is in the line that raises them. */
 const TYPOS = ["SyntaxError", "IndentationError", "TabError", "NameError", "UnboundLocalError"];
+/** Matches the errors about a library or a file that the browser lacks, which no edit elsewhere has caused. */
+const UNAVAILABLE = /^ModuleNotFoundError: (?!.*my_manager)|needs Jupyter, so|could not be downloaded/m;
 
 /** @param {string} text */
 const cellsIn = (text) => [...text.matchAll(/, cell ([\w-]+)/g)].map((match) => match[1]);
@@ -17,7 +19,7 @@ export class Run {
   groups = {};
   /** @type {boolean | undefined} */
   passed;
-  /** @type {{ name: string, cell?: string, missing?: string } | undefined} */
+  /** @type {{ name: string, cell?: string, missing?: string, isUnavailable: boolean } | undefined} */
   error;
   /** @type {Set<string>} The earlier examples whose definitions it ran. */
   #uses = new Set();
@@ -42,7 +44,20 @@ export class Run {
       name: traceback.match(/^(?:[\w.]+\.)?([A-Z]\w+)(?::|$)/m)?.[1] ?? "error",
       cell: cellsIn(traceback.replace(/^This run used your edits.*/m, "")).at(-1),
       missing: traceback.match(/^NameError: name '(\w+)'/m)?.[1],
+      isUnavailable: UNAVAILABLE.test(traceback),
     };
+  }
+
+  /** Returns the cells that this run has used, and whose text has changed since. @param {string} last The last that it ran. */
+  changedSince(last) {
+    const work = this.#work;
+    const now = work.draftsInUse();
+    return [...new Set([...this.drafts.keys(), ...now.keys()])].filter((id) => {
+      if (now.get(id)?.code === this.drafts.get(id)?.code) return false;
+      const entry = work.entryOf(id);
+      if (!entry || id === last || this.#uses.has(id)) return true;
+      return isExported(entry) && work.positionOf(id) < work.positionOf(last);
+    });
   }
 
   /** Returns what the verdicts are to remember. @param {string} cell The cell that has the check. */
@@ -75,6 +90,7 @@ export class Run {
       return this.#uses.has(id) || (work.positionOf(id) < work.positionOf(cell) && isExported(entry));
     });
     const { name = "", cell: origin = "" } = this.error ?? {};
+    if (this.error?.isUnavailable) return earlier.filter((id) => id === origin);
     const isTypo = TYPOS.includes(name) && this.drafts.has(origin);
     const likely = earlier.filter((id) => id === origin || this.#hasRemovedName(id) || !(isTypo || this.#hasPassed(id)));
     // If one of the book's own examples fails, a check has missed something.

@@ -35,9 +35,14 @@ export class Verdicts {
   remember(outcome, drafts) {
     const { store, book: { edition } } = this.#work;
     for (const { key, draft, passed } of this.#judged(outcome, drafts)) store.judge(key, draft, passed);
-    const others = this.#runs().filter(({ cell }) => cell !== outcome.cell);
-    const run = { ...outcome, edition };
-    store.set(this.#key, [{ ...run, digest: this.#digestOf(run, drafts) }, ...others]);
+    const run = { ...outcome, edition, digest: this.#digestOf({ ...outcome, edition }, drafts) };
+    const runs = this.#runs();
+    const others = runs.filter(({ cell }) => cell !== run.cell);
+    const earlier = runs.filter(({ cell, digest }) => cell === run.cell && digest !== run.digest);
+    // Each check's last pass stays, so that it counts again after Back to my last pass.
+    const names = new Set(earlier.flatMap(({ results }) => Object.keys(results)));
+    const passes = [...names].filter((name) => !run.results[name]?.passed).map((name) => earlier.find(({ results }) => results[name]?.passed));
+    store.set(this.#key, [run, ...runs.filter((each) => others.includes(each) || passes.includes(each))]);
   }
 
   /** Keeps the texts that passed in 0.7.0, which stored only their verdicts. */

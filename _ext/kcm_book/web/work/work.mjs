@@ -1,4 +1,5 @@
 // A reader's work on the first part: their drafts and notes, and which of them are in a saved file.
+import { changedDefinitions } from "./definitions.mjs";
 import { digest } from "./digest.mjs";
 import { digestOf, Seen } from "./seen.mjs";
 
@@ -24,6 +25,8 @@ import { digestOf, Seen } from "./seen.mjs";
 
 /** The later pages have no number in the sidebar. */
 const NUMBERED_CHAPTERS = 6;
+/** More names would not fit on a button on a phone. */
+const MAX_NAMES = 2;
 
 /** @param {Entry} entry */
 export const isExported = ({ kind }) => kind === "package" || kind === "blank";
@@ -73,9 +76,19 @@ export class Work {
 
   /** A text without a cell in the book is named by its function or its first line. @param {string} id @param {Draft} [draft] */
   nameOf(id, draft) {
-    if (this.entryOf(id) && !draft?.note) return this.book.names[id];
+    if (this.entryOf(id) && !draft?.note) return this.#nameOfEdit(id, draft);
     const code = draft?.code.trim() || "An empty cell";
     return code.match(/^(?:async def|def|class) (\w+)/m)?.[1] ?? code.split("\n")[0].slice(0, 50);
+  }
+
+  /** A cell is named after its longest definition, but the reader may have changed another. @param {string} id @param {Draft} [draft] */
+  #nameOfEdit(id, draft) {
+    const name = this.book.names[id];
+    const [, subject, file] = name.match(/^(\w+) in (\w+\.py)/) ?? [];
+    const changed = file && draft ? changedDefinitions(draft) : [];
+    if (changed.every((each) => each === subject)) return name;
+    const more = changed.length > MAX_NAMES ? ` and ${changed.length - MAX_NAMES} more` : "";
+    return `${changed.slice(0, MAX_NAMES).join(", ")}${more} in ${file}`;
   }
 
   /** Returns the cells whose text a check judges. @param {Check} check */
