@@ -17,5 +17,7 @@ IN_JUPYTER = {
 SAVED_WORK = {
     FOLDER / "saved_work-c1e00257-site.zip": ON_THE_SITE,
     FOLDER / "saved_work-c1e00257-jupyter.zip": ON_THE_SITE | IN_JUPYTER,
+    FOLDER / "saved_work-b4e660a5-site.zip": ON_THE_SITE,
+    FOLDER / "saved_work-b4e660a5-jupyter.zip": ON_THE_SITE | IN_JUPYTER,
 }
 """The edits in each file, by cell. Each also has an unused answer to ``your-rolling-update``."""
