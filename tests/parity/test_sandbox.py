@@ -62,7 +62,7 @@ def test_random_sequences_get_the_same_answers(real):
     for seed in seeds:
         if found := first_difference(real, seed, f"sequence-{seed}"):
             differences.append(found)
-    # A few orders of applies and deletions leave other owners, as "Use the sandbox" says.
+    # About one sequence in 100 meets a quirk of field ownership that "Use the sandbox" lists.
     assert len(differences) <= trials(2, full=5), "\n\n".join(differences)
 
 
@@ -90,6 +90,7 @@ REJECTED = {
     "evicted name": (POD, "POST", "/a/eviction", EVICTION | ANOTHER, 400, "does not match"),
     "evicted namespace": (POD, "POST", "/a/eviction", EVICTION | ELSEWHERE, 400, "does not match"),
     "bound namespace": (POD, "POST", "/a/binding", BINDING | ELSEWHERE, 400, "does not match"),
+    "evicted kind": (POD, "POST", "/a/eviction", POD, 400, "cannot be handled"),
     "read eviction": (POD, "GET", "/a/eviction", None, 405, "does not allow"),
 }
 
@@ -161,6 +162,12 @@ def test_subresources(send, namespace):
     assert send("POST", f"{pod}/binding", BINDING)[0]["status"] == "Success"
     assert send("POST", f"{pod}/eviction", EVICTION)[0]["status"] == "Success"
     assert "deletionTimestamp" in send("GET", pod, None)[0]["metadata"]
+
+
+def test_the_collection_of_bindings_binds_a_pod_too(send, namespace):
+    pods = created(send, namespace, POD)
+    assert send("POST", pods.replace("/pods", "/bindings"), BINDING)[0]["status"] == "Success"
+    assert send("GET", f"{pods}/a", None)[0]["spec"]["nodeName"] == "absent"
 
 
 def test_a_count_of_zero_from_the_scale_subresource_has_no_owner(send, namespace):

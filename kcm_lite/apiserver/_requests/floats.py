@@ -11,7 +11,7 @@ In Python, ``4 / 2`` is ``2.0``, and `json.dumps` keeps the point. Whether an AP
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from kcm_lite.api._codec.fieldcheck import type_at
@@ -43,15 +43,17 @@ def whole_floats(body: Any, patch_type: str = "") -> Floats:
 
 
 def _collect(value: Any, steps: Steps, found: Floats) -> None:
-    if isinstance(value, dict):
-        for key, item in value.items():
-            if not isinstance(item, str):  # most values are strings, and a call costs more
-                _collect(item, (*steps, key), found)
-    elif isinstance(value, list):
-        for index, item in enumerate(value):
-            _collect(item, (*steps, index), found)
-    elif _is_whole_float(value):
-        found[steps] = value
+    if type(value) is dict:
+        items: Iterable[tuple[str | int, Any]] = value.items()
+    elif type(value) is list:
+        items = enumerate(value)
+    else:
+        if _is_whole_float(value):
+            found[steps] = value
+        return
+    for step, item in items:
+        if type(item) in (dict, list, float):  # every write comes here, and most values are strings
+            _collect(item, (*steps, step), found)
 
 
 def _steps_of(pointer: str) -> Steps:
