@@ -3,13 +3,14 @@
 import pytest
 
 from kcm_lite import workload
-from tests.support.library import scheduled
+from tests.support.library import cron_job, scheduled
 from tests.support.simulate import container, edited, pod_spec, simulate, upgrade
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
 WEB = workload("Deployment", "web", replicas=2)
 JOB = workload("Job", "report", backoffLimit=0)
+CRON_JOB = edited(cron_job("sleep 1", "* * * * *"), "spec", jobTemplate={"spec": JOB["spec"]})
 
 
 @pytest.mark.parametrize(
@@ -37,6 +38,20 @@ def test_a_duration_replaces_the_exit_code_too(script):
         assert "--duration replaced the exit code 3 of container app" in report.out
     assert "replaced" not in simulate([job], "--duration=3s", "--exit-code=3").out
     assert "replaced" not in simulate([JOB], "--duration=3s").out
+
+
+@pytest.mark.parametrize("options", [[], ["--at=10m"]])
+def test_a_cron_job_runs_its_new_image_with_the_other_options(options):
+    report = simulate([CRON_JOB], "--set-image=app:2", "--exit-code=3", *options)
+    pod = [obj for obj in report.data["objects"] if obj["kind"] == "Pod"][-1]
+    assert pod["spec"]["containers"][0]["image"] == "app:2"
+    assert pod["status"]["phase"] == "Failed"
+
+
+def test_a_new_image_goes_to_the_application_instead_of_its_cron_job():
+    report = simulate([CRON_JOB, WEB | {"kind": "StatefulSet"}], "--set-image=app:2", "--until=31")
+    template = report.object("StatefulSet", "web")["spec"]["template"]
+    assert template["spec"]["containers"][0]["image"] == "app:2"
 
 
 def test_a_proxy_in_a_cron_job_exits():

@@ -43,6 +43,8 @@ def cluster():
         # The time
         ({"always": [5, 600], "pods": {}, "atLeast": 1}, "the interval ends at 10:00.0"),
         ({"writes": {"since": 600}, "count": 0}, "10:00.0 is after the time of the check"),
+        ({"within": 20, "pods": {"ready": False}, "count": 0}, "before the first match"),
+        ({"within": 20, "event": {"type": "Warning"}, "count": 0}, "before the first match"),
         # The measurement
         (JOB | {"path": "status.failed", "equals": 0}, "while the object did not exist"),
         (JOB | {"path": "status.failed", "exists": False, "always": [15, 20]}, "did not exist"),
@@ -58,6 +60,7 @@ def cluster():
             {"always": [5, 10.005], "pods": {"labels": {"app": "web"}, "ready": True}, "count": 3},
             "terminating pods count as ready",
         ),
+        ({"at": 10, "pods": {"ready": True}, "count": 3}, "terminating pods count as ready"),
         ({"syncs": {"controller": "cronjob-controller"}, "count": 0}, "did not run"),
         ({"writes": {"agent": "cronjob-controller"}, "count": 0}, "did not run"),
         ({"refused": {}, "count": 0}, "counts a scenario's actions"),
@@ -87,6 +90,8 @@ def test_a_pass_without_evidence_gets_one_note(cluster, caplog, entry, note):
     [
         {"within": 600, "pods": {"ready": True}, "atLeast": 3},
         {"at": 20, "pods": {"node": "$NODE1"}, "atLeast": 1},
+        {"within": 20, "pods": {"labels": {"app": "web"}, "ready": False}, "count": 0},
+        {"within": [5, 20], "pods": {"labels": {"app": "web"}, "ready": False}, "count": 0},
         JOB | {"exists": False},
         JOB | {"always": True, "path": "status.succeeded", "equals": 0},
         JOB | {"within": 20, "path": "status.failed", "equals": 1},

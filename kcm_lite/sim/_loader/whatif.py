@@ -10,6 +10,7 @@ import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from dataclasses import replace as with_fields
+from datetime import timedelta
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -106,7 +107,7 @@ class WhatIf:
 NO_WHAT_IF = WhatIf()
 
 SUPPORTED_KINDS: dict[str, tuple[type[Object], ...]] = {
-    "set_image": ROLLING,
+    "set_image": (*ROLLING, CronJob),
     "scale": SCALABLE,
     "fail_ready": LONG_RUNNING,
     "start": WORKLOADS,
@@ -250,6 +251,9 @@ def apply_what_if(
         length = cron_run_length(cron_jobs, wait=alone)
         if isinstance(target, CronJob):  # otherwise, the options would have no effect
             length = max(length, cron_run_length([target]))
+            if questions.set_image:  # only a later Job has the new image
+                due = _run_times(target, 1, after=last)
+                length = max([length, *(t + CRON_MARGIN for t in due if t <= CRON_MAX_WAIT)])
         until = max(length + _upper_bound(questions.duration), last)
         until += ACTION_TIME if steps and until < last + ACTION_TIME else 0.0
         later = dict.fromkeys(_rare_run_notes(cron_jobs, until, scenario.namespace))
@@ -309,6 +313,8 @@ def find_target(objects: Sequence[Object], questions: WhatIf, namespace: str) ->
         raise BadInput([Problem(first, f"the manifests contain no workload ({kinds})")])
     if questions.target is None:
         fit = [o for o in workloads if not _unsupported_options(o, options_set(questions))]
+        if questions.set_image:  # a CronJob beside an application is rarely the one that is meant
+            fit = [o for o in fit if isinstance(o, ROLLING)] or fit
         fit = [o for o in fit if isinstance(o, PREFERRED_TARGETS)] or fit
         if len(workloads) > 1 and len(fit) != 1:
             have = ", ".join(name_of(o, namespace) for o in fit or workloads)
@@ -486,6 +492,10 @@ def _pods_of(target: Workload) -> Match:
 
 def _overrides(target: Workload, what_if: WhatIf) -> list[Override]:
     pods, out = _pods_of(target), []
+    images = new_images(target, what_if.set_image, [])
+    new_pods = replace(pods, images={**(pods.images or {}), **images}) if images else pods
+    if isinstance(target, CronJob):  # its pods are recognized by their images
+        pods = new_pods
     for field, span in (("start_after", what_if.start), ("ready_after", what_if.ready)):
         if isinstance(span, Range):
             out.append(Override(match=pods, changes={}, ranges={field: span}))
@@ -499,8 +509,7 @@ def _overrides(target: Workload, what_if: WhatIf) -> list[Override]:
             out.append(_exit_override(pods, good, duration))
         if what_if.fail is not None:
             out.append(_exit_override(replace(pods, share=what_if.fail), code, duration))
-    images, spec = new_images(target, what_if.set_image, []), template_of(target).spec
-    new_pods = replace(pods, images=images) if images else pods
+    spec = template_of(target).spec
     if what_if.fail_ready is not None:
         match = replace(new_pods, share=what_if.fail_ready)
         out.append(Override(match=match, changes={"never_ready": True}))
@@ -570,5 +579,6 @@ def _rare_run_notes(cron_jobs: Iterable[CronJob], until: float, namespace: str) 
                 )
 
 
-def _run_times(cron_job: CronJob, count: int) -> list[float]:
-    return [(run - START).total_seconds() for run in next_runs(cron_job, START, count)]
+def _run_times(cron_job: CronJob, count: int, after: float = 0.0) -> list[float]:
+    runs = next_runs(cron_job, START + timedelta(seconds=after), count)
+    return [(run - START).total_seconds() for run in runs]

@@ -25,7 +25,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Mapping
-from functools import partial
+from functools import cache, partial
 from math import inf
 from typing import Any
 
@@ -340,6 +340,8 @@ class _Watcher:
         self.e = expectation
         self.start, self.end = min(expectation.start, end), min(expectation.end, end)
         self.value: Any = expectation.look(None) if expectation.subject == OBJECT else 0
+        # A count takes few values, but is tested after each of thousands of writes.
+        self.test: Test = self.e.test if self.e.subject == OBJECT else cache(self.e.test)
         self.members: set[str] = set()
         self.missing = expectation.compares  # true until the object first appears
         self.outcome: Outcome | None = None
@@ -376,7 +378,7 @@ class _Watcher:
             return
         moment = max(self.start, now)
         if moment < until and moment <= self.end:
-            ok = self.e.test(self.value)
+            ok = self.test(self.value)
             if self.e.mode == "at" or ok != (self.e.mode == "always"):
                 self.outcome = Outcome(self.e, ok, moment, self.value)
                 return
@@ -393,6 +395,8 @@ def evaluate(expectations: Iterable[Expectation], trace: Trace, end: float) -> l
             if entry.t > now:
                 watcher.decide(now, entry.t)
                 now = entry.t
+            if watcher.outcome is not None and not watcher.missing:
+                break
             watcher.observe(entry)
         watcher.decide(now, inf)
     return [_reported(w.outcome, missing=w.missing) for w in watchers if w.outcome]

@@ -13,6 +13,7 @@ import msgspec
 from kcm_lite.api.core import Pod
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.sim.scenario._evidence.fields import contradicted_status, unmeasured, versions_of
 from kcm_lite.sim.scenario._evidence.filters import Vocabulary
 from kcm_lite.sim.scenario.expect import OBJECT, Expectation, Outcome, evaluate
@@ -55,6 +56,26 @@ def _doubts(vocabulary: Vocabulary, outcome: Outcome) -> Iterator[tuple[str, str
         yield from _count_doubts(vocabulary, outcome, end)
     elif outcome.ok:
         yield from _object_doubts(vocabulary, outcome, start, end)
+    if expectation.mode == "within" and outcome.ok and not outcome.found:
+        yield "within", _before_any_match(vocabulary.cluster, outcome)
+
+
+def _before_any_match(cluster: Cluster, outcome: Outcome) -> str:
+    """Say if an assertion that something is absent held only before that first appeared."""
+    expectation = outcome.expectation
+    if expectation.compares:  # a field has its own rule, which knows about statuses
+        return ""
+    any_match = msgspec.structs.replace(expectation, start=0.0, test=bool)
+    (first,) = evaluate([any_match], cluster.trace, cluster.now)
+    if not first.ok or first.t <= outcome.t:
+        return ""
+    afterward = msgspec.structs.replace(expectation, start=first.t)
+    if evaluate([afterward], cluster.trace, cluster.now)[0].ok:
+        return ""
+    return (
+        f"it held only before the first match, at {stamp(first.t)}; "
+        "start the interval later, or use at or always"
+    )
 
 
 def _object_doubts(
@@ -81,7 +102,7 @@ def _count_doubts(
     cluster = vocabulary.cluster
     if outcome.found:
         if outcome.ok and subject == "pods" and terms.get("ready") and "deleting" not in terms:
-            yield subject, _terminating_pods(cluster, expectation)
+            yield subject, _terminating_pods(cluster, outcome, end)
         return
     # An unknown name also explains a failure.
     if unknown := list(vocabulary.doubts(subject, terms, end)):
@@ -100,8 +121,12 @@ def _expects_pods(expectation: Expectation) -> bool:
     return bool(has_state) or expectation.test(1)
 
 
-def _terminating_pods(cluster: Cluster, expectation: Expectation) -> str:
+def _terminating_pods(cluster: Cluster, passed: Outcome, end: float) -> str:
     """Say if an assertion needs the pods that are ready, but unavailable because they terminate."""
+    expectation = passed.expectation
+    interval = (expectation.start, end) if expectation.mode == "always" else (passed.t, passed.t)
+    if not _has_terminating_pods(cluster, *interval):
+        return ""
 
     def is_available(pod: Pod) -> bool:
         return pod.metadata.deletion_timestamp is None and bool(expectation.look(pod))
@@ -112,3 +137,18 @@ def _terminating_pods(cluster: Cluster, expectation: Expectation) -> str:
     if outcome.ok or (expectation.mode == "always" and outcome.t == expectation.end):
         return ""
     return "it holds only because terminating pods count as ready; add deleting: false"
+
+
+def _has_terminating_pods(cluster: Cluster, start: float, end: float) -> bool:
+    """Return whether a pod was terminating in an interval, without the cost of an evaluation."""
+    terminating = set()
+    for write, pod in accepted_writes(cluster.trace, resource="pods"):
+        if write.t > end:
+            break
+        if write.new is None and write.t <= start:
+            terminating.discard(pod.metadata.uid)
+        elif pod.metadata.deletion_timestamp is not None:
+            if write.t > start:
+                return True
+            terminating.add(pod.metadata.uid)
+    return bool(terminating)
