@@ -60,6 +60,7 @@ PAGES = 'fingerprint(website["spec"]["pages"])'
 FIELDS = '{"readyReplicas": actual["status"].get("readyReplicas", 0)}'
 NO_OWNER = '{"namespace": "default", "name": "blog"}, "data": pages'
 ROLE = '{"kind": "Role", "metadata": child_metadata(website), "rules": [RULE]}'
+POD_NAME = "{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}"
 KNOWS_ROLES = """\
 API_VERSIONS["Role"] = "rbac.authorization.k8s.io/v1"
 CHILD_KINDS += ("Role",)
@@ -122,10 +123,39 @@ BUGS = {
         "A restart of the operator changes",
         (CODE, PAGES, '",".join(set(website["spec"]["pages"]))'),
     ),
+    "host name": (
+        "restart_changes",
+        "Deployment blog: spec.template.metadata.annotations.example.com/pages",
+        (CODE, PAGES, "socket.gethostname()"),
+        (CODE, "", "import socket"),
+    ),
+    "pod name": (
+        "restart_changes",
+        "Website blog: status.by",
+        (CODE, FIELDS, f'{FIELDS} | {{"by": os.environ["POD"]}}'),
+        (CODE, "", "import os"),
+        (DEPLOYMENT, "env:\n", f"env:\n        - {POD_NAME}\n"),
+    ),
+    "no rule for Events": (
+        "loss",
+        "resources: [events], verbs: [create]",
+        (RBAC, "[events]", "[event]"),
+    ),
+    "no ServiceAccount": (
+        "settles and not loss",
+        "serviceAccountName in manifests/3-deployment.yaml",
+        (DEPLOYMENT, "serviceAccountName:", "# serviceAccountName:"),
+    ),
     "flag": (
         "arguments",
         "unrecognized arguments: --metric",
         (DEPLOYMENT, "--metrics", "--metric"),
+    ),
+    "entry point": (
+        "arguments",
+        "the command operator is not in pyproject.toml's scripts",
+        (DEPLOYMENT, "command:", "# command:"),
+        ("Dockerfile", '["my-operator"]', '["operator"]'),
     ),
     "probe": ("probes", "--health-probe-bind-address=:8081", (DEPLOYMENT, "=:8081", "=:9090")),
     "data file": (
