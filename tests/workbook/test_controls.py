@@ -12,7 +12,7 @@ from kcm_lite._workbook.examples import prerequisites
 from kcm_lite.notebook import Control, Plot, explore
 from kcm_lite.notebook._chapters import figures
 from tests.workbook.front_end import Editor
-from tests.workbook.test_site import run
+from tests.workbook.on_site import run
 
 pytestmark = pytest.mark.slow
 

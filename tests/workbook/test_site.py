@@ -3,10 +3,8 @@
 tests/work/test_site.py covers how the site stores, saves and loads the reader's edits.
 """
 
-import asyncio
 import base64
 import io
-import json
 import re
 import sys
 import zipfile
@@ -20,6 +18,7 @@ from kcm_lite.sim import _sandbox
 from tests.notebook.support import read
 from tests.support.tools import ROOT
 from tests.support.trials import CHECKS, SKIPPED_CHECKS, chosen
+from tests.workbook.on_site import run
 from tests.workbook.support import BOOK, released_source, save, tried_editions
 
 sys.path.append(str(ROOT / "_ext"))
@@ -28,20 +27,6 @@ from kcm_book.pages import folding, part_one
 
 PLOT_OR_PLAYER = re.compile(r"^\[Plot\]|\n +\d+\.\d{3} s  ")
 WITHOUT = "This example runs without your experiment with"
-
-
-def run(*cells, settings=None, old=None, **drafts):
-    """Return the items of a run's output, joined by key."""
-    items = []
-    asked = {"cells": cells, "drafts": drafts, "settings": settings or {}} | (old or {})
-    request = json.dumps(asked)
-    finished = asyncio.run(in_chapter.run(request, lambda item: items.append(json.loads(item))))
-    output = {key: value for item in items for key, value in item.items()}
-    files = [item for item in items if "file" in item]
-    if files:  # the simulator's wheel follows the reader's
-        output |= files[0] | {"files": [item["file"] for item in files]}
-    assert finished == ("traceback" not in output)
-    return output | {"text": "".join(item.get("text", "") for item in items)}
 
 
 @pytest.mark.slow
