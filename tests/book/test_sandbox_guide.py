@@ -76,7 +76,7 @@ def test_a_logged_traceback_is_raised():
         sandbox.run_for(1)
 
 
-def test_a_query_is_rejected():
+def test_an_unknown_parameter_is_rejected():
     with closing(Sandbox()) as sandbox:
-        response = sandbox.call(lambda c: c.request("GET", "/api/v1/pods?limit=1"))
+        response = sandbox.call(lambda c: c.request("GET", "/api/v1/pods?limt=1"))
     assert response["reason"] == "BadRequest"
