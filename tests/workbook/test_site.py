@@ -163,7 +163,8 @@ def test_the_suggested_tenfold_batches_work_beside_an_answer():
 
     def seconds(widget):
         drafts = {"your-slow-start": answer, "replicaset-widget": widget}
-        output = run("replicaset-widget", settings={"pods allowed (quota)": "100"}, **drafts)
+        settings = {"pods allowed (quota)": "100", "requests per second (QPS)": "1000"}
+        output = run("replicaset-widget", settings=settings, **drafts)
         return float(re.match(r"100 pods were created in (\S+) s", output["caption"])[1])
 
     assert seconds(tenfold) < seconds(widget)
