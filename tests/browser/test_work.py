@@ -120,7 +120,7 @@ def test_work_goes_to_jupyter_and_returns_to_an_empty_browser(reader, browser, a
         expect(reader.panel).to_contain_text("Loaded 6 edits", timeout=120_000)
         assert "no new edits" in reader.load_work(project)
         reader.choose("Reset all")
-        assert "For 3 cells, the file has a text that this browser had" in reader.load_work(work)
+        assert "For 3 cells, the file has code that this browser had" in reader.load_work(work)
         reader.choose("Restore all from the file")
         reader.page.get_by_role("link", name="Continue: Run your manager").click()
         assert "In Jupyter" in reader.cell("closing-scratch").code.input_value()

@@ -101,7 +101,7 @@ def _decoded(content: bytes, encoding: str) -> str | None:
 
 
 def _surprise(text: str, page: CodePage) -> float:
-    """Return the logarithm of the odds against a text."""
+    """Return the logarithm of the odds against the decoded names."""
     total = 0.0
     for before, character, after in zip(f"/{text}", text, f"{text[1:]}/", strict=False):
         touches_ascii = before in ascii_letters or after in ascii_letters

@@ -44,7 +44,7 @@ export function offerOlder(work, offered, used) {
     return element("li", "", text, button("Restore", () => use([edit])));
   });
   // The file can still be the newest, if the reader has gone back to an earlier text in another browser.
-  const summary = element("p", "", `For ${counted(offered.length, "cell")}, the file has a text that this browser had before. Your current text stays, unless you restore the file's.`);
+  const summary = element("p", "", `For ${counted(offered.length, "cell")}, the file has code that this browser had before. Your current code stays, unless you restore the file's.`);
   const all = offered.length > 1 ? [button("Restore all from the file", () => use(offered))] : [];
   return element("div", "kcm-offers", summary, problem, ...all, element("ul", "", ...rows));
 }
