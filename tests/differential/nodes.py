@@ -54,7 +54,9 @@ class Kubelets:
         node = manifest("v1", "Node", name, spec={"taints": list(taints)})
         node["metadata"] |= {"labels": labels, "annotations": annotations}
         self.api.create(node)
-        lease = manifest("coordination.k8s.io/v1", "Lease", name, spec={"holderIdentity": name})
+        # If upstream first sees a Lease without renewTime, no later time counts as a renewal.
+        spec = {"holderIdentity": name, "renewTime": _renew_time()}
+        lease = manifest("coordination.k8s.io/v1", "Lease", name, spec=spec)
         lease["metadata"]["namespace"] = LEASES
         self.api.create(lease)
         self.start(name)
@@ -90,7 +92,7 @@ class Kubelets:
         # They have their own threads, so that a slow API server cannot make a node look dead.
         with ThreadPoolExecutor(32) as pool:
             while not self._stop.wait(HEARTBEAT_PERIOD):
-                patch = {"spec": {"renewTime": datetime.now(UTC).isoformat("T", "microseconds")}}
+                patch = {"spec": {"renewTime": _renew_time()}}
                 for name in self.running.copy():
                     pool.submit(self._tolerantly, self.api.patch, "Lease", name, patch, "", LEASES)
 
@@ -124,6 +126,10 @@ class Kubelets:
             self._report(pod, status, resourceVersion=version)
         elif phase == "Running" and image == "exit":
             self._report(pod, _terminated(pod, int(tag)), resourceVersion=version)
+
+
+def _renew_time():
+    return datetime.now(UTC).isoformat("T", "microseconds")
 
 
 def _conditions(ready):
