@@ -91,6 +91,14 @@ def test_a_value_is_much_nearer_to_its_slider_than_to_the_next_label(watched: Wa
     assert 0 < 3 * to_track < to_label
 
 
+def test_a_phone_aligns_the_keys_of_an_item_in_a_yaml_list(phone):
+    phone.open("book/guides/how_pods_behave.html")
+    manifest = phone.page.locator(".highlight-yaml").first
+    name = manifest.get_by_text("name", exact=True).last.bounding_box()
+    image = manifest.get_by_text("image", exact=True).bounding_box()
+    assert image["x"] == pytest.approx(name["x"], abs=1)
+
+
 def test_sources_on_a_phone(phone: Watched, site: Path) -> None:
     """The highlighted source of each module, which a reference links to."""
     paths = [path for path in built_pages(site) if path.startswith("_modules/")]
