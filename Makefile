@@ -17,7 +17,7 @@
 # make export    write kcm_lite/ from the notebooks, set which cells collapse, refresh the saved
 #                outputs and images of the first part, "Follow the calls" and the library guide,
 #                and remove all others; after a release, it also changes the first part's stamp
-# make pins      pin the newest versions in the three files of requirements
+# make pins      pin the newest versions of the requirements, and of plotly.js
 # make pictures  save the README's plots from the built book
 # make clean     remove what was built; make clean-all removes the environment too
 #
@@ -135,8 +135,8 @@ export: $(VENV)/dev-ready
 	$(BIN)/python tools/reading_times.py
 	$(BIN)/python tools/outputs.py
 
-pins: $(VENV)/pyvenv.cfg
-	$(BIN)/python tools/pins.py
+pins: $(VENV)/book-ready
+	$(BIN)/python -m tools.pins
 
 pictures: book $(VENV)/dev-ready
 	$(BIN)/python -m tools.pictures

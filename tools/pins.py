@@ -1,6 +1,6 @@
 """Pin the newest versions that fit together in the three files of requirements.
 
-python tools/pins.py  # make pins
+python -m tools.pins  # make pins
 
 Each list has what the project uses directly, and pip adds the rest. The largest list is resolved
 first, so that a package has the same version in all three files.
@@ -16,6 +16,8 @@ import tempfile
 import tomllib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+
+from tools import pin_plotly
 
 ROOT = Path(__file__).resolve().parent.parent
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
@@ -76,7 +78,9 @@ def main() -> None:
             "The pins must install on Binder, so resolve them on Linux with Python 3.11: "
             "make clean-all pins PYTHON=python3.11"
         )
-    dev = resolve(DEV, [name + limit for name, (limit, _) in LIMITS.items()])
+    plotly, script = pin_plotly.newest_pair(json.loads(pin_plotly.PIN.read_bytes()))
+    limits = [name + limit for name, (limit, _) in LIMITS.items()]
+    dev = resolve(DEV, [*limits, f"plotly=={plotly}"])
     book, binder = resolve(BOOK, list(dev.values())), resolve(BINDER, list(dev.values()))
     others = [pin for name, pin in dev.items() if name not in INTEL_MAC]
     older = [f"{name}=={version}" for name, version in INTEL_MAC.items()]
@@ -89,6 +93,8 @@ def main() -> None:
     for name, pins in files.items():
         text = rewritten((ROOT / name).read_text(encoding="utf-8"), pins)
         (ROOT / name).write_text(text, encoding="utf-8", newline="\n")
+    pin_plotly.PIN.write_text(f"{json.dumps(script, indent=2)}\n", encoding="utf-8", newline="\n")
+    print("The pins are updated. Now run: make export lint test")
 
 
 if __name__ == "__main__":

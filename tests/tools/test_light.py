@@ -14,7 +14,7 @@ from kcm_book.assets import light
 
 
 def test_the_small_plotly_is_the_one_of_the_python_package() -> None:
-    assert get_plotlyjs_version() == light.PLOTLY.version
+    assert get_plotlyjs_version() == light.PLOTLY.version, "run make pins"
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import pytest
 from packaging.requirements import Requirement
 
 from tests.support.tools import ROOT
-from tools import install, pins
+from tools import install, pin_plotly, pins
 
 
 def pinned(*files, **machine):
@@ -64,3 +64,18 @@ def test_a_newer_python_gets_wheels_or_else_advice(status, monkeypatch, capsys):
     assert {"--only-binary=:all:", "numpy", pinned("requirements.txt")["pandas"]} <= {*commands[0]}
     assert " -e . " in " ".join(commands[0])
     assert ("make book PYTHON=python3.14" in capsys.readouterr().err) == bool(status)
+
+
+@pytest.mark.parametrize(
+    ("registry", "plotly", "script"),
+    [
+        ({"small@2": "new"}, "8", {"version": "2", "integrity": "new"}),
+        ({"small@1": "replaced"}, "7", {"version": "1", "integrity": "old"}),
+    ],
+)
+def test_plotly_is_as_new_as_its_script_allows(monkeypatch, registry, plotly, script):
+    wheels = {"plotly": ("8", "2"), "plotly<8": ("7", "1")}
+    monkeypatch.setattr(pin_plotly, "versions_in_wheel", wheels.get)
+    monkeypatch.setattr(pin_plotly, "checksum", registry.get)
+    pin = {"name": "small", "version": "1", "integrity": "old"}
+    assert pin_plotly.newest_pair(pin) == (plotly, pin | script)

@@ -6,6 +6,7 @@ classes that the site does not have; its icons, a script of 1.5 MB, become pictu
 
 from __future__ import annotations
 
+import json
 import re
 import shutil
 from pathlib import Path
@@ -17,11 +18,8 @@ from sphinx.application import Sphinx
 
 from kcm_book.assets import bundle, npm
 
-PLOTLY = npm.Package(
-    "plotly.js-cartesian-dist-min",
-    "4.1.1",  # as in the Python package
-    "sha512-o8GrFeusncwBIxbBynRJpY4pkgVB6caM+JLpwrLYbbsO7dZ8FJ+SVN2Fr+L7kiG/Z6w4P5O0Jus/Qr5EefHVeg==",
-)
+PLOTLY = npm.Package(**json.loads(Path(__file__).with_name("plotly.json").read_bytes()))
+"""``make pins`` keeps this at the version that the Python package uses."""
 THEME = Path(pydata_sphinx_theme.__file__).parent / "theme/pydata_sphinx_theme/static"
 ICONS = "scripts/fontawesome.js"
 
