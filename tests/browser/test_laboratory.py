@@ -75,7 +75,8 @@ def test_the_plots_follow_an_edit_or_say_that_they_do_not(reader):
     settings = reader.edit("job-backoff-settings", "BASE = 10", "BASE = 20")
     expect(opening).to_contain_text("without your edits")
     assert reader.page.locator(".tag_needs-kernel.kcm-affected").count() == 2
-    widget.run()
+    opening.get_by_role("link", name="Run it with your edits").click()
+    expect(widget.root).to_contain_text("Computed with your edits.")
     assert base.get_attribute("aria-valuetext") == "20 s" and "1220 s were" in caption.inner_text()
     base.press("ArrowRight")
     widget.output()

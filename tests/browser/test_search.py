@@ -109,6 +109,23 @@ def test_a_part_of_a_chinese_term_finds_the_term(watched, query, term):
     assert f"#term-{term}" in links.evaluate_all("links => links.map((link) => link.hash)")[:2]
 
 
+@pytest.mark.parametrize(
+    ("query", "first"),
+    [
+        ("slow start", "3_replicaset.html#slow-start"),
+        ("three writes", "4_job.html#three-writes"),
+        ("tombstone", "07_informers.html"),
+    ],
+)
+def test_a_section_with_that_title_is_first_and_no_place_appears_twice(watched, query, first):
+    pages = search(watched, query)
+    links = watched.page.locator("#search-results ul.search li > a")
+    assert links.first.get_attribute("href").endswith(first)
+    places = zip(pages, links.all_inner_texts(), strict=True)
+    places = [place for place in places if place[0] != "reference/glossary"]  # terms have no title
+    assert len(places) == len(set(places))
+
+
 def test_the_page_shows_the_ranking(watched, ranking):
     assert search(watched, "what is an informer") == ranking("what is an informer") != []
 

@@ -299,3 +299,12 @@ def test_a_hint_names_no_function_of_a_later_chapter():
     output = run("startup-rules", **{cell.id: cell.source.partition("\n")[2].replace(wait, "pass")})
     assert "work of run_controllers" in output["text"] and "start_informers" not in output["text"]
     assert output["groups"]["1"]["passed"] is False
+
+
+def test_a_missing_library_is_reported_in_the_cell_that_imports_it(monkeypatch):
+    monkeypatch.setitem(sys.modules, "pandas", None)
+    cell = "expectations-scratch"
+    error = run(cell, **{cell: "x = 1\nimport pandas as pd\nprint(pd)"})["traceback"]
+    assert f'cell {cell}>", line 2' in error and "lab-table" not in error
+    assert run(cell, **{cell: "pd = 3\nprint(pd)"})["text"] == "3\n"
+    assert "pandas does not run in this page" in run(cell, **{cell: "print(pd)"})["traceback"]

@@ -148,6 +148,8 @@ def _run_prerequisites(
     output: in_cell.Output,
 ) -> None:
     cells = workbook.cells
+    own = (n for n in ast.walk(ast.parse(cells[position].source)) if isinstance(n, ast.stmt))
+    own_names = {name for statement in own for name in defined_names(statement)}
     for index, node in prerequisites(book(), cells, position, redefinable):
         output.emit(uses=cells[index].id)
         workspace.start_cell(cells[index], is_example=True)
@@ -157,7 +159,12 @@ def _run_prerequisites(
         if not is_replaced:
             code = bindings.rewritten(code, workspace)
         in_cell.register(cells[index].source, cells[index].filename)
-        exec(compile(code, cells[index].filename, "exec", dont_inherit=True), namespace)
+        try:
+            exec(compile(code, cells[index].filename, "exec", dont_inherit=True), namespace)
+        except ModuleNotFoundError:
+            # A lab imports pandas as pd. A cell with its own pd must succeed or fail by itself.
+            if own_names.isdisjoint(defined_names(node)):
+                raise
         if is_replaced:
             workspace.rebind(names)  # a later exported cell has taken them back
 

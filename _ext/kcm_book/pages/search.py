@@ -47,7 +47,7 @@ def index_glossary_terms(app: Sphinx, doctree: nodes.document) -> None:
         return
     app.env.note_dependency(str(glossary))
     entries = [
-        ("single", name, section["ids"][0], "main", None)
+        ("single", name, "", "main", None)  # with an anchor, a search would list the page twice
         for entry in ENTRY.finditer(glossary.read_text(encoding="utf-8"))
         if normpath(f"{dirname(GLOSSARY)}/{entry['page']}") == app.env.docname
         for name in entry["term"].removesuffix(")").split(" (")  # "PodDisruptionBudget (PDB)"

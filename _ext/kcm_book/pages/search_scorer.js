@@ -91,9 +91,22 @@ if (typeof Search !== "undefined") {
       .map(({ term, chinese, anchor }) => result(GLOSSARY, anchor, `${chinese}: ${term}`));
   }
 
+  // A section whose title is the query comes first, preferably that of the best page. One word, such
+  // as "Job", is the title of too many sections to count on other pages.
+  function preferSection(results, query) {
+    const [bestPage] = results.at(-1) ?? [];
+    const wanted = stems(query);
+    const matches = results.filter(([page, title]) =>
+      !page.startsWith("book/reference/api/") && String(stems(title.split(" > ").at(-1))) === String(wanted));
+    let section = matches.findLast(([page]) => page === bestPage);
+    if (wanted.length > 1) section ??= matches.at(-1);
+    if (section) results.push(...results.splice(results.indexOf(section), 1));
+  }
+
   // Sphinx shows the results from the last to the first.
   Search._performSearch = (query, ...parsed) => {
     const results = _performSearch(query, ...parsed);
+    preferSection(results, query);
     if (typeof kcmNames === "undefined") return results;
     // The pages that have a whole flag come before those that have only its words.
     const flag = /^--[\w-]+/.exec(query.trim())?.[0];

@@ -41,6 +41,9 @@ export class WidgetCell extends ChapterCell {
     if (now === "[]") this.clearResult();
     this.say(this.hint);
     const link = Object.assign(element("a", "", "Run it with your edits"), { href: `#${this.root.id}` });
+    link.addEventListener("click", () => {
+      if (!this.running) this.runOrStop();
+    });
     this.#openingNotice.replaceChildren(...(now === "[]" ? [] : ["This plot shows the book's code, without your edits. ", link, "."]));
   }
 
