@@ -38,7 +38,7 @@ from kcm_book.execution.execute import MAX_KERNELS, Execution  # noqa: E402
 from kcm_book.execution.kernels import kernel_managers  # noqa: E402
 from kcm_book.pages.cells import EXPLORER, PLOTLY, join_streams, starting_point  # noqa: E402
 
-from tools import figure_images  # noqa: E402
+from tools import figure_images, grayscale  # noqa: E402
 from tools.fresh_outputs import FreshOutputs, inputs_of, start_from_git  # noqa: E402
 
 WITH_OUTPUTS = (*NOTEBOOKS, "kubernetes/00a_follow_the_calls", "guides/use_the_python_library")
@@ -150,6 +150,8 @@ def save(path: Path, executed: Sequence[NotebookNode], redraw: bool = False) -> 
     """Save the outputs of a run in its notebook, and return whether they are complete."""
     images = _earlier_images(path)
     missing = {k: figure for k, figure in figures_in(executed).items() if redraw or k not in images}
+    if path.stem in NOTEBOOKS:  # these are printed
+        missing = {key: grayscale.with_patterns(figure) for key, figure in missing.items()}
     is_complete = True
     if missing and (browser := figure_images.find_browser()):
         images |= figure_images.draw(missing, browser)
