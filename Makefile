@@ -2,6 +2,7 @@
 # make serve     build it and serve it on this machine
 # make lab       open the notebooks in JupyterLab (NOTEBOOKS=../my-notebooks opens your copies)
 #                (PORT=8889 chooses another port, for both)
+# make pdf       build the first part from its saved outputs, in _build/documents; so does make epub
 # make check     test the manager in a reader's saved notebooks (NOTEBOOKS=folder); it runs their code
 # make test      run the quick tests, and report those that have become slow
 # make test-all  run the slow ones too, which have the marker pytest.mark.slow
@@ -38,7 +39,7 @@ AS_ROOT = $(if $(filter 0,$(shell id -u)),--allow-root)
 # Without cached bytecode, every kernel and subprocess would compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: book serve lab check test test-all coverage mutants differential fidelity style lint-js lint export pins pictures clean clean-all
+.PHONY: book serve pdf epub lab check test test-all coverage mutants differential fidelity style lint-js lint export pins pictures clean clean-all
 .DELETE_ON_ERROR:
 
 # Sphinx warns only about pages that it reads, so after a failure it must read all of them again.
@@ -48,6 +49,12 @@ book: $(VENV)/book-ready
 
 serve: book
 	@$(BIN)/python $(strip tools/serve.py $(PORT))
+
+pdf: $(VENV)/dev-ready
+	@$(BIN)/python tools/documents.py pdf
+
+epub: $(VENV)/book-ready
+	@$(BIN)/python tools/documents.py epub
 
 lab: $(VENV)/book-ready
 	$(BIN)/jupyter lab --notebook-dir="$(or $(NOTEBOOKS),book)" --port=$(or $(PORT),8888) $(AS_ROOT) \

@@ -8,6 +8,7 @@ jobs:
   build:
     runs-on: ubuntu-latest
     timeout-minutes: 30
+    permissions: {contents: read, pages: read}
     env:
       KCM_LITE_REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
       KCM_LITE_REQUIRE_LIVE_CELLS: "1"
@@ -16,6 +17,10 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with: {python-version: "3.11", cache: pip, cache-dependency-path: "requirements*.txt"}
+      - id: pages
+        uses: actions/configure-pages@v5
+      - run: make pdf epub
+        env: {KCM_LITE_SITE: "${{ steps.pages.outputs.base_url }}"}
       - run: make book
       - name: Run a cell of the built site in Chrome
         run: |

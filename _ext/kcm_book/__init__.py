@@ -16,13 +16,14 @@ from sphinx.application import Sphinx
 from sphinx.config import Config
 
 import kcm_lite
-from kcm_book import progress
+from kcm_book import builders, progress
 from kcm_book.assets import licenses, light, versions
 from kcm_book.execution import cache, execute
 from kcm_book.pages import (
     appendix,
     cells,
     checks,
+    downloads,
     finished_files,
     folding,
     live,
@@ -55,6 +56,8 @@ def add_footer(
     app: Sphinx, pagename: str, templatename: str, context: dict[str, Any], doctree: object
 ) -> None:
     """Say which version of the package a page's cells ran with, and link to the licenses."""
+    if "theme_extra_footer" not in context:  # the epub builder has its own theme
+        return
     address = context["pathto"](licenses.PAGE)
     context["theme_extra_footer"] += (
         f'<p class="kcm-version">kcm-lite {kcm_lite.__version__}; every output on this page '
@@ -111,6 +114,8 @@ def setup(app: Sphinx) -> dict[str, Any]:
     for script in ("kcm_code.js", "kcm_lines.js", "kcm_link.js", "kcm_names.js"):
         app.add_js_file(script, loading_method="defer")
     app.add_css_file("kcm_book.css")
+    for sheet in ("kcm_print.css", "kcm_print_site.css"):
+        app.add_css_file(sheet, priority=900, media="print")
     cache.setup(app)
     for listener in (set_version, add_static_files, repository.configure):
         app.connect("config-inited", listener)
@@ -123,6 +128,8 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_config_value("kcm_moved", {}, "html", (dict,))
     app.connect("env-before-read-docs", execute.fill_cache)
     progress.setup(app)
+    builders.setup(app)
+    downloads.setup(app)
     licenses.setup(app)
     live.setup(app)
     manual.setup(app)

@@ -144,7 +144,8 @@ class Watched:
         self.page.goto(self.origin + path)
         plots = self.page.locator(".kcm-plot")
         if plots.count():
-            self.page.evaluate("dispatchEvent(new Event('beforeprint'))")
+            for event in ("beforeprint", "afterprint"):
+                self.page.evaluate("(name) => dispatchEvent(new Event(name))", event)
             self.page.wait_for_function(
                 "[...document.querySelectorAll('.kcm-plot')].every((plot) => plot.dataset.drawn)"
             )

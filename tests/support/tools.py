@@ -102,11 +102,11 @@ def lay_book(root: Path, page: list[dict[str, Any]] | None = None, index: str = 
     return root
 
 
-def build_book(root: Path, **environment: str) -> subprocess.CompletedProcess[str]:
-    """Build a book as ``make book`` does."""
+def build_book(root: Path, *options: str, **environment: str) -> subprocess.CompletedProcess[str]:
+    """Build a book as ``make book`` does, or with other options."""
     command = [
         str(Path(sys.executable).with_name("jupyter-book")),
-        *["build", str(root), "-q", "-W", "-n", "--keep-going"],
+        *["build", str(root), "-q", *(options or ["-W", "-n", "--keep-going"])],
     ]
     env = {**os.environ, **environment}
     return subprocess.run(command, capture_output=True, text=True, env=env, check=False)

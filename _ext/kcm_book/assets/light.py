@@ -34,9 +34,10 @@ DRAWING = re.compile(r'\[(\d+),(\d+),\[[^\]]*\],"(f[0-9a-f]+)","(M[^"]+)"\]')
 
 def lighten(app: Sphinx, exception: Exception | None) -> None:
     """Finish a built site."""
-    if exception is not None or app.builder.format != "html":
-        return
     site = Path(app.outdir)
+    has_theme = app.builder.format == "html" and (site / "_static" / ICONS).exists()  # not epub
+    if exception is not None or not has_theme:
+        return
     _add_plotly(site)
     icons = drawings((THEME / ICONS).read_text(encoding="utf-8"))
     used = classes(site)

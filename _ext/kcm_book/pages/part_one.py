@@ -108,7 +108,7 @@ class MarkChapter(SphinxPostTransform):
                 block.rawsource = cell.source[len(header(cell)) :]
                 block[:] = [nodes.Text(block.rawsource)]
                 node["classes"].append("kcm-blank" if cell.target else "kcm-exported")
-                node.insert(0, _badge(" · ".join(_facts(cell, replaced))))
+                node.insert(0, _badge(" · ".join(facts(cell, replaced))))
             elif "needs-kernel" in cell.tags:
                 node.insert(0, _badge(LAB if "interact" in cell.tags else NEEDS_KERNEL))
         self._add_work(PAGES.index(self.env.docname) + 1)
@@ -155,11 +155,7 @@ def _controls(cells: Sequence[Cell], cell: Cell, replaced: Replacements) -> str:
     example = next_example(cells, cell) if cell.module else None
     data: dict[str, Any] = {
         "example": example.id if example else None,
-        "before": "\n".join(
-            old.text
-            for old, new in sorted(replaced, key=lambda pair: pair[1].line)
-            if new.cell == cell
-        ),
+        "before": replaced_text(cell, replaced),
         "temporary": [
             {"name": old.name, "text": old.text, "until": new.cell.filename}
             for old, new in replaced
@@ -176,7 +172,13 @@ def _controls(cells: Sequence[Cell], cell: Cell, replaced: Replacements) -> str:
     )
 
 
-def _facts(cell: Cell, replaced: Replacements) -> Iterator[str]:
+def replaced_text(cell: Cell, replaced: Replacements) -> str:
+    """Return the definitions that a cell replaces, in the order of their replacements."""
+    pairs = sorted(replaced, key=lambda pair: pair[1].line)
+    return "\n".join(old.text for old, new in pairs if new.cell == cell)
+
+
+def facts(cell: Cell, replaced: Replacements) -> Iterator[str]:
     """Yield the parts of an exported cell's badge, as HTML."""
     yield f"<code>{cell.module}.py</code>"
     if cell.target:

@@ -4,11 +4,12 @@
   const { src, dataset } = document.currentScript;
   const roots = document.querySelectorAll(".kcm-figure, .kcm-explorer");
 
+  const plotlyAddress = new URL(`plotly.min.js?v=${dataset.plotlyVersion}`, src).href;
   let loading;
   function plotly() {
     loading ??= new Promise((resolve, reject) => {
       const script = document.createElement("script");
-      script.src = new URL(`plotly.min.js?v=${dataset.plotlyVersion}`, src).href;
+      script.src = plotlyAddress;
       script.onload = () => resolve(window.Plotly);
       script.onerror = () => {
         loading = undefined; // the next plot tries again
@@ -54,10 +55,13 @@
     return at ? ` ${words.slice(0, at)} <br> ${words.slice(at + 1)} ` : text;
   }
 
+  const unfinished = new Map(); // the figures that are waiting for plotly, by their plots
   async function draw(plot, figure) {
-    const Plotly = await plotly().catch(() => {});
+    unfinished.set(plot, figure);
+    const Plotly = window.Plotly ?? await plotly().catch(() => {});
     plot.classList.toggle("kcm-unavailable", !Plotly);
     if (!Plotly) return;
+    unfinished.delete(plot);
     const layout = {
       uirevision: "keep",
       margin: { l: small.matches ? 48 : 64, r: 16, t: figure.layout.title ? 56 : 24, b: 48 },
@@ -164,7 +168,32 @@
   });
 
   const drawn = () => [...document.querySelectorAll(".kcm-plot[data-drawn]")];
-  new MutationObserver(() => drawn().forEach((plot) => window.Plotly.relayout(plot, colours(plot.layout))))
-    .observe(document.documentElement, { attributes: true, attributeFilter: ["data-theme"] });
-  addEventListener("beforeprint", () => [...waiting.keys()].forEach(start));
+  const recolor = () => drawn().forEach((plot) => window.Plotly.relayout(plot, colours(plot.layout)));
+  const html = document.documentElement;
+  new MutationObserver(recolor).observe(html, { attributes: true, attributeFilter: ["data-theme"] });
+
+  // A browser prints as soon as the listeners return, so all of this has to be synchronous.
+  function loadPlotlyNow() {
+    const request = new XMLHttpRequest();
+    request.open("GET", plotlyAddress, false);
+    try { request.send(); } catch { return; } // each plot then shows its description
+    if (request.status !== 200) return;
+    document.head.append(Object.assign(document.createElement("script"), { text: request.responseText }));
+    loading = Promise.resolve(window.Plotly);
+    for (const [plot, figure] of [...unfinished]) draw(plot, figure);
+  }
+
+  addEventListener("beforeprint", () => {
+    if (html.dataset.theme === "dark") {
+      html.dataset.theme = "light";
+      recolor();
+      addEventListener("afterprint", () => { html.dataset.theme = "dark"; }, { once: true });
+    }
+    if (!window.Plotly && document.querySelector(".kcm-plot")) loadPlotlyNow();
+    [...waiting.keys()].forEach(start);
+    for (const layer of document.querySelectorAll(".kcm-plot .main-svg")) {
+      layer.setAttribute("viewBox", `0 0 ${layer.getAttribute("width")} ${layer.getAttribute("height")}`);
+      addEventListener("afterprint", () => layer.removeAttribute("viewBox"), { once: true });
+    }
+  });
 })();

@@ -1,0 +1,57 @@
+"""Build the first part as a PDF or an EPUB, from the outputs that are saved in its notebooks."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from kcm_lite._workbook.cells import CellError, read_cells
+from kcm_lite._workbook.modules import assemble
+
+ROOT = Path(__file__).resolve().parent.parent
+sys.path += [str(ROOT), str(ROOT / "_ext")]
+
+from kcm_book.documents import epub  # noqa: E402
+from kcm_book.pages import downloads  # noqa: E402
+
+GET_BROWSER = (
+    "On Debian, run: apt install chromium\nElsewhere, get Chrome from https://www.google.com/chrome"
+)
+
+
+def build_pdf(folder: Path) -> bytes:
+    """Return the PDF. Only this format needs a browser and the development requirements."""
+    from kcm_book.documents import pdf
+
+    from tools.figure_images import NO_BROWSER, find_browser
+
+    browser = find_browser()
+    if browser is None:
+        sys.exit(f"The PDF needs Chromium or Chrome. {NO_BROWSER}.\n{GET_BROWSER}")
+    return pdf.print_pages(epub.build(ROOT, folder).parent / "book", browser)
+
+
+def main(argv: list[str] | None = None) -> None:
+    """Write the file to the folder from which the next build of the site takes it."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("format", choices=downloads.FILES)
+    kind = parser.parse_args(argv).format
+    try:  # Sphinx would turn these errors into a traceback
+        assemble(read_cells(ROOT / "book"))
+    except (CellError, SyntaxError) as error:
+        sys.exit(str(error))
+    with TemporaryDirectory() as folder:
+        if kind == "pdf":
+            content = build_pdf(Path(folder))
+        else:
+            content = epub.build(ROOT, Path(folder)).read_bytes()
+    path = ROOT / "_build" / downloads.FOLDER / downloads.FILES[kind]
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(content)
+    print(f"Wrote {path.relative_to(ROOT)}. The next build of the site links to it.")
+
+
+if __name__ == "__main__":
+    main()
