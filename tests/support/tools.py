@@ -11,7 +11,8 @@ import yaml
 
 ROOT = Path(__file__).parents[2]
 JUPYTER_NOTICE = (
-    '<p class="kcm-jupyter">In JupyterLab, start with <b>Run &gt; Run All Cells</b>. On Binder, '
+    '<p class="kcm-jupyter">In JupyterLab, start with <b>Run &gt; Run All Cells</b>, '
+    "also after a kernel restart. On Binder, "
     "<b>your files are deleted</b> after 20 idle minutes, even while you read, so "
 )
 
