@@ -35,7 +35,8 @@ def saved_in(name):
         if cell.source.startswith("#| export"):
             texts.append(cell.source.partition("\n")[2])
         for answer in re.findall("<details>.*?</details>", cell.source, re.DOTALL):
-            texts.append(BeautifulSoup(MarkdownIt().render(answer), "html.parser").get_text())
+            text = BeautifulSoup(MarkdownIt().render(answer), "html.parser").get_text()
+            texts.append(re.sub(r"#\| export mini\.(\w+)", r"\1.py", text))
         for data in (output.data for output in cell.get("outputs", ()) if "data" in output):
             if "image/png" in data:
                 images.append(base64.b64decode(data["image/png"]))

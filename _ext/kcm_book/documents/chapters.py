@@ -28,6 +28,8 @@ WITHOUT_OUTPUT = {"exercise", "remove-output"}  # an exercise's output only says
 HEADING = re.compile(r"^##+ ", re.MULTILINE)
 CONTROLS = "Run the notebook to move the controls. They start at:"
 STEP = re.compile(r" *(?P<time>\d+\.\d+ s)  (?P<text>.+)")
+EXPORTED_SOLUTION = re.compile(r"^```python\n#\| export mini\.(\w+)$", re.MULTILINE)
+LABELED_SOLUTION = r'\n<p class="kcm-export"><code>\1.py</code></p>\n\n```python'
 FENCE = "`" * 10  # longer than any fence in a cell
 
 
@@ -44,7 +46,8 @@ def markdown_of(path: Path, book: Sequence[Cell]) -> str:
             continue
         if cell.cell_type == "markdown":
             needs_site = part_one.SAVE_MARKER in cell.source or "scratch" in tags_of(following)
-            blocks.append(_without_last_section(cell.source) if needs_site else cell.source)
+            text = _without_last_section(cell.source) if needs_site else cell.source
+            blocks.append(EXPORTED_SOLUTION.sub(LABELED_SOLUTION, text))
         elif cell.cell_type == "code":
             blocks += _code(by_id[cell.id], replaced)
             if WITHOUT_OUTPUT.isdisjoint(tags_of(cell)):

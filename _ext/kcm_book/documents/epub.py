@@ -30,6 +30,7 @@ def build(root: Path, folder: Path) -> Path:
     options = {"latex_individualpages": False}  # Jupyter Book has no default for it
     site, _ = get_final_config(user_yaml=root / "_config.yml", cli_config=options)
     address = os.environ.get("KCM_LITE_SITE") or site.get("html_baseurl", "")
+    identifier = nodes.make_id(f"book {site['html_title']} {kcm_lite.__version__}")
     config = {key: value for key, value in site.items() if key.startswith("myst_")} | {
         "extensions": ["myst_parser", "sphinx_design", __name__],
         "source_suffix": {".ipynb": "markdown", ".md": "markdown"},
@@ -47,7 +48,8 @@ def build(root: Path, folder: Path) -> Path:
         "pygments_style": "xcode",
         "epub_basename": "book",
         "epub_description": "Build a controller manager",
-        "epub_identifier": f"{site['html_title']} {kcm_lite.__version__}",
+        "epub_identifier": identifier,
+        "epub_uid": identifier,
         "epub_show_urls": "no",
         "epub_tocscope": "includehidden",  # the default loses the folder of the title page
         "epub_use_index": False,

@@ -28,6 +28,7 @@ def print_pages(folder: Path, program: str) -> bytes:
         browser = playwright.chromium.launch(executable_path=program, args=flags)
         page = browser.new_page()
         page.goto(joined.as_uri(), timeout=300_000)
+        page.add_style_tag(path=Path(__file__).with_name("pdf.css"))
         # Chromium's CSS cannot refer to a link's page number, so a first print finds those.
         draft = PdfReader(BytesIO(page.pdf(prefer_css_page_size=True)))
         numbers = {
