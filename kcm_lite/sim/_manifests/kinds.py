@@ -54,7 +54,8 @@ def check_kind(name: str, path: str, problems: list[Problem]) -> Resource | None
 def controllers_named(names: Iterable[str] | None) -> list[str]:
     """Return full names of controllers; ``replicaset`` is short for ``replicaset-controller``.
 
-    As in ``--controllers``, ``*`` stands for the default controllers and ``-name`` excludes one.
+    As in ``--controllers``, ``*`` stands for the default controllers, ``-name`` excludes one, and
+    the names of Kubernetes 1.22, such as ``podgc``, are accepted.
     """
     if names is None:
         return list(CONTROLLERS)
@@ -63,7 +64,7 @@ def controllers_named(names: Iterable[str] | None) -> list[str]:
     problems: list[Problem] = []
     for i, entry in enumerate(names):
         name = entry.removeprefix("-")
-        full = name if name in ALL_BUILDS else f"{name}-controller"
+        full = name if name == "*" else _full_name(name)
         if name != "*" and full not in ALL_BUILDS:
             choice(*ALL_BUILDS)(name, f"controllers[{i}]", problems)
         if entry == "*":
@@ -75,3 +76,14 @@ def controllers_named(names: Iterable[str] | None) -> list[str]:
     if problems:
         raise BadInput(problems)
     return [name for name in dict.fromkeys(out) if name not in excluded]
+
+
+def _full_name(name: str) -> str:
+    """A registered name comes first, because a custom controller can be named like an alias."""
+    for full in (name, f"{name}-controller"):
+        if full in ALL_BUILDS:
+            return full
+    # Most simulations need no alias, and this import loads the manager's options.
+    from kcm_lite.manager.registry import KNOWN_NAMES
+
+    return KNOWN_NAMES.aliases.get(name, name)
