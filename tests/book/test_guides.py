@@ -198,8 +198,8 @@ def test_ci_runs_the_quick_start():
         [line.partition("#")[0].strip() for line in block.splitlines()]
         for _, block in guides.blocks(README)[:2]
     )
-    assert with_make == ["make serve", "make test"]
-    for line in with_make:
+    assert with_make == ["make lab", "make serve", "make test"]
+    for line in with_make[1:]:  # JupyterLab is interactive
         assert re.search(rf"(timed|start \w+) {line}$", script, re.MULTILINE)
     if not shutil.which("make"):
         unavailable("make is not on PATH")
