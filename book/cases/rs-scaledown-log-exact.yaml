@@ -3,9 +3,9 @@ title: In 1.20, scale-down compared exact ready times
 controller: replicaset
 reference: https://github.com/kubernetes/kubernetes/issues/111443
 lesson: >-
-  Kubernetes 1.21 and earlier compared exact timestamps and deleted the pod that became ready most
+  Kubernetes 1.20 compared exact timestamps and deleted the pod that became ready most
   recently. In this case, the controller deletes pod b, which has been ready for 101 seconds, and
-  keeps pod c, which has been ready for 111 seconds. Later releases can choose differently, which
+  keeps pod c, which has been ready for 111 seconds. Since 1.22, it can choose differently, which
   surprised users who relied on this order.
 release: "1.20"
 seed: 2
