@@ -55,7 +55,9 @@ def build(root: Path, folder: Path) -> Path:
         "epub_use_index": False,
     }
     with patch_docutils(), docutils_namespace():
-        Sphinx(root, None, folder / "epub", folder / "doctrees", "epub", config, None).build()
+        app = Sphinx(root, None, folder / "epub", folder / "doctrees", "epub", config, None)
+        app.builder.supported_data_uri_images = False  # some e-readers show only image files
+        app.build()
     return folder / "epub/book.epub"
 
 

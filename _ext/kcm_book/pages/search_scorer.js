@@ -99,7 +99,7 @@ if (typeof Search !== "undefined") {
     const matches = results.filter(([page, title]) =>
       !page.startsWith("book/reference/api/") && String(stems(title.split(" > ").at(-1))) === String(wanted));
     let section = matches.findLast(([page]) => page === bestPage);
-    if (wanted.length > 1) section ??= matches.at(-1);
+    if (wanted.length > 1) section ??= matches.findLast(([, title]) => title.toLowerCase().endsWith(query.trim().toLowerCase()));
     if (section) results.push(...results.splice(results.indexOf(section), 1));
   }
 
