@@ -61,7 +61,8 @@ def apart(function: Callable[..., Any], *args: Any) -> Any:
 
 def best(repeat: int, function: Callable[..., dict[str, Any]], *args: Any) -> dict[str, Any]:
     """Repeat a run in separate processes, and return the result with the lowest CPU time."""
-    return min((apart(function, *args) for _ in range(repeat)), key=lambda run: run["cpu"])
+    runs: list[dict[str, Any]] = [apart(function, *args) for _ in range(repeat)]
+    return min(runs, key=lambda run: run["cpu"])
 
 
 def parser(doc: str | None, sizes: list[int]) -> argparse.ArgumentParser:

@@ -205,8 +205,12 @@ COMPONENTS = Kind(
     lambda value: ",".join(":".join(pair) for pair in sorted(value, key=lambda v: v[0])),
     list.__add__,
 )
-PAIRS = Kind("stringToString", parse_pairs, lambda value: _in_brackets(_equals(value)), dict.__or__)
-VMODULE = Kind("pattern=N,...", parse_vmodule, lambda value: ",".join(_equals(value)), dict.__or__)
+PAIRS: Kind[dict[str, str]] = Kind(
+    "stringToString", parse_pairs, lambda value: _in_brackets(_equals(value)), dict.__or__
+)
+VMODULE: Kind[dict[str, int]] = Kind(
+    "pattern=N,...", parse_vmodule, lambda value: ",".join(_equals(value)), dict.__or__
+)
 QUANTITY: Kind[Quantity] = Kind("quantity", parse_quantity)
 VERSION = Kind("version", parse_version_flag, bare="true")
 

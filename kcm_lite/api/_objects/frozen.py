@@ -34,7 +34,7 @@ _NOTHING = itertools.repeat(None)
 class _BuiltIn(type):
     """Makes a class look like its built-in base to code that reads ``__mro__``, such as PyYAML."""
 
-    @property
+    @property  # type: ignore[misc]  # only the stubs declare it final
     def __mro__(cls) -> tuple[type, ...]:
         return cls.__base__.__mro__ if cls.__base__ else ()
 

@@ -19,7 +19,7 @@ def status_of(error: StatusError) -> dict[str, Any]:
 
     The resource, group and object name in ``details`` are parsed from the error message.
     """
-    status = _status("Failure") | {"message": error.message}
+    status: dict[str, Any] = _status("Failure") | {"message": error.message}
     if error._status:
         return {**status, **error._status}
     if isinstance(error, ContinueExpired):
