@@ -46,7 +46,7 @@ def unpack(version: str, folder: Path) -> Path:
 def save_student(folder: Path, checkout: Path = ROOT) -> None:
     """Save the notebooks with a harmless edit, because the rules do not run without one."""
     folder.mkdir(parents=True)
-    for path in checkout.glob("book/[1-9]_*.ipynb"):
+    for path in checkout.glob("book/[1-9]*_*.ipynb"):
         edited = path.read_bytes().replace(b"batch = 2 * batch", b"batch *= 2")
         (folder / path.name).write_bytes(edited)
 

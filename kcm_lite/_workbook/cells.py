@@ -13,20 +13,15 @@ from typing import Any
 
 from kcm_lite._workbook.directives import BLANK, MINI_EXPORT
 
-NOTEBOOKS = (
-    "1_startup",
-    "2_options_to_config",
-    "3_replicaset",
-    "4_job",
-    "5_deployment",
-    "6_expectations",
-    "7_run_your_manager",
-    "8_write_an_operator",
-    "9_make_your_operator_reliable",
-)
+CHAPTER_LIST = Path(__file__).parents[1] / "_editions/chapters.json"
+"""``make export`` derives it from the book's files, which a reader can later move or rename."""
+NOTEBOOKS: tuple[str, ...] = tuple(json.loads(CHAPTER_LIST.read_bytes()))
 CHAPTERS = range(1, len(NOTEBOOKS) + 1)
 SHIPPED_CHAPTERS = 7
-"""The last two notebooks build the reader's operator, which ``kcm_lite.mini`` does not have."""
+"""With this chapter, the manager is complete, and can run as a command."""
+OPERATOR_CHAPTERS = (8, 9)
+"""These build the reader's operator, which ``kcm_lite.mini`` does not have."""
+MANAGER_CHAPTERS = tuple(chapter for chapter in CHAPTERS if chapter not in OPERATOR_CHAPTERS)
 NO_STAMP = "1"
 """The notebooks of the first release have no stamp, and later ones count them as format 1."""
 
@@ -77,6 +72,12 @@ class Cell:
         return f"<chapter {self.chapter}, cell {self.id}>"
 
 
+def chapters_up_to(last: int) -> Sequence[int]:
+    """Return a chapter and those on which it builds. Only the operator's own pages need it."""
+    chapters = CHAPTERS if last in OPERATOR_CHAPTERS else MANAGER_CHAPTERS
+    return [chapter for chapter in chapters if chapter <= last]
+
+
 def read_cells(folder: Path = FOLDER) -> list[Cell]:
     """Return the code cells of the book's source. The book supplies notebooks that a folder lacks.
 
@@ -115,6 +116,16 @@ def is_chapter(path: Path, chapter: int) -> bool:
     return path.is_file() and _chapter_of(path, path.stat().st_mtime_ns) == chapter
 
 
+def unknown_chapters(folder: Path) -> list[Path]:
+    """Return the notebooks that are chapters only in a longer copy of the book."""
+    others = (path for path in sorted(folder.glob("*.ipynb")) if path.stem not in NOTEBOOKS)
+    return [
+        path
+        for path in others
+        if path.is_file() and (_chapter_of(path, path.stat().st_mtime_ns) or 0) > len(CHAPTERS)
+    ]
+
+
 @lru_cache(maxsize=1000)
 def _chapter_of(path: Path, _saved_at: int) -> int | None:
     try:
@@ -129,7 +140,7 @@ def chapter_of(notebook: Json, name: str) -> int | None:
     if not any(cell.module for cell in cells):
         return None
     for cell in cells:
-        if call := re.search(r"^open_chapter\(\s*([1-9])\s*\)", cell.source, re.MULTILINE):
+        if call := re.search(r"^open_chapter\(\s*([1-9]\d{0,2})\s*\)", cell.source, re.MULTILINE):
             return int(call[1])
     return NOTEBOOKS.index(name) + 1 if name in NOTEBOOKS else None
 

@@ -159,6 +159,8 @@ def _likely_editions(notebook: Json, chapter: int) -> list[Edition]:
     stamp = stamp_of(notebook)
     current = editions.current()
     allowed = [current] if stamp == current.stamp else editions.with_stamp(stamp)
+    # An author can add a chapter to a release before it is recorded, and so under its stamp.
+    allowed = [each for each in allowed if not each.release or outline(each, chapter)]
     if not allowed or stamp == NO_STAMP:  # some tools remove a notebook's metadata
         allowed = [*editions.released(), current]
     if len(allowed) == 1:

@@ -19,6 +19,7 @@ from pathlib import Path, PurePosixPath
 
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import (
+    CHAPTERS,
     NOTEBOOKS,
     Json,
     chapter_of,
@@ -52,7 +53,7 @@ class SavedWork:
     Attributes:
         notebooks: The content of each chapter, by its number.
         unused_answers: The answers that give way to the book's version, by function.
-        skipped: The names of the notebooks that are not chapters.
+        skipped: A message for each notebook that is not one of these chapters.
     """
 
     notebooks: dict[int, Json] = field(default_factory=dict)
@@ -133,7 +134,16 @@ def read_work(*paths: Path) -> SavedWork:
             raise WorkError(f"{name} is damaged or incomplete. Save or download it again.")
         chapter = chapter_of(notebook, name.stem) if notebook else None
         if notebook is None or chapter is None:
-            work.skipped.append(str(name))
+            work.skipped.append(f"Skipped {name}, which is not a chapter.")
+            continue
+        if chapter not in CHAPTERS:
+            message = (
+                f"Skipped {name}, because this copy of the book has no chapter {chapter}. "
+                "Keep the file, and use it with the copy that it came from."
+            )
+            if len(files) == 1:
+                raise WorkError(message)
+            work.skipped.append(message)
             continue
         _check_stamp(name, notebook)
         if chapter in names and _shapes(notebook) != _shapes(work.notebooks[chapter]):

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from collections.abc import Collection
+from dataclasses import dataclass, field, replace
 
 from kcm_lite._workbook.cells import BOOK_VERSION, Cell, CellError, last_needed
 from kcm_lite._workbook.directives import LOOKS_LIKE_DIRECTIVE, respelled
@@ -25,6 +26,12 @@ class Workbook:
     book: list[Cell]
     warnings: list[str] = field(default_factory=list)
     edition: Edition | None = None
+
+    def only(self, chapters: Collection[int]) -> Workbook:
+        """Return the workbook without the cells of other chapters."""
+        cells = [cell for cell in self.cells if cell.chapter in chapters]
+        book = [cell for cell in self.book if cell.chapter in chapters]
+        return replace(self, cells=cells, book=book)
 
     def exported(self, position: int) -> tuple[Cell, ...]:
         """Return the cells that make the package as it stands at a position.

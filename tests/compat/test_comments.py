@@ -13,7 +13,7 @@ from itertools import count
 import pytest
 
 from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS
+from kcm_lite._workbook.cells import MANAGER_CHAPTERS
 from kcm_lite._workbook.merge import merge
 from kcm_lite.notebook import download_manager, download_project, workload
 from kcm_lite.notebook._chapters import library, lifecycle, trial
@@ -110,7 +110,7 @@ def test_a_comment_reaches_a_download_that_works(
         notebook = json.loads(saved := path.read_bytes())
         next(c for c in notebook["cells"] if c["id"] == cell.id)["source"] = commented(cell)
         path.write_text(json.dumps(notebook))
-        is_manager = cell.chapter <= SHIPPED_CHAPTERS
+        is_manager = cell.chapter in MANAGER_CHAPTERS
         download = download_manager() if is_manager else download_project()
         path.write_bytes(saved)
         edited = capsys.readouterr().out.partition("Edited cells:")[2]

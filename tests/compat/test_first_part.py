@@ -47,7 +47,7 @@ def recorded(edition):
         pytest.param(e, name, id=f"{e.release}-{name}")
         for e in tried_editions()
         for name in recorded(e)
-        if int(name[0]) in PAGES
+        if int(name.partition("_")[0]) in PAGES
     ],
 )
 def test_a_stored_notebook_prints_what_it_printed(tmp_path, edition, name):
@@ -68,7 +68,7 @@ def test_the_guides_recipe_keeps_an_answer_through_git_pull(tmp_path):
     shell(f"git init && {commit} && git clone . ../clone", origin)
     path = clone / "book/3_replicaset.ipynb"
     path.write_bytes(path.read_bytes().replace(b"raise NotImplementedError", b"return 'mine'"))
-    for name in FOLDER.glob("[1-9]_*.ipynb"):
+    for name in FOLDER.glob("[1-9]*_*.ipynb"):
         shutil.copy(name, origin / "book")
     shell(commit, origin)
 
@@ -77,5 +77,5 @@ def test_the_guides_recipe_keeps_an_answer_through_git_pull(tmp_path):
     assert path.read_bytes() == (FOLDER / path.name).read_bytes()
     with pytest.raises(AssertionError, match="mkdir"):  # that would overwrite the answer
         shell(recipe, clone)
-    files = package_files(Folder(tmp_path / "my-notebooks").for_download(None, 7).cells)
+    files = package_files(Folder(tmp_path / "my-notebooks").for_download(None, range(1, 8)).cells)
     assert b"return 'mine'" in files["my_manager/pods.py"]

@@ -86,7 +86,7 @@ def test_a_release_is_recognized_without_ids_tags_and_stamp(tmp_path, edition):
 @pytest.mark.parametrize("seed", range(trials(27, full=500)))
 def test_random_changes_lose_no_text_and_misplace_no_answer(seed):
     rng = random.Random(seed)
-    number = CHAPTERS[seed % 9]
+    number = CHAPTERS[seed % len(CHAPTERS)]
     cells = chapter(number)["cells"]
     answers = [cell for cell in cells if "raise NotImplementedError" in source_of(cell)]
     for step in range(12):
@@ -119,7 +119,7 @@ def test_an_answered_copy_is_the_blank_and_two_are_named(path):
     reading = recognize(stripped(add_cell(notebook, index, "a", ANSWER, "code")), 4)
     assert reading.cells[index]["id"] == BLANK and not reading.doubts
     written(path, stripped(add_cell(notebook, index, "b", ANSWER + MINE, "code")))
-    (warning,) = Folder(path.parent).for_download(None, 7).warnings
+    (warning,) = Folder(path.parent).for_download(None, range(1, 8)).warnings
     assert BLANK in warning and f"cell {index + 1} or {index + 2}" in warning
 
 

@@ -144,7 +144,7 @@ def test_an_edit_that_would_be_lost_is_an_obstacle(edited, start, message):
 
 def test_the_last_release_has_its_edition():
     header = RECORD.read_text(encoding="utf-8").partition("\n")[0]
-    assert header.split()[-1] == RELEASES[-1], "run: python -m tests.editions COMMIT"
+    assert header.split()[-1] == RELEASES[-1], "run: make release COMMIT=..."
 
 
 def test_an_edit_changes_no_stamp(tmp_path):
@@ -189,7 +189,9 @@ def test_a_notebook_that_is_saved_today_belongs_to_the_next_release(tmp_path, mo
     assert Folder(book).read(2).stamp == "after-next"
     workbook = Folder(saved).for_run(Page(2, Folder(saved).read(2)), "")
     assert (workbook.edition.release, workbook.warnings) == ("next", [])
-    assert any("# Later" in cell.source for cell in Folder(saved).for_download(None, 7).cells)
+    assert any(
+        "# Later" in cell.source for cell in Folder(saved).for_download(None, range(1, 8)).cells
+    )
 
 
 def test_git_merges_edits_to_adjacent_cells(tmp_path):
@@ -216,7 +218,7 @@ def test_unedited_notebooks_run_on_their_edition_and_download_the_current_one(tm
     workbook = opened(tmp_path, 7)[0]
     assert [c for c in workbook.cells if c.module] == edition(release).cells
     assert (workbook.edition, workbook.warnings) == (edition(release), [])
-    cells = folder.for_download(None, len(NOTEBOOKS)).cells
+    cells = folder.for_download(None, CHAPTERS).cells
     assert [c for c in cells if c.module] == editions.current().cells
 
 

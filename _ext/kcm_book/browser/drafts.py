@@ -65,9 +65,9 @@ class Drafts:
         """Return the workbook for a cell; see `updates.for_run`."""
         return updates.for_run(self._work, self._current, cell.chapter, "download" in cell.tags)
 
-    def for_download(self, last: int, own_edition: bool = False) -> Workbook:
+    def for_download(self, chapters: Sequence[int], own_edition: bool = False) -> Workbook:
         """Return the workbook for a download; see `updates.for_download`."""
-        return updates.for_download(self._work, last, own_edition)
+        return updates.for_download(self._work, chapters, own_edition)
 
     def merged(self) -> dict[str, dict[str, str]]:
         """Return the drafts to store as current ones.
@@ -78,9 +78,9 @@ class Drafts:
         ids = set(self._examples())
         with suppress(Obstacle):
             last = max((edit.cell.chapter for edit in self._edits), default=CHAPTERS[0])
-            staying = updates.edits_for_another_toolkit(self._work, last)
+            staying = updates.edits_for_another_toolkit(self._work, CHAPTERS[:last])
             if any(edit.edition != self._current and edit not in staying for edit in self._edits):
-                updates.merged(self._work, self._current, last)
+                updates.merged(self._work, self._current, CHAPTERS[:last])
             ids = set(self._texts) & set(self._cells)
             ids -= {edit.cell.id for edit in staying}
         found = {}

@@ -148,7 +148,9 @@ def _run_prerequisites(
     output: in_cell.Output,
 ) -> None:
     cells = workbook.cells
-    for index, node in prerequisites(book(), cells, position, redefinable):
+    chapters = {cell.chapter for cell in cells}
+    originals = [cell for cell in book() if cell.chapter in chapters]
+    for index, node in prerequisites(originals, cells, position, redefinable):
         output.emit(uses=cells[index].id)
         workspace.start_cell(cells[index], is_example=True)
         names, above = defined_names(node) & redefinable, workbook.exported(index)

@@ -41,7 +41,7 @@ def read(paths: Iterable[str], notes: str) -> str:
             )
         else:
             cells += _edited_cells(reading, work, kept)
-    warnings += [f"Skipped {name}, which is not a chapter." for name in work.skipped]
+    warnings += work.skipped
     return json.dumps({"cells": cells, "warnings": warnings})
 
 

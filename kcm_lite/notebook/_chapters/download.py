@@ -7,13 +7,12 @@ import subprocess
 import sys
 import textwrap
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from html import escape
 from pathlib import Path
 from urllib.parse import quote
 
 from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, SHIPPED_CHAPTERS, Cell
+from kcm_lite._workbook.cells import CHAPTERS, FOLDER, MANAGER_CHAPTERS, Cell
 from kcm_lite._workbook.edits import (
     edited_cells,
     lost_edits,
@@ -57,7 +56,7 @@ class DownloadLink:
 
 
 def download_work(directory: str | os.PathLike[str] = "dist") -> Path:
-    """Put the nine notebooks of the first part into ``my-work.zip``, and show a link to it.
+    """Put the notebooks of the first part into ``my-work.zip``, and show a link to it.
 
     Save your notebooks first. None of their code runs, so this also works if it is broken. To
     continue elsewhere, give the file to `load_work`, or choose *Load* on the site.
@@ -77,7 +76,7 @@ def download_work(directory: str | os.PathLike[str] = "dist") -> Path:
             raise FileNotFoundError(
                 f"{folder.path} has no chapter; call this in the folder that has your notebooks"
             )
-        print(*folder.describe(len(NOTEBOOKS)), sep="\n")
+        print(*folder.describe(CHAPTERS), sep="\n")
         print("After any further edit, choose File > Save All, and run this cell again.")
     files = {f"my-work/{name}": content for name, content in reader_notebooks().items()}
     path = Path(directory, "my-work.zip")
@@ -103,7 +102,7 @@ def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
     Raises:
         Exception: The package does not load. The error names the cell.
     """
-    workbook = _checked_workbook(SHIPPED_CHAPTERS)
+    workbook = _checked_workbook(MANAGER_CHAPTERS)
     path = wheel.build(workbook.cells, Path(directory))
     simulator = path.with_name(library.NAME)
     simulator.write_bytes(library.build())
@@ -153,7 +152,7 @@ def download_project(
         ValueError: A name is invalid.
         Exception: The package does not load. The error names the cell.
     """
-    workbook = _checked_workbook(len(NOTEBOOKS), own_edition)
+    workbook = _checked_workbook(CHAPTERS, own_edition)
     names = {"name": name, "group": group, "namespace": namespace}
     path = project.build(
         workbook.cells, Path(directory), _warn, workbook.edition, reader_notebooks(), **names
@@ -164,14 +163,13 @@ def download_project(
     return path
 
 
-def _checked_workbook(last: int, own_edition: bool = False) -> Workbook:
-    """Return the chapters up to one, unless a cell would lose its code."""
-    workbook = reader_workbook(last, own_edition)
+def _checked_workbook(chapters: Sequence[int], own_edition: bool = False) -> Workbook:
+    """Return some chapters, unless a cell would lose its code."""
+    workbook = reader_workbook(chapters, own_edition).only(chapters)
     for warning in workbook.warnings:
         _warn(warning)
-    cells = [cell for cell in workbook.cells if cell.chapter <= last]
-    workbook.exported(len(cells) - 1)
-    return replace(workbook, cells=cells, book=[c for c in workbook.book if c.chapter <= last])
+    workbook.exported(len(workbook.cells) - 1)
+    return workbook
 
 
 def _print_edits(workbook: Workbook) -> None:
@@ -242,18 +240,19 @@ def _committed_cells() -> list[Cell]:
     return list(editions.decode(content).cells)
 
 
-def _workbook_in_jupyter(last: int, own_edition: bool) -> Workbook:
+def _workbook_in_jupyter(chapters: Sequence[int], own_edition: bool) -> Workbook:
     """Return the saved notebooks plus the cells that have run since, and say where they are."""
     chapter = kernel.opened
     if chapter:
         chapter.follow_file()
-    print(*reader_folder().describe(last), sep="\n")
+    print(*reader_folder().describe(chapters), sep="\n")
     for name, experiment in chapter.workspace.experiments.items() if chapter else ():
         _warn(
             f"your experiment with {name} is not in the download. To keep it, put it into "
             f"{experiment.place}."
         )
-    workbook = reader_folder().for_download(chapter.page if chapter else None, last, own_edition)
+    page = chapter.page if chapter else None
+    workbook = reader_folder().for_download(page, chapters, own_edition)
     if _in_clone() and workbook.edition == editions.current():
         workbook.book = _committed_cells()
     return workbook
@@ -270,8 +269,8 @@ def _offer_in_jupyter(path: Path) -> None:
         display(DownloadLink(path))
 
 
-reader_workbook: Callable[[int, bool], Workbook] = _workbook_in_jupyter
-"""Returns the reader's cells, for a download up to a chapter. The static site replaces it."""
+reader_workbook: Callable[[Sequence[int], bool], Workbook] = _workbook_in_jupyter
+"""Returns the reader's cells, for a download of some chapters. The static site replaces it."""
 reader_notebooks: Callable[[], dict[str, bytes]] = _notebooks_in_jupyter
 """Returns the files of the reader's folder of notebooks. The static site replaces it."""
 offer: Callable[[Path], None] = _offer_in_jupyter

@@ -15,8 +15,10 @@ from kcm_lite._workbook.cells import (
     Cell,
     CellError,
     book_notebook,
+    chapters_up_to,
     find_notebook,
     is_chapter,
+    unknown_chapters,
 )
 from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.page import Page
@@ -62,21 +64,25 @@ class Folder:
 
     def for_run(self, page: Page, position: str) -> Workbook:
         """Return the workbook on which a cell of the open chapter runs."""
-        work, edition_of = self._work(page, page.chapter - 1)
+        work, edition_of = self._work(page, chapters_up_to(page.chapter)[:-1])
         is_download = any(cell.id == position and "download" in cell.tags for cell in page.cells)
         return updates.for_run(work, edition_of[page.chapter], page.chapter, is_download)
 
-    def for_download(self, page: Page | None, last: int, own_edition: bool = False) -> Workbook:
-        """Return the workbook for a download of the chapters up to one."""
-        return updates.for_download(self._work(page, last)[0], last, own_edition)
+    def for_download(
+        self, page: Page | None, chapters: Sequence[int], own_edition: bool = False
+    ) -> Workbook:
+        """Return the workbook for a download of some chapters."""
+        return updates.for_download(self._work(page, chapters)[0], chapters, own_edition)
 
-    def _work(self, page: Page | None, last: int) -> tuple[updates.Work, dict[int, Edition]]:
+    def _work(
+        self, page: Page | None, chapters: Sequence[int]
+    ) -> tuple[updates.Work, dict[int, Edition]]:
         """Read the saved cells, with those of the open page in place of its file.
 
         Raises:
-            CellError: The open chapter is damaged, or one up to ``last`` is.
+            CellError: The open chapter is damaged, or one of ``chapters`` is.
         """
-        needed = {*CHAPTERS[:last], page.chapter if page else last}
+        needed = {*chapters, page.chapter} if page else set(chapters)
         saved = {chapter: self._read(chapter, chapter in needed) for chapter in CHAPTERS}
         cells = {
             chapter: blanks.without_unused_answers(
@@ -98,9 +104,9 @@ class Folder:
         edits: list[Edit] = []
         if set(edition_of.values()) != {current}:
             for edition in dict.fromkeys(edition_of.values()):
-                chapters = [n for n in CHAPTERS if edition_of[n] == edition]
-                edits += edits_in(edition, [c for n in chapters for c in cells[n]], chapters)
-            for chapter in CHAPTERS[:last]:
+                own = [n for n in CHAPTERS if edition_of[n] == edition]
+                edits += edits_in(edition, [c for n in own for c in cells[n]], own)
+            for chapter in chapters:
                 for cell in cells[chapter]:  # a merge would take such a cell for a removed one
                     check_directives(cell)
         return updates.Work(current, cells_of, edits, REMEDY, warnings), edition_of
@@ -118,15 +124,20 @@ class Folder:
         used, paths = self.find(chapter), sorted(self.path.glob("*.ipynb"))
         return [path for path in paths if path != used and is_chapter(path, chapter)]
 
-    def describe(self, last: int) -> list[str]:
-        """Return lines that say where the chapters up to one come from."""
-        found = {chapter: self.find(chapter) for chapter in CHAPTERS[:last]}
+    def describe(self, chapters: Sequence[int]) -> list[str]:
+        """Return lines that say where some chapters come from."""
+        found = {chapter: self.find(chapter) for chapter in chapters}
         lines = [f"Read the saved notebooks in {self.path}"]
         for chapter, path in found.items():
             if path and path.stem != NOTEBOOKS[chapter - 1]:
                 lines.append(f"  Chapter {chapter} is {path.name}.")
             for other in self.unused_copies(chapter):
                 lines.append(f"  {other.name} is a copy of chapter {chapter}, and is not used.")
+        for path in unknown_chapters(self.path):
+            lines.append(
+                f"  {path.name} is a chapter that the installed kcm-lite lacks, so your package "
+                "does not have its code. Install kcm-lite from that copy of the book."
+            )
         missing = [f"  {NOTEBOOKS[chapter - 1]}.ipynb" for chapter in found if not found[chapter]]
         if missing:
             lines.append("These chapters are the book's. To use yours, put them in that folder:")

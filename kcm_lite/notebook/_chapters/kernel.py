@@ -25,7 +25,7 @@ from kcm_lite._workbook.cells import (
     BOOK_VERSION,
     CHAPTERS,
     NOTEBOOKS,
-    SHIPPED_CHAPTERS,
+    OPERATOR_CHAPTERS,
     Cell,
     CellError,
     find_notebook,
@@ -188,7 +188,7 @@ class Chapter:
         workbook = self.folder.for_run(self.page, position)
         self._at_start = self._at_start or workbook.cells
         warnings = list(workbook.warnings)
-        if workbook.edition and workbook.edition.warning and self.page.chapter > SHIPPED_CHAPTERS:
+        if workbook.edition and workbook.edition.warning and self.page.chapter in OPERATOR_CHAPTERS:
             warnings.append(workbook.edition.warning)
         for warning in warnings:
             if warning not in self._warned:
@@ -312,7 +312,10 @@ def open_chapter(number: int) -> None:
     if shell is None:
         raise RuntimeError("a chapter needs an IPython kernel; open the notebook in JupyterLab")
     if number not in CHAPTERS:
-        raise ValueError(f"there is no chapter {number!r}; use 1 to {len(NOTEBOOKS)}")
+        raise ValueError(
+            f"there is no chapter {number!r}; use 1 to {len(NOTEBOOKS)}. For a new chapter, give "
+            "it an exported cell, run make export in its copy of the book, and restart the kernel."
+        )
     hooks = Hooks.of(shell)
     hooks.take_turn()
     folder = locate(number, hooks.notebook_path(), opened.folder if opened else None)

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from kcm_lite._outputs import without_outputs
+from kcm_lite._outputs import file_without_outputs, without_outputs
 from kcm_lite._workbook import transfer
-from kcm_lite._workbook.cells import CHAPTERS, CellError, Json, book_notebook
+from kcm_lite._workbook.cells import CHAPTERS, CellError, Json, book_notebook, unknown_chapters
 from kcm_lite._workbook.page import Page
 from kcm_lite._workbook.transfer import UNUSED_ANSWERS
 from kcm_lite.notebook._chapters.folder import Folder
@@ -30,6 +30,8 @@ def notebook_files(folder: Folder, page: Page | None) -> dict[str, bytes]:
         else:
             print(f"Warning: {path.name} is damaged. Repair or remove it before you load the file.")
         files[transfer.file_name(chapter)] = content
+    for path in unknown_chapters(folder.path):
+        files[path.name] = file_without_outputs(path.read_bytes())
     for path in sorted((folder.path / UNUSED_ANSWERS).glob("*.txt")):
         files[f"{UNUSED_ANSWERS}/{path.name}"] = path.read_bytes()
     return files

@@ -44,10 +44,10 @@ def load_package(folder: str | os.PathLike[str] | None = None) -> ModuleType:
             )
         print(f"{notebooks.path} has no chapter, so my_manager comes from {FOLDER}.")
         notebooks = Folder(FOLDER)
-    if len(sources := notebooks.describe(len(NOTEBOOKS))) > 1:  # a chapter is missing or has a copy
+    if len(sources := notebooks.describe(CHAPTERS)) > 1:  # a chapter is missing or has a copy
         print(*sources, sep="\n")
     blanks.folder = notebooks.path
-    workbook = notebooks.for_download(None, len(NOTEBOOKS))
+    workbook = notebooks.for_download(None, CHAPTERS)
     cells, files = workbook.exported(len(workbook.cells) - 1), toolkit.folder_of(workbook.edition)
     toolkit.check_module_names(cells, files)
     for warning in [*workbook.warnings, *blanks.check_answers(cells, files)]:

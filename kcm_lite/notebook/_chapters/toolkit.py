@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
 
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell, CellError
+from kcm_lite._workbook.cells import OPERATOR_CHAPTERS, Cell, CellError
 from kcm_lite._workbook.editions import Edition
 
 FOLDER = Path(__file__).with_name("template") / "my_manager"
@@ -45,7 +45,7 @@ def module_of(name: str) -> str | None:
 
 def check_module_names(cells: Sequence[Cell], folder: Path) -> None:
     """Raise a `CellError` if a cell would hide a module that the operator needs."""
-    if all(cell.chapter <= SHIPPED_CHAPTERS for cell in cells):
+    if all(cell.chapter not in OPERATOR_CHAPTERS for cell in cells):
         return
     for cell in cells:
         if cell.module and (folder / f"{cell.module}.py").exists():

@@ -15,7 +15,7 @@ from contextlib import closing, contextmanager, redirect_stdout
 from functools import lru_cache
 from pathlib import Path
 
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell, CellError
+from kcm_lite._workbook.cells import OPERATOR_CHAPTERS, Cell, CellError
 from kcm_lite._workbook.modules import defined_names
 from kcm_lite.notebook._chapters import package, stories
 from kcm_lite.notebook._chapters.workloads import workload
@@ -29,7 +29,7 @@ def failure(cells: tuple[Cell, ...], toolkit: Path) -> str:
         try:
             with package.loaded(cells, toolkit):
                 _run_manager()
-                if any(cell.chapter > SHIPPED_CHAPTERS for cell in cells):
+                if any(cell.chapter in OPERATOR_CHAPTERS for cell in cells):
                     _run_operator()
         except (Exception, SystemExit) as error:
             return package.describe(error)

@@ -17,7 +17,13 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from kcm_lite._workbook.carry import Edit, Obstacle, carry
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell
+from kcm_lite._workbook.cells import (
+    MANAGER_CHAPTERS,
+    OPERATOR_CHAPTERS,
+    SHIPPED_CHAPTERS,
+    Cell,
+    chapters_up_to,
+)
 from kcm_lite._workbook.editions import Edition, released
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import lifecycle, toolkit, trial
@@ -48,16 +54,21 @@ def for_run(work: Work, edition: Edition, chapter: int, is_download: bool = Fals
     Raises:
         Obstacle: The chapter is a current one, and an edit that it needs does not fit.
     """
-    last = max(chapter, SHIPPED_CHAPTERS)
+    workbook = _merged_for_run(work, edition, chapter, is_download)
+    return workbook.only(MANAGER_CHAPTERS) if chapter > max(OPERATOR_CHAPTERS) else workbook
+
+
+def _merged_for_run(work: Work, edition: Edition, chapter: int, is_download: bool) -> Workbook:
+    chapters = chapters_up_to(max(chapter, SHIPPED_CHAPTERS))
     try:
         try:
-            workbook = merged(work, edition, last)
+            workbook = merged(work, edition, chapters)
         except Obstacle:  # an edit to a later chapter must not stop this one
-            workbook = merged(work, edition, chapter)
+            workbook = merged(work, edition, chapters_up_to(chapter))
     except Obstacle as obstacle:
         if is_download:  # the cell needs only the project's names, and `for_download` does the rest
             names = [edit for edit in work.edits if edit.cell.module == "names"]
-            return merged(replace(work, edits=names), edition, chapter)
+            return merged(replace(work, edits=names), edition, chapters_up_to(chapter))
         if edition == work.current:
             raise Obstacle(
                 "This chapter stops, because your edits to an earlier edition of the book do not "
@@ -71,7 +82,7 @@ def for_run(work: Work, edition: Edition, chapter: int, is_download: bool = Fals
         )
         return Workbook(work.cells_of(edition), book, [*work.warnings, warning], edition)
     places = {cell.id: cell for cell in workbook.cells}
-    for edit in _foreign_edits(work, edition, last):
+    for edit in _foreign_edits(work, edition, chapters):
         moved = places.get(edit.cell.id, edit.cell)
         if edit.cell.chapter <= chapter <= moved.chapter and edit.cell.chapter < moved.chapter:
             workbook.warnings.append(
@@ -79,12 +90,12 @@ def for_run(work: Work, edition: Edition, chapter: int, is_download: bool = Fals
                 f"{moved.filename} on."
             )
     if edition == work.current and not is_download:  # a download prints its own warnings
-        workbook.warnings += _toolkit_warnings(work, last)
+        workbook.warnings += _toolkit_warnings(work, chapters)
     return workbook
 
 
-def for_download(work: Work, last: int, own_edition: bool = False) -> Workbook:
-    """Return the workbook for a download of the chapters up to one.
+def for_download(work: Work, chapters: Sequence[int], own_edition: bool = False) -> Workbook:
+    """Return the workbook for a download of some chapters.
 
     With ``own_edition``, it is the earlier edition that the reader has edited.
 
@@ -92,22 +103,22 @@ def for_download(work: Work, last: int, own_edition: bool = False) -> Workbook:
         Obstacle: No edition can take all of the edits.
     """
     if own_edition:
-        if own := _own_editions(work, last):
-            return merged(work, own[0], last)
+        if own := _own_editions(work, chapters):
+            return merged(work, own[0], chapters)
         raise Obstacle(
             "You have no edits to an earlier edition of the book that has an operator. "
             "Remove own_edition=True."
         )
     try:
-        workbook = merged(work, work.current, last)
+        workbook = merged(work, work.current, chapters)
     except Obstacle as error:
         obstacle = error
     else:
-        workbook.warnings += _toolkit_warnings(work, last)
+        workbook.warnings += _toolkit_warnings(work, chapters)
         return workbook
-    for edition in _own_editions(work, last):
+    for edition in _own_editions(work, chapters):
         with suppress(Obstacle):
-            workbook = merged(work, edition, last)
+            workbook = merged(work, edition, chapters)
             workbook.warnings.append(
                 "this download is your earlier edition of the book, with your edits, because "
                 f"they do not fit the current edition. {obstacle}\n{work.remedy}"
@@ -119,26 +130,26 @@ def for_download(work: Work, last: int, own_edition: bool = False) -> Workbook:
     )
 
 
-def _own_editions(work: Work, last: int) -> list[Edition]:
+def _own_editions(work: Work, chapters: Sequence[int]) -> list[Edition]:
     """Return the edited editions that can make a download, with those of the operator first."""
-    edits = _foreign_edits(work, work.current, last)
+    edits = _foreign_edits(work, work.current, chapters)
     edited = {edit.edition for edit in edits}
     of_operator = {edit.edition for edit in _operator_edits(edits)}
-    usable = [each for each in reversed(released()) if each.files or last <= SHIPPED_CHAPTERS]
+    usable = [each for each in reversed(released()) if each.files or not _has_operator(chapters)]
     return sorted((e for e in usable if e in edited), key=lambda each: each not in of_operator)
 
 
-def edits_for_another_toolkit(work: Work, last: int) -> list[Edit]:
+def edits_for_another_toolkit(work: Work, chapters: Sequence[int]) -> list[Edit]:
     """Return the edits to the operator whose edition does not have the current toolkit."""
     return [
         edit
-        for edit in _operator_edits(_foreign_edits(work, work.current, last))
+        for edit in _operator_edits(_foreign_edits(work, work.current, chapters))
         if toolkit.sources(toolkit.folder_of(edit.edition)) != toolkit.sources()
     ]
 
 
-def _toolkit_warnings(work: Work, last: int) -> list[str]:
-    if last <= SHIPPED_CHAPTERS or not (edits := edits_for_another_toolkit(work, last)):
+def _toolkit_warnings(work: Work, chapters: Sequence[int]) -> list[str]:
+    if not _has_operator(chapters) or not (edits := edits_for_another_toolkit(work, chapters)):
         return []
     names = ", ".join(edit.cell.filename for edit in edits)
     return [
@@ -149,18 +160,19 @@ def _toolkit_warnings(work: Work, last: int) -> list[str]:
     ]
 
 
-def merged(work: Work, target: Edition, last: int) -> Workbook:
-    """Return an edition with the reader's edits to the chapters up to one.
+def merged(work: Work, target: Edition, chapters: Sequence[int]) -> Workbook:
+    """Return an edition with the reader's edits to some chapters.
 
     Raises:
         Obstacle: An edit would be lost, the package fails the trial, or the operator is worse.
     """
-    start, edits = work.cells_of(target), _foreign_edits(work, target, last)
+    start, edits = work.cells_of(target), _foreign_edits(work, target, chapters)
     if not edits:
         return Workbook(start, list(target.cells), list(work.warnings), target)
 
     def failure(some: Sequence[Edit], cells: Sequence[Cell]) -> str:
-        tried = _exported(carry(some, cells, target)[0], max(last, SHIPPED_CHAPTERS))
+        needed = [*chapters_up_to(SHIPPED_CHAPTERS), *chapters]
+        tried = _exported(carry(some, cells, target)[0], needed)
         return trial.failure(tried, toolkit.folder_of(target))
 
     cells, conflicts = carry(edits, start, target)
@@ -170,9 +182,9 @@ def merged(work: Work, target: Edition, last: int) -> Workbook:
         needed = (e for e in edits if not failure([o for o in edits if o != e], target.cells))
         names = ", ".join(edit.cell.filename for edit in list(needed) or named or edits)
         raise Obstacle(f"With your edit to {names}, the package fails there:\n{error.rstrip()}")
-    if last > SHIPPED_CHAPTERS:
-        worse = _regression(work, target, carry(edits, target.cells, target)[0], last)
-        if worse and _regression(work, target, cells, last):
+    if _has_operator(chapters):
+        worse = _regression(work, target, carry(edits, target.cells, target)[0], chapters)
+        if worse and _regression(work, target, cells, chapters):
             raise Obstacle(worse)
     for edit in conflicts:
         if trial.cannot_vouch_for(edit.cell, target.cells):
@@ -188,13 +200,13 @@ def merged(work: Work, target: Edition, last: int) -> Workbook:
     return Workbook(cells, list(target.cells), [*work.warnings, *warnings], target)
 
 
-def _regression(work: Work, target: Edition, cells: Sequence[Cell], last: int) -> str:
+def _regression(work: Work, target: Edition, cells: Sequence[Cell], chapters: Sequence[int]) -> str:
     """Describe a step that merged cells fail, but that the reader's own operator passes."""
 
     def problems(edition: Edition, cells: Sequence[Cell]) -> dict[str, str]:
-        return lifecycle.problems(_exported(cells, last), toolkit.folder_of(edition))
+        return lifecycle.problems(_exported(cells, chapters), toolkit.folder_of(edition))
 
-    edits = _operator_edits(_foreign_edits(work, target, last))
+    edits = _operator_edits(_foreign_edits(work, target, chapters))
     for own in dict.fromkeys(edit.edition for edit in edits):
         for step, problem in problems(target, cells).items():
             if problem and problems(own, work.cells_of(own)).get(step) == "":
@@ -206,19 +218,23 @@ def _regression(work: Work, target: Edition, cells: Sequence[Cell], last: int) -
     return ""
 
 
-def _exported(cells: Sequence[Cell], last: int) -> tuple[Cell, ...]:
-    return tuple(cell for cell in cells if cell.module and cell.chapter <= last)
+def _exported(cells: Sequence[Cell], chapters: Sequence[int]) -> tuple[Cell, ...]:
+    return tuple(cell for cell in cells if cell.module and cell.chapter in chapters)
+
+
+def _has_operator(chapters: Sequence[int]) -> bool:
+    return any(chapter in OPERATOR_CHAPTERS for chapter in chapters)
 
 
 def _operator_edits(edits: Sequence[Edit]) -> list[Edit]:
-    return [edit for edit in edits if edit.cell.chapter > SHIPPED_CHAPTERS]
+    return [edit for edit in edits if edit.cell.chapter in OPERATOR_CHAPTERS]
 
 
-def _foreign_edits(work: Work, target: Edition, last: int) -> list[Edit]:
-    """Return the edits to other editions, if either edition has their cell by a chapter."""
-    reached = {cell.id for cell in target.cells if cell.chapter <= last}
+def _foreign_edits(work: Work, target: Edition, chapters: Sequence[int]) -> list[Edit]:
+    """Return the edits to other editions, if either edition has their cell in some chapters."""
+    reached = {cell.id for cell in target.cells if cell.chapter in chapters}
     return [
         edit
         for edit in work.edits
-        if edit.edition != target and (edit.cell.chapter <= last or edit.cell.id in reached)
+        if edit.edition != target and (edit.cell.chapter in chapters or edit.cell.id in reached)
     ]

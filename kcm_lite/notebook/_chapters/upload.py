@@ -84,7 +84,7 @@ def load(work: SavedWork, folder: Folder) -> str:
         lines.append(f"Loaded {path.name}. Edited cells: {', '.join(edited) or 'none'}")
         if left_out:
             lines.append(f"  The copy has your earlier text of: {', '.join(left_out)}")
-    lines += [f"Skipped {name}, which is not a chapter." for name in work.skipped]
+    lines += work.skipped
     if not files:
         return "\n".join([*lines, f"Nothing has changed, because {folder.path} has every edit."])
     if copies := _replace(files, folder.path):

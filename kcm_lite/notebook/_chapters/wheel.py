@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import kcm_lite
-from kcm_lite._workbook.cells import FOLDER, SHIPPED_CHAPTERS, Cell, CellError
+from kcm_lite._workbook.cells import FOLDER, OPERATOR_CHAPTERS, Cell, CellError
 from kcm_lite._workbook.modules import Import, assemble, defined_names
 from kcm_lite.notebook._chapters import archives, package
 
@@ -36,8 +36,8 @@ def build(cells: Sequence[Cell], directory: Path) -> Path:
     Raises:
         Exception: The package does not load without the operator; see `package.load`.
     """
-    cells = [cell for cell in cells if cell.chapter <= SHIPPED_CHAPTERS]
-    _check_imports(cells)
+    cells = [cell for cell in cells if cell.chapter not in OPERATOR_CHAPTERS]
+    check_imports(cells)
     with package.loaded(cells, files=None):  # to check it
         files = package_files(cells)
     # pip skips a version that is already installed. The letter stops it from reading a number.
@@ -55,7 +55,7 @@ def build(cells: Sequence[Cell], directory: Path) -> Path:
     return path
 
 
-def _check_imports(cells: Sequence[Cell]) -> None:
+def check_imports(cells: Sequence[Cell]) -> None:
     """Loading the package misses an import that is in a function, or that a browser cannot run."""
     modules = assemble(cells)
     in_init = modules["__init__"].statements if "__init__" in modules else []

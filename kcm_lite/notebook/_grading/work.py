@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from kcm_lite._workbook.cells import CHAPTERS, SHIPPED_CHAPTERS, Cell, CellError
+from kcm_lite._workbook.cells import CHAPTERS, MANAGER_CHAPTERS, Cell, CellError
 from kcm_lite._workbook.directives import LOOKS_LIKE_DIRECTIVE
 from kcm_lite._workbook.edits import edited_cells
 from kcm_lite._workbook.recognition import Notebook
@@ -52,9 +52,9 @@ class StudentFolder(Folder):
         """Return the cells of all chapters, or raise a `Failure`."""
         blanks.folder = self.path
         try:
-            return attempt(lambda: self.for_download(None, len(CHAPTERS)))
+            return attempt(lambda: self.for_download(None, CHAPTERS))
         except Failure as failure:
-            workbook = attempt(lambda: self.for_download(None, SHIPPED_CHAPTERS))
+            workbook = attempt(lambda: self.for_download(None, MANAGER_CHAPTERS))
             workbook.warnings.append(f"The operator is not graded. {failure}")
             return workbook
 

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from kcm_lite._workbook.cells import CHAPTERS, NOTEBOOKS, SHIPPED_CHAPTERS
+from kcm_lite._workbook.cells import MANAGER_CHAPTERS, NOTEBOOKS
 from kcm_lite._workbook.edits import edited_cells
 from kcm_lite._workbook.modules import answer_in
 from kcm_lite._workbook.workbook import Workbook
@@ -20,13 +20,12 @@ from kcm_lite.notebook._rules.check import check_manager
 
 def load(folder: Folder) -> Workbook:
     """Load the manager without the operator, whose mistakes are not the subject."""
-    print(*folder.describe(SHIPPED_CHAPTERS), "", sep="\n")
+    print(*folder.describe(MANAGER_CHAPTERS), "", sep="\n")
     blanks.folder = folder.path
-    workbook = folder.for_download(None, SHIPPED_CHAPTERS)
+    workbook = folder.for_download(None, MANAGER_CHAPTERS).only(MANAGER_CHAPTERS)
     for warning in workbook.warnings:
         print(f"Warning: {warning}")
-    count = sum(cell.chapter <= SHIPPED_CHAPTERS for cell in workbook.cells)
-    cells = workbook.exported(count - 1)
+    cells = workbook.exported(len(workbook.cells) - 1)
     with watchdog(lambda frame: None):
         package.load(cells, toolkit.folder_of(workbook.edition))
     return workbook
@@ -34,7 +33,7 @@ def load(folder: Folder) -> Workbook:
 
 def authorship(workbook: Workbook) -> str:
     """Say how much of the manager is the student's, because the book's code passes by itself."""
-    cells = [cell for cell in workbook.cells if cell.chapter <= SHIPPED_CHAPTERS]
+    cells = workbook.cells
     found = [cell for cell in cells if cell.target]
     written = sum(bool(answer_in(cell)) for cell in found)
     edited = sum(not cell.target for cell in edited_cells(workbook.book, cells))
@@ -48,7 +47,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser("make check", description="Check a reader's manager.")
     parser.add_argument("folder", metavar="NOTEBOOKS", type=Path, help="the saved notebooks")
     folder = Folder(parser.parse_args(arguments).folder.expanduser().resolve())
-    if not any(map(folder.find, CHAPTERS[:SHIPPED_CHAPTERS])):
+    if not any(map(folder.find, MANAGER_CHAPTERS)):
         remedy = f"pass the folder that has {NOTEBOOKS[0]}.ipynb, or use kcm-lite check-notebooks"
         print(f"NOTEBOOKS: {folder.path} has no chapter; {remedy}", file=sys.stderr)
         return 2

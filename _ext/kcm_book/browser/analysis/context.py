@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from kcm_book.browser.analysis.repair import statements_in
 from kcm_book.browser.analysis.scopes import Binding, Function, Scope
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell, last_needed
+from kcm_lite._workbook.cells import OPERATOR_CHAPTERS, Cell, chapters_up_to, last_needed
 from kcm_lite._workbook.examples import is_shared
 from kcm_lite._workbook.modules import parse
 from kcm_lite.notebook._chapters import toolkit
@@ -65,9 +65,10 @@ class Context:
 def in_first_part(cells: Sequence[Cell], position: int) -> Context:
     """Return the context of one of the reader's cells, without that cell's own names."""
     cell = cells[position]
-    context = Context(has_toolkit=cell.chapter > SHIPPED_CHAPTERS)
+    chapters = chapters_up_to(cell.chapter)
+    context = Context(has_toolkit=cell.chapter in OPERATOR_CHAPTERS)
     for other in cells[: last_needed(cells, position) + 1]:
-        if other.module:
+        if other.module and other.chapter in chapters:
             module = context.modules.setdefault(other.module, Scope(other.module))
             if other is not cell:
                 module.add(_exported(other), other)

@@ -10,7 +10,7 @@ from typing import Any
 
 from kcm_book.browser.analysis.repair import statements_in
 from kcm_book.browser.analysis.scopes import Scope, class_members
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell, CellError
+from kcm_lite._workbook.cells import OPERATOR_CHAPTERS, Cell, CellError, chapters_up_to
 from kcm_lite._workbook.edits import with_drafts
 from kcm_lite._workbook.modules import Module, assemble
 from kcm_lite.notebook._chapters import toolkit
@@ -24,6 +24,8 @@ def files(book: Sequence[Cell], drafts: Mapping[str, str]) -> dict[str, Any]:
         ``mine``, whether it is ``edited``, its ``links`` to cells, and the ``lines`` of its
         definitions by name. ``broken`` has the drafts that are left out, with the reasons.
     """
+    chapters = chapters_up_to(book[-1].chapter)
+    book = [cell for cell in book if cell.chapter in chapters]
     listed = []
     broken: list[dict[str, Any]] = []
     for name in sorted({cell.module for cell in book} - {""}):
@@ -32,7 +34,7 @@ def files(book: Sequence[Cell], drafts: Mapping[str, str]) -> dict[str, Any]:
         if module := _with_valid_drafts(cells, drafts, broken):
             text = module.source()
             listed.append(_file(name, text, original.source() if original else "", module))
-    if book[-1].chapter > SHIPPED_CHAPTERS:
+    if book[-1].chapter in OPERATOR_CHAPTERS:
         listed += [_file(name, text, text, Module()) for name, text in toolkit.sources().items()]
     return {"files": sorted(listed, key=lambda file: file["name"]), "broken": broken}
 

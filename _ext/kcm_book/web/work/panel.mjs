@@ -103,7 +103,7 @@ export class Panel {
     return this.#transfer("Saving …", "Nothing was saved.", async ({ saveWork }) => {
       const { count, warnings } = await saveWork(this.#context.work);
       document.dispatchEvent(new Event("kcm-drafts"));
-      const lines = [`Saved the nine notebooks with ${counted(count, "edit")} as my-work.zip, in your downloads.`];
+      const lines = [`Saved the notebooks with ${counted(count, "edit")} as my-work.zip, in your downloads.`];
       const leftOut = this.#context.work.countLeftOut();
       if (leftOut) lines.push(`Only this browser has the ${counted(leftOut, "edit")} that you have reset or set aside.`);
       return { lines, warnings };
