@@ -1,31 +1,25 @@
 """Store the first part of a release, so that readers' copies of its notebooks keep working.
 
-python -m tests.editions COMMIT  # reads that commit from git, whatever is checked out
-
 The edition goes into ``kcm_lite/_editions/``. The notebooks, and what they print with that
 release's own package, go into ``tests/data/released/``, where ``tests/compat/`` finds them.
 Of the second part's exported cells, only the digests are kept, in ``released_cells.py``.
 """
 
-import argparse
-import io
 import json
 import os
-import subprocess
-import tempfile
 import textwrap
-import zipfile
 from pathlib import Path
 
 import nbformat
 
 from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import CHAPTERS, code_of, find_notebook, stamp_of
+from kcm_lite._workbook.cells import code_of, stamp_of
 from kcm_lite._workbook.directives import EXPORT
 from kcm_lite.notebook._chapters import archives, project
 from kcm_lite.notebook._live import released_cells
 from kcm_lite.notebook._live.superseded import cell_digest
 from tests.notebook.support import ROOT, execute, printed, solve_exercises
+from tools.chapters import find_chapters
 from tools.stamp import encode
 
 RELEASED = ROOT / "tests/data/released"
@@ -56,10 +50,15 @@ def without_outputs(path):
     return f"{nbformat.writes(notebook)}\n".encode()
 
 
+def chapters_in(checkout):
+    return [checkout / f"book/{name}.ipynb" for name in find_chapters(checkout / "book")]
+
+
 def store_edition(commit, checkout):
     earlier = editions.released()
-    paths = {chapter: find_notebook(checkout / "book", chapter) for chapter in CHAPTERS}
-    notebooks = {chapter: json.loads(path.read_bytes()) for chapter, path in paths.items() if path}
+    notebooks = {
+        n: json.loads(path.read_bytes()) for n, path in enumerate(chapters_in(checkout), 1)
+    }
     cells = [cell for n, each in notebooks.items() for cell in code_of(each, n) if cell.module]
     stamp = stamp_of(notebooks[1])
     template = checkout / project.TEMPLATE.relative_to(ROOT)
@@ -87,37 +86,10 @@ def store_digests(checkout, target=Path(released_cells.__file__)):
 
 
 def record_notebooks(commit, checkout):
-    paths = sorted(checkout.glob("book/[1-9]_*.ipynb"))
+    paths = chapters_in(checkout)
     os.environ["PYTHONPATH"] = str(checkout)  # the kernels import that release's package
     record = {path.name: results(path) for path in paths}
     notebooks = {path.name: without_outputs(path) for path in paths}
     (RELEASED / f"first_part-{commit}.zip").write_bytes(archives.zipped(notebooks, compress=True))
     text = f"{json.dumps(record, indent=1)}\n"
     (RELEASED / f"first_part-{commit}.json").write_text(text, encoding="utf-8", newline="\n")
-
-
-def main():
-    parser = argparse.ArgumentParser(
-        prog="python -m tests.editions",
-        description=__doc__,
-        formatter_class=argparse.RawTextHelpFormatter,
-    )
-    parser.add_argument("commit", help="the released commit")
-    commit = parser.parse_args().commit
-    if any(edition.release.startswith(commit[:7]) for edition in editions.released()):
-        parser.error(f"{commit} is already stored in {editions.FOLDER}")
-    archive = subprocess.run(
-        ["git", "archive", "--format=zip", commit], cwd=ROOT, stdout=subprocess.PIPE
-    )
-    if archive.returncode:
-        parser.error(f"git cannot read the commit {commit!r}; pass the hash of a release")
-    with tempfile.TemporaryDirectory() as checkout:
-        zipfile.ZipFile(io.BytesIO(archive.stdout)).extractall(checkout)
-        record_notebooks(commit, Path(checkout))
-        store_edition(commit, Path(checkout))
-        store_digests(Path(checkout))
-    print("Now run make export, which gives the notebooks the stamp of the next release.")
-
-
-if __name__ == "__main__":
-    main()

@@ -158,6 +158,69 @@ def current_api() -> Api:
     return api
 
 
+VARIABLE = ("VAR_POSITIONAL", "VAR_KEYWORD")
+READ_ALIKE = {
+    ("tuple", "list"),
+    ("dict", "Strategies"),
+    ("Look", "OutputStyle"),  # renamed
+    ("Answer", "Response"),  # renamed
+    ("Questions", "WhatIf"),  # renamed
+}
+"""Types of constants, then and now, that programs read in the same way."""
+
+
+def changed(old_signature: str, new_signature: str) -> list[str]:
+    """Return the reasons why a call that was valid is invalid today."""
+    if UNKNOWN in (old_signature, new_signature):
+        return []
+    then, now = parameters_of(old_signature), parameters_of(new_signature)
+    kinds = {kind for _, kind, _ in now}
+    names = {name for name, kind, _ in now if kind not in (*VARIABLE, "POSITIONAL_ONLY")}
+    out = [f"{name} took any number" for name, kind, _ in then if kind in {*VARIABLE} - kinds]
+    if "VAR_KEYWORD" not in kinds:
+        named = [
+            name for name, kind, _ in then if kind in ("POSITIONAL_OR_KEYWORD", "KEYWORD_ONLY")
+        ]
+        out += [f"{name} is gone" for name in named if name not in names]
+    before, today = (
+        [n for n, kind, _ in which if kind[:10] == "POSITIONAL"] for which in (then, now)
+    )
+    if before != today[: len(before)] and "VAR_POSITIONAL" not in kinds:
+        out.append(f"positional arguments were {before}, are {today}")
+    needed = {name for name, _, required in then if required}
+    return out + [
+        f"{name} is required now" for name, _, required in now if required and name not in needed
+    ]
+
+
+def inherited(module, name):
+    """Return the entry of a method that has moved to a base class, if there is one."""
+    owner, _, method = name.partition(".")
+    function = getattr(getattr(module, owner, None), method, None)
+    return Entry(name, "method", signature_of(function)) if callable(function) else None
+
+
+def incompatibilities(path: str, entries: set[Entry]) -> list[str]:
+    """Return what has changed for the programs that use a module."""
+    module = importlib.import_module(path)
+    current = {
+        entry.name: entry
+        for name in {entry.name for entry in entries if entry.kind != "method"}
+        if hasattr(module, name)
+        for entry in describe(name, getattr(module, name))
+    }
+    found = set()
+    for then in entries - {*current.values()}:
+        now = current.get(then.name) or inherited(module, then.name)
+        if now is None:
+            found.add(f"{then.name} is gone")
+        elif then.kind == now.kind != "value":
+            found |= {f"{then.name}: {text}" for text in changed(then.signature, now.signature)}
+        elif (then.signature, now.signature) not in READ_ALIKE:
+            found.add(f"{then.name}: was {' '.join(then[1:])}, is {' '.join(now[1:])}")
+    return sorted(found)
+
+
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(
         prog="python -m tests.released",

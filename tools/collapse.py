@@ -13,9 +13,11 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parent.parent
-sys.path.append(str(ROOT / "_ext"))
+sys.path += [str(ROOT), str(ROOT / "_ext")]
 
 from kcm_book.pages.folding import EXPORT, summary  # noqa: E402
+
+from tools.pages import WITH_OUTPUTS, WITHOUT_OUTPUTS  # noqa: E402
 
 
 def should_collapse(cell: dict[str, Any]) -> bool:
@@ -55,7 +57,7 @@ def main(argv: list[str] | None = None) -> int:
     parser.add_argument("--check", action="store_true", help="report differences without writing")
     options = parser.parse_args(argv)
     status = 0
-    book = [path for path in ROOT.glob("book/**/*.ipynb") if ".ipynb_checkpoints" not in path.parts]
+    book = [ROOT / page for page in WITH_OUTPUTS + WITHOUT_OUTPUTS]
     for path in options.notebooks or sorted(book):
         try:
             notebook = json.loads(path.read_text(encoding="utf-8"))

@@ -1,9 +1,9 @@
 """Remember which notebooks' saved outputs are up to date, so that ``make export`` can skip them.
 
-A notebook's fingerprint covers its code cells with their outputs, and the code and data that it
-can use. As in the book's cache, a comment or docstring elsewhere counts only if the notebook reads
-source files. For example, a docstring in chapter 4 does not run chapter 5, but a constant does.
-Players quote the source too, but their saved text does not.
+python -m tools.fresh_outputs  # exits with status 1 if tools/outputs.py has something to do
+
+A notebook's fingerprint covers its code cells with their outputs, and the inputs that it uses; see
+``_ext/kcm_book/execution/inputs.py``.
 
 A fresh clone has no fingerprints, so it computes them from the commit that it started from. CI has
 checked that commit's outputs.
@@ -11,39 +11,42 @@ checked that commit's outputs.
 
 from __future__ import annotations
 
+import ast
 import io
 import json
 import subprocess
+import sys
 import tempfile
 import zipfile
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-import nbformat
-from kcm_book.execution.cache import shown_sources
-
-from kcm_lite._workbook.cells import read_cells
+from kcm_lite._workbook.cells import Cell, source_of
+from kcm_lite._workbook.directives import LOOKS_LIKE_DIRECTIVE
 from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
+from tools.pages import ROOT, WITH_OUTPUTS
 
-FOLDERS = ("kcm_lite", "examples", "book/data", "book/cases")
-TOOLS = ("requirements.txt", "tools/outputs.py", "_ext/kcm_book/**/*.py")
+sys.path.append(str(ROOT / "_ext"))
+
+from kcm_book.execution import inputs
+
+RECORD = ROOT / "_build/fresh_outputs.json"
+PATHS = [ROOT / page for page in WITH_OUTPUTS]
+TOOLS = (*inputs.TOOLS, "tools/outputs.py", "_ext/kcm_book/pages/cells.py")
 
 
-def inputs_of(root: Path) -> dict[str, bytes]:
-    """Return everything that the saved outputs depend on. The name of code ends with ``.py``."""
-    inputs = {
-        path.relative_to(root).as_posix(): path.read_bytes()
-        for pattern in (*(f"{folder}/**/*" for folder in FOLDERS), *TOOLS)
-        for path in sorted(root.glob(pattern))
-        if path.is_file() and "__pycache__" not in path.parts
-    }
-    # This file changes with any docstring, so the cells themselves take its place.
-    inputs.pop("kcm_lite/_editions/current.json", None)
-    for cell in read_cells(root / "book"):
-        if cell.module:
-            inputs[f"{cell.filename} {cell.module}.py"] = cell.source.encode()
-    return inputs
+def inputs_of(root: Path) -> inputs.Files:
+    """Return everything that the saved outputs can depend on."""
+    return inputs.read_files(root, (*inputs.IN_PACKAGE, *TOOLS)) | inputs.read_book(root)
+
+
+def read_record() -> FreshOutputs:
+    """Return what is known about the book's saved outputs."""
+    if not RECORD.exists() and (commit := start_from_git(ROOT, RECORD, PATHS)):
+        print(f"Assuming that the outputs in commit {commit[:8]} are up to date.")
+        print("To refresh all of them, run: python tools/outputs.py --all")
+    return FreshOutputs(RECORD, inputs_of(ROOT))
 
 
 def start_from_git(root: Path, file: Path, paths: Sequence[Path]) -> str:
@@ -56,7 +59,7 @@ def start_from_git(root: Path, file: Path, paths: Sequence[Path]) -> str:
     if not (archive := _git(root, "archive", "--format=zip", "-0", name)):
         return ""
     with tempfile.TemporaryDirectory() as folder, zipfile.ZipFile(io.BytesIO(archive)) as files:
-        files.extractall(folder)
+        files.extractall(folder, [n for n in files.namelist() if not n.startswith("tests/")])
         fresh = FreshOutputs(file, inputs_of(Path(folder)))
         for path in paths:
             if (committed := folder / path.relative_to(root)).exists():
@@ -76,23 +79,15 @@ class FreshOutputs:
 
     Args:
         file: Keeps them between runs. If it is missing or damaged, no notebook is up to date.
-        inputs: The result of `inputs_of`.
+        files: The result of `inputs_of`.
     """
 
-    def __init__(self, file: Path, inputs: dict[str, bytes]) -> None:
-        stored = {}
-        with suppress(OSError, ValueError):
-            stored = json.loads(file.read_bytes())
+    def __init__(self, file: Path, files: inputs.Files) -> None:
         self._file = file
-        self._fingerprints: dict[str, str] = stored.get("notebooks", {})
-        self._texts = {name: file_digest(content) for name, content in inputs.items()}
-        # Parsing every module would take seconds, so the digest of each text's code is kept too.
-        self._parsed = {
-            digest: stored.get("parsed", {}).get(digest) or code_digest(inputs[name])
-            for name, digest in self._texts.items()
-            if name.endswith(".py")
-        }
-        self._code = {name: self._parsed.get(text, text) for name, text in self._texts.items()}
+        self._inputs = inputs.Inputs(files, file.with_suffix(".pickle"))
+        self._fingerprints: dict[str, str] = {}
+        with suppress(OSError, ValueError):
+            self._fingerprints = json.loads(file.read_bytes())
 
     def __contains__(self, path: Path) -> bool:
         return self._fingerprints.get(str(path)) == self._fingerprint(path)
@@ -101,12 +96,30 @@ class FreshOutputs:
         """Record that the saved outputs of a notebook, or of another version of it, are current."""
         self._fingerprints[str(path)] = self._fingerprint(version or path)
         self._file.parent.mkdir(parents=True, exist_ok=True)
-        content = {"notebooks": self._fingerprints, "parsed": self._parsed}
-        self._file.write_text(json.dumps(content), encoding="utf-8")
+        self._file.write_text(json.dumps(self._fingerprints), encoding="utf-8")
 
     def _fingerprint(self, path: Path) -> str:
-        notebook = nbformat.read(path, as_version=4)
-        cells = [cell for cell in notebook.cells if cell.cell_type == "code"]
-        reads_source = "" in shown_sources(path, notebook)
-        inputs = self._texts if reads_source else self._code
-        return file_digest(json.dumps([cells, inputs]).encode())
+        notebook = json.loads(path.read_bytes())
+        used = self._inputs.used_by(path, notebook)
+        cells = [cell for cell in notebook["cells"] if cell["cell_type"] == "code"]
+        shows_text = any(part.startswith("text") for part in used)
+        for cell in cells:
+            source = source_of(cell)
+            if not shows_text:
+                directives = [match[0] for match in LOOKS_LIKE_DIRECTIVE.finditer(source)]
+                cell["source"] = [*directives, _last_value(source), code_digest(source.encode())]
+        return file_digest(json.dumps([cells, used], sort_keys=True).encode())
+
+
+def _last_value(source: str) -> str:
+    """A notebook shows a last expression, even if it is a string, unless a semicolon follows."""
+    with suppress(SyntaxError):
+        for node in ast.parse(source).body[-1:]:
+            if isinstance(node, ast.Expr) and not Cell(0, "", source).module:
+                return "\n".join(source.split("\n")[node.lineno - 1 :])
+    return ""
+
+
+if __name__ == "__main__":
+    record = read_record()
+    sys.exit(any(path not in record for path in PATHS))

@@ -26,22 +26,21 @@ import nbformat
 from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernelError
 from nbformat import NotebookNode
 
-from kcm_lite._workbook.cells import NOTEBOOKS
 from kcm_lite.reconcile._incremental.digests import file_digest
 from kcm_lite.viz.sweep import cores
 
 ROOT = Path(__file__).resolve().parent.parent
 sys.path += [str(ROOT), str(ROOT / "_ext")]
 
-from kcm_book import KERNEL_ENVIRONMENT  # noqa: E402
 from kcm_book.execution.execute import MAX_KERNELS, Execution  # noqa: E402
 from kcm_book.execution.kernels import kernel_managers  # noqa: E402
+from kcm_book.extension import KERNEL_ENVIRONMENT  # noqa: E402
 from kcm_book.pages.cells import EXPLORER, PLOTLY, join_streams, starting_point  # noqa: E402
 
 from tools import figure_images  # noqa: E402
-from tools.fresh_outputs import FreshOutputs, inputs_of, start_from_git  # noqa: E402
+from tools.fresh_outputs import PATHS, FreshOutputs, read_record  # noqa: E402
 
-WITH_OUTPUTS = (*NOTEBOOKS, "kubernetes/00a_follow_the_calls", "guides/use_the_python_library")
+WITH_OUTPUTS = [path.relative_to(ROOT / "book").with_suffix("").as_posix() for path in PATHS]
 TIMEOUT = 600  # seconds for a cell
 PNG = "image/png"
 DIGEST = "kcm_figure"
@@ -208,13 +207,8 @@ def main() -> int:
     parser.add_argument("--redraw", action="store_true", help="run all, and draw all images again")
     options = parser.parse_args()
     runs_all = options.all or options.redraw
-    paths = [ROOT / "book" / f"{name}.ipynb" for name in WITH_OUTPUTS]
-    record = ROOT / "_build/saved_outputs.json"
-    if not runs_all and not record.exists() and (commit := start_from_git(ROOT, record, paths)):
-        print(f"Assuming that the outputs in commit {commit[:8]} are up to date.")
-        print("To refresh all of them, run: python tools/outputs.py --all")
-    fresh = FreshOutputs(record, inputs_of(ROOT))
-    paths = [path for path in paths if runs_all or path not in fresh]
+    fresh = read_record()
+    paths = [path for path in PATHS if runs_all or path not in fresh]
     if not paths:
         return 0
     print(f"Running {', '.join(path.stem for path in paths)}", flush=True)

@@ -41,7 +41,7 @@ def _lesson_size(notebook: str) -> tuple[int, int]:
     words = lines = 0
     for cell in json.loads(notebook)["cells"]:
         source, tags = "".join(cell["source"]), cell["metadata"].get("tags", [])
-        if cell["id"] == "supporting-code":
+        if cell.get("id") == "supporting-code":
             break
         if cell["cell_type"] == "markdown":
             words += len(source.split())
@@ -55,13 +55,17 @@ def main(argv: list[str] | None = None) -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--check", action="store_true", help="report differences without writing")
     check = parser.parse_args(argv).check
-    times = {path.stem: minutes(path) for path in FOLDER.glob("[0-9]*.*")}
+    times = {
+        path.stem: minutes(path) for path in FOLDER.glob("*.*") if path.suffix in (".md", ".ipynb")
+    }
     status = 0
     for path in sorted(FOLDER.glob("[0-9]*.ipynb")):
         old = path.read_text(encoding="utf-8")
         new = OWN_TIME.sub(rf"\g<1>{times[path.stem]}", old, count=1)
         if path == OVERVIEW:
-            new = MAP_ROW.sub(lambda row: f"{row[1]}{times[row[2]]}", new)
+            new = MAP_ROW.sub(
+                lambda row: f"{row[1]}{times[row[2]]}" if row[2] in times else row[0], new
+            )
         if new != old and check:
             print(f"{path}: a reading time is out of date; run make export")
             status = 1

@@ -5,7 +5,8 @@ This script also adds the IDs of their plain cells to ``examples.json``, and wri
 by which the cells of a reader's notebook are recognized.
 
 python tools/stamp.py          # part of make export
-python tools/stamp.py --check  # part of make lint
+python tools/stamp.py --check  # part of make style
+python tools/stamp.py --adopt  # also counts the cells that were added in an editor as the book's
 """
 
 from __future__ import annotations
@@ -15,8 +16,10 @@ import json
 import re
 import sys
 import zipfile
+from collections.abc import Collection
 from pathlib import Path
 
+import kcm_lite
 from kcm_lite._workbook import editions, outlines
 from kcm_lite._workbook.cells import (
     CHAPTERS,
@@ -35,8 +38,8 @@ from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.recognition import recognize
 
 RELEASED = Path(__file__).parents[1] / "tests/data/released"
-GENERATED_ID = re.compile(r"[-0-9a-f]{8,}|\d*|own-\d-.*")
-"""An editor has made up such an ID, so the cell is one that a reader has added to their clone."""
+GENERATED_ID = re.compile(r"[-0-9a-f]{8,}|\d*|own-\d+-.*")
+"""An editor has made up such an ID, so the cell can be one that a reader has added to a clone."""
 WORDS = 6
 """How many of a cell's words its entry in an outline has."""
 
@@ -59,6 +62,23 @@ def encode(edition: Edition, previous: Edition | None = None) -> str:
     return "{\n" + ",\n".join(parts) + "\n}\n"
 
 
+def released_chapters() -> set[int]:
+    """Return the numbers of the chapters that readers have."""
+    return {cell.chapter for cell in editions.released()[-1].cells}
+
+
+def readers_cells(notebooks: dict[Path, Json]) -> dict[str, Path]:
+    """Return the plain cells that an editor has added to a released chapter, with their files."""
+    found: dict[str, Path] = {}
+    for chapter, (path, notebook) in enumerate(notebooks.items(), 1):
+        if chapter in released_chapters():
+            known = {entry.id for entry in outlines.outline(editions.current(), chapter)}
+            known |= {cell.id for cell in code_of(notebook) if cell.module}
+            ids = {cell.get("id", "") for cell in notebook["cells"]} - known
+            found |= dict.fromkeys(filter(GENERATED_ID.fullmatch, ids), path)
+    return found
+
+
 def read_chapters(folder: Path) -> dict[Path, Json]:
     """Read the notebooks in order. The book supplies those that a folder lacks."""
     notebooks = {}
@@ -68,13 +88,14 @@ def read_chapters(folder: Path) -> dict[Path, Json]:
             notebook = parse_notebook(path.read_bytes())
         # An author can change an ID or a tag, but only a tool replaces or removes all of them.
         has_ids = not all(GENERATED_ID.fullmatch(cell.get("id", "")) for cell in notebook["cells"])
-        if not has_ids or not any(map(tags_of, notebook["cells"])):
+        has_tags = any(map(tags_of, notebook["cells"]))
+        if chapter in released_chapters() and not (has_ids and has_tags):
             notebook["cells"] = recognize(notebook, chapter).cells
         notebooks[path] = notebook
     return notebooks
 
 
-def outdated_files(folder: Path, current: Path) -> dict[Path, str]:
+def outdated_files(folder: Path, current: Path, adopt: bool = False) -> dict[Path, str]:
     """Return the new text of each file that needs one.
 
     Raises:
@@ -102,7 +123,7 @@ def outdated_files(folder: Path, current: Path) -> dict[Path, str]:
     examples = current.with_name(editions.EXAMPLES.name)
     listed = set(json.loads(examples.read_bytes())) if examples.exists() else set()
     plain = {cell.id for cell in code if not cell.module}
-    if new := {cell_id for cell_id in plain - listed if not GENERATED_ID.fullmatch(cell_id)}:
+    if new := plain.difference(listed, () if adopt else readers_cells(notebooks)):
         files[examples] = f"{json.dumps(sorted(listed | new), indent=0)}\n"
     for path in (each for each in notebooks if stamp_of(notebooks[each]) != stamp):
         content = json.loads(path.read_bytes())
@@ -112,14 +133,19 @@ def outdated_files(folder: Path, current: Path) -> dict[Path, str]:
     return files
 
 
-def encode_outlines(notebooks: dict[str, Json], separator: str) -> str:
+def encode_outlines(
+    notebooks: dict[str, Json], separator: str, omitted: Collection[str] = ()
+) -> str:
     """Return the text of a file of outlines, for notebooks by release and chapter."""
     latest: dict[str, str] = {}
+    described: dict[str, outlines.Entry] = {}  # most cells are the same in every release
     parts = []
     for name, notebook in notebooks.items():
         rows = []
-        for entry in map(outlines.describe, notebook["cells"]):
-            if entry.module or not GENERATED_ID.fullmatch(entry.id):
+        for cell in notebook["cells"]:
+            key = str(cell)
+            entry = described[key] = described.get(key) or outlines.describe(cell)
+            if entry.id not in omitted:
                 row = json.dumps(entry._replace(words=entry.words[:WORDS]), separators=(",", ":"))
                 rows.append(json.dumps(entry.id) if latest.get(entry.id) == row else row)
                 latest[entry.id] = row
@@ -127,28 +153,45 @@ def encode_outlines(notebooks: dict[str, Json], separator: str) -> str:
     return "{\n" + ",\n".join(parts) + "\n}\n"
 
 
-def outdated_outlines(folder: Path) -> dict[Path, str]:
+def outdated_outlines(folder: Path, adopt: bool = False) -> dict[Path, str]:
     """Return the new text of each file of outlines that needs one."""
-    current = {f"/{n}": each for n, each in enumerate(read_chapters(folder).values(), 1)}
+    notebooks = read_chapters(folder)
+    omitted = {} if adopt else readers_cells(notebooks)
+    current = {f"/{n}": each for n, each in enumerate(notebooks.values(), 1)}
     released = {}
     for edition in editions.released():
         with zipfile.ZipFile(RELEASED / f"first_part-{edition.release}.zip") as archive:
             for name in sorted(archive.namelist()):
-                released[f"{edition.release}/{name[0]}"] = json.loads(archive.read(name))
+                number = name.partition("_")[0]
+                released[f"{edition.release}/{number}"] = json.loads(archive.read(name))
     files = {
-        outlines.CURRENT: encode_outlines(current, ",\n\n"),  # so that git can merge it
+        outlines.CURRENT: encode_outlines(current, ",\n\n", omitted),  # so that git can merge it
         outlines.RELEASED: encode_outlines(released, ","),
     }
     return {path: text for path, text in files.items() if path.read_text("utf-8") != text}
+
+
+def unrecorded_release(version: str) -> str:
+    """Return a warning for a change to the exported cells, unless this version is recorded."""
+    if version in (RELEASED / "versions.txt").read_text(encoding="utf-8").split():
+        return ""
+    return (
+        f"Warning: the exported cells have changed, but release {version} is not recorded, so its "
+        "readers' untouched notebooks would count as edited.\n"
+        "Before you publish this change, run: make release COMMIT=<the commit of that release>"
+    )
 
 
 def main() -> int:
     """Write or check the files, and return the exit status."""
     parser = argparse.ArgumentParser(description="Stamp the first part with its edition.")
     parser.add_argument("--check", action="store_true", help="only report outdated files")
-    check = parser.parse_args().check
+    parser.add_argument("--adopt", action="store_true", help="count all cells as the book's")
+    options = parser.parse_args()
+    check = options.check
     try:
-        files = outdated_files(FOLDER, editions.CURRENT) | outdated_outlines(FOLDER)
+        files = outdated_files(FOLDER, editions.CURRENT, options.adopt)
+        files |= outdated_outlines(FOLDER, options.adopt)
     except CellError as error:
         print(error, file=sys.stderr)
         return 1
@@ -157,6 +200,11 @@ def main() -> int:
             print(f"{path} has an outdated edition; run make export", file=sys.stderr)
         else:
             path.write_text(text, encoding="utf-8", newline="\n")
+    if editions.CURRENT in files and (warning := unrecorded_release(kcm_lite.__version__)):
+        print(warning, file=sys.stderr)
+    for path in dict.fromkeys(readers_cells(read_chapters(FOLDER)).values()):
+        print(f"Note: the new cells in {path.name} count as a reader's own.")
+        print("If they are a part of the book, run: make export ADOPT=1")
     return int(check and bool(files))
 
 

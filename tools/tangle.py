@@ -50,6 +50,8 @@ ROOT = Path(__file__).resolve().parent.parent
 PACKAGE = "kcm_lite"
 GENERATED = re.compile(r"^# Generated from .*tangle\.py; edit ", re.MULTILINE)
 """The line that tells a generated module from a hand-written one."""
+MEANS_EXPORT = re.compile(r"^\s*#\s*\|(?!\s*[\w-]+:)", re.MULTILINE)
+"""Matches any directive, however it is spelled, but not an option such as ``#| echo: false``."""
 FIRST_IMPORT = "from __future__ import annotations\n"
 
 
@@ -94,13 +96,12 @@ class Module:
     def add(self, cell: Cell, tree: ast.Module) -> Iterator[str]:
         """Take in one cell; yield what is wrong with it."""
         lines = cell.code.splitlines()
-        comments = comment_lines(cell.code)
         cut = set[int]()
 
         def lift(node: ast.stmt) -> str:
             """The text of a statement and of the comments right above it."""
             start = node.lineno
-            while start - 1 in comments:
+            while "#" in lines[start - 2] and start - 1 in comment_lines(cell.code):
                 start -= 1
             span = range(start, (node.end_lineno or node.lineno) + 1)
             cut.update(span)
@@ -271,6 +272,8 @@ def export_cells(path: Path, notebook: str, problems: list[str]) -> list[Cell]:
     except (ValueError, KeyError, TypeError) as error:
         problems.append(f"{notebook}: not a notebook ({type(error).__name__}: {error})")
         return []
+    if not any(MEANS_EXPORT.search(source) for kind, source, _ in cells if kind == "code"):
+        return []  # an ordinary page needs no IDs, and can have other tools' directives
     order = content.get("metadata", {}).get("export_order", [])
     if not isinstance(order, list) or not all(isinstance(each, str) for each in order):
         problems.append(f"{notebook}: the export_order in its metadata must be a list of cell IDs")
@@ -332,7 +335,10 @@ def misplaced(name: str, names: set[str], root: Path) -> str | None:
     if parts[0] == PACKAGE:
         return f"{name} would be {path}; leave out '{PACKAGE}.'"
     if parts[0] == "mini":
-        return f"only the chapters of the first part export to {name}; is this a copy of one?"
+        return (
+            f"only the chapters of the first part export to {name}; is this a copy of one? "
+            "To add a chapter, run make chapter NAME=..., and then make export"
+        )
     if any(keyword.iskeyword(part) for part in parts):
         return f"{name} is outside {PACKAGE}: no import can name it"
     if (root / path).with_suffix("").is_dir():
@@ -398,7 +404,7 @@ def mini_modules(root: Path) -> dict[Path, str]:
     try:
         cells = workbook.read_cells(root / "book")
         modules = assemble(
-            c for c in cells if c.chapter <= workbook.SHIPPED_CHAPTERS and not c.target
+            c for c in cells if c.chapter in workbook.MANAGER_CHAPTERS and not c.target
         )
     except SyntaxError as error:
         raise Refused([f"{error.filename}: line {error.lineno}: {error.msg}"]) from error
@@ -408,7 +414,7 @@ def mini_modules(root: Path) -> dict[Path, str]:
     return {module_path(f"mini.{name}"): header + modules[name].source() for name in modules}
 
 
-def tangle(root: Path) -> dict[Path, str]:
+def tangle(root: Path, is_check: bool = True) -> dict[Path, str]:
     """Every file that the notebooks make, path relative to ``root`` and text; writes nothing.
 
     Raises:
@@ -434,12 +440,14 @@ def tangle(root: Path) -> dict[Path, str]:
             problems += [f"{cell.origin}: {wrong}" for wrong in module.add(cell, parse(cell))]
         except SyntaxError as error:
             problems.append(f"{cell.origin}: line {error.lineno}: {error.msg}")
-    if not problems and (circle := import_cycle(modules, root)):
-        problems.append(f"import cycle: {circle}")
     if problems:
         raise Refused(list(dict.fromkeys(problems)))
 
     files = {module_path(module.name): module.text(root) for module in modules.values()}
+    # This parses the whole package, which an export that changes no module can save.
+    has_changed = any(read(root / path) != text for path, text in files.items())
+    if (is_check or has_changed) and (circle := import_cycle(modules, root)):
+        raise Refused([f"import cycle: {circle}"])
     files |= mini_modules(root)
     packages = {parent for path in files for parent in path.parents if parent.parts}
     for init in sorted(package / "__init__.py" for package in packages):
@@ -462,7 +470,7 @@ def main(argv: list[str] | None = None) -> int:
     options = parser.parse_args(argv)
     root: Path = options.root
     try:
-        files = tangle(root)
+        files = tangle(root, options.check)
     except Refused as refused:
         for problem in refused.problems:
             print(problem, file=sys.stderr)

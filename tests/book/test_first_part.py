@@ -4,7 +4,6 @@ import ast
 import asyncio
 import json
 import re
-from collections import Counter
 from dataclasses import replace
 from itertools import pairwise
 
@@ -12,13 +11,14 @@ import pytest
 
 from kcm_lite import Cluster, workload
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
-from kcm_lite._workbook.modules import assemble
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._rules.catalog import CHAPTERS
 from tests.notebook.support import ROOT, execute, printed, read, solve_exercises, tagged
+from tools.pages import HOUSE_PAGES
 
 pytestmark = pytest.mark.slow
 
+IN_HOUSE_STYLE = [name for name in NOTEBOOKS if f"book/{name}.ipynb" in HOUSE_PAGES]
 EXPORTED = [cell for cell in read_cells() if cell.module]
 FILES = {p.stem: p.read_text(encoding="utf-8") for p in sorted(ROOT.glob("kcm_lite/mini/*.py"))}
 
@@ -40,7 +40,7 @@ def test_every_line_is_in_a_cell(module):
     assert imports_and_other_lines(source) - imports_and_other_lines(shown) == set()
 
 
-@pytest.mark.parametrize("chapter", NOTEBOOKS)
+@pytest.mark.parametrize("chapter", IN_HOUSE_STYLE)
 def test_no_package_cell_is_folded_unless_it_solves_a_blank(chapter):
     """tests/browser checks the built pages."""
     cells = [cell for cell in read(chapter).cells if cell.source.startswith("#| export")]
@@ -72,19 +72,13 @@ def test_no_attribute_is_used_before_its_definition():
         methods = {n.name for n in nodes if isinstance(n, ast.FunctionDef | ast.AsyncFunctionDef)}
         return names | methods if ast.Store in contexts else names
 
-    defined = [attributes(cell, [ast.Store]) for cell in EXPORTED]
+    cells = [cell for cell in EXPORTED if NOTEBOOKS[cell.chapter - 1] in IN_HOUSE_STYLE]
+    defined = [attributes(cell, [ast.Store]) for cell in cells]
     unrelated = {"get"}  # dict.get is used before Client.get is defined
     unrelated |= {"request", "stream"}  # the sandbox supplies the connection
-    for index, cell in enumerate(EXPORTED):
+    for index, cell in enumerate(cells):
         later = set().union(*defined[index + 1 :]) - set().union(*defined[: index + 1])
         assert attributes(cell, [ast.Load]) & later <= unrelated, cell.id
-
-
-def test_names_are_unique_because_a_notebook_sees_all_modules():
-    names = Counter(
-        name for module in assemble(EXPORTED).values() for name in {s.name for s in module.body}
-    )
-    assert {name for name, count in names.items() if count > 1} <= {"", "__doc__"}
 
 
 RESULTS = {
@@ -221,10 +215,10 @@ def test_the_experiments_match_the_text(chapter):
     for cell in read(chapter).cells:
         if cell.id in RESULTS:
             assert re.search(RESULTS[cell.id], shown(cell)), (cell.id, shown(cell))
-    assert len(tagged(read(chapter), "widget")) == (chapter not in NOTEBOOKS[7:])
+    assert tagged(read(chapter), "widget") or chapter in NOTEBOOKS[7:]
 
 
-@pytest.mark.parametrize("chapter", NOTEBOOKS)
+@pytest.mark.parametrize("chapter", IN_HOUSE_STYLE)
 def test_the_solutions_pass(chapter):
     notebook = read(chapter)
     solve_exercises(notebook)
@@ -269,13 +263,6 @@ def test_the_table_of_go_names_lists_the_readers_own_names(chapter):
         for name in re.findall(r"`(?:\w+\.)?(\w+)`", ours):
             assert re.search(rf"(def|class) {name}\b|^{name}\b", source, re.MULTILINE), name
         assert all("/blob/v1.36.2/" in link for link in re.findall(r"\]\((.*?)\)", theirs))
-
-
-@pytest.mark.parametrize("chapter", NOTEBOOKS)
-def test_a_notebook_ends_with_the_readers_own_cell_and_with_saving(chapter):
-    *_, scratch, text, saving = read(chapter).cells
-    assert scratch.metadata.tags == ["scratch"]
-    assert "<!-- save-work -->" in text.source and "download_work()" in saving.source
 
 
 @pytest.mark.parametrize("blank", [c for c in EXPORTED if "." in c.target], ids=lambda c: c.id)

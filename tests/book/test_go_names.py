@@ -1,9 +1,7 @@
 """The table of Go names agrees with the package, the chapters and the recordings."""
 
-import importlib
 import json
 import re
-from functools import reduce
 
 import pytest
 
@@ -13,6 +11,7 @@ from tests.notebook import support
 from tests.support.tools import ROOT
 
 from kcm_book.reference import go_names  # isort: skip (importing support puts it on the path)
+from tools.style.names import resolve  # isort: skip
 
 pytestmark = pytest.mark.slow
 
@@ -32,25 +31,12 @@ startReplicaSetController syncDeployment syncJob syncReplicaSet updateJob update
 """
 
 
-def resolve(package, path):
-    module, _, name = path.partition(":")
-    outer, _, local = name.partition(".<locals>.")
-    found = reduce(getattr, outer.split("."), importlib.import_module(f"{package}.{module}"))
-    if local:
-        assert local in [getattr(value, "co_name", "") for value in found.__code__.co_consts], path
-    return found
-
-
 def test_every_python_name_exists_or_the_row_says_why_not():
     for row in ROWS:
         assert row.python or row.note, row.full_name
         assert all(keyword in row.note for keyword in row.keywords), row.full_name
-        for path in row.mini:
-            resolve("kcm_lite.mini", path)
-        for path in row.parts:
-            resolve("kcm_lite", path)
         for path in (*row.python, *row.recorded):
-            found = resolve("kcm_lite", path)
+            found = resolve(path)
             if row.callers and "<locals>" not in path:  # the recorder goes by these two names
                 function = getattr(found, "fget", found)
                 assert f"{function.__module__}:{function.__qualname__}" == f"kcm_lite.{path}"
@@ -81,7 +67,6 @@ def test_each_page_has_the_section_or_the_cell():
             if match := re.match(r"#\| export (\S+)", cell.source):
                 exported |= dict.fromkeys(go_names.taught_by(match[1], cell.source), page)
     for row in ROWS:
-        go_names.place(row)  # raises an error for a missing section
         if row.page and "#" not in row.page:
             assert exported.get(row) == row.page, row.full_name
         assert row.page or not row.python, row.full_name

@@ -211,7 +211,16 @@ def test_ci_runs_the_quick_start():
 
 
 @pytest.mark.parametrize(
-    "name", ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "tests/README.md", "_ext/README.md"]
+    "name",
+    [
+        "README.md",
+        "CHANGELOG.md",
+        "CONTRIBUTING.md",
+        "AUTHORING.md",
+        "RELEASING.md",
+        "tests/README.md",
+        "_ext/README.md",
+    ],
 )
 def test_links_point_to_existing_files(name):
     markdown = (ROOT / name).read_text(encoding="utf-8")

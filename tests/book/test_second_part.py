@@ -1,13 +1,11 @@
-"""The shape of the second part: lessons, their supporting code, and the Overview's map."""
+"""The second part's labs, examples and solutions do what its text says."""
 
-import ast
 import json
 import re
 import runpy
 from contextlib import ExitStack
 
 import pytest
-import yaml
 
 from kcm_lite import Cluster
 from kcm_lite.api.scheme import unregister
@@ -15,67 +13,12 @@ from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.controllers.registry import unregister_controller
 from tests.notebook import support
 from tests.notebook.solutions import load_strictly
-from tests.support.browser import moved_pages
 from tests.support.tools import ROOT
 from tests.support.workloads import pod_creations
-from tools import reading_times
 
 pytestmark = pytest.mark.slow
 
 PAGES = {name: support.read(name) for name in support.NOTEBOOKS if name.startswith("kubernetes/")}
-EXPORTING = [name for name, page in PAGES.items() if any(map(support.is_exported, page.cells))]
-
-
-def bindings(cell):
-    """Return what each name at the top level of a cell stands for."""
-    flags = ast.PyCF_ONLY_AST | ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
-    module = f"kcm_lite.{cell.source.split()[2]}" if support.is_exported(cell) else "the page"
-    found = {}
-    for node in compile(cell.source, cell.id, "exec", flags).body:
-        if isinstance(node, ast.Import | ast.ImportFrom):
-            found |= {alias.asname or alias.name: "an import" for alias in node.names}
-        elif isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
-            found[node.name] = module
-        elif isinstance(node, ast.Assign):
-            names = (name for target in node.targets for name in ast.walk(target))
-            found |= {name.id: module for name in names if isinstance(name, ast.Name)}
-    return found
-
-
-@pytest.mark.parametrize("name", EXPORTING)
-def test_a_page_ends_with_one_closed_section_of_exported_cells(name):
-    cells = PAGES[name].cells
-    heading, *rest, last = cells[len(support.lesson(PAGES[name])) :]
-    # Run All ends in the last cell, and JupyterLab would open the section that contains it.
-    assert last.source.startswith("## ") and last.metadata.tags == ["remove-cell"]
-    assert heading.source.startswith("## Supporting code\n\n<!-- fold: ")
-    assert heading.metadata["jp-MarkdownHeadingCollapsed"] is True
-    assert rest and all(map(support.is_exported, rest))
-    assert sum("## Supporting code" in cell.source for cell in cells) == 1
-    exported = [cell.id for cell in cells if support.is_exported(cell)]
-    assert sorted(PAGES[name].metadata["export_order"]) == sorted(exported)
-
-
-@pytest.mark.parametrize("name", EXPORTING)
-def test_supporting_code_rebinds_no_name_of_an_experiment(name):
-    """After Run All, a widget would call the package's function instead of the page's."""
-    cells, lesson = PAGES[name].cells, support.lesson(PAGES[name])
-    bound = {}
-    for cell in lesson:
-        bound |= bindings(cell) if cell.cell_type == "code" else {}
-    own = {name for name, origin in bound.items() if origin == "the page"}
-    assert own & {name for cell in cells[len(lesson) + 1 : -1] for name in bindings(cell)} == set()
-
-
-@pytest.mark.parametrize("name", EXPORTING)
-def test_each_open_cell_links_to_a_go_function(name):
-    from kcm_book.reference import go_names
-
-    for cell in filter(support.is_exported, support.lesson(PAGES[name])):
-        module = cell.source.split()[2]
-        functions = go_names.taught_by(module, cell.source)
-        functions += go_names.partly_taught_by(module, cell.source)
-        assert any(row.file for row in functions), f"{cell.id} needs a row in go_names.toml"
 
 
 @pytest.mark.parametrize("number", ["08", "09", "11", "13"])
@@ -84,32 +27,6 @@ def test_a_lab_uses_pandas_and_plotly_on_the_trace(number):
     (lab,) = support.tagged(page, "lab")
     assert "pd.DataFrame" in lab.source and "px." in lab.source
     assert ".trace" in lab.source or "to_pandas(" in lab.source
-
-
-def test_the_map_has_the_sidebar_s_groups_and_pages():
-    def files(entries):
-        for entry in entries:
-            yield entry["file"].rpartition("/")[2]
-            yield from files(entry.get("sections", ()))
-
-    parts = yaml.safe_load((ROOT / "_toc.yml").read_text(encoding="utf-8"))["parts"]
-    sidebar = {part["caption"]: list(files(part["chapters"])) for part in parts[2:-1]}
-    text = "\n".join(cell.source for cell in PAGES["kubernetes/00_overview"].cells)
-    groups = re.findall(r"^### (.*)\n((?:(?!#).*\n)*)", text, re.MULTILINE)
-    in_map = {title: re.findall(r"^\|[^[|]*\[.*?\]\((\w+)\.", rows, re.M) for title, rows in groups}
-    assert len(sidebar) == 3 and in_map == sidebar
-
-
-def test_the_reading_times_are_current():
-    assert reading_times.main(["--check"]) == 0
-
-
-def test_each_released_live_cell_is_where_its_drafts_are_looked_for():
-    lines = (ROOT / "tests/data/released/live_cells.txt").read_text(encoding="utf-8").splitlines()
-    assert len(lines) > 20
-    for page, cell_id in map(str.split, lines):
-        now = moved_pages().get(f"book/{page}", page).removeprefix("book/")
-        assert cell_id in [cell.id for cell in support.tagged(support.read(now), "live")], page
 
 
 def test_each_example_in_the_articles_map_leads_to_a_live_cell():

@@ -15,6 +15,7 @@ from tests.support.programs import chromium, unavailable
 from tests.support.tools import ROOT
 from tests.support.trials import chosen, trials
 from tools import serve
+from tools.pages import HOUSE_PAGES
 
 # V8 optimizes Pyodide in the background at every start, which costs more than a short test gains.
 V8_FLAGS = trials(["--js-flags=--liftoff-only"], full=[])
@@ -39,6 +40,9 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     for name in {"page_path", "chosen_page"}.intersection(metafunc.fixturenames):
         site = Path(metafunc.config.getoption("site"))
         pages = [path for path in built_pages(site) if not path.startswith("_modules/")]
+        # An author's own page needs only to build.
+        in_house_style = {f"{page.rpartition('.')[0]}.html" for page in HOUSE_PAGES}
+        pages = [path for path in pages if path in in_house_style or "/" not in path]
         if pages and name == "chosen_page":
             pages = chosen(pages, usual=KINDS_OF_PAGE)
         metafunc.parametrize(name, pages or ["(the book is not built: run make book)"])

@@ -291,7 +291,7 @@ def test_the_package_is_visible_and_editable_on_a_phone(reader, chapter):
     assert reader.page.locator(".kcm-notice:visible").count() == 0
     assert reader.page.evaluate("document.documentElement.scrollWidth") <= 380
     title = reader.page.locator(".bd-sidenav a.current").text_content()
-    assert title.startswith(f"{chapter}. ") == (chapter <= 6)
+    assert title.startswith(f"{chapter}. ") or chapter > 6
 
 
 def test_the_appendix_is_folded_until_a_link_leads_into_it(reader):

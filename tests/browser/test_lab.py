@@ -294,7 +294,7 @@ def test_a_failed_rule_has_a_plot_and_a_link(page, run_all):
 
 
 USUAL = [
-    *(name for name in NOTEBOOKS if name[0] in "123456"),
+    *(name for name in NOTEBOOKS if name.partition("_")[0] in [*"123456"]),
     "8_write_an_operator.ipynb",  # a download
     "guides/use_the_python_library.ipynb",  # files, plain figures and a slider
     "index.ipynb",  # an animation
@@ -309,7 +309,7 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
     page: Page, run_all: Callable[[str], None], site: Path, name: str
 ) -> None:
     run_all(name)
-    (cache,) = site.parent.glob(".jupyter_cache-*")
+    cache = site.parent / ".jupyter_cache"
     _, built = get_cache(cache).merge_match_into_file(str(ROOT / "book" / name))
     in_the_book = [cell for cell in built.cells if cell.cell_type == "code"]
     for cell, outputs in zip(in_the_book, page.evaluate(OUTPUTS), strict=True):

@@ -127,7 +127,7 @@ def test_the_readers_own_cell(reader):
 
 
 def built_cells(site, name):
-    (cache,) = site.parent.glob(".jupyter_cache-*")
+    cache = site.parent / ".jupyter_cache"
     _, built = get_cache(cache).merge_match_into_file(str(ROOT / f"book/{name}.ipynb"))
     return built.cells
 
@@ -155,7 +155,7 @@ def test_no_player_says_anything_false_or_shows_a_solution(site, name):
     players = [
         html for o in outputs if "kcm-film" in (html := o.get("data", {}).get("text/html", ""))
     ]
-    assert players or name in (NOTEBOOKS[6], NOTEBOOKS[8])
+    assert players or name in (NOTEBOOKS[6], *NOTEBOOKS[8:])
     for html in players:
         check_player(html, name)
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from importlib import import_module
-
 import pytest
 
 from tests.released import (
@@ -11,7 +9,8 @@ from tests.released import (
     UNKNOWN,
     Entry,
     add_release,
-    describe,
+    changed,
+    incompatibilities,
     parameters_of,
     released_api,
     signature_of,
@@ -19,72 +18,10 @@ from tests.released import (
 
 API = released_api()
 
-VARIABLE = ("VAR_POSITIONAL", "VAR_KEYWORD")
-READ_ALIKE = {
-    ("tuple", "list"),
-    ("dict", "Strategies"),
-    ("Look", "OutputStyle"),  # renamed
-    ("Answer", "Response"),  # renamed
-    ("Questions", "WhatIf"),  # renamed
-}
-"""Types of constants, then and now, that programs read in the same way."""
-
-
-def changed(old_signature: str, new_signature: str) -> list[str]:
-    """Return the reasons why a call that was valid is invalid today."""
-    if UNKNOWN in (old_signature, new_signature):
-        return []
-    then, now = parameters_of(old_signature), parameters_of(new_signature)
-    kinds = {kind for _, kind, _ in now}
-    names = {name for name, kind, _ in now if kind not in (*VARIABLE, "POSITIONAL_ONLY")}
-    out = [f"{name} took any number" for name, kind, _ in then if kind in {*VARIABLE} - kinds]
-    if "VAR_KEYWORD" not in kinds:
-        named = [
-            name for name, kind, _ in then if kind in ("POSITIONAL_OR_KEYWORD", "KEYWORD_ONLY")
-        ]
-        out += [f"{name} is gone" for name in named if name not in names]
-    before, today = (
-        [n for n, kind, _ in which if kind[:10] == "POSITIONAL"] for which in (then, now)
-    )
-    if before != today[: len(before)] and "VAR_POSITIONAL" not in kinds:
-        out.append(f"positional arguments were {before}, are {today}")
-    needed = {name for name, _, required in then if required}
-    return out + [
-        f"{name} is required now" for name, _, required in now if required and name not in needed
-    ]
-
-
-def inherited(module, name):
-    """Return the entry of a method that has moved to a base class, if there is one."""
-    owner, _, method = name.partition(".")
-    function = getattr(getattr(module, owner, None), method, None)
-    return Entry(name, "method", signature_of(function)) if callable(function) else None
-
-
-def incompatibilities(path: str) -> list[str]:
-    """Return what has changed for the programs that use a module."""
-    module = import_module(path)
-    current = {
-        entry.name: entry
-        for name in {entry.name for entry in API[path] if entry.kind != "method"}
-        if hasattr(module, name)
-        for entry in describe(name, getattr(module, name))
-    }
-    found = set()
-    for then in API[path] - {*current.values()}:
-        now = current.get(then.name) or inherited(module, then.name)
-        if now is None:
-            found.add(f"{then.name} is gone")
-        elif then.kind == now.kind != "value":
-            found |= {f"{then.name}: {text}" for text in changed(then.signature, now.signature)}
-        elif (then.signature, now.signature) not in READ_ALIKE:
-            found.add(f"{then.name}: was {' '.join(then[1:])}, is {' '.join(now[1:])}")
-    return sorted(found)
-
 
 @pytest.mark.parametrize("module", API)
 def test_every_name_and_argument_of_a_module_still_works(module):
-    assert incompatibilities(module) == []
+    assert incompatibilities(module, API[module]) == [], "make style gives the remedy"
 
 
 def test_a_removed_name_or_a_changed_argument_or_type_is_noticed(monkeypatch):
@@ -92,7 +29,7 @@ def test_a_removed_name_or_a_changed_argument_or_type_is_noticed(monkeypatch):
     monkeypatch.setattr("kcm_lite.client.cache.Lister.list", lambda self, *, stale, **more: [])
     monkeypatch.delattr("kcm_lite.client.cache.key_of")
     monkeypatch.setattr("kcm_lite.client.cache.NAMESPACE_INDEX", 1)
-    assert incompatibilities("kcm_lite.client.cache") == [
+    assert incompatibilities("kcm_lite.client.cache", API["kcm_lite.client.cache"]) == [
         "Indexer.add is gone",
         "Lister.list: positional arguments were ['self', 'namespace', 'selector'], are ['self']",
         "Lister.list: stale is required now",

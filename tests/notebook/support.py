@@ -14,16 +14,17 @@ from pathlib import Path
 import nbformat
 
 from kcm_lite.notebook import _export
+from tools.pages import HOUSE_PAGES
 
 ROOT = Path(__file__).parents[2]
 sys.path.append(str(ROOT / "_ext"))
 
 NOTEBOOKS = [
-    folder + path.stem
-    for folder in ("", "kubernetes/", "guides/", "reference/")
-    for path in sorted(ROOT.glob(f"book/{folder}*.ipynb"))
+    page.removeprefix("book/").removesuffix(".ipynb")
+    for page in HOUSE_PAGES
+    if page.endswith(".ipynb")
 ]
-"""Every notebook's path within book/, without its suffix."""
+"""The path within book/ of each notebook in the house style, without its suffix."""
 MAIN_CHAPTERS = (
     "kubernetes/01_startup_in_depth",
     "kubernetes/03_options_in_depth",

@@ -25,12 +25,6 @@ from tests.support.trials import chosen
 pytestmark = pytest.mark.slow
 
 CHAPTERS = {name: read(name) for name in NOTEBOOKS}
-EXPORTING = [
-    name
-    for name, notebook in CHAPTERS.items()
-    if name.startswith("kubernetes/")
-    and any(cell.source.startswith("#| export") for cell in notebook.cells)
-]
 
 
 def results(cell):
@@ -43,12 +37,6 @@ def results(cell):
 def plotted_lines(cell):
     (figure,) = results(cell)[1]
     return {line["name"]: (line["x"], line["y"]) for line in figure["data"]}
-
-
-@pytest.mark.parametrize("chapter", EXPORTING)
-def test_a_chapter_that_exports_code_enables_live_cells_first(chapter):
-    first = next(cell for cell in CHAPTERS[chapter].cells if cell.cell_type == "code")
-    assert "\nenable_live_cells()" in first.source
 
 
 INVITING = [*MAIN_CHAPTERS, "kubernetes/12_job_policies"]

@@ -1,92 +1,114 @@
 """A change to the package runs the notebooks whose outputs it can affect, and no others."""
 
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 from jupyter_cache import get_cache
 from jupyter_cache.base import CacheBundleIn
-from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
+from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
 
-from tests.notebook.support import NOTEBOOKS, read
+from kcm_lite.notebook._exercises.mini import EXERCISES
 from tests.support.tools import ROOT, build_book, code, lay_book, text, write_notebook
 
 sys.path.append(str(ROOT / "_ext"))
-from kcm_book.execution import cache
+from kcm_book.execution import cache, helpers, inputs
 
 pytestmark = pytest.mark.slow
 
-INPUTS = {
+FILES = {
     "kcm_lite/clock.py": b"X = 1",
-    "kcm_lite/mini/job.py": b"X = 1",
-    "examples/own_controller.py": b"X = 1",
+    "kcm_lite/mini/job.py": b"X = 1\nY = X\nZ = 1",
+    "kcm_lite/notebook/_steps/facts.py": b"from kcm_lite.mini.job import Y",
+    "kcm_lite/notebook/_exercises/mini/__init__.py": b'TABLE = {"size": jobs.check_size,}',
+    "kcm_lite/notebook/_exercises/mini/jobs.py": b"from kcm_lite.mini.job import Z\ncheck_size = Z",
+    "kcm_lite/manager/leading.py": b"X = 1",
     "book/cases/a.yaml": b"x: 1",
-    cache.FIRST_PART: b"1",
+    "chapter 4/a.py": b"X = 1",
 }
-SHOWN = {"plain": [], "steps": ["kcm_lite/mini/"], "source": [""], "unknown": None}
+PAGES = {
+    "plain": ("1", ""),
+    "1_startup": ("step_through(1)", "kcm-film"),
+    "3_replicaset": ('check("mini.size", size)', ""),
+    "5_deployment": ("step_through(5)", "kcm-film"),
+    "7_run_your_manager": ("7", ""),
+    "8_write_an_operator": ("8", 'File "<chapter 4, cell a>", line 1'),
+    "managers": ("both_managers()", ""),
+    "tree": ("follow_calls()", '"fullName":"leaderElectAndRun"'),
+    "source": ("help(Cluster)", ""),
+    "unknown": ("2", ""),
+}
+"""The code and the output of each page."""
+ALL = "plain 1 3 5 7 8 managers tree source unknown"
 
 
 @pytest.mark.parametrize(
-    ("change", "kept"),
+    ("change", "removed"),
     [
-        ({}, "plain steps source unknown"),
-        ({"kcm_lite/clock.py": b'"""Text."""\nX = 1  # one'}, "plain steps"),
-        ({"examples/own_controller.py": b"X = 1  # one"}, "plain steps"),
-        ({"kcm_lite/mini/job.py": b"X = 1  # one"}, "plain"),
-        ({cache.FIRST_PART: b"2"}, "plain"),
-        ({"kcm_lite/clock.py": b"X = 1  # one", "kcm_lite/mini/job.py": b"X = 2"}, ""),
-        ({"book/cases/a.yaml": b"x: 1  # a chapter prints this file"}, ""),
-        ({"kcm_lite/new.py": b""}, ""),
-        ({"kcm_lite/clock.py": None}, ""),
+        ({"kcm_lite/_editions/outlines.json": b"", "kcm_lite/_editions/current.json": b""}, ""),
+        ({"kcm_lite/clock.py": b'"""Text."""\nX = 1  # one'}, "8 source unknown"),
+        ({"kcm_lite/manager/leading.py": b"X = 1  # one"}, "8 tree source unknown"),
+        ({"chapter 4/a.py": b'"""Text."""\nX = 1'}, "8 source unknown"),
+        ({"chapter 4/a.py": b"X = 1  # one"}, "5 8 source unknown"),
+        ({"chapter 4/a.py": b"X = 2"}, "5 7 8 source unknown"),
+        ({"chapter 10/a.py": b"", "kcm_lite/mini/new.py": b""}, "managers source unknown"),
+        ({"kcm_lite/mini/job.py": b"X = 1\nY = X\nZ = 2"}, "3 managers source unknown"),
+        ({"kcm_lite/mini/job.py": b"X = 2\nY = X\nZ = 1"}, "1 3 5 7 8 managers source unknown"),
+        ({"book/cases/a.yaml": b"x: 1  # a chapter prints this file"}, ALL),
+        ({"kcm_lite/new.py": b""}, ALL),
+        ({"kcm_lite/clock.py": b"X = 2"}, ALL),
+        ({"kcm_lite/clock.py": None}, ALL),
     ],
 )
-def test_a_change_removes_the_notebooks_that_it_can_affect(tmp_path, change, kept):
-    cache.remove_outdated(tmp_path, INPUTS)
-    notebooks = get_cache(tmp_path)
-    for name, shown in SHOWN.items():
-        data = {} if shown is None else {"shown_sources": shown}
-        bundle = CacheBundleIn(new_notebook(cells=[new_code_cell(name)]), name, data=data)
-        notebooks.cache_notebook_bundle(bundle, check_validity=False)
-    changed = {name: content for name, content in (INPUTS | change).items() if content is not None}
-    cache.remove_outdated(tmp_path, changed)
-    assert {record.uri for record in get_cache(tmp_path).list_cache_records()} == {*kept.split()}
+def test_a_change_removes_the_notebooks_that_it_can_affect(tmp_path, change, removed):
+    before = inputs.Inputs(FILES, tmp_path / "memory")
+    cache.remove_outdated(tmp_path, before)
+    for name, (source, output) in PAGES.items():
+        cell = new_code_cell(source, outputs=[new_output("stream", text=output)])
+        notebook = new_notebook(cells=[cell])
+        data = {} if name == "unknown" else {"inputs": before.used_by(Path(name), notebook)}
+        bundle = CacheBundleIn(notebook, name.partition("_")[0], data=data)
+        get_cache(tmp_path).cache_notebook_bundle(bundle, check_validity=False)
+    changed = {name: content for name, content in (FILES | change).items() if content is not None}
+    cache.remove_outdated(tmp_path, inputs.Inputs(changed, tmp_path / "memory"))
+    kept = {record.uri for record in get_cache(tmp_path).list_cache_records()}
+    assert {*ALL.split()} - kept == {*removed.split()}
 
 
-def test_the_inputs_are_the_package_the_examples_and_the_books_files(tmp_path):
-    for name in "data/a.json", "cases/b.yaml", "data/__pycache__/c.pyc", "d.md":
+def test_the_inputs_include_the_books_data_and_scripts(tmp_path):
+    for name in "data/a.json", "cases/b.yaml", "data/__pycache__/c.pyc", "d.md", "e.py":
         (path := tmp_path / "book" / name).parent.mkdir(parents=True, exist_ok=True)
         path.write_text("1")
-    inputs = cache.read_inputs(tmp_path)
-    assert [n for n in inputs if n.startswith("book")] == ["book/data/a.json", "book/cases/b.yaml"]
-    for name in "kcm_lite/api/_codec/fields.json", "examples/fleet/controller.py":
-        assert inputs[name] == (ROOT / name).read_bytes()
+    found = [name for name in inputs.read_book(tmp_path) if name.startswith("book")]
+    assert found == ["book/data/a.json", "book/cases/b.yaml", "book/e.py"]
+
+
+def test_the_checker_of_every_exercise_is_found():
+    found = helpers.Helpers(inputs.read_files(ROOT, inputs.IN_PACKAGE))
+    assert len(found.checkers_in(" ".join(EXERCISES))) == len(EXERCISES)
+    assert "'rolling_update'" in "".join(found.code_from_mini(["check_rolling_update"]))
+    assert "'rolling_update'" not in "".join(found.code_from_mini(["check_create_pods"]))
 
 
 @pytest.mark.parametrize(
-    ("source", "tags", "shown"),
+    ("source", "tags", "is_shown"),
     [
-        ("print(inspect.getsource(sync))", [], [""]),
-        ("help(Sandbox)", [], [""]),
-        ("Sandbox??", [], [""]),
-        ("Sandbox.__doc__", [], [""]),
-        ("Path('../examples/own_controller.py').read_text()", [], [""]),
-        ("download_project()", [], [""]),
-        ("quote(sync)", ["shows-source"], [""]),
-        ("step_through(sandbox)", [], ["kcm_lite/mini/"]),
-        ("download_project()", ["skip-execution"], []),
-        ("from kcm_lite.notebook import download_project  # why?", [], []),
+        ("print(inspect.getsource(sync))", [], True),
+        ("Sandbox??", [], True),
+        ("Sandbox.__doc__", [], True),
+        ("Path('../examples/own_controller.py').read_text()", [], True),
+        ("download_project()", [], True),
+        ("quote(sync)", ["shows-source"], True),
+        ("download_project()", ["skip-execution"], False),
+        ("from kcm_lite.notebook import download_project  # why?", [], False),
     ],
 )
-def test_a_cell_that_can_show_source_code_is_recognized(source, tags, shown):
+def test_a_cell_that_can_show_source_code_is_recognized(tmp_path, source, tags, is_shown):
     cells = [new_markdown_cell("help(Cluster)"), new_code_cell(source, metadata={"tags": tags})]
-    assert cache.shown_sources(Path("page.ipynb"), new_notebook(cells=cells)) == shown
-
-
-def test_a_comment_in_a_controller_runs_only_the_page_that_counts_lines():
-    shown = {name: cache.shown_sources(Path(f"{name}.ipynb"), read(name)) for name in NOTEBOOKS}
-    assert [name for name in shown if shown[name] == [""]] == ["reference/all_52_controllers"]
-    assert all(shown[name] == ["kcm_lite/mini/"] for name in shown if name[0].isdigit())
+    used = inputs.Inputs({}, tmp_path / "memory").used_by(Path("page"), new_notebook(cells=cells))
+    assert ("text of everything" in used) == is_shown
 
 
 def test_a_build_after_a_new_docstring_updates_only_what_shows_it(tmp_path):
@@ -108,6 +130,7 @@ def test_a_build_after_a_new_docstring_updates_only_what_shows_it(tmp_path):
         toc.write("- file: book/docstring\n")
 
     assert build('"""The first wording."""') == ["d", "p"]
+    subprocess.run([Path(sys.executable).with_name("jupyter-book"), "clean", root], check=True)
     assert build('"""The second wording."""') == ["d", "d", "p"]
     page = (root / "_build/html/book/docstring.html").read_text(encoding="utf-8")
     assert "The second wording." in page

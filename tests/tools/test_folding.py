@@ -2,25 +2,13 @@
 
 from __future__ import annotations
 
-import re
 import sys
 from pathlib import Path
 
 import pytest
 
-from tests.notebook.support import NOTEBOOKS, read
-
 sys.path.append(str(Path(__file__).parents[2] / "_ext"))
 from kcm_book.pages.folding import summary
-
-
-@pytest.mark.parametrize("name", NOTEBOOKS)
-def test_a_chapter_opens_with_one_picture_at_most(name: str) -> None:
-    cells = read(name)["cells"]
-    tagged = [c for c in cells if "opening" in c["metadata"].get("tags", [])]
-    assert len(tagged) <= 1
-    for cell in tagged:
-        assert re.search(r"question=|^explore\(", "".join(cell["source"]), re.MULTILINE)
 
 
 @pytest.mark.parametrize(

@@ -12,9 +12,11 @@ import plotly.graph_objects as go
 import pytest
 from nbformat.v4 import new_code_cell, new_notebook, new_output
 
+from kcm_lite._workbook.cells import NOTEBOOKS
 from kcm_lite.notebook._chapters import library
 from kcm_lite.viz.explorer import Control, Explorer
-from tools import figure_images, outputs
+from tools import figure_images, fresh_outputs, outputs
+from tools.pages import HOUSE_PAGES
 
 
 def bar(height):
@@ -122,7 +124,27 @@ def test_other_outputs_as_after_a_merge_make_a_notebook_run(path, drawn):
     assert path not in fresh
 
 
-@pytest.mark.parametrize("name", outputs.WITH_OUTPUTS)
+@pytest.mark.parametrize(
+    ("old", "new", "is_fresh"),
+    [
+        ('def f():\n    "One."\nf()', 'def f():\n    "Two."  # why\nf()', True),
+        ('"One."', '"Two."', False),
+        ("f()", "f();", False),
+        ("#| export mini.a\nA = 1", "#| export mini.b\nA = 1", False),
+        ('def f():\n    "One."\nhelp(f)', 'def f():\n    "Two."\nhelp(f)', False),
+    ],
+)
+def test_a_notebooks_own_docstring_counts_only_if_it_is_shown(path, old, new, is_fresh):
+    fresh = outputs.FreshOutputs(path.with_name("record.json"), {})
+    nbformat.write(new_notebook(cells=[new_code_cell(old, id="a")]), path)
+    fresh.add(path)
+    nbformat.write(new_notebook(cells=[new_code_cell(new, id="a")]), path)
+    assert (path in fresh) == is_fresh
+
+
+@pytest.mark.parametrize(
+    "name", [n for n in outputs.WITH_OUTPUTS if f"book/{n}.ipynb" in HOUSE_PAGES]
+)
 def test_a_saved_notebook_is_small_and_shows_its_figures(name):
     """tests/browser checks that they are the figures of the build."""
     content = (outputs.ROOT / f"book/{name}.ipynb").read_bytes()
@@ -138,7 +160,7 @@ def test_a_saved_notebook_is_small_and_shows_its_figures(name):
 @pytest.mark.slow
 def test_the_wheel_has_the_chapters_without_their_outputs():
     with zipfile.ZipFile(io.BytesIO(library.build())) as wheel:
-        for name in outputs.NOTEBOOKS:
+        for name in NOTEBOOKS:
             expected = json.loads((outputs.ROOT / f"book/{name}.ipynb").read_bytes())
             for cell in expected["cells"]:
                 cell.get("outputs", []).clear()
@@ -153,15 +175,15 @@ def test_a_fresh_clone_runs_only_what_local_work_can_affect(path, tmp_path_facto
 
     def stale():
         record = tmp_path_factory.mktemp("build") / "record.json"
-        outputs.start_from_git(clone, record, paths)
-        fresh = outputs.FreshOutputs(record, outputs.inputs_of(clone))
+        fresh_outputs.start_from_git(clone, record, paths)
+        fresh = outputs.FreshOutputs(record, fresh_outputs.inputs_of(clone))
         return [each for each in paths if each not in fresh]
 
     clone = tmp_path_factory.mktemp("clone")
     paths = [clone / path.name, clone / "other.ipynb"]
     path.with_name("other.ipynb").write_bytes(path.read_bytes())
     path.with_name("requirements.txt").write_text("a==1")
-    assert not outputs.start_from_git(path.parent, path.with_name("record.json"), [path])
+    assert not fresh_outputs.start_from_git(path.parent, path.with_name("record.json"), [path])
     for command in ("init", "add .", "commit --no-gpg-sign -m a", f"clone . {clone}"):
         git(path.parent, command)
     paths[0].write_text(path.read_text().replace("draw()", "draw(1)"))

@@ -345,13 +345,16 @@ def test_refused_with_notebook_and_cell(project: Project, cell: str, complaint: 
 @pytest.mark.parametrize(
     ("cells", "complaint"),
     [
-        ([{"id": "a", "source": ""}, {"source": "X = 1"}], "book/a.ipynb, cell 1: no id"),
-        ([{"id": "", "source": "X = 1"}], "book/a.ipynb, cell 0: no id"),
+        ([{"id": "a", "source": ""}, {"source": FIRST}], "book/a.ipynb, cell 1: no id"),
+        ([{"id": "", "source": FIRST}], "book/a.ipynb, cell 0: no id"),
         (
             [{"id": "a", "source": ""}, {"id": "a", "source": FIRST}],
             "book/a.ipynb#a: the id of cell 1 is a duplicate",
         ),
-        ([{"cell_type": "markdown", "source": "# Title"}], "book/a.ipynb, cell 0: no id"),
+        (
+            [{"cell_type": "markdown", "source": "# Title"}, {"id": "a", "source": FIRST}],
+            "book/a.ipynb, cell 0: no id",
+        ),
     ],
 )
 def test_cell_ids_are_there_and_unique(

@@ -117,7 +117,7 @@ def test_the_first_screen_is_small_and_its_parts_exist() -> None:
 def test_every_part_leads_to_a_chapter_of_the_book() -> None:
     toc = yaml.safe_load((ROOT / "_toc.yml").read_text(encoding="utf-8"))
     top = [chapter for part in toc["parts"] for chapter in part["chapters"]]
-    chapters = {page["file"] for c in top for page in [c, *c.get("sections", ())]}
+    chapters = {page.get("file") for c in top for page in [c, *c.get("sections", ())]}
     scenes = [f for f in files("kcm_lite.viz.film").iterdir() if f.name.endswith(".html")]
     links = [x for f in scenes for x in re.findall(r'href="([^"]+)\.html"', f.read_text("utf-8"))]
     assert links

@@ -1,4 +1,4 @@
-"""Work that a release has saved, in the first test of tests/browser/test_work.py."""
+"""Work that a release has saved; see record.py."""
 
 from tests.support.tools import ROOT
 
@@ -15,9 +15,7 @@ IN_JUPYTER = {
     "closing-scratch": "# In Jupyter, write",
 }
 SAVED_WORK = {
-    FOLDER / "saved_work-c1e00257-site.zip": ON_THE_SITE,
-    FOLDER / "saved_work-c1e00257-jupyter.zip": ON_THE_SITE | IN_JUPYTER,
-    FOLDER / "saved_work-b4e660a5-site.zip": ON_THE_SITE,
-    FOLDER / "saved_work-b4e660a5-jupyter.zip": ON_THE_SITE | IN_JUPYTER,
+    path: ON_THE_SITE if path.stem.endswith("site") else ON_THE_SITE | IN_JUPYTER
+    for path in sorted(FOLDER.glob("saved_work-*.zip"))
 }
 """The edits in each file, by cell. Each also has an unused answer to ``your-rolling-update``."""

@@ -27,7 +27,7 @@ from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernel
 from sphinx.application import Sphinx
 from sphinx.environment import BuildEnvironment
 
-from kcm_book.execution.cache import shown_sources
+from kcm_book.execution.cache import inputs_of
 from kcm_book.execution.client import new_client
 from kcm_book.execution.kernels import kernel_managers
 from kcm_book.progress import report
@@ -151,7 +151,7 @@ def fill_cache(app: Sphinx, env: BuildEnvironment, docnames: list[str]) -> None:
                 except (CellExecutionError, CellTimeoutError, DeadKernelError) as error:
                     # Jupyter Book would bury an ordinary exception under its own tracebacks.
                     sys.exit(f"\n{name}: ERROR: {ANSI_COLOR.sub('', str(error))}")
-                data = {"shown_sources": shown_sources(execution.path, execution.notebook)}
+                data = {"inputs": inputs_of[app].used_by(execution.path, execution.notebook)}
                 bundle = CacheBundleIn(execution.notebook, str(execution.path), data=data)
                 cache.cache_notebook_bundle(bundle, check_validity=False, overwrite=True)
                 report(f"  [{count:2}/{len(pending)}] {name} ({seconds:.0f} s)")

@@ -13,7 +13,7 @@ from myst_nb.sphinx_ import HideCodeCellNode
 from nbformat import NotebookNode
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
-from kcm_book.pages.folding import EXPORT
+from kcm_book.pages.folding import EXPORT, summary
 from kcm_book.reference import go_names
 from kcm_lite.notebook._calls.names import GoFunction
 
@@ -29,6 +29,24 @@ EXPORT_PAGE = "book/guides/edit_and_export_the_code"
 NAME_PART = re.compile(r".+?(?:[._/](?=\w)|(?<=[a-z])(?=[A-Z])|$)", re.DOTALL)
 
 TEMPLATE = ("autotypenumbers", "colorway", "colorscale", "hovermode", "title", "xaxis", "yaxis")
+
+
+class FoldCode(SphinxPostTransform):
+    """Fold the code of cells; myst-nb makes the fold, as it does for its own tags."""
+
+    default_priority = 198  # right before myst-nb hides inputs
+    formats = ("html",)
+
+    def run(self, **kwargs: object) -> None:
+        """Do so for every code cell of the document."""
+        for cell in self.document.findall(nodes.container):
+            block = next(cell.findall(nodes.literal_block), None)
+            if cell.get("nb_element") != "cell_code" or block is None:
+                continue
+            line = summary(block.astext(), cell["cell_metadata"].get("tags", ()))
+            if line:
+                cell.setdefault("hide_mode", "input")
+                cell["prompt_show"] = cell["prompt_hide"] = line
 
 
 class ExportBadge(SphinxPostTransform):

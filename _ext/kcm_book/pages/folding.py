@@ -10,9 +10,6 @@ from __future__ import annotations
 import ast
 import re
 
-from docutils import nodes
-from sphinx.transforms.post_transforms import SphinxPostTransform
-
 from kcm_lite._workbook import directives
 
 EXPORT = directives.EXPORT_HEADER
@@ -22,24 +19,6 @@ OPEN = {"open", "live"}
 COMMENT = re.compile(r"#[ \t]+(?P<text>\S.*)")
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
-
-
-class FoldCode(SphinxPostTransform):
-    """Fold the code of cells; myst-nb makes the fold, as it does for its own tags."""
-
-    default_priority = 198  # right before myst-nb hides inputs
-    formats = ("html",)
-
-    def run(self, **kwargs: object) -> None:
-        """Do so for every code cell of the document."""
-        for cell in self.document.findall(nodes.container):
-            block = next(cell.findall(nodes.literal_block), None)
-            if cell.get("nb_element") != "cell_code" or block is None:
-                continue
-            line = summary(block.astext(), cell["cell_metadata"].get("tags", ()))
-            if line:
-                cell.setdefault("hide_mode", "input")
-                cell["prompt_show"] = cell["prompt_hide"] = line
 
 
 def summary(code: str, tags: list[str] | tuple[str, ...] = ()) -> str:

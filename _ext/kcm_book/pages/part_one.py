@@ -55,11 +55,6 @@ def is_home(env: BuildEnvironment) -> bool:
     return env.docname == "book/index" and not env.found_docs.isdisjoint(PAGES)
 
 
-def digest(source: Path) -> str:
-    """Return a hash of the exported cells, on which the outputs of later chapters depend."""
-    return edition_id(cells_of(source))
-
-
 def is_runnable(cell: Cell) -> bool:
     """Return whether the reader can edit and run a cell in the page."""
     return {"setup", "needs-kernel", "remove-cell", "remove-input"}.isdisjoint(cell.tags)

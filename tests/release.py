@@ -1,0 +1,129 @@
+"""Record a release, so that the tests keep its programs and its readers' files working.
+
+python -m tests.release COMMIT  # make release COMMIT=...
+
+It reads that commit from git, whatever is checked out. If it fails, you can run it again.
+"""
+
+import argparse
+import ast
+import io
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import zipfile
+from contextlib import suppress
+from pathlib import Path
+
+import yaml
+
+from kcm_lite._workbook.cells import code_of
+from kcm_lite._workbook.editions import released
+from tests import editions
+from tests.released import RECORD, RELEASED, add_release, notebook_imports, released_api
+from tests.support.tools import ROOT
+from tools.tangle import files_of
+
+VERSIONS = RELEASED / "versions.txt"
+
+
+def git(*arguments):
+    return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True)
+
+
+def run_in(checkout, module, argument):
+    """Run a module with the release's own package."""
+    environment = os.environ | {"PYTHONPATH": str(checkout)}
+    command = [sys.executable, "-m", module, argument]
+    if subprocess.call(command, cwd=checkout, env=environment, stdout=subprocess.DEVNULL):
+        sys.exit("The release is not recorded. Fix the error above, and run this again.")
+
+
+def add_lines(path, lines):
+    merged = dict.fromkeys([*path.read_text(encoding="utf-8").splitlines(), *lines])
+    path.write_text("\n".join([*merged, ""]), encoding="utf-8", newline="\n")
+
+
+def private_imports(source):
+    """Yield each module of the package with the names that are private, or are in a private one."""
+    with suppress(SyntaxError):  # IPython's syntax
+        for node in ast.walk(ast.parse(source)):
+            if isinstance(node, ast.Import):
+                yield from ((a.name, []) for a in node.names if re.match(r"kcm_lite.*\._", a.name))
+            elif isinstance(node, ast.ImportFrom) and f"{node.module}".startswith("kcm_lite"):
+                names = [a.name for a in node.names if "._" in f"{node.module}.{a.name}"]
+                if names:
+                    yield node.module, names
+
+
+def record_lists(checkout):
+    toc = yaml.safe_load((checkout / "_toc.yml").read_text(encoding="utf-8"))
+    pages = [page.removesuffix(".md") for page in files_of(toc) if "*" not in page]
+    add_lines(ROOT / "tests/compat/released_pages.txt", pages)
+    imports = notebook_imports()
+    live_cells = []
+    for page in pages:
+        path = checkout / f"{page}.ipynb"
+        for cell in code_of(json.loads(path.read_bytes())) if path.exists() else ():
+            if "live" in cell.tags and cell.id:
+                live_cells.append(f"{page.removeprefix('book/')} {cell.id}")
+            for module, names in private_imports(cell.source):
+                imports[module] = sorted({*imports.get(module, ()), *names})
+    add_lines(RELEASED / "live_cells.txt", live_cells)
+    path = RELEASED / "notebook_imports.txt"
+    heading = path.read_text(encoding="utf-8").splitlines()[0]
+    rows = [" ".join([module, *names]) for module, names in sorted(imports.items())]
+    path.write_text("\n".join([heading, *rows, ""]), encoding="utf-8", newline="\n")
+
+
+def record(commit, checkout):
+    print("Saving a reader's work, and listing the API", flush=True)
+    for name in "tests/work/record.py", "tests/work/site.py":
+        shutil.copy(ROOT / name, checkout / name)
+    run_in(checkout, "tests.work.record", str(RELEASED / f"saved_work-{commit}"))
+    run_in(checkout, "tests.released", commit)
+    add_release(commit, released_api(checkout / RECORD.relative_to(ROOT)))
+    record_lists(checkout)
+    editions.store_digests(checkout)
+    if released()[-1].release != commit:
+        print("Running its chapters", flush=True)
+        editions.record_notebooks(commit, checkout)
+        editions.store_edition(commit, checkout)
+
+
+def version_to_record(commit):
+    """Return a commit's version, or exit if it cannot be the next release."""
+    source = git("show", f"{commit}:kcm_lite/__init__.py").stdout.decode()
+    (version,) = re.findall(r'^__version__ = "(.+)"', source, re.MULTILINE)
+    recorded = dict(map(str.split, VERSIONS.read_text(encoding="utf-8").splitlines()[1:]))
+    if version in recorded:
+        sys.exit(
+            f"{commit} has the version {version}, which is already recorded as "
+            f"{recorded[version]}. For a new release, set the version in kcm_lite/__init__.py, "
+            "and commit it first."
+        )
+    return version
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="python -m tests.release", description=__doc__)
+    parser.add_argument("commit", help="the released commit, such as HEAD or a tag")
+    name = parser.parse_args().commit
+    commit = git("rev-parse", "--verify", "--short=8", f"{name}^{{commit}}").stdout.decode().strip()
+    if not commit:
+        sys.exit(f"COMMIT: git has no commit {name!r}. Name one, as in: make release COMMIT=HEAD")
+    version = version_to_record(commit)
+    with tempfile.TemporaryDirectory() as checkout:
+        archive = git("archive", "--format=zip", commit).stdout
+        zipfile.ZipFile(io.BytesIO(archive)).extractall(checkout)
+        record(commit, Path(checkout))
+    add_lines(VERSIONS, [f"{version} {commit}"])
+    print(f"Recorded {commit} as release {version}. After make export, commit all changes.")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,68 @@
+"""One command records a release, and the export asks for it until then."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from kcm_lite._workbook import editions
+from tests import release
+from tests.notebook.support import copy_repository
+from tests.support.tools import ROOT
+from tests.support.trials import trials
+from tools import stamp
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize(("version", "warns"), [("0.9.0", False), ("99.0.0", True)])
+def test_a_changed_cell_is_exported_with_a_warning(tmp_path, monkeypatch, capsys, version, warns):
+    current = editions.CURRENT.read_bytes()
+    monkeypatch.setattr(editions, "CURRENT", tmp_path / "current.json")
+    editions.CURRENT.write_bytes(current.replace(b"def ", b"def  "))
+    monkeypatch.setattr(stamp, "outdated_outlines", lambda *_: {})
+    monkeypatch.setattr("kcm_lite.__version__", version)
+    monkeypatch.setattr(sys, "argv", ["stamp"])
+    assert stamp.main() == 0
+    assert editions.CURRENT.read_bytes() == current
+    assert ("make release COMMIT=" in capsys.readouterr().err) == warns
+
+
+def test_only_private_imports_are_listed():
+    source = "import kcm_lite._a, os._b\nfrom kcm_lite.c import _d, e\nfrom kcm_lite._f import g"
+    found = dict(release.private_imports(source))
+    assert found == {"kcm_lite._a": [], "kcm_lite.c": ["_d"], "kcm_lite._f": ["g"]}
+
+
+@pytest.mark.skipif(trials(True, full=False), reason="it runs every chapter")
+def test_a_release_is_recorded_from_its_commit(tmp_path):
+    def run(*command):
+        environment = os.environ | {"PYTHONPATH": str(tmp_path)}
+        return subprocess.run(
+            command, cwd=tmp_path, env=environment, capture_output=True, text=True
+        )
+
+    copy_repository(tmp_path)
+    shutil.copy(ROOT / ".gitignore", tmp_path)
+    for name in "_ext", "tests":
+        shutil.copytree(ROOT / name, tmp_path / name, ignore=shutil.ignore_patterns("*.pyc.*"))
+    init = tmp_path / "kcm_lite/__init__.py"
+    init.write_text(re.sub("__version__ = .*", '__version__ = "99.0.0"', init.read_text()))
+    (tmp_path / "kcm_lite/released.py").write_text("A = 1")
+    for command in ("init", "add .", "-c user.name=a -c user.email=a@b commit --no-gpg-sign -m a"):
+        run("git", *command.split()).check_returncode()
+    (tmp_path / "kcm_lite/released.py").write_text("B = 1")
+
+    done = run(sys.executable, "-m", "tests.release", "HEAD")
+    assert done.returncode == 0, done.stderr
+    api = (tmp_path / "tests/data/released/api.txt").read_text()
+    assert re.findall(r"kcm_lite\.released (\w+)", api) == ["A"]
+    assert "already recorded" in run(sys.executable, "-m", "tests.release", "HEAD").stderr
+    run(sys.executable, "tools/stamp.py").check_returncode()
+    commit = re.search(r"Recorded (\w+)", done.stdout)[1]
+    assert f"after-{commit}" in (tmp_path / "book/1_startup.ipynb").read_text()
+    loaded = run(sys.executable, "-m", "pytest", "tests/compat/test_saved_work.py", "-k", commit)
+    assert "2 passed" in loaded.stdout

@@ -1,0 +1,63 @@
+"""Every page is in the table of contents, and readers' links and drafts still find theirs."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from fnmatch import fnmatch
+from itertools import pairwise
+
+from kcm_lite._workbook.transfer import REPLACED
+from tools.pages import HOUSE_PAGES
+from tools.style.book import Book, read_page
+
+
+def check(book: Book) -> Iterator[str]:
+    """Yield the problems."""
+    sources = {
+        path.relative_to(book.root).with_suffix("").as_posix(): name
+        for path in sorted(book.root.glob("book/**/*"))
+        if path.suffix in (".md", ".ipynb")
+        if not re.search(
+            rf"/(\.|dist/|{REPLACED}/)", name := path.relative_to(book.root).as_posix()
+        )
+    }
+    released = (book.root / "tests/compat/released_pages.txt").read_text(encoding="utf-8").split()
+    for address, name in sources.items():
+        # A selection of the book can omit a released page, but a new one has been forgotten.
+        if address not in released and not any(fnmatch(address, entry) for entry in book.toc):
+            yield f"{name}: add the line '- file: {address}' to _toc.yml, or move it out of book/"
+    for entry in dict.fromkeys(book.toc):
+        if book.toc.count(entry) > 1:
+            yield f"_toc.yml: {entry} is listed twice; remove one of the lines"
+        if not any(book.root.glob(f"{entry}.*")) and not (book.root / entry).is_file():
+            yield f"_toc.yml: there is no page {entry}; correct or remove that line"
+    for name in HOUSE_PAGES:
+        if name not in book.pages:
+            yield f"tools/house_pages.txt: there is no {name}; correct or remove that line"
+    for address in released:
+        if not any(book.root.glob(f"{address}.*")) and address not in book.moved:
+            yield f"_config.yml: readers link to {address}; add its new address to kcm_moved"
+    for old, new in book.moved.items():
+        if new not in sources:
+            yield f"_config.yml: kcm_moved points {old} to {new}; point it to a page that exists"
+    yield from _live_cells(book, sources)
+    yield from _order(book)
+
+
+def _live_cells(book: Book, sources: dict[str, str]) -> Iterator[str]:
+    text = (book.root / "tests/data/released/live_cells.txt").read_text(encoding="utf-8")
+    for old, cell_id in map(str.split, text.splitlines()):
+        if name := sources.get(book.moved.get(f"book/{old}", f"book/{old}")):
+            page = book.pages.get(name) or read_page(book.root, name)
+            if not any(cell.id == cell_id and "live" in cell.tags for cell in page.code):
+                yield f"{name}: readers have drafts of {cell_id}; keep a live cell with that ID"
+
+
+def _order(book: Book) -> Iterator[str]:
+    house = {page.address for page in book.house_pages}
+    for pattern in r"book/\d_", r"book/kubernetes/\d":
+        pages = [entry for entry in book.toc if entry in house and re.match(pattern, entry)]
+        for first, second in pairwise(pages):
+            if first.partition("_")[0] >= second.partition("_")[0]:
+                yield f"_toc.yml: {second} follows {first}; list them in the order of their numbers"
