@@ -71,11 +71,12 @@ def readers_cells(notebooks: dict[Path, Json]) -> dict[str, Path]:
     """Return the plain cells that an editor has added to a released chapter, with their files."""
     found: dict[str, Path] = {}
     for chapter, (path, notebook) in enumerate(notebooks.items(), 1):
-        if chapter in released_chapters():
-            known = {entry.id for entry in outlines.outline(editions.current(), chapter)}
-            known |= {cell.id for cell in code_of(notebook) if cell.module}
-            ids = {cell.get("id", "") for cell in notebook["cells"]} - known
-            found |= dict.fromkeys(filter(GENERATED_ID.fullmatch, ids), path)
+        ids = {cell.get("id", "") for cell in notebook["cells"]}
+        ids -= {cell.id for cell in code_of(notebook) if cell.module}
+        generated = set(filter(GENERATED_ID.fullmatch, ids))
+        if generated and chapter in released_chapters():
+            adopted = {entry.id for entry in outlines.outline(editions.current(), chapter)}
+            found |= dict.fromkeys(generated - adopted, path)
     return found
 
 

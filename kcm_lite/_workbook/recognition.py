@@ -160,7 +160,7 @@ def _likely_editions(notebook: Json, chapter: int) -> list[Edition]:
     current = editions.current()
     allowed = [current] if stamp == current.stamp else editions.with_stamp(stamp)
     # An author can add a chapter to a release before it is recorded, and so under its stamp.
-    allowed = [each for each in allowed if not each.release or outline(each, chapter)]
+    allowed = [e for e in allowed if not e.release or e.cells[-1].chapter >= chapter]
     if not allowed or stamp == NO_STAMP:  # some tools remove a notebook's metadata
         allowed = [*editions.released(), current]
     if len(allowed) == 1:

@@ -23,6 +23,7 @@ from tests.workbook.support import BOOK, released_source, save, tried_editions
 
 sys.path.append(str(ROOT / "_ext"))
 from kcm_book.browser import in_chapter
+from kcm_book.execution import inputs
 from kcm_book.pages import folding, part_one
 
 PLOT_OR_PLAYER = re.compile(r"^\[Plot\]|\n +\d+\.\d{3} s  ")
@@ -286,7 +287,7 @@ def test_the_cache_depends_on_exported_cells_of_every_chapter(tmp_path):
     def digest(old="", new=""):
         cells = [Cell(c.chapter, c.id, c.source.replace(old, new)) for c in BOOK]
         save(tmp_path / "book", cells)
-        return part_one.digest(tmp_path)
+        return inputs.read_book(tmp_path)
 
     (tmp_path / "book").mkdir()
     assert digest() == digest("'early'", "'first'") != digest("return 1", "return 3")
