@@ -150,7 +150,9 @@ def _run_prerequisites(
     cells = workbook.cells
     own = (n for n in ast.walk(ast.parse(cells[position].source)) if isinstance(n, ast.stmt))
     own_names = {name for statement in own for name in defined_names(statement)}
-    for index, node in prerequisites(book(), cells, position, redefinable):
+    chapters = {cell.chapter for cell in cells}
+    originals = [cell for cell in book() if cell.chapter in chapters]
+    for index, node in prerequisites(originals, cells, position, redefinable):
         output.emit(uses=cells[index].id)
         workspace.start_cell(cells[index], is_example=True)
         names, above = defined_names(node) & redefinable, workbook.exported(index)
