@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from kcm_lite._workbook.cells import CellError, read_cells
+from kcm_lite._workbook.cells import NOTEBOOKS, CellError, read_cells
 from kcm_lite._workbook.modules import assemble
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -42,6 +42,10 @@ def main(argv: list[str] | None = None) -> None:
         assemble(read_cells(ROOT / "book"))
     except (CellError, SyntaxError) as error:
         sys.exit(str(error))
+    for notebook in sorted(ROOT.glob("book/[0-9]*_*.ipynb")):
+        if notebook.stem not in NOTEBOOKS:
+            remedy = "If it is a new chapter, run: make export"
+            print(f"Warning: {notebook} is left out. {remedy}", file=sys.stderr)
     with TemporaryDirectory() as folder:
         if kind == "pdf":
             content = build_pdf(Path(folder))
