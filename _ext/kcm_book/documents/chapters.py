@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterator, Sequence
 from difflib import SequenceMatcher
 from html import escape
+from itertools import pairwise
 from pathlib import Path
 
 import nbformat
@@ -41,11 +42,12 @@ def markdown_of(path: Path, book: Sequence[Cell]) -> str:
     by_id = {cell.id: cell for cell in book}
     replaced = replacements(book)
     blocks: list[str] = []
-    for cell, following in zip(cells, [*cells[1:], {}], strict=True):
+    before_scratch = [cell for cell, below in pairwise(cells) if "scratch" in tags_of(below)]
+    for cell in cells:
         if LEFT_OUT.intersection(tags_of(cell)):
             continue
         if cell.cell_type == "markdown":
-            needs_site = part_one.SAVE_MARKER in cell.source or "scratch" in tags_of(following)
+            needs_site = part_one.SAVE_MARKER in cell.source or cell in before_scratch
             text = _without_last_section(cell.source) if needs_site else cell.source
             blocks.append(EXPORTED_SOLUTION.sub(LABELED_SOLUTION, text))
         elif cell.cell_type == "code":
