@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from functools import partial
 from typing import Any, NamedTuple
+from weakref import WeakKeyDictionary
 
 from kcm_lite.sim.faults.process import ManagerProcess, Process
 from kcm_lite.sim.faults.wire import FaultyWire
@@ -30,35 +31,34 @@ class Programs(ManagerProcess):
     ) -> None:
         super().__init__(wire, trace, self._run_next)
         self._run = run
-        self._running: dict[Process, Program] = {}
-        self._to_restart: list[Program] = []
+        self._program_of = WeakKeyDictionary[Process, Program]()  # a fault keeps those it killed
+        self._last_running: list[Process] = []
         self._next: Program
 
     def add(self, program: Program) -> None:
         """Start a process for one program."""
-        self._start(program)
-        self._to_restart = _distinct(self._running.values())
-
-    def start(self) -> None:
-        """Start one process for each distinct program that was running most recently."""
-        for program in self._to_restart:
-            self._start(program)
-
-    def kill(self, which: Collection[Process] | None = None) -> None:
-        """Kill the given processes, or all of them."""
-        before = list(self._running.values())
-        super().kill(which)
-        self._running = {process: self._running[process] for process in self.processes}
-        # A program that has exited earlier, such as an old version, does not return.
-        if before and not self._running:
-            self._to_restart = _distinct(before)
-
-    def _start(self, program: Program) -> None:
         self._next = program
         super().start()
 
+    def start(self) -> None:
+        """Start one process for each distinct program that was running most recently."""
+        self._start_successors(self.processes or self._last_running)
+
+    def kill(self, which: Collection[Process] | None = None) -> None:
+        """Kill the given processes, or all of them."""
+        self._last_running = self.processes or self._last_running
+        super().kill(which)
+
+    def _start_successors(self, old: list[Process]) -> None:
+        for program in _distinct(self._program_of[process] for process in old):
+            self.add(program)
+
+    def _has_successor(self, old: Process) -> bool:
+        running = (self._program_of[process] for process in self.processes)
+        return any(_are_replicas(self._program_of[old], program) for program in running)
+
     def _run_next(self, process: Process, trace: Trace, earlier: int) -> None:
-        self._running[process] = self._next
+        self._program_of[process] = self._next
         self._run(self._next, process, earlier)
 
 
@@ -74,7 +74,7 @@ def _distinct(programs: Iterable[Program]) -> list[Program]:
 def _are_replicas(first: Program, second: Program) -> bool:
     try:
         return (_parts_of(first.main), first.args) == (_parts_of(second.main), second.args)
-    except ValueError:  # arrays and data frames have no truth value
+    except Exception:  # arrays, data frames and tensors each raise another error
         return False
 
 

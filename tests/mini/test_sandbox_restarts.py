@@ -58,3 +58,30 @@ def test_a_program_that_was_replaced_or_killed_does_not_return(sandbox, main, st
     sandbox.start(main, "new").start(main, "other")
     sandbox.manager.kill(sandbox.manager.processes[1:])
     assert restarted(sandbox, started) == ["new"]
+
+
+def test_a_comparison_of_arguments_can_raise_any_error(sandbox, main, started):
+    class Incomparable:
+        def __eq__(self, other):
+            raise TypeError
+
+    sandbox.start(main, Incomparable()).start(main, Incomparable())
+    assert len(restarted(sandbox, started)) == 2
+
+
+def test_a_killed_program_does_not_take_over(sandbox, main, started):
+    sandbox.start(main, "first").start(main, "second")
+    sandbox.manager.kill(sandbox.manager.processes[:1])
+    fault = {"fault": "loseLease", "overlap": 5, "takenOverAfter": 1}
+    assert restarted(sandbox, started, fault) == ["second"]
+
+
+@pytest.mark.parametrize("fault", [CRASH, {"fault": "loseLease"}])
+def test_a_program_returns_although_another_has_started_meanwhile(sandbox, main, started, fault):
+    sandbox.start(main, "first").clock.call_at(1.5, sandbox.start, main, "second")
+    assert restarted(sandbox, started, fault) == ["second", "first"]
+
+
+def test_a_replica_that_starts_during_an_outage_replaces_the_restart(sandbox, main, started):
+    sandbox.start(main, "first").clock.call_at(1.5, sandbox.start, main, "first")
+    assert restarted(sandbox, started) == ["first"]

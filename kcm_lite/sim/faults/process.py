@@ -292,6 +292,14 @@ class ManagerProcess:
         self.lives += 1
         self.build(process, trace, self.lives - 1)
 
+    def _start_successors(self, old: list[Process]) -> None:
+        """Start one process for each program that the old processes ran. Here, there is one."""
+        self.start()
+
+    def _has_successor(self, old: Process) -> bool:
+        """Return whether the program of a killed process is running again."""
+        return self.alive
+
     def kill(self, which: Collection[Process] | None = None) -> None:
         """Kill the given processes, or all of them.
 

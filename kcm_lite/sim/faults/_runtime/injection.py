@@ -22,6 +22,7 @@ from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._manifests.kinds import CustomKind
 from kcm_lite.sim.faults import types as faults
 from kcm_lite.sim.faults._runtime.target import FaultTarget, disrupt_pod, running_pods
+from kcm_lite.sim.faults.process import Process
 from kcm_lite.sim.faults.stalereplica import OlderReplica, version_at
 from kcm_lite.sim.faults.wire import Fate, WatchRule
 from kcm_lite.sim.input.chance import draw
@@ -56,6 +57,7 @@ class ActiveFault:
         self.plans: list[asyncio.TimerHandle | asyncio.Task[Any]] = []
         self.fired = False
         self.undo: Undo | None = None
+        self._stopped: list[Process] = []  # killed by a crash, and not restarted yet
 
     def fires(self, applies: bool) -> bool:
         """Record whether the fault applies to a request or an event, and return ``applies``."""
@@ -132,6 +134,7 @@ class Injection:
                 plan.cancel()
             if active.fired:
                 _recover(self.cluster, active.fault)
+                restart(active)
 
     def _begin(self, active: ActiveFault, rng: Random) -> None:
         if active not in self.added:
@@ -364,16 +367,20 @@ def crash_manager(harm: ActiveFault, fault: faults.CrashManager, rng: Random, en
     delay = fault.restart_after
     restarts = "" if delay is None else f", a new one starts in {delay:g} s"
     harm.note(f"the manager crashes{restarts}", writes=harm.cluster.transport.writes)
+    harm._stopped = manager.processes
     manager.kill()
     if delay is not None:
         harm.later(delay, restart, harm)
 
 
 def restart(harm: ActiveFault) -> None:
-    """Start the manager unless it is already running."""
-    if not harm.cluster.manager.alive:
+    """Start each program that a crash has stopped, unless it is already running."""
+    manager = harm.cluster.manager
+    down = [process for process in harm._stopped if not manager._has_successor(process)]
+    harm._stopped = []
+    if down:
         harm.note("the manager starts", over=True)
-        harm.cluster.manager.start()
+        manager._start_successors(down)
 
 
 def lose_lease(harm: ActiveFault, fault: faults.LoseLease, rng: Random, end: End) -> None:
@@ -390,7 +397,12 @@ def lose_lease(harm: ActiveFault, fault: faults.LoseLease, rng: Random, end: End
 
     def take_over() -> None:
         harm.note("another manager becomes the leader", over=not overlaps)
-        manager.start()
+        if not overlaps:
+            manager._start_successors(old)
+        elif running := [process for process in old if process.alive]:
+            manager._start_successors(running)
+        else:
+            manager.start()
 
     later = fault.taken_over_after
     harm.note(f"the manager loses its lease; another one takes over in {later:g} s")
