@@ -12,7 +12,6 @@ import json
 import os
 import re
 import zipfile
-import zlib
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path, PurePosixPath
@@ -28,6 +27,7 @@ from kcm_lite._workbook.cells import (
 )
 from kcm_lite._workbook.recognition import Reading, editions_of, recognize, shape_of
 from kcm_lite._workbook.shapes import is_same_code
+from kcm_lite._workbook.unzip import chunks_of
 
 MAX_BYTES = 50_000_000
 UNUSED_ANSWERS = ".unused-answers"
@@ -183,10 +183,10 @@ def _read_files(path: Path) -> list[tuple[PurePosixPath, bytes]]:
                     raise zipfile.BadZipFile
                 if IGNORED.isdisjoint(name.parts):
                     # Opening detects a damaged name, which would otherwise hide a chapter.
-                    with archive.open(entry) as file:
-                        if _is_work(name):  # unpack no more than the entry declares
-                            files.append((name, file.read(entry.file_size + 1)))
-    except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, UnicodeError):
+                    archive.open(entry).close()
+                    if _is_work(name):
+                        files.append((name, b"".join(chunks_of(archive, entry))))
+    except (zipfile.BadZipFile, EOFError, RuntimeError, UnicodeError):
         raise WorkError(
             f"{path.name} is not a complete ZIP file or a notebook. Save or download it again."
         ) from None

@@ -10,6 +10,7 @@ import pytest
 
 from kcm_lite._workbook import transfer
 from kcm_lite.notebook._grading import archives, submissions
+from tests.support.memory import peak_bytes
 from tests.work.support import encoded, written, zipped
 
 
@@ -136,9 +137,10 @@ def class_in(encoding, names, path, with_unicode_path=False):
     with zipfile.ZipFile(path, "w") as file:
         for number, name in enumerate(names, 3):
             text = f"{name}/c.ipynb"
-            entry = Undeclared(text.encode(encoding).decode("cp437"))
+            header = text.encode(encoding, "replace")
+            entry = Undeclared(header.decode("cp437"))
             if with_unicode_path:
-                field = struct.pack("<BL", 1, zlib.crc32(text.encode(encoding))) + text.encode()
+                field = struct.pack("<BL", 1, zlib.crc32(header)) + text.encode()
                 entry.extra = struct.pack("<HH", 0x7075, len(field)) + field
             file.writestr(entry, chapter(number))
     return path
@@ -157,6 +159,7 @@ def class_in(encoding, names, path, with_unicode_path=False):
         ("cp866", ["Иван", "Ева"]),
         ("cp850", ["Björn", "Müller"]),
         ("cp437", ["José", "Zoë"]),
+        *(("cp437", ["Ada", name]) for name in ("Núñez", "Ibáñez", "Rößler")),
         ("cp852", ["Dvořák", "Šťastný"]),
     ],
 )
@@ -171,8 +174,10 @@ def test_finders_separate_accents_are_joined(tmp_path):
     assert search(class_in("utf-8", names, tmp_path / "class.zip")) == ["José", "김민수"]
 
 
-def test_a_name_that_is_repeated_in_unicode_needs_no_guess(tmp_path):
-    path = class_in("cp737", ["Νίκος", "Ελένη"], tmp_path / "class.zip", with_unicode_path=True)
+@pytest.mark.filterwarnings("ignore:Duplicate name")
+@pytest.mark.parametrize("encoding", ["cp737", "ascii"])  # in ASCII, both are ?????
+def test_a_name_that_is_repeated_in_unicode_needs_no_guess(tmp_path, encoding):
+    path = class_in(encoding, ["Νίκος", "Ελένη"], tmp_path / "class.zip", with_unicode_path=True)
     found = submissions.find([path], tmp_path)
     assert [row.name for row in found.rows] == ["Ελένη", "Νίκος"] and not found.guesses
 
@@ -211,3 +216,29 @@ def test_an_entry_stays_in_its_folder(tmp_path):
     files = {"../../a/4_job.ipynb": FOUR, "..\\b\\4_job.ipynb": FOUR}
     assert search(zipped(tmp_path / "class.zip", files)) == ["a", "b"]
     assert not (tmp_path / "a").exists()
+
+
+def unpacked_by_the_grader(path):
+    archives.unpack(path, path.with_suffix(""), archives.Allowance(), 1)
+    return (path.with_suffix("") / "a.ipynb").read_bytes()
+
+
+def read_as_saved_work(path):
+    return transfer._read_files(path)[0][1]
+
+
+@pytest.mark.parametrize("method", [zipfile.ZIP_DEFLATED, zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA])
+@pytest.mark.parametrize("read", [unpacked_by_the_grader, read_as_saved_work])
+def test_an_entry_that_understates_its_size_is_not_unpacked(tmp_path, method, read):
+    content = b" " * 3_000_000
+    for name, size in ("honest.zip", len(content)), ("wrong.zip", 100):
+        with zipfile.ZipFile(tmp_path / name, "w", method) as file:
+            file.writestr("a.ipynb", content)
+            file.getinfo("a.ipynb").file_size = size
+
+    def reject():
+        with pytest.raises(transfer.WorkError, match="not a complete ZIP file"):
+            read(tmp_path / "wrong.zip")
+
+    assert read(tmp_path / "honest.zip") == content
+    assert peak_bytes(reject) < 5_000_000  # bzip2's own tables take 3.7 MB

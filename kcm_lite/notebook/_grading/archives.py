@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 import struct
 import zipfile
 import zlib
@@ -12,6 +11,7 @@ from pathlib import Path
 
 from kcm_lite._workbook import transfer
 from kcm_lite._workbook.transfer import WorkError
+from kcm_lite._workbook.unzip import chunks_of
 from kcm_lite.notebook._grading import code_pages
 
 MAX_BYTES = 1_000_000_000
@@ -78,12 +78,11 @@ def _decode_names(entries: list[zipfile.ZipInfo]) -> str:
     """Correct the names that `zipfile` has read as cp437, and return their encoding."""
     undeclared = {}
     for entry in entries:
-        if entry.flag_bits & UTF8_FLAG or entry.orig_filename.isascii():
-            continue
-        name = entry.orig_filename.encode("cp437")
+        is_utf8 = entry.flag_bits & UTF8_FLAG
+        name = entry.orig_filename.encode("utf-8" if is_utf8 else "cp437")
         if declared := _unicode_path(entry.extra, name):
             entry.filename = declared
-        else:
+        elif not is_utf8 and not name.isascii():
             undeclared[entry] = name
     # Each part counts once, or one folder with many files would outweigh the other students.
     parts = {part for name in undeclared.values() for part in name.split(b"/")}
@@ -115,8 +114,8 @@ def _extract(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, target: Path) -> 
     elif target.exists():
         raise WorkError(f"The ZIP file has {entry.filename} twice, so it is unclear which counts.")
     else:
-        with archive.open(entry) as source, target.open("wb") as file:
-            shutil.copyfileobj(source, file)
+        with target.open("wb") as file:
+            file.writelines(chunks_of(archive, entry))
 
 
 def is_hidden(name: str) -> bool:

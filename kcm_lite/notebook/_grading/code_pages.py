@@ -19,8 +19,8 @@ ASCII_ODDS = 40
 """Roughly the lowercase letters, the digits and the separators."""
 ACCENT_ODDS = 300
 """About one letter in ten has an accent, and there are some 30 such letters."""
-RARE_ODDS = 2**16
-"""No likelier than two random bytes."""
+RARE_ODDS = 2**17
+"""Less likely than two accented letters in a row, as in Núñez."""
 
 USUAL_FINALS = set("\u11a8\u11ab\u11af\u11b7\u11b8\u11bc")
 """The consonants that end the syllables of most Korean names: k, n, l, m, p and ng."""
