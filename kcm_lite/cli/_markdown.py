@@ -12,9 +12,11 @@ from kcm_lite.sim._analysis.changes import changes_of
 from kcm_lite.sim._analysis.checks import check
 from kcm_lite.sim._analysis.results import (
     describe_settings,
+    failure_line,
     findings,
     how_to_accept,
     input_warnings,
+    note_count,
     notes,
     title_of,
     truncate,
@@ -35,7 +37,7 @@ def summary(run: Run) -> str:
     result = check(run, found)
     changes = changes_of(run.cluster)
     reasons = [failure.line for failure in result.failed]
-    reasons += [f"assertion: {o.expectation.text}" for o in run.outcomes if not o.ok]
+    reasons += [failure_line(o) for o in run.outcomes if not o.ok]
     reported = {failure.message for failure in result.failed} | {*input_warnings(run)}
     reported |= {f.message for own in result.excused.values() for f in own}
     warnings = [*input_warnings(run), *(f for c in changes for f in c.facts if "warning:" in f)]
@@ -48,7 +50,7 @@ def summary(run: Run) -> str:
             *summarized(n for lines in notes(run, brief=True) for n in lines)
         ],
     }
-    out = [MARKDOWN_START, f"### kcm-lite: {result.headline or 'no checks were selected'}", ""]
+    out = [MARKDOWN_START, f"### kcm-lite: {result.headline or _assertions_headline(run)}", ""]
     out += [_as_text(f"{title_of(run)} ({describe_settings(run.scenario)})"), ""]
     out += _items([*reasons, *summarized(warnings)])
     if result.entries:  # each starts with a dash, so none can end the code block
@@ -61,6 +63,15 @@ def summary(run: Run) -> str:
             label = heading[0].upper() + heading[1:]
             out += [f"<details><summary>{label}</summary>", "", *_items(lines), "</details>", ""]
     return "\n".join(out)
+
+
+def _assertions_headline(run: Run) -> str:
+    if not run.outcomes:
+        return "no checks were selected"
+    total = len(run.outcomes)
+    if failed := sum(not outcome.ok for outcome in run.outcomes):
+        return f"FAILED: {failed} of {total} assertions failed"
+    return f"{total} of {total} assertions passed{note_count(run)}"
 
 
 def error_summary(errors: Iterable[str]) -> str:

@@ -20,6 +20,7 @@ from kcm_lite.sim._analysis.results import (
     final_state,
     findings,
     how_to_accept,
+    note_count,
     notes,
     truncate,
     verdicts,
@@ -125,6 +126,8 @@ def report(run: Run, *, every_line: bool = False, look: OutputStyle = PLAIN) -> 
     ending += outcome_lines(found, scenario.until, every_line=every_line, look=look)
     ending += _wrap_all(shorten(findings(run, found)), look)
     assertions = assertion_lines(run.outcomes, lines) if run.outcomes else []
+    if assertions:
+        assertions[-1] += note_count(run)
     remarks = _wrap_all(
         (line for paragraph in notes(run) for line in ("", *shorten(paragraph))), look
     )

@@ -521,3 +521,23 @@ def test_a_pod_security_level_that_is_not_enforced_is_reported(tmp_path, capsys,
     _, out, _ = call(capsys, write(tmp_path / "all.yaml", scenario), "--fail-on=any")
     note = f"ignored: the Pod Security level {level} that namespace default enforces"
     assert (note in out) == (level == "restricted")
+
+
+def test_the_markdown_summary_has_a_failed_assertion(tmp_path: Path, capsys: Capture) -> None:
+    plan = scenario(tmp_path, objects=[replica_set(3)], expect=[{"pods": {}, "count": 4}])
+    summary = tmp_path / "summary.md"
+    assert call(capsys, plan, "--markdown", str(summary))[0] == 1
+    text = summary.read_text()
+    assert "### kcm-lite: FAILED: 1 of 1 assertions failed" in text and "found 3" in text
+
+
+def test_scaling_down_lowers_the_required_pods(tmp_path: Path, capsys: Capture) -> None:
+    web = {"kind": "Deployment", "name": "web"}
+    stuck = {"template": {"spec": {"nodeSelector": {"disk": "none"}}}}
+    actions = [
+        web | {"at": 4, "do": "patch", "patch": {"spec": stuck}},
+        web | {"at": 6, "do": "patch", "patch": {"spec": {"paused": True}}},
+        web | {"at": 7, "do": "scale", "replicas": 4},
+    ]
+    plan = scenario(tmp_path, objects=[deployment(8)], actions=actions)
+    assert "at least 3 available (at 00:07.0), 3 required" in call(capsys, plan)[1]

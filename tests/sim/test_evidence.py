@@ -5,7 +5,7 @@ import pytest
 from kcm_lite import Cluster, workload
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.testing import assert_expected
-from tests.support.library import cluster_after, cron_job, web
+from tests.support.library import cluster_after, cron_job, job, new_cluster, web
 from tests.support.manifests import config_map, crd, widget
 from tests.support.simulate import container, simulate, simulate_scenario, upgrade
 
@@ -76,6 +76,8 @@ def cluster():
         ({"event": {"reason": "BackOffLimitExceeded"}, "count": 0}, '"BackoffLimitExceeded"'),
         ({"event": {"message": "job has reached"}, "count": 0}, "in another case"),
         ({"writes": {"resource": "pods/staus"}, "count": 0}, 'did you mean "status"'),
+        ({"writes": {"resource": "pods", "name": "web"}, "count": 0}, 'no Pod named "web"'),
+        ({"syncs": {"controller": "job-controller", "name": "web"}, "count": 0}, "no Job named"),
         ({"writes": {"name": "wbe"}, "count": 0}, 'did you mean "web"'),
     ],
 )
@@ -111,6 +113,8 @@ def test_a_pass_without_evidence_gets_one_note(cluster, caplog, entry, note):
         {"pods": {"phase": "Unknown"}, "count": 0},
         {"event": {"reason": "FailedCreate"}, "count": 0},
         {"event": {"reason": "SuccessfulDelete"}, "count": 0},
+        {"writes": {"resource": "deployments/scale", "name": "web"}, "count": 0},
+        {"syncs": {"controller": "job-controller", "name": "held", "failed": True}, "count": 0},
         {"writes": {"resource": "pods/eviction"}, "count": 0},
         {"syncs": {"controller": "daemonset-controller"}, "count": 0},
     ],
@@ -170,6 +174,7 @@ def test_the_report_has_the_notes_and_keeps_its_exit_code():
     (note,) = (note for note in report.data["notes"] if note.startswith("expect"))
     assert note.startswith("expect[1].refused.action") and 'did you mean "scale"' in note
     assert note in report.out and report.code == 0
+    assert report.out.endswith("2 of 2 assertions passed, with 1 note\n")
 
 
 @pytest.mark.usefixtures("in_tmp_path")
@@ -194,3 +199,38 @@ def test_a_check_that_has_nothing_to_judge_gets_a_note(manifest, options, note):
 def test_an_upgrade_without_workloads_gets_a_note():
     report = upgrade([config_map(a="1")], [config_map(a="2")], "--fail-on=regression")
     assert "--fail-on regression: no rollout was checked" in report.out
+
+
+def test_the_error_for_a_long_path_shows_its_misspelled_end(cluster):
+    path = f"{CONTAINERS}[0].securityContext.priviledged"
+    with pytest.raises(BadInput, match="priviledged"):
+        assert_expected(cluster, WEB | {"path": path, "equals": True})
+
+
+@pytest.mark.parametrize(
+    ("function", "notes"),
+    [
+        (lambda job: job["status"]["active"] == 0, 1),
+        (lambda job: not job.get("status", {}).get("active"), 1),
+        (lambda job: job["status"]["active"] == 1, 0),
+        (lambda job: job["status"]["succeeded"] == 1, 0),
+        (lambda job: job["status"]["startTime"], 0),
+        (lambda job: job["metadata"]["uid"], 0),
+    ],
+)
+def test_a_wait_that_counts_a_jobs_pods_before_any_has_run_gets_a_note(caplog, function, notes):
+    with new_cluster(job("sleep 5"), "small") as sandbox:
+        sandbox.wait("job/report", function)
+    assert caplog.text.count("before a pod of Job/report had run") == notes
+
+
+def test_a_failed_wait_has_the_reason_and_the_message_of_a_condition():
+    ready = {"type": "Ready", "status": "False", "reason": "NoPods", "message": "no such image"}
+    manifests = [
+        crd("test", {"x-kubernetes-preserve-unknown-fields": True}),
+        widget("test"),
+    ]
+    with new_cluster(manifests) as cluster:
+        cluster.patch("widget/a", {"status": {"conditions": [ready]}})
+        with pytest.raises(RuntimeError, match=r"Ready=False \(NoPods: no such image\)"):
+            cluster.wait("widget/a", "Ready", timeout=1)

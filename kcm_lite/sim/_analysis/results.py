@@ -125,10 +125,15 @@ def notes(run: Run, *, brief: bool = False) -> list[Sequence[str]]:
         count, what = len(late), ", ".join(f"{step.do} at {step.at:g}" for step in late)
         verb = "action is" if count == 1 else "actions are"
         out.append([f"{count} {verb} scheduled after the end of the run: {what}"])
-    performed = {step.do for step in scenario.actions if step.at <= scenario.until}
-    out.append([note for _, note in assertion_notes(cluster, run.outcomes, performed)])
+    out.append(evidence_notes(run))
     out.append(list(check_notes(run)))
     return [paragraph for paragraph in out if paragraph]
+
+
+def evidence_notes(run: Run) -> list[str]:
+    """Return the notes about the assertions that lack evidence."""
+    performed = {step.do for step in run.scenario.actions if step.at <= run.scenario.until}
+    return [note for _, note in assertion_notes(run.cluster, run.outcomes, performed)]
 
 
 def not_simulated(cluster: Cluster, *, brief: bool = False) -> list[str]:
@@ -199,18 +204,29 @@ def verdicts(run: Run) -> list[WorkloadOutcome]:
     return workload_outcomes(run.cluster, run.scenario.until, settled=run.settled)
 
 
+def failure_line(outcome: Outcome) -> str:
+    """Say when an assertion has failed, and which value was found."""
+    expectation = outcome.expectation
+    what = {
+        "at": f"not true at {stamp(outcome.t)}",
+        "within": f"never true up to {stamp(outcome.t)}",
+        "always": f"no longer true at {stamp(outcome.t)}",
+    }[expectation.mode]
+    return f"FAILED {expectation.where} ({expectation.text}): {what}, found {outcome.found!r}"
+
+
+def note_count(run: Run) -> str:
+    """Return the end of a line that counts assertions, for those who read only that line."""
+    count = len(evidence_notes(run))
+    return f", with {counted(count, 'note')}" if count else ""
+
+
 def assertion_lines(outcomes: Iterable[Outcome], lines: Iterable[Line]) -> list[str]:
     """Format the assertion results, with a timeline excerpt around each failure."""
     outcomes, out = [*outcomes], []
     failed = [o for o in outcomes if not o.ok]
     for outcome in failed:
-        e = outcome.expectation
-        what = {
-            "at": f"not true at {stamp(outcome.t)}",
-            "within": f"never true up to {stamp(outcome.t)}",
-            "always": f"no longer true at {stamp(outcome.t)}",
-        }[e.mode]
-        out.append(f"FAILED {e.where} ({e.text}): {what}, found {outcome.found!r}")
+        out.append(failure_line(outcome))
         out += [f"    {line}" for line in around(lines, outcome.t)]
     out.append(f"{len(outcomes) - len(failed)} of {len(outcomes)} assertions passed")
     return out

@@ -221,12 +221,15 @@ def _pod_counts(final: FinalState, course: Course, stop: float) -> tuple[list[st
     before = [p for p in course.points if p.t < course.changed][-1]
     spans = zip(points, [*(p.t for p in points[1:]), stop], strict=True)
     below = round(sum(t - max(p.t, course.changed) for p, t in spans if p.available < p.floor), 3)
-    floor = min(points, key=lambda p: (p.available - p.floor, p.available)).floor
     least = min(points, key=lambda p: p.available)
+    worst = min(points, key=lambda p: (p.available - p.floor, p.available))
+    floor = worst.floor if below else least.floor  # scaling changes the minimum
     lowest_at, obj = max(least.t, course.changed), course.last
     strategy = obj.spec.strategy if isinstance(obj, Deployment) else obj.spec.update_strategy
-    required = f"{floor} required" if strategy.type == "RollingUpdate" else "no minimum required"
-    required += f"; below the minimum for {_format_seconds(below)}" if below else ""
+    is_rolling = strategy.type == "RollingUpdate"
+    required = f"{least.floor} required" if is_rolling else "no minimum required"
+    minimum = "the minimum" if floor == least.floor else f"a minimum of {floor}"
+    required += f"; below {minimum} for {_format_seconds(below)}" if below else ""
     facts.append(f"at least {least.available} available (at {stamp(lowest_at)}), {required}")
     if before.available < before.wanted:
         share = f"{before.available} of {before.wanted}"

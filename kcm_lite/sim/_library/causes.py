@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from kcm_lite.api._codec.serial import to_wire
 from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.batch import CronJob, Job
@@ -115,8 +116,17 @@ def _without_outcome(cluster: Cluster, obj: Any) -> Iterator[str]:
         yield from blockers_of(final, obj)
     elif isinstance(obj, Namespace) and obj.metadata.deletion_timestamp is not None:
         yield terminating_namespaces(cluster)[obj.metadata.name]
-    found = ", ".join(f"{name}={status}" for name, status in conditions_of(obj).items())
+    found = ", ".join(_described_conditions(obj))
     yield f"its status has {found or 'no current conditions'}"
+
+
+def _described_conditions(obj: Any) -> Iterator[str]:
+    conditions = to_wire(value_at(obj, "status.conditions")) or ()
+    by_type = {condition.get("type"): condition for condition in conditions}
+    for name, status in conditions_of(obj).items():
+        condition = by_type.get(name, {})
+        why = ": ".join(str(condition[key]) for key in ("reason", "message") if condition.get(key))
+        yield f"{name}={status} ({why})" if why else f"{name}={status}"
 
 
 def _unreported(final: FinalState, obj: Any) -> Iterator[str]:

@@ -41,6 +41,7 @@ class Status(dict[str, Any]):
         self._read: set[str] = set()
         self._usage = _Usage()
         self.has_supplied_zero = False
+        self.requested: set[str] = set()
 
     def supply_counters(self, kind: type[msgspec.Struct]) -> None:
         """Take the names of the counters from the class of a status."""
@@ -55,6 +56,7 @@ class Status(dict[str, Any]):
         return self.get(key, 0)
 
     def get(self, key: str, default: Any = None) -> Any:
+        self.requested.add(key)
         value = super().get(key, default)
         if key not in self._counters or key == "observedGeneration":
             return value

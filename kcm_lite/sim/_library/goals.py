@@ -9,6 +9,7 @@ from typing import Any
 
 import msgspec
 
+from kcm_lite._notes import log_note
 from kcm_lite.api._codec.serial import encode, to_wire
 from kcm_lite.api._objects.conditions import has_condition, is_ready
 from kcm_lite.api._objects.paths import value_at
@@ -31,6 +32,7 @@ from kcm_lite.sim.report.verdicts import verdict_of
 Condition = str | Callable[[dict[str, Any]], Any] | None
 
 HEALTHY = ("available", "complete", "ready", "succeeded")
+JOB_PROGRESS = {"status", "active", "succeeded", "failed"}
 
 
 class Goal:
@@ -104,6 +106,8 @@ class Goal:
         if isinstance(typed, msgspec.Struct) and typed != type(typed)():
             status = encoded["status"] = Status(encoded["status"])
             status.supply_counters(type(typed))
+        elif isinstance(obj, Job):
+            status = encoded = Status(encoded)  # to see whether the function asks for a status
         self.remark = ""
         try:
             result = bool(function(encoded))
@@ -119,7 +123,20 @@ class Goal:
                 "count while its counters are all 0; to wait for that, test a pod counter with == 0"
             )
             return False
+        if result and status.requested & JOB_PROGRESS and self._is_about_to_start(obj):
+            log_note(
+                f"wait: the function was true at {self.cluster.now:g} s, before a pod of "
+                f"Job/{obj.metadata.name} had run; to wait until it completes, omit the function"
+            )
         return result
+
+    def _is_about_to_start(self, job: Any) -> bool:
+        if not isinstance(job, Job) or job.spec.suspend or job.spec.parallelism == 0:
+            return False
+        if has_finished(job) or job.status.active or job.status.succeeded or job.status.failed:
+            return False
+        pods = pods_of(self.cluster, job)
+        return all(is_pod_active(pod) and pod.status.phase == "Pending" for pod in pods)
 
     def _is_complete(self, obj: Any) -> bool:
         if isinstance(obj, CronJob):

@@ -274,7 +274,7 @@ def _check_field(
         found = type_at(resource.api_version, kind, steps)
     except DecodeError as error:
         hint = nearest(error.path.rpartition(".")[2], error.choices)
-        text = f"got {show(raw['path'])}: {kind} has no such field{hint}"
+        text = f'got "{raw["path"]}": {kind} has no such field{hint}'
         problems.append(Problem(f"{path}.path", text))
         return ""
     types = SCALARS.get("string" if "|" in found else found)

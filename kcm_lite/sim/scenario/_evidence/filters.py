@@ -71,10 +71,11 @@ class Vocabulary:
         for key, value in terms.items():
             if key == "since" and value > end:
                 yield key, f"{stamp(value)} is after the time of the check, so nothing was counted"
-            elif text := self._doubt(subject, key, value):
+            elif text := self._doubt(subject, key, terms):
                 yield key, text
 
-    def _doubt(self, subject: str, key: str, value: Any) -> str:
+    def _doubt(self, subject: str, key: str, terms: Mapping[str, Any]) -> str:
+        value = terms[key]
         trace = self.cluster.trace
         match subject, key:
             case _, "object":
@@ -87,9 +88,10 @@ class Vocabulary:
                 return _unknown("node", value, self._names(Node))
             case "pods", "name":
                 return _unknown("pod", value, self._names(Pod))
-            case "writes" | "syncs", "name":
-                attempted = {write.name for write in trace.of(ApiWrite)}
-                return _unknown("object", value, attempted)
+            case "writes", "name":
+                return self._unknown_name(value, terms.get("resource", [""])[0])
+            case "syncs", "name":
+                return self._unsynced_name(value, terms["controller"])
             case "writes", "resource":
                 used = {write.subresource for write in trace.of(ApiWrite)}
                 return _unknown("subresource", value[1], {"", "*", *SUBRESOURCES, *used})
@@ -112,6 +114,20 @@ class Vocabulary:
 
     def _names(self, *kinds: type[Object]) -> set[str]:
         return {obj.metadata.name for obj in self.objects if isinstance(obj, kinds)}
+
+    def _unknown_name(self, name: str, kind: str) -> str:
+        """Say if no write has had this name. If there is such a kind, only its writes count."""
+        trace = self.cluster.trace
+        resource = self.cluster.server.kinds.named(kind) if kind else None
+        writes = trace.of(ApiWrite, resource=resource.name) if resource else trace.of(ApiWrite)
+        return _unknown(resource.kind if resource else "object", name, {w.name for w in writes})
+
+    def _unsynced_name(self, name: str, controller: str) -> str:
+        syncs = self.cluster.trace.of(SyncEnd, controller=agents()[controller])
+        if any(str(sync.key).rpartition("/")[2] == name for sync in syncs):
+            return ""
+        # Most controllers are named after the kind that they sync.
+        return self._unknown_name(name, controller.removesuffix("-controller").replace("-", ""))
 
     def _unknown_labels(self, labels: Mapping[str, str]) -> str:
         """A template counts too, because a workload that creates no pods can be the point."""
