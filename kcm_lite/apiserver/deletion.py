@@ -16,14 +16,23 @@ from kcm_lite.api._objects.timestamps import add_seconds
 from kcm_lite.api._rules.options import reject_options
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import Forbidden
-from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, Preconditions, replace
+from kcm_lite.api.meta import (
+    DeleteOptions,
+    Object,
+    ObjectMeta,
+    OpenObject,
+    Preconditions,
+    object_key,
+    replace,
+)
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Strategy
 from kcm_lite.api.validation.field import not_supported
 from kcm_lite.apiserver._requests.conversion import round_trip
+from kcm_lite.apiserver._requests.paging import list_page
 from kcm_lite.apiserver._requests.strategies import CRD_FINALIZER
 from kcm_lite.apiserver.registry import Registry, conflict, find, key_of, kind_name, record
-from kcm_lite.apiserver.store import Table, commit, listing
+from kcm_lite.apiserver.store import Table, commit
 
 
 # %% book/kubernetes/06_deletion.ipynb#135e1ce6
@@ -238,9 +247,12 @@ def _delete_crd(
 def delete_collection(reg: Registry, table: Table, request: Request) -> tuple[Object, ...]:
     """Call `delete` for every object that matches the request, and return the objects."""
     deleted = []
-    if not any(listing(table, request.namespace, request.label_selector, request.field_selector)):
+    check_options(request.options or DeleteOptions())
+    page = list_page(reg.store, table, request).items  # it can come from an earlier snapshot
+    existing = [obj for obj in page if object_key(obj) in table.objects]
+    if not existing:
         record(reg, request, "", None, None)
-    for obj in listing(table, request.namespace, request.label_selector, request.field_selector):
+    for obj in existing:
         meta = obj.metadata
         single = replace(request, namespace=meta.namespace, name=meta.name)
         deleted.append(delete(reg, table, single))

@@ -9,7 +9,6 @@ its Role is rejected, as on a cluster, even though the Role exists in the end.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from urllib.parse import parse_qsl
 
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import OpenObject
@@ -18,6 +17,7 @@ from kcm_lite.apiserver._auth.bootstrap import create_default_roles
 from kcm_lite.apiserver._auth.escalation import check_escalation
 from kcm_lite.apiserver._auth.rbac import GROUP, KINDS, Attributes, Denied, authorize
 from kcm_lite.apiserver._auth.users import User, account_user
+from kcm_lite.apiserver._requests.url import parse_url
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import Store, commit
@@ -90,12 +90,11 @@ def _in_order(sandbox: Sandbox, also: Iterable[SentRequest]) -> list[ApiWrite | 
 
 
 def _needed(request: SentRequest) -> Iterator[Attributes]:
-    path, _, query = request.path.partition("?")
-    attributes = request_attributes(request.method, path, dict(parse_qsl(query)))
+    attributes = request_attributes(request._parsed or parse_url(request.method, request.path))
     if attributes.path is not None or (attributes.verb == "list" and request.code == 404):
         return  # the path is wrong, so no rule would help
     yield attributes
-    if request.code == 201:  # an apply has created the object
+    if request._has_created or request.code == 201:  # an update or an apply can create too
         yield attributes._replace(verb="create")
 
 

@@ -8,7 +8,9 @@ import pytest
 from kcm_lite import Sandbox
 from kcm_lite.apiserver._apply.fieldmanager import FieldManager, owners_of
 from tests.parity import sequences
-from tests.support.manifests import config_map, job
+from tests.support.manifests import config_map, crd, job, widget
+from tests.support.memory import peak_bytes
+from tests.support.serve import collection_of
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 APPLY = f"{MAPS}/a?force=false&fieldManager=me"
@@ -104,3 +106,53 @@ def test_a_malformed_request_takes_time_so_that_retries_cannot_stop_the_clock():
     with closing(Sandbox().start(retry)) as sandbox:
         sandbox.run_for(0.105)
         assert [request.code for request in sandbox.requests] == [400] * 10
+
+
+@pytest.mark.parametrize("url", [f"{MAPS}?resourceVersion=None", f"{MAPS}?limit=x", "/api/v1/typo"])
+def test_every_rejection_takes_a_round_trip(sandbox, url):
+    async def watch(connection):
+        return [event["type"] async for event in connection.stream(url)]
+
+    assert sandbox.call(watch) == ["ERROR"]
+    assert sandbox.now == 0.01
+    assert send(sandbox, "GET", url)["status"] == "Failure"
+    assert sandbox.now == 0.02
+
+
+def test_a_deletion_obeys_its_rarer_options(sandbox):
+    sandbox.apply([config_map("a"), config_map("b"), job("a")])
+    assert send(sandbox, "DELETE", f"{MAPS}/a?uid=another")["code"] == 409
+    send(sandbox, "DELETE", f"{MAPS}?limit=1")
+    assert [obj["metadata"]["name"] for obj in sandbox.read_all("configmaps")] == ["b"]
+    path = "/apis/batch/v1/namespaces/default/jobs/a"
+    assert send(sandbox, "DELETE", path, {"orphanDependents": False})["status"] == "Success"
+
+
+def test_a_stale_replica_can_answer_a_list(sandbox):
+    pages = []
+
+    async def main(connection):
+        pages.append(await connection.request("GET", MAPS))
+
+    sandbox.apply(config_map())
+    sandbox.inject({"fault": "staleCache", "versions": 1, "for": 5})
+    sandbox.start(main).run_for(1)
+    assert pages[0]["items"] == []
+
+
+def test_a_bodys_memory_grows_with_its_size_and_not_with_its_depth(sandbox):
+    sandbox.apply(crd("test", {"x-kubernetes-preserve-unknown-fields": True}))
+    sandbox.run_for(1)
+
+    def cost(size, depth):
+        values = [1.0] * size
+        for _ in range(depth):
+            values = [values]
+        body = widget("test", spec={"values": values})
+        url = f"{collection_of(body, 'default')}?dryRun=All"
+        assert send(sandbox, "POST", url, body)["kind"] == "Widget"
+        return peak_bytes(lambda: send(sandbox, "POST", url, body))
+
+    base = cost(2000, 8)
+    assert cost(20_000, 8) <= 12 * base
+    assert cost(2000, 80) <= 2 * base

@@ -9,11 +9,19 @@ from collections.abc import Iterable, Iterator
 
 from kcm_lite.api.errors import Cause, Invalid
 from kcm_lite.api.request import Request
-from kcm_lite.api.validation.field import aggregate, forbidden, not_supported, required
+from kcm_lite.api.validation.field import (
+    aggregate,
+    forbidden,
+    invalid,
+    not_supported,
+    required,
+    too_long,
+)
 
 MATCHES = ("Exact", "NotOlderThan", "")
 FIELD_VALIDATION = ("", "Ignore", "Strict", "Warn")
 MATCH = "resourceVersionMatch"
+MAX_MANAGER_BYTES = 128
 
 
 def reject_options(kind: str, causes: Iterable[Cause]) -> None:
@@ -38,6 +46,21 @@ def _validate_write(request: Request) -> Iterator[Cause]:
         yield forbidden("force", "may not be specified for non-apply patch")
     if request.field_validation not in FIELD_VALIDATION:
         yield not_supported("fieldValidation", request.field_validation, FIELD_VALIDATION)
+
+
+def validate_field_manager(name: str) -> Iterator[Cause]:
+    """Validate the ``fieldManager`` parameter."""
+    if not name.isprintable():
+        yield invalid("fieldManager", name, "invalid character: all must be printable")
+    elif len(name.encode()) > MAX_MANAGER_BYTES:
+        yield too_long("fieldManager", MAX_MANAGER_BYTES)
+
+
+def validate_propagation(policy: str | None, orphan_dependents: bool | None) -> Iterator[Cause]:
+    """Validate ``propagationPolicy`` against the option that it has replaced."""
+    if policy is not None and orphan_dependents is not None:
+        why = "orphanDependents and deletionPropagation cannot be both set"
+        yield invalid("propagationPolicy", policy, why)
 
 
 def _validate_list(request: Request) -> Iterator[Cause]:

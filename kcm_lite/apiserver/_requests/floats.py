@@ -17,6 +17,7 @@ from typing import Any
 from kcm_lite.api._codec.fieldcheck import type_at
 from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._custom.versions import in_version
+from kcm_lite.api._objects.paths import follow
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
@@ -24,36 +25,30 @@ from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.validation.field import invalid
 
 Steps = tuple[str | int, ...]
-Floats = dict[Steps, float]
-"""The whole numbers that were written as floats, by the path of their field."""
+Values = list[tuple[Steps, Any]]
+"""The values that a request writes, each with the path of its field."""
 
 _GO_INTEGERS = {"int32": "int32", "int64": "int64", "port": "int32"}  # by type in the field table
 
 
-def whole_floats(body: Any, patch_type: str = "") -> Floats:
-    """Return the whole floats in an object or a patch."""
-    found: Floats = {}
-    if patch_type != "json":
-        _collect(body, (), found)
-        return found
-    for operation in body:
-        if operation.get("op") in ("add", "replace"):
-            _collect(operation.get("value"), _steps_of(str(operation.get("path"))), found)
-    return found
-
-
-def _collect(value: Any, steps: Steps, found: Floats) -> None:
+def has_whole_float(value: Any) -> bool:
+    """Return whether a JSON value has a whole float at any depth."""
     if type(value) is dict:
-        items: Iterable[tuple[str | int, Any]] = value.items()
+        items: Iterable[Any] = value.values()
     elif type(value) is list:
-        items = enumerate(value)
+        items = value
     else:
-        if _is_whole_float(value):
-            found[steps] = value
-        return
-    for step, item in items:
-        if type(item) in (dict, list, float):  # every write comes here, and most values are strings
-            _collect(item, (*steps, step), found)
+        return _is_whole_float(value)
+    # Every write comes here, and most values are strings.
+    return any(map(has_whole_float, [item for item in items if type(item) is not str]))
+
+
+def written_values(body: Any, patch_type: str) -> Values:
+    """Return the values of a JSON patch's operations, or else the whole body."""
+    if patch_type != "json":
+        return [((), body)]
+    writes = (operation for operation in body if operation.get("op") in ("add", "replace"))
+    return [(_steps_of(str(write.get("path"))), write.get("value")) for write in writes]
 
 
 def _steps_of(pointer: str) -> Steps:
@@ -78,20 +73,29 @@ def with_integers(value: Any) -> Any:
     return int(value) if _is_whole_float(value) else value
 
 
-def integer_field_error(floats: Floats, kind: type[Object]) -> DecodeError | None:
+def integer_field_error(
+    values: Iterable[tuple[Steps, Any]], kind: type[Object]
+) -> DecodeError | None:
     """Return the error for the first float that is in an integer field of a built-in kind."""
-    for steps, value in floats.items():
+    for steps, value in values:
+        if not isinstance(value, dict | list | float):
+            continue
         try:
             field_type = type_at(kind.API_VERSION, kind.KIND, steps)
         except DecodeError:  # an unknown field is dropped, whatever its value
             continue
-        if expected := _GO_INTEGERS.get(field_type):
+        if isinstance(value, dict | list) and field_type != "any":
+            items = value.items() if isinstance(value, dict) else enumerate(value)
+            # A generator keeps only one path for each level in memory.
+            if error := integer_field_error((((*steps, key), item) for key, item in items), kind):
+                return error
+        elif _is_whole_float(value) and (expected := _GO_INTEGERS.get(field_type)):
             keys = tuple(f".{step}" for step in steps if isinstance(step, str))
             return DecodeError("expected int, got float", expected=expected, value=value, keys=keys)
     return None
 
 
-def replica_count_errors(floats: Floats, request: Request) -> Iterator[Cause]:
+def replica_count_errors(values: Values, request: Request) -> Iterator[Cause]:
     """Yield an error for each float that a custom resource's scale subresource would read."""
     resource = in_version(resource_of(request.type), request.api_version)
     if not resource.schema or resource.scaling is None:
@@ -103,6 +107,9 @@ def replica_count_errors(floats: Floats, request: Request) -> Iterator[Cause]:
     else:
         paths = [resource.scaling.wanted, resource.scaling.actual]
     for path in paths:
-        if (value := floats.get(tuple(path.split(".")))) is not None:
-            why = f".{path} accessor error: {value:.0f} is of the type float64, expected int64"
-            yield invalid(f".{path}", 0, why)
+        field = tuple(path.split("."))
+        for steps, written in values:
+            value = follow(written, field[len(steps) :])
+            if steps == field[: len(steps)] and _is_whole_float(value):
+                why = f".{path} accessor error: {value:.0f} is of the type float64, expected int64"
+                yield invalid(f".{path}", 0, why)

@@ -117,13 +117,14 @@ class RecordingTransport:
             if self.traffic.unreachable == (self.manager, sent.resource):
                 await wire.clock.sleep(wire.latency.call)
                 raise ConnectionRefusedError("connection refused")
-            sent.response = await wire.call(request)
+            response = await wire.call(request)
+            sent.response = response.result
         except (StatusError, OSError) as error:
             sent.error = error
             raise
         finally:
             sent.answered = wire.clock.time()
-        return sent.response
+        return response
 
     def watch(self, type: type[Object], **options: Any) -> Watch:
         version = options.get("resource_version", "")

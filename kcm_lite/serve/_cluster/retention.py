@@ -193,5 +193,5 @@ class Snapshots:
         Raises:
             Expired: The snapshot was compacted.
         """
-        if request.verb == "list":
+        if request.verb in ("list", "deletecollection"):
             check_snapshot(self._store, request, self._revisions[0])
