@@ -26,6 +26,7 @@ LIST = GET | {
 LIST_PAIRS = [
     {"resourceVersion": "$SNAPSHOT", "resourceVersionMatch": "Exact"},
     {"resourceVersion": "$SNAPSHOT", "resourceVersionMatch": "NotOlderThan"},
+    {"resourceVersion": "$SNAPSHOT", "limit": "-1"},
     {"continue": "$TOKEN", "limit": "1"},
     {"continue": "$TOKEN", "resourceVersion": "$SNAPSHOT"},
     {"labelSelector": "name!=a", "limit": "1"},
@@ -84,8 +85,7 @@ def reads():
         for value in ("", "false", "true")
     ]
     for query in variants(LIST) + initial:
-        # Deviations lists `continue`, and the others would not be a short watch.
-        if query not in ({"watch": "false"}, {"timeoutSeconds": "30"}) and "continue" not in query:
+        if query not in ({"watch": "false"}, {"timeoutSeconds": "30"}):  # it must be a short watch
             query = {"watch": "true", "timeoutSeconds": "1"} | query
             if "allowWatchBookmarks" in query:  # the real server answers 500 without a version
                 query["resourceVersion"] = "$SNAPSHOT"
@@ -124,7 +124,8 @@ def deletions():
             yield Case(verb, resource, "DELETE", suffix, {}, body)
     for query in queries:  # a body replaces them
         yield Case("delete", "jobs", "DELETE", "/a", query, {})
-    for query in variants(LIST) + LIST_PAIRS:
+    as_watch = [{"watch": "true"}, {"watch": "true", "continue": "$TOKEN"}]
+    for query in variants(LIST) + LIST_PAIRS + as_watch:
         for body in None, {}:
             yield Case("deletecollection", "configmaps", "DELETE", "", query, body)
     for body in bodies:

@@ -33,5 +33,5 @@ def _selected_name(query: Mapping[str, str]) -> str:
         selector = selectors(query).get("field_selector")
         for field, equal, value in selector.terms if selector else ():
             if field == "metadata.name" and equal:
-                return value
+                return str(value)
     return ""

@@ -11,7 +11,7 @@ In Python, ``4 / 2`` is ``2.0``, and `json.dumps` keeps the point. Whether an AP
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from kcm_lite.api._codec.fieldcheck import type_at
@@ -66,7 +66,7 @@ def _is_whole_float(value: Any) -> bool:
 
 def with_integers(value: Any) -> Any:
     """Return a copy of a JSON value in which each whole float is an integer."""
-    if isinstance(value, Mapping):
+    if isinstance(value, dict):
         return {key: with_integers(item) for key, item in value.items()}
     if isinstance(value, list):
         return [with_integers(item) for item in value]
