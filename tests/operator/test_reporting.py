@@ -100,7 +100,11 @@ def test_the_status_and_its_condition_name_the_generation(reader, sandbox):
 @pytest.mark.parametrize(
     ("rejection", "reason", "message"),
     [
-        ({"reason": "Invalid", "message": "x" * 2000}, "Invalid", "x" * 1000),
+        (
+            {"reason": "Invalid", "message": f"spec: {'x' * 2000}: field is immutable"},
+            "Invalid",
+            f"spec: {'x' * 494} ... {'x' * 475}: field is immutable",
+        ),
         ({"message": "HTTP 502"}, "Rejected", "HTTP 502"),
         (None, "SyncFailed", "KeyError; see the operator's log"),
     ],

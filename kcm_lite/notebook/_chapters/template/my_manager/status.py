@@ -60,7 +60,10 @@ def observed_generation(obj: Object) -> Object:
 def describe_error(error: Exception) -> tuple[str, str]:
     """Return a reason and a message that users may see."""
     if isinstance(error, APIError):
-        return error.reason or "Rejected", str(error)[:1000]
+        message = str(error)
+        if len(message) > 1000:  # a rejection names the field first, and the cause after its value
+            message = f"{message[:500]} ... {message[-495:]}"
+        return error.reason or "Rejected", message
     # The text of any other error could have a secret, such as a URL with a password.
     return "SyncFailed", f"{type(error).__name__}; see the operator's log"
 
