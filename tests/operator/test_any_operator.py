@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import sys
 import textwrap
+from pathlib import Path
 from unittest.mock import patch
 
 import pytest
@@ -20,6 +21,7 @@ from tests.support.trials import evenly_spaced, trials
 pytestmark = pytest.mark.slow
 
 CODE = "my_manager/website.py"
+CRD = "manifests/1-crd.yaml"
 RBAC = "manifests/2-rbac.yaml"
 DEPLOYMENT = "manifests/3-deployment.yaml"
 
@@ -66,9 +68,76 @@ API_VERSIONS["Role"] = "rbac.authorization.k8s.io/v1"
 CHILD_KINDS += ("Role",)
 RULE = {"apiGroups": [""], "resources": ["pods"], "verbs": ["list"]}
 """
+ENSURE = "await ensure(controller, new_deployment(website))"
+REPORTING = "    async with reporting("
+CRD_FIELD = "              replicas:"
+EXTRA = '{"kind": "ConfigMap", "metadata": child_metadata(website, name=%s)}'
+SUFFIXED = EXTRA % 'website["metadata"]["name"] + "-extra"'
+RETURNS_EARLY = """\
+    ready = condition(website, "Ready")
+    is_current = ready.get("observedGeneration") == website["metadata"]["generation"]
+    if is_current and ready["status"] == "True":
+        return
+"""
+AGE = 'time.time() - datetime.fromisoformat(website["metadata"]["creationTimestamp"]).timestamp()'
 BUGS = {
+    "ignores edits": (
+        "edited",
+        "Deployment/blog in default: spec.template.metadata.annotations.example.com/pages differs",
+        (CODE, ENSURE, f"find_actual(controller, new_deployment(website)) or {ENSURE}"),
+    ),
+    "no pruning": (
+        "edited",
+        "undoing the edit `spec.extra: true`, compared with a new object:\nConfigMap/blog-extra",
+        in_sync(f'if website["spec"].get("extra"): await ensure(controller, {SUFFIXED})'),
+        (CRD, CRD_FIELD, f"              extra: {{type: boolean}}\n{CRD_FIELD}"),
+    ),
+    "optional field": (
+        "edited",
+        "was `spec.replicas: (left out)`",
+        (CODE, '.get("replicas", KEEP)', '["replicas"]'),
+    ),
+    "modifies its defaults": (
+        "edited",
+        "A variable in a module remembers `spec.pages: ",
+        (CODE, '"data": pages', '"data": DEFAULTS.update(pages) or DEFAULTS'),
+        (CODE, "", "DEFAULTS = {}"),
+    ),
+    "fixed name": (
+        "sibling",
+        "ConfigMap default/fixed already exists",
+        in_sync(f"await ensure(controller, {EXTRA % repr('fixed')})"),
+    ),
+    "key without a namespace": (
+        "namesake",
+        "ConfigMap my-operator/blog already exists",
+        (CODE, 'key.replace("/", ".")', 'key.split("/")[1]'),
+    ),
+    "long name": ("sibling", "maxLength: 63}}}", (CRD, ", maxLength: 63", "")),
+    "early return": (
+        "loss",
+        "ConfigMap/blog does not return",
+        (CODE, REPORTING, RETURNS_EARLY + REPORTING),
+    ),
+    "remembers a deleted object": (
+        "created_again",
+        "lacks children of the kind:\nDeployment",
+        (CODE, ENSURE, f"key in SEEN or {ENSURE}; SEEN.add(key)"),
+        (CODE, "", "SEEN = set()"),
+    ),
+    "error before the expiry": (
+        "settles",
+        "NameError",
+        in_sync(f"if {AGE} > 86400: return await controller.client.delete(website)", "misspelled"),
+        (CODE, "", "import time\nfrom datetime import datetime"),
+    ),
+    "vanishes": (
+        "settles",
+        "has deleted:\nWebsite.example.com/blog",
+        in_sync("await controller.client.delete(website)"),
+    ),
     "no resourceVersion": (
-        "settles and not loss",
+        "settles",
         "metadata.resourceVersion: Invalid value",
         in_sync(
             'names = {"namespace": "default", "name": "blog"}',
@@ -86,7 +155,7 @@ BUGS = {
         (CODE, PAGES, 'str(hash(str(website["spec"]["pages"])))'),
     ),
     "escalation": (
-        "settles and not loss",
+        "settles",
         'Resources:["pods"], Verbs:["list"]',
         in_sync(f"await ensure(controller, {ROLE})"),
         (CODE, "", KNOWS_ROLES),
@@ -102,7 +171,7 @@ BUGS = {
         (CODE, "", "def later():\n    import cryptography"),
     ),
     "hot loop": (
-        "settles and not loss",
+        "settles",
         "/websites/blog/status without end, which changes status.at",
         (CODE, FIELDS, f'{FIELDS} | {{"at": str(datetime.now())}}'),
         (CODE, "", "from datetime import datetime"),
@@ -113,7 +182,7 @@ BUGS = {
         ("my_manager/owners.py", "name, keep=False", "name, keep=True"),
     ),
     "slow loop": (
-        "settles and not loss",
+        "settles",
         "keeps changing:\nWebsite blog: status.at",
         (CODE, FIELDS, f'{FIELDS} | {{"at": controller.client.now() // 10}}'),
         in_sync("controller.queue.add_after(key, 10)"),
@@ -142,7 +211,7 @@ BUGS = {
         (RBAC, "[events]", "[event]"),
     ),
     "no ServiceAccount": (
-        "settles and not loss",
+        "settles",
         "serviceAccountName in manifests/3-deployment.yaml",
         (DEPLOYMENT, "serviceAccountName:", "# serviceAccountName:"),
     ),
@@ -189,6 +258,56 @@ def test_the_settings_allow_a_kept_child_and_a_changing_field(folder):
     edit(folder, "tests/settings.py", "CHANGING = []", 'CHANGING = ["status.at"]')
     status, output = run_tests(folder, "deletion and running")
     assert status == 0, output
+
+
+def test_the_settings_allow_history_a_singleton_and_a_field_that_is_not_edited(folder):
+    for bug in "no pruning", "fixed name", "optional field":
+        for each in BUGS[bug][2:]:
+            edit(folder, *each)
+    edit(folder, "tests/settings.py", "HISTORY = []", 'HISTORY = ["ConfigMap/*-extra"]')
+    edit(folder, "tests/settings.py", "SINGLETON = False", "SINGLETON = True")
+    edit(folder, "tests/settings.py", "NOT_EDITED = []", 'NOT_EDITED = ["spec.replicas"]')
+    edit(folder, "tests/settings.py", "MAX_EDITS = 40", "MAX_EDITS = 4")
+    status, output = run_tests(folder, "edited or second")
+    assert status == 0 and "see MAX_EDITS" in output, output
+
+
+def test_the_missing_rules_of_all_tests_are_listed_once_at_the_end(folder):
+    edit(folder, RBAC, "[deployments]", "[daemonsets]")
+    status, output = run_tests(folder, "settles or image")
+    rule = "[deployments], verbs: [create, delete, get, list, patch, update, watch]"
+    assert status == 1 and output.count("[deployments]") == 1, output
+    assert rule in output.splitlines()[-3]
+
+
+def use_operator(folder, name):
+    """Replace the Website with one of the correct operators in the folder `kinds`."""
+    path = Path(__file__).parent / f"kinds/{name}.yaml"
+    kind = yaml.safe_load(path.read_text())
+    definition = crd(name.title(), f"{name}s", "Namespaced")
+    definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"] |= kind["schema"]
+    (folder / CRD).write_text(yaml.safe_dump(definition))
+    (folder / "example.yaml").write_text(yaml.safe_dump_all(kind["example"]))
+    (folder / CODE).write_text(kind["code"])
+    edit(folder, "my_manager/operator.py", "new_website_controller", "build")
+    edit(folder, RBAC, "websites", f"{name}s")
+    edit(folder, RBAC, "watch, update]", "watch, update, delete]")
+    edit(folder, RBAC, "[configmaps]", "[configmaps, secrets, services]")
+    edit(folder, RBAC, "[deployments]", "[deployments, statefulsets]")
+
+
+@pytest.mark.parametrize("name", ["database", "preview", "labeler"])
+def test_a_correct_operator_of_another_kind_passes(folder, name):
+    use_operator(folder, name)
+    status, output = run_tests(folder, trials("edited or second or restart_changes", full=""))
+    assert status == 0 and "skipped" not in output, output
+
+
+def test_without_cel_the_tests_say_what_they_skip(folder):
+    use_operator(folder, "database")
+    edit(folder, "tests/settings.py", "", 'import sys\nsys.modules["cel_expr_python"] = None')
+    status, output = run_tests(folder, "edited or second")
+    assert status == 0 and "3 skipped" in output and "need cel-expr-python" in output, output
 
 
 TENANT = """\
@@ -282,7 +401,11 @@ def test_the_guides_recipes_and_a_cluster_scoped_kind_pass_unchanged(folder):
         crd("Backup", "backups", "Namespaced"),
         crd("Tenant", "tenants", "Cluster"),
     ]
-    (folder / "manifests/1-crd.yaml").write_text(yaml.safe_dump_all(crds))
+    for each in crds:
+        name = {"name": {"type": "string", "maxLength": 52}}
+        schema = each["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
+        schema["properties"] = {"metadata": {"type": "object", "properties": name}}
+    (folder / CRD).write_text(yaml.safe_dump_all(crds))
     (folder / "example.yaml").write_text(EXAMPLE)
     monitor = "{apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor, metadata: {name: a}}"
     edit(folder, "manifests/monitor.yaml", "", monitor)
