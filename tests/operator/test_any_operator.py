@@ -267,7 +267,7 @@ def test_the_settings_allow_history_a_singleton_and_a_field_that_is_not_edited(f
     edit(folder, "tests/settings.py", "HISTORY = []", 'HISTORY = ["ConfigMap/*-extra"]')
     edit(folder, "tests/settings.py", "SINGLETON = False", "SINGLETON = True")
     edit(folder, "tests/settings.py", "NOT_EDITED = []", 'NOT_EDITED = ["spec.replicas"]')
-    edit(folder, "tests/settings.py", "MAX_EDITS = 40", "MAX_EDITS = 4")
+    edit(folder, "tests/settings.py", "MAX_EDITS = 25", "MAX_EDITS = 4")
     status, output = run_tests(folder, "edited or second")
     assert status == 0 and "see MAX_EDITS" in output, output
 
@@ -299,7 +299,9 @@ def use_operator(folder, name):
 @pytest.mark.parametrize("name", ["database", "preview", "labeler"])
 def test_a_correct_operator_of_another_kind_passes(folder, name):
     use_operator(folder, name)
-    status, output = run_tests(folder, trials("edited or second or restart_changes", full=""))
+    status, output = run_tests(
+        folder, trials("edited or second or restart_changes", full="not no_crash")
+    )
     assert status == 0 and "skipped" not in output, output
 
 
