@@ -117,7 +117,7 @@ MISTAKES = [
     (RBAC, ", delete]", "]", "ready", "resources: [configmaps], verbs: [delete]"),
     (RBAC, "watch, ", "", "ready", "resources: [websites], verbs: [watch]"),
     (RBAC, "ServiceAccount, name: my-", "ServiceAccount, name: ", "ready", "[leases]"),
-    (RBAC, "[leases]", "[leases], resourceNames: [a]", "ready", "[leases], verbs: [get"),
+    (RBAC, "[leases]", "[leases], resourceNames: [a]", "ready", "[leases], verbs: [create, get"),
     (
         CODE,
         "owns(controller, *CHILD_KINDS)",

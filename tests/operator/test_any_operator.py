@@ -103,6 +103,12 @@ BUGS = {
         (CODE, '"data": pages', '"data": DEFAULTS.update(pages) or DEFAULTS'),
         (CODE, "", "DEFAULTS = {}"),
     ),
+    "wrong type": (
+        "edited",
+        "`spec.port: 1`, a child has a misspelled field or a wrong type",
+        (CODE, PAGES, 'website["spec"].get("port")'),
+        (CRD, CRD_FIELD, f"              port: {{type: integer}}\n{CRD_FIELD}"),
+    ),
     "fixed name": (
         "sibling",
         "ConfigMap default/fixed already exists",
