@@ -31,6 +31,7 @@ sphinx:
     - sphinx.ext.napoleon
     - sphinx.ext.viewcode
   config:
+    suppress_warnings: [myst.domains, myst.header] # a notebook may skip a level of headings
     numfig: false # no figure is numbered, and numbering would load every page a second time
     # Old addresses of pages, and where their text is now.
     kcm_moved:

@@ -90,11 +90,11 @@ class FreshOutputs:
             self._fingerprints = json.loads(file.read_bytes())
 
     def __contains__(self, path: Path) -> bool:
-        return self._fingerprints.get(str(path)) == self._fingerprint(path)
+        return self._fingerprints.get(path.name) == self._fingerprint(path)
 
     def add(self, path: Path, version: Path | None = None) -> None:
         """Record that the saved outputs of a notebook, or of another version of it, are current."""
-        self._fingerprints[str(path)] = self._fingerprint(version or path)
+        self._fingerprints[path.name] = self._fingerprint(version or path)
         self._file.parent.mkdir(parents=True, exist_ok=True)
         self._file.write_text(json.dumps(self._fingerprints), encoding="utf-8")
 

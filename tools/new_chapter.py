@@ -36,8 +36,8 @@ def add_chapter(root: Path, title: str) -> Path:
     """
     chapters = find_chapters(root / "book")
     number = len(chapters) + 1
-    title = title.strip().removeprefix(f"{number}_").replace("_", " ")
-    name = re.sub(r"[ -]+", "_", title.lower())
+    title = title.strip().removeprefix(f"{number}_").replace("_", " ").replace("-", " ")
+    name = re.sub(" +", "_", title.lower())
     is_name = re.fullmatch(r"[a-z][a-z0-9_]*", name) and not keyword.iskeyword(name)
     if not is_name or len(name) > MAX_LENGTH:
         raise CellError(

@@ -92,8 +92,13 @@
         module = "my_manager.$name"
         with patch.multiple(module, ${NAME}_DELAY=delay):
             counts = pods_over_time()
-        peak = max(count for _, count in counts)
-        return Plot.lines({"pods": counts}, f"The number of pods peaked at {peak}.")
+        peak_time, peak = max(counts, key=lambda point: point[1])
+        return Plot.lines(
+            {"stored": counts},
+            f"The number of pods peaked at {peak}.",
+            y="pods",
+            marks=[(peak_time, "peak")],
+        )
 
 
     explore(

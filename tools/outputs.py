@@ -33,7 +33,7 @@ from kcm_lite.viz.sweep import cores
 ROOT = Path(__file__).resolve().parent.parent
 sys.path += [str(ROOT), str(ROOT / "_ext")]
 
-from kcm_book.execution.execute import MAX_KERNELS, Execution  # noqa: E402
+from kcm_book.execution.execute import ANSI_COLOR, MAX_KERNELS, Execution  # noqa: E402
 from kcm_book.execution.kernels import kernel_managers  # noqa: E402
 from kcm_book.extension import KERNEL_ENVIRONMENT  # noqa: E402
 from kcm_book.pages.cells import EXPLORER, PLOTLY, join_streams, starting_point  # noqa: E402
@@ -195,7 +195,8 @@ def refresh(paths: Sequence[Path], fresh: FreshOutputs, redraw: bool) -> int:
     for execution, error in zip(executions, errors, strict=True):
         path = execution.path
         if isinstance(error, CellExecutionError | CellTimeoutError | DeadKernelError):
-            print(f"{path}: a cell fails, so its outputs were not saved.\n{error}", file=sys.stderr)
+            cause = ANSI_COLOR.sub("", str(error))
+            print(f"{path}: a cell fails, so its outputs were not saved.\n{cause}", file=sys.stderr)
         elif error:
             raise error
         elif save(path, execution.notebook.cells, redraw):

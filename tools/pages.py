@@ -24,7 +24,8 @@ WITH_OUTPUTS = [
 OTHERS = [page for page in HOUSE_PAGES if page not in CHAPTERS and (ROOT / page).exists()]
 WITHOUT_OUTPUTS = [page for page in OTHERS if page.endswith(".ipynb") and page not in WITH_OUTPUTS]
 JUPYTER_NOTICE = (
-    '<p class="kcm-jupyter">In JupyterLab, start with <b>Run &gt; Run All Cells</b>. On Binder, '
+    '<p class="kcm-jupyter">In JupyterLab, start with <b>Run &gt; Run All Cells</b>, '
+    "also after a kernel restart. On Binder, "
     "<b>your files are deleted</b> after 20 idle minutes, even while you read, so "
 )
 GROUPS = {

@@ -22,7 +22,7 @@ NAME = "trial_with_a_longer_name"
 ID = NAME.replace("_", "-")
 CHAPTER = f"{len(NOTEBOOKS) + 1}_{NAME}"
 OWN_PAGE = [
-    text("title", "# Prices\n\nA node costs $5."),
+    text("title", "# Prices\n\n### Nodes\n\nA node costs $5."),
     code("table", "#| echo: false\nimport os,pandas as pd\npd.DataFrame({'cost':[5]})"),
 ]
 IN_JUPYTER = """

@@ -9,7 +9,7 @@ import pytest
 
 from kcm_lite.mini.controller import Controller
 from kcm_lite.mini.manager import run
-from kcm_lite.mini.options import new_config
+from kcm_lite.mini.options import CONTROLLERS, new_config
 from kcm_lite.notebook import compare_stories, workload
 from kcm_lite.sim import _sandbox
 from kcm_lite.sim.faults.types import CallError
@@ -38,7 +38,7 @@ def two_managers(sandbox):
 def test_the_leader_logs_its_startup(two_managers):
     assert messages(two_managers, "manager-1") == [
         "Became the leader as manager-1",
-        "Caches have synced; starting 15 workers",
+        f"Caches have synced; starting {5 * len(CONTROLLERS)} workers",
     ]
 
 

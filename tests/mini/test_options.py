@@ -8,9 +8,10 @@ from kcm_lite.mini.options import CONTROLLERS, Config, ConfigError, new_config
 
 
 def test_the_defaults():
+    assert {"replicaset", "job", "deployment"} <= CONTROLLERS.keys()  # a chapter can add more
     assert new_config() == Config(
         kubeconfig=None,
-        controllers=tuple((CONTROLLERS[name], 5) for name in ("replicaset", "job", "deployment")),
+        controllers=tuple((build, 5) for build in CONTROLLERS.values()),
         leader_elect=True,
         qps=20,
         burst=30,
@@ -52,7 +53,7 @@ def test_all_problems_are_reported_together():
     with pytest.raises(ConfigError) as error:
         new_config("--controllers=pod", "--kube-api-burst=10001")
     assert str(error.value).splitlines() == [
-        "--controllers: got 'pod'; choose from replicaset, job, deployment",
+        f"--controllers: got 'pod'; choose from {', '.join(CONTROLLERS)}",
         "--kube-api-burst: got 10001; use a number above 0 and at most 10000",
     ]
 
@@ -72,7 +73,7 @@ def test_the_help_explains_each_flag_with_its_default(monkeypatch, capsys):
     assert text.startswith("usage: python -m kcm_lite.mini [")
     for line in (
         "--kubeconfig FILE the cluster to manage (required outside a pod)",
-        "--controllers VALUE the controllers to run (default: replicaset,job,deployment)",
+        f"--controllers VALUE the controllers to run (default: {','.join(CONTROLLERS)})",
         "--leader-elect [VALUE] wait for the Lease (default: true)",
         "--leader-elect-resource-name VALUE the name of the Lease (default: kube-controller-",
         "--leader-elect-resource-namespace VALUE its namespace (default: kube-system)",

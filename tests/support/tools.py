@@ -9,12 +9,9 @@ from typing import Any
 
 import yaml
 
+from tools.pages import JUPYTER_NOTICE
+
 ROOT = Path(__file__).parents[2]
-JUPYTER_NOTICE = (
-    '<p class="kcm-jupyter">In JupyterLab, start with <b>Run &gt; Run All Cells</b>, '
-    "also after a kernel restart. On Binder, "
-    "<b>your files are deleted</b> after 20 idle minutes, even while you read, so "
-)
 
 
 def write_notebook(path: Path, cells: list[dict[str, Any]]) -> None:

@@ -59,6 +59,6 @@ def _released_names(book: Book) -> Iterator[str]:
             place = ", ".join(sources) or f"{module.replace('.', '/')}.py"
             remedy = IN_MINI if module.startswith("kcm_lite.mini") else ELSEWHERE
             yield (
-                f"{place}: {module} is released, but {problem}. Restore that, and give any new "
-                f"argument a default. If you have renamed it, {remedy}."
+                f"{place}: {module} is released, but {problem}. Undo that change, because "
+                f"programs rely on it. To keep a new name, {remedy}."
             )

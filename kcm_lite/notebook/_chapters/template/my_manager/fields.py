@@ -44,7 +44,7 @@ def our_tree(obj: Object) -> Object:
 
 def owned_fields(obj: Object) -> Object:
     """Return the object's kind and name, and the fields that we own."""
-    tree = our_tree(obj) | {"f:kind": {}, "f:apiVersion": {}}
+    tree: Object = our_tree(obj) | {"f:kind": {}, "f:apiVersion": {}}
     names: Object = {f"f:{f}": {} for f in ("namespace", "name") if f in obj["metadata"]}
     return dict(pick(obj, changed(tree, "f:metadata", **names)))
 
