@@ -8,6 +8,7 @@ import pytest
 
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
+from kcm_lite.sim.faults._runtime.injection import restart
 
 CRASH = {"fault": "crashManager"}
 
@@ -85,3 +86,14 @@ def test_a_program_returns_although_another_has_started_meanwhile(sandbox, main,
 def test_a_replica_that_starts_during_an_outage_replaces_the_restart(sandbox, main, started):
     sandbox.start(main, "first").clock.call_at(1.5, sandbox.start, main, "first")
     assert restarted(sandbox, started) == ["first"]
+
+
+def test_restart_also_starts_a_manager_that_its_fault_has_not_killed(sandbox, main):
+    sandbox.start(main, "first").inject({"fault": "clockSkew", "ahead": 1})
+    sandbox.run_for(1)
+    (fault,) = sandbox.faults.begun
+    sandbox.manager.kill()
+    sandbox.faults.clear()
+    assert not sandbox.manager.alive
+    restart(fault)
+    assert sandbox.manager.alive

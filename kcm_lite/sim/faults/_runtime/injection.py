@@ -134,6 +134,7 @@ class Injection:
                 plan.cancel()
             if active.fired:
                 _recover(self.cluster, active.fault)
+            if active._stopped:
                 restart(active)
 
     def _begin(self, active: ActiveFault, rng: Random) -> None:
@@ -381,6 +382,9 @@ def restart(harm: ActiveFault) -> None:
     if down:
         harm.note("the manager starts", over=True)
         manager._start_successors(down)
+    elif not manager.alive:  # the caller has killed the manager itself
+        harm.note("the manager starts", over=True)
+        manager.start()
 
 
 def lose_lease(harm: ActiveFault, fault: faults.LoseLease, rng: Random, end: End) -> None:
