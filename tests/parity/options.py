@@ -10,7 +10,8 @@ from urllib.parse import urlencode
 from tests.support.manifests import bound_pod, config_map, job, manifest
 
 UNSAFE = "ignoreStoreReadErrorWithClusterBreakingPotential"
-GET = {"resourceVersion": ["0", "$SNAPSHOT"]}
+TIMEOUT = {"timeout": ["5"]}  # it lacks a unit; a sandbox also rejects a valid one
+GET = TIMEOUT | {"resourceVersion": ["0", "$SNAPSHOT"]}
 LIST = GET | {
     "labelSelector": ["name=a"],
     "fieldSelector": ["metadata.name=a", "metadata.name!=a"],
@@ -32,7 +33,7 @@ LIST_PAIRS = [
     {"labelSelector": "name!=a", "limit": "1"},
     {"fieldSelector": "metadata.name=a", "limit": "x"},
 ]
-WRITE = {
+WRITE = TIMEOUT | {
     "dryRun": ["All"],
     "fieldManager": ["x" * 128, "é" * 65, "a\nb"],
     "fieldValidation": ["Strict", "Warn", "Ignore"],
@@ -109,11 +110,12 @@ def writes():
 
 
 def deletions():
-    queries = variants(DELETE | PRECONDITIONS | {"dryRun": ["All"]}) + BOTH_POLICIES
+    queries = variants(DELETE | TIMEOUT | PRECONDITIONS | {"dryRun": ["All"]}) + BOTH_POLICIES
     only_in_body = {
         "preconditions": variants(PRECONDITIONS),
         "dryRun": [[], [""], ["All"]],
         "kind": ["DeleteOptions", "Pod"],
+        "apiVersion": ["example.com/v9", "a/b/c"],
     }
     bodies = variants(DELETE | only_in_body, (None, "", False)) + BOTH_POLICIES
     targets = ("delete", "jobs", "/a"), ("delete", "pods", "/a"), ("deletecollection", "jobs", "")

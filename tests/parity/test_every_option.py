@@ -111,8 +111,13 @@ def new_sandbox(namespace):
 @pytest.mark.parametrize("verb", VERBS)
 def test_the_answer_and_the_stored_objects_agree(control_plane, simulated_server, verb):
     cases = [case for case in CASES if case.verb == verb]
+    malformed = [
+        case
+        for case in cases
+        if case.query.get("timeout") == "5" or case.body == {"apiVersion": "a/b/c"}
+    ]
     differences = []
-    for number, case in enumerate(trials(cases[1::11], full=cases)):
+    for number, case in enumerate(trials(cases[1::11] + malformed, full=cases)):
         namespace = f"options-{verb}-{number}"
         real = outcome(partial(over_http, prepared(control_plane, namespace)), case, namespace)
         served = outcome(partial(over_http, prepared(simulated_server, namespace)), case, namespace)
@@ -153,6 +158,8 @@ def test_permissions_are_missing_exactly_if_a_real_server_denies(control_plane, 
             request = set_up(partial(in_sandbox, sandbox), case, namespace)
             in_sandbox(sandbox, *request, is_watch=is_watch, as_manager=True)
             missing = missing_permissions(sandbox, f"default/{name}")
+        if case.query.get("timeout") and code == 400:
+            continue  # upstream checks this option before the permissions
         if bool(missing) != (code == 403):
             differences.append(f"{case}: {code}, but {missing}")
     assert not differences, "\n".join(differences)
