@@ -6,7 +6,6 @@ This module has only what a sandbox does differently, which *Use the sandbox* li
 from __future__ import annotations
 
 from contextlib import nullcontext, suppress
-from functools import partial
 from typing import Any
 
 from kcm_lite.api._codec.serial import decode, encode
@@ -15,7 +14,7 @@ from kcm_lite.api._kinds.conversion import from_storage_version
 from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api._kinds.releases import SERVED_RELEASE, using
 from kcm_lite.api.autoscaling import Scale
-from kcm_lite.api.errors import BadRequest, NotFound
+from kcm_lite.api.errors import AlreadyExists, BadRequest, NotFound
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.apiserver._requests import rest
@@ -76,11 +75,16 @@ class Exchange:
         Raises:
             StatusError: The server has rejected the request.
         """
-        request = replace(self._request, _answer=partial(_handle, self._server, journal))
-        response = await transport.call(request)
-        if not isinstance(response, Response):  # a stale replica answers a list itself
-            response = Response(response)
-        reply = rest.reply_to(self._server.kinds, self.info, request, response)
+        response = Response(None)  # a stale replica answers a list without calling `answer`
+
+        def answer(request: Request) -> Any:
+            nonlocal response
+            response = _handle(self._server, journal, request)
+            return response.result  # programs wrap the transport, and expect the object
+
+        result = await transport.call(replace(self._request, _answer=answer))
+        response = response._replace(result=result)
+        reply = rest.reply_to(self._server.kinds, self.info, self._request, response)
         reply.warnings[:0] = self._unknown_fields
         return reply
 
@@ -88,8 +92,14 @@ class Exchange:
 def _handle(server: APIServer, journal: Journal, request: Request) -> Response:
     tracking = journal.tracking(request) if request.field_manager else nullcontext()
     with tracking, using(SERVED_RELEASE, server.kinds.release):
-        response = execute(server, request)
-    if response.created and isinstance(request.body, request.type) and not request.dry_run:
+        try:
+            response = execute(server, request)
+        except AlreadyExists:
+            journal.not_stored(request, request.body)
+            raise
+    if request.dry_run:
+        journal.not_stored(request, response.result)
+    elif response.created and isinstance(request.body, request.type):
         journal.created(request, response.result)
     return response
 

@@ -15,17 +15,26 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
-from typing import Any
+from typing import Any, NamedTuple
 
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver._apply.fieldmanager import FieldManager, record_scaling
+from kcm_lite.apiserver._auth.rbac import GROUP
 from kcm_lite.apiserver._requests.strategies import kind_strategy
 from kcm_lite.apiserver.registry import Registry, key_of
 from kcm_lite.sim._fieldowners import manager_name
 from kcm_lite.trace import ApiWrite, Trace
 
 Entries = tuple[Any, ...]
+
+
+class UnstoredGrant(NamedTuple):
+    """A role or a binding from a dry run, or from a create whose name was taken."""
+
+    time: float
+    request: Request
+    obj: Object
 
 
 class Journal:
@@ -38,10 +47,17 @@ class Journal:
         self._creations: dict[str, Request] = {}
         self._not_replayed: dict[str, list[ApiWrite]] = {}
         self._entries: dict[str, Entries] = {}
+        self.unstored_grants: list[UnstoredGrant] = []  # for `missing_permissions`
 
     def created(self, request: Request, obj: Object) -> None:
         """Keep the body of a create, because its client does not own what admission has added."""
         self._creations[obj.metadata.uid] = replace(request, _answer=None, _manifest=None)
+
+    def not_stored(self, request: Request, obj: Object) -> None:
+        """Keep a role or a binding that the trace lacks, because RBAC would still check it."""
+        if f"{GROUP}/v1" == request.type.API_VERSION and not request.verb.startswith("delete"):
+            grant = UnstoredGrant(self._registry.clock.time(), request, obj)
+            self.unstored_grants.append(grant)
 
     @contextmanager
     def tracking(self, request: Request) -> Iterator[None]:

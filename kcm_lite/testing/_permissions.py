@@ -21,8 +21,11 @@ from kcm_lite.apiserver._requests.url import parse_url
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import Store, commit
+from kcm_lite.sim._journal import UnstoredGrant
 from kcm_lite.sim._sandbox import Sandbox, SentRequest
 from kcm_lite.trace import ApiWrite
+
+Event = ApiWrite | UnstoredGrant | SentRequest
 
 
 def missing_permissions(
@@ -54,10 +57,12 @@ def missing_permissions(
     missing_verbs: dict[tuple[str, str], list[str]] = {}
     escalations: dict[str, str] = {}  # by role, because one remedy also allows its bindings
     for event in _in_order(sandbox, also):
-        if isinstance(event, ApiWrite):
-            if _is_manager(event.agent) and (problem := _escalation(server.store, user, event)):
-                escalations.setdefault(_role_of(event), problem)
-            _replay(server.store, event)
+        if isinstance(event, ApiWrite | UnstoredGrant):
+            write = event if isinstance(event, ApiWrite) else _as_write(server.store, event)
+            if _is_manager(write.agent) and (problem := _escalation(server.store, user, write)):
+                escalations.setdefault(_role_of(write), problem)
+            if isinstance(event, ApiWrite):
+                _replay(server.store, event)
             continue
         for needed in _needed(event):
             if not authorize(server.store, user, needed).allowed:
@@ -76,13 +81,14 @@ def _is_manager(identity: str) -> bool:
     return identity.startswith("manager-")
 
 
-def _in_order(sandbox: Sandbox, also: Iterable[SentRequest]) -> list[ApiWrite | SentRequest]:
-    """Return the accepted writes to roles and bindings, and the managers' requests."""
-    events: list[ApiWrite | SentRequest] = []
+def _in_order(sandbox: Sandbox, also: Iterable[SentRequest]) -> list[Event]:
+    """Return the writes to roles and bindings, and the managers' requests."""
+    events: list[Event] = []
     for write in sandbox.trace.of(ApiWrite):
         obj = write.new or write.old
         if obj and write.code < 300 and f"{GROUP}/v1" == obj.API_VERSION:
             events.append(write)
+    events += sandbox._journal.unstored_grants
     for request in (*sandbox.requests, *sandbox._watches, *also):
         if _is_manager(request.identity):
             events.append(request)
@@ -96,6 +102,18 @@ def _needed(request: SentRequest) -> Iterator[Attributes]:
     yield attributes
     if request._has_created or request.code == 201:  # an update or an apply can create too
         yield attributes._replace(verb="create")
+
+
+def _as_write(store: Store, grant: UnstoredGrant) -> ApiWrite:
+    """Return the record that the trace would have if the server had stored the object."""
+    request = grant.request
+    resource = KINDS[grant.obj.KIND]
+    name = grant.obj.metadata.name
+    old = None
+    if request.verb != "create":
+        old = store.tables[resource.type].objects.get(key_of(request.namespace, name))
+    target = resource.plural, "", request.namespace, name
+    return ApiWrite(grant.time, request.agent, request.verb, *target, 200, old=old, new=grant.obj)
 
 
 def _replay(store: Store, write: ApiWrite) -> None:

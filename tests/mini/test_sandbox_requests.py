@@ -156,3 +156,19 @@ def test_a_bodys_memory_grows_with_its_size_and_not_with_its_depth(sandbox):
     base = cost(2000, 8)
     assert cost(20_000, 8) <= 12 * base
     assert cost(2000, 80) <= 2 * base
+
+
+def test_a_wrapper_around_the_transport_receives_the_object(sandbox, monkeypatch):
+    call = sandbox.transport.call
+    names = []
+
+    async def recording_call(request):
+        result = await call(request)
+        if request.agent == "user":
+            names.append(result.metadata.name)
+        return result
+
+    monkeypatch.setattr(sandbox.transport, "call", recording_call)
+    send(sandbox, "PATCH", APPLY, config_map("a"))
+    assert names == ["a"]
+    assert sandbox.requests[-1].code == 201

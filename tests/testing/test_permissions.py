@@ -69,6 +69,18 @@ def test_a_role_can_grant_only_what_the_account_holds():
     assert "Role child; create that first" in missing([WRITE_RBAC, LIST_PODS], bind, role)[0]
 
 
+@pytest.mark.parametrize(
+    ("method", "suffix", "name"),
+    [("POST", "?dryRun=All", "child"), ("PATCH", "/own?dryRun=All", "own"), ("POST", "", "own")],
+)
+def test_a_role_that_is_not_stored_must_not_escalate_either(method, suffix, name):
+    write = WRITE_RBAC | {"verbs": ["create", "patch"]}
+    request = method, f"{RBAC}/roles{suffix}", rbac("Role", name, rules=[LIST_PODS])
+    (problem,) = missing([write], request)
+    assert f"Role {name} grants" in problem
+    assert missing([write, LIST_PODS], request, request) == []
+
+
 def test_a_default_role_needs_a_bind_rule():
     bind = "POST", f"{RBAC}/rolebindings", binding("ClusterRole", "edit")
     assert "resourceNames: [edit], verbs: [bind]" in missing([WRITE_RBAC], bind)[0]

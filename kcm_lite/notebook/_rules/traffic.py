@@ -117,14 +117,13 @@ class RecordingTransport:
             if self.traffic.unreachable == (self.manager, sent.resource):
                 await wire.clock.sleep(wire.latency.call)
                 raise ConnectionRefusedError("connection refused")
-            response = await wire.call(request)
-            sent.response = response.result
+            sent.response = await wire.call(request)
         except (StatusError, OSError) as error:
             sent.error = error
             raise
         finally:
             sent.answered = wire.clock.time()
-        return response
+        return sent.response
 
     def watch(self, type: type[Object], **options: Any) -> Watch:
         version = options.get("resource_version", "")
