@@ -75,7 +75,8 @@ def readers_cells(notebooks: dict[Path, Json]) -> dict[str, Path]:
         ids -= {cell.id for cell in code_of(notebook) if cell.module}
         generated = set(filter(GENERATED_ID.fullmatch, ids))
         if generated and chapter in released_chapters():
-            adopted = {entry.id for entry in outlines.outline(editions.current(), chapter)}
+            unreleased = Edition("", [])  # current.json may not be written yet
+            adopted = {entry.id for entry in outlines.outline(unreleased, chapter)}
             found |= dict.fromkeys(generated - adopted, path)
     return found
 
