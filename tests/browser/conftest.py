@@ -148,6 +148,9 @@ class Watched:
         self.page.goto(self.origin + path)
         plots = self.page.locator(".kcm-plot")
         if plots.count():
+            # Load plotly as scrolling does, because printing would download it a second time.
+            self.page.evaluate("document.dispatchEvent(new CustomEvent('kcm-draw'))")
+            self.page.wait_for_function("Boolean(window.Plotly)")
             for event in ("beforeprint", "afterprint"):
                 self.page.evaluate("(name) => dispatchEvent(new Event(name))", event)
             self.page.wait_for_function(
