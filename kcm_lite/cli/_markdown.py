@@ -37,7 +37,7 @@ def summary(run: Run) -> str:
     result = check(run, found)
     changes = changes_of(run.cluster)
     reasons = [failure.line for failure in result.failed]
-    reasons += [failure_line(o) for o in run.outcomes if not o.ok]
+    reasons += [f"assertion: {failure_line(o)}" for o in run.outcomes if not o.ok]
     reported = {failure.message for failure in result.failed} | {*input_warnings(run)}
     reported |= {f.message for own in result.excused.values() for f in own}
     warnings = [*input_warnings(run), *(f for c in changes for f in c.facts if "warning:" in f)]

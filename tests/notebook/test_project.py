@@ -191,7 +191,8 @@ def test_the_wheel_of_kcm_lite_is_complete(folder):
     wheel = folder / "wheels" / library.NAME
     names = zipfile.ZipFile(wheel).namelist()
     files = (p for p in (ROOT / "kcm_lite").rglob("*.*") if "__pycache__" not in p.parts)
-    assert {path.relative_to(ROOT).as_posix() for path in files} <= set(names)
+    missing = {path.relative_to(ROOT).as_posix() for path in files} - set(names)
+    assert missing == {"kcm_lite/README.md"}  # it is only for a repository browser
     info = PathDistribution(zipfile.Path(wheel, names[-1].removesuffix("RECORD")))
     assert info.requires == distribution("kcm-lite").requires
     assert "is complete" in shell(".venv/bin/kcm-lite simulate example:web", folder)
