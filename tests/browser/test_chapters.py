@@ -21,6 +21,7 @@ from tests.support.programs import require, unavailable
 from tests.support.serveprocess import serve
 from tests.support.trials import chosen
 from tests.workbook.support import released_source
+from tools.pages import HOUSE_PAGES
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -291,7 +292,8 @@ def test_the_package_is_visible_and_editable_on_a_phone(reader, chapter):
     assert reader.page.locator(".kcm-notice:visible").count() == 0
     assert reader.page.evaluate("document.documentElement.scrollWidth") <= 380
     title = reader.page.locator(".bd-sidenav a.current").text_content()
-    assert title.startswith(f"{chapter}. ") or chapter > 6
+    if f"book/{NOTEBOOKS[chapter - 1]}.ipynb" in HOUSE_PAGES:
+        assert title.startswith(f"{chapter}. ") == (chapter <= 6)
 
 
 def test_the_appendix_is_folded_until_a_link_leads_into_it(reader):

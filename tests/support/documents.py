@@ -1,4 +1,4 @@
-"""Compare a text with its typeset form."""
+"""Compare a string with its typeset form."""
 
 import unicodedata
 

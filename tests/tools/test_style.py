@@ -52,6 +52,8 @@ def book():
         (second_part, LESSON, "HeadingCollapsed", "", "collapse it"),
         (second_part, LESSON, "#| export ", "#| export other.", "go_names.toml"),
         (second_part, second_part.OVERVIEW, "22_cronjob", "other", "as _toc.yml does"),
+        (second_part, second_part.OVERVIEW, "### ", "### Renamed ", "as _toc.yml does"),
+        (house, JOB, "## Completions", "### Completions", "skips a level"),
         (contents, LESSON, '"live"', '"other"', "readers have drafts"),
     ],
 )
@@ -66,9 +68,12 @@ def test_a_mistake_in_a_page_is_named(book, group, name, old, new, remedy):
 
 def test_mistakes_in_the_table_of_contents_are_named(book):
     toc = [*reversed(book.toc), "book/index", "book/nothing"]
-    problems = "\n".join(contents.check(replace(book, toc=toc, moved={"book/a": "book/nothing"})))
+    problems = "\n".join(
+        contents.check(replace(book, toc=toc, moved={"book/4_job": "book/nothing"}))
+    )
     for remedy in "twice", "no page book/nothing", "their numbers", "to kcm_moved", "that exists":
         assert remedy in problems
+    assert "book/4_job is a page again" in problems
 
 
 def test_a_renamed_function_names_its_chapter_and_its_row(book, monkeypatch):

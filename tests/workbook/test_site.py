@@ -53,7 +53,7 @@ def test_every_cell_prints_what_it_prints_in_the_notebook(name):
             assert output["verdict"] and output["text"].startswith(expected.partition("\n\n")[0])
             continue
         assert output["text"] == expected, cell.filename
-        assert "controls" in output or "widget" not in cell.tags
+        assert ("controls" in output) == ("widget" in cell.tags or "explore(" in cell.source)
     assert set(_sandbox._open) <= before  # a check closes the failed runs of the one before
 
 

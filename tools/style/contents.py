@@ -39,6 +39,8 @@ def check(book: Book) -> Iterator[str]:
         if not any(book.root.glob(f"{address}.*")) and address not in book.moved:
             yield f"_config.yml: readers link to {address}; add its new address to kcm_moved"
     for old, new in book.moved.items():
+        if sources.get(old) in HOUSE_PAGES:
+            yield f"_config.yml: {old} is a page again; remove it from kcm_moved"
         if new not in sources:
             yield f"_config.yml: kcm_moved points {old} to {new}; point it to a page that exists"
     yield from _live_cells(book, sources)

@@ -21,7 +21,7 @@ def check(book: Book) -> Iterator[str]:
     """Yield the problems."""
     titles: dict[str, str] = {}
     for page in book.house_pages:
-        problems = [*_title(page, titles), *_links(page)]
+        problems = [*_title(page, titles), *_headings(page), *_links(page)]
         if page.path.suffix == ".md":
             problems += _markdown_file(page)
         else:
@@ -46,6 +46,14 @@ def _title(page: Page, titles: dict[str, str]) -> Iterator[str]:
     in_name = re.sub(r"^\d+[a-z]?_", "", page.path.stem).split("_")
     if page.path.stem != "index" and not all(word in words for word in in_name):
         yield f"keep the words of the file's name in the title {title!r}, in the same order"
+
+
+def _headings(page: Page) -> Iterator[str]:
+    """The build accepts a skipped level, for the sake of an author's own pages."""
+    headings = re.findall(r"^(#+) (.*)", prose_of(page.markdown), re.MULTILINE)
+    for (above, _), (level, title) in pairwise(headings):
+        if len(level) > len(above) + 1:
+            yield f"the heading {title!r} skips a level; start it with {above}#"
 
 
 def _links(page: Page) -> Iterator[str]:

@@ -23,7 +23,7 @@ def check(book: Book) -> Iterator[str]:
     for page in pages:
         if any(map(_module_of, page.code)):
             yield from (f"{page.name}: {problem}" for problem in _exporting_page(page))
-    if OVERVIEW in book.pages:
+    if OVERVIEW in book.pages and book.pages[OVERVIEW].address in book.toc:
         yield from _map(book, {page.address: page.path.stem for page in pages})
 
 
@@ -87,7 +87,9 @@ def _map(book: Book, stems: dict[str, str]) -> Iterator[str]:
     groups = dict(re.findall(r"^### (.*)\n((?:(?!#).*\n)*)", text, re.MULTILINE))
     for part in toc.get("parts", ()):
         listed = [stems[file] for file in files_of(part) if file in stems]
+        if book.pages[OVERVIEW].path.stem in listed:  # the map omits its own group
+            continue
         caption = part.get("caption")
         rows = re.findall(r"^\|[^[|]*\[.*?\]\((\w+)\.", groups.get(caption, ""), re.MULTILINE)
-        if caption in groups and [row for row in rows if row in listed] != listed:
+        if [row for row in rows if row in listed] != listed:
             yield f"{OVERVIEW}: list {', '.join(listed)} under '{caption}', as _toc.yml does"
