@@ -17,6 +17,13 @@ from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell
 
 KINDS = ("JupyterLab", "VS Code", "no IDs")
+# Reading the files of kcm-lite's own wheel takes most of a download's time, and no edit changes it.
+DOWNLOAD = """\
+from unittest.mock import patch as _patch
+from kcm_lite.notebook import download_manager
+with _patch("kcm_lite.notebook._chapters.library.build", bytes):
+    _ = download_manager({folder!r})
+"""
 _numbers = count()
 
 
@@ -169,9 +176,7 @@ class Editor:
     def download(self, module):
         """Return what a download says, and the text of one of its modules, if it has that."""
         with tempfile.TemporaryDirectory() as folder:
-            code = (
-                f"from kcm_lite.notebook import download_manager\n_ = download_manager({folder!r})"
-            )
-            output = " ".join(self.kernel.quietly(code).split())
-            files = [zipfile.Path(p, f"my_manager/{module}.py") for p in Path(folder).iterdir()]
+            output = " ".join(self.kernel.quietly(DOWNLOAD.format(folder=folder)).split())
+            wheels = Path(folder).glob("my_manager-*.whl")
+            files = [zipfile.Path(wheel, f"my_manager/{module}.py") for wheel in wheels]
             return output, "".join(file.read_text() for file in files if file.exists())
