@@ -10,9 +10,12 @@ import yaml
 
 from kcm_lite import workload
 from kcm_lite.mini.client import RateLimitedClient
+from kcm_lite.mini.manager import run
+from kcm_lite.mini.options import new_config
 from kcm_lite.mini.rollout import rolling_update
 from kcm_lite.mini.workqueue import retry_delay
-from tests.notebook.support import printed, read
+from kcm_lite.sim import Sandbox
+from tests.notebook.support import read
 
 
 def cells_of(chapter):
@@ -43,9 +46,16 @@ def test_the_manifest_is_the_one_that_the_experiment_builds(chapter, text, exper
     assert yaml.safe_load(listing(cells[text], "yaml")) == workload(*call.args, **call.kwargs)
 
 
-def test_the_table_of_a_stuck_rollout_is_the_one_that_the_experiment_prints():
+def test_the_default_strategy_and_the_table_of_a_stuck_rollout():
     cells = cells_of("5_deployment")
-    assert listing(cells["deployment-counters-text"], "text") == printed(cells["deployment-table"])
+    names = {"Sandbox": Sandbox, "run": run, "new_config": new_config, "workload": workload}
+    exec(cells["deployment-why"].source.partition("def image_of")[0], names)
+    with names["update"](image="app:broken", seconds=60) as sandbox:
+        table = str(sandbox.get("deployments"))
+        spec = sandbox.read("deployment/web")["spec"]
+    assert listing(cells["deployment-counters-text"], "text").strip() == table
+    shown = yaml.safe_load(listing(cells["deployment-limits-text"], "yaml"))
+    assert shown["strategy"] == spec["strategy"]
 
 
 def test_the_retry_delays():

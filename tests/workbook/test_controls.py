@@ -82,7 +82,7 @@ def test_an_edit_is_newer_than_a_position_unless_the_control_has_moved_since():
             "startup-backoff-plot",
             Edit("first-retry-queue", "2.0 **", "30.0 **"),
             {},
-            "had still not recovered",
+            "had created no pod",
         ),
         (
             "job-widget",
