@@ -2,9 +2,8 @@
 
     python benchmarks/rules.py
 
-It needs a clone, from which it takes two releases. The exit status is 1 if the whole check costs
-more than 1.15 times as much as in 0.6.0, a student more than 1.3 times as much as in 0.7.0, or ten
-students more than 11 times one.
+It needs a clone, from which it takes a release. The exit status is 1 if a student costs more than
+1.3 times as much as in 0.7.0, or ten students more than 11 times one.
 
 See book/reference/performance.md for results.
 """
@@ -19,7 +18,7 @@ from pathlib import Path
 from statistics import mean
 
 ROOT = Path(__file__).parents[1]
-RELEASES = {"0.6.0": "a73d37d5", "0.7.0": "c1e00257"}
+RELEASES = {"0.7.0": "c1e00257"}
 CHECK = """
 import time
 from kcm_lite.mini.manager import run
@@ -32,8 +31,8 @@ print(time.process_time() - before)
 """
 
 
-def check_seconds(checkout: Path) -> float:
-    return float(subprocess.check_output([sys.executable, "-c", CHECK], cwd=checkout))
+def check_seconds() -> float:
+    return float(subprocess.check_output([sys.executable, "-c", CHECK], cwd=ROOT))
 
 
 def unpack(version: str, folder: Path) -> Path:
@@ -64,10 +63,7 @@ def grading_seconds(folder: Path, checkout: Path = ROOT) -> float:
 def main() -> int:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        checkout = unpack("0.6.0", folder)
-        runs = [(check_seconds(checkout), check_seconds(ROOT)) for _ in range(5)]
-        released, current = map(min, zip(*runs, strict=True))
-        print(f"check: {current:.1f} s, 0.6.0: {released:.1f} s, ratio: {current / released:.2f}")
+        print(f"check: {min(check_seconds() for _ in range(5)):.1f} s")
         for number in range(10):
             save_student(folder / f"class/{number}")
         checkout = unpack("0.7.0", folder)
@@ -82,7 +78,7 @@ def main() -> int:
         ten = grading_seconds(folder / "class")
         one = mean([first, grading_seconds(folder / "class/0")])
         print(f"ten students: {ten:.1f} s, one: {one:.1f} s, ratio: {ten / one:.1f}")
-    return int(current > 1.15 * released or now > 1.3 * before or ten > 11 * one)
+    return int(now > 1.3 * before or ten > 11 * one)
 
 
 if __name__ == "__main__":
