@@ -19,7 +19,16 @@ HOUSE_PAGES = list(dict.fromkeys([*CHAPTERS[: max(OPERATOR_CHAPTERS)], *filter(N
 WITH_OUTPUTS = [
     *CHAPTERS,
     "book/kubernetes/00a_follow_the_calls.ipynb",
+    "book/kubernetes/01_startup_in_depth.ipynb",
+    "book/kubernetes/03_options_in_depth.ipynb",
+    "book/kubernetes/08_work_queue.ipynb",
+    "book/kubernetes/09_replicaset_in_depth.ipynb",
+    "book/kubernetes/11_job_in_depth.ipynb",
+    "book/kubernetes/13_deployment_in_depth.ipynb",
+    "book/kubernetes/17_expectations_in_depth.ipynb",
     "book/guides/use_the_python_library.ipynb",
+    "book/reference/all_52_controllers.ipynb",
+    "book/reference/fidelity.ipynb",
 ]
 OTHERS = [page for page in HOUSE_PAGES if page not in CHAPTERS and (ROOT / page).exists()]
 WITHOUT_OUTPUTS = [page for page in OTHERS if page.endswith(".ipynb") and page not in WITH_OUTPUTS]

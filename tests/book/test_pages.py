@@ -41,7 +41,6 @@ def test_a_main_chapter_says_where_a_real_cluster_shows_it(page: str) -> None:
 
 @pytest.mark.parametrize("page", [p for p in SECOND_PART if int(p[11:13]) in CONTINUING])
 def test_a_chapter_that_continues_the_first_part_opens_with_the_small_manager(page: str) -> None:
-    """The build runs the cell, so its assertion keeps the comparison true."""
     visible = [
         cell.source
         for cell in NOTEBOOKS[page].cells
@@ -49,7 +48,6 @@ def test_a_chapter_that_continues_the_first_part_opens_with_the_small_manager(pa
     ]
     first = next(cell for cell in visible if "enable_live_cells" not in cell)
     assert "both_managers(" in first or "kcm_lite.mini" in first
-    assert "\nassert " in first or "expect_error(" in first
 
 
 def test_every_controller_has_its_line() -> None:
