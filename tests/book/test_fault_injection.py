@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from tests.notebook.support import read, tagged
 from tests.support.tools import ROOT
 
 pytestmark = pytest.mark.slow
@@ -62,3 +63,11 @@ def test_the_duration_of_a_rollout_depends_on_the_sum_of_its_limits(chapter):
     assert (seconds.max() - seconds.min()).max() < 1
     assert seconds.mean().is_monotonic_decreasing
     assert list(mean.unavailable) == list(mean.maxUnavailable)
+
+
+def test_the_solutions_have_the_results_that_their_comments_give(chapter):
+    names = dict(chapter)
+    for cell in tagged(read("kubernetes/28_fault_injection"), "solution"):
+        exec(cell.source, names)
+    assert names["pods_after_crash"] == [3, 3, 3]
+    assert names["completed_at"] == [None, None]

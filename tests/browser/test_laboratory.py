@@ -8,10 +8,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import nbformat
 import pytest
-from jupyter_cache import get_cache
 from playwright.sync_api import expect
 
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
+from tests.notebook.support import built_cells
 from tests.support.livecell import Reader
 from tests.support.programs import chromium
 from tests.support.tools import ROOT
@@ -125,12 +125,6 @@ def test_the_readers_own_cell(reader):
     reader.page.reload()
     assert cell.code.input_value() == OWN_WIDGET
     assert reader.page.locator(".kcm-affected").count() == 0
-
-
-def built_cells(site, name):
-    cache = site.parent / ".jupyter_cache"
-    _, built = get_cache(cache).merge_match_into_file(str(ROOT / f"book/{name}.ipynb"))
-    return built.cells
 
 
 def check_player(html, chapter):

@@ -12,6 +12,7 @@ from itertools import takewhile
 from pathlib import Path
 
 import nbformat
+from jupyter_cache import get_cache
 
 from kcm_lite.notebook import _export
 from tools.pages import HOUSE_PAGES
@@ -45,6 +46,13 @@ def copy_repository(target):
 
 def read(chapter):
     return nbformat.read(ROOT / "book" / f"{chapter}.ipynb", as_version=4)
+
+
+def built_cells(site, name):
+    """Return a notebook's cells with the outputs of the book's build."""
+    cache = site.parent / ".jupyter_cache"
+    _, built = get_cache(cache).merge_match_into_file(str(ROOT / f"book/{name}.ipynb"))
+    return built.cells
 
 
 def tagged(notebook, tag):
