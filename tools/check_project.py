@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import subprocess
 import sys
 import tempfile
@@ -13,6 +14,7 @@ from kcm_lite.notebook._chapters import package, toolkit, wheel
 
 def main() -> int:
     """Run mypy on the package as it is downloaded, and return its exit status."""
+    argparse.ArgumentParser(description=__doc__).parse_args()
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, package.NAME).mkdir()
         for name, content in wheel.package_files(read_cells()).items():

@@ -4,10 +4,14 @@ The Makefile runs this before it creates the virtual environment, so the file mu
 that old versions understand. ``install.py`` handles a Python that is newer than the pins.
 """
 
+import argparse
 import platform
 import sys
 
 OLDEST = (3, 11)
+
+if __name__ == "__main__":
+    argparse.ArgumentParser(description=__doc__).parse_args()
 
 if sys.version_info[:2] < OLDEST:
     found = sys.executable + " is Python " + platform.python_version()

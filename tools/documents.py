@@ -7,14 +7,12 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from kcm_book.documents import epub
+from kcm_book.page_lists import ROOT
+from kcm_book.pages import downloads
+
 from kcm_lite._workbook.cells import NOTEBOOKS, CellError, read_cells
 from kcm_lite._workbook.modules import assemble
-
-ROOT = Path(__file__).resolve().parent.parent
-sys.path += [str(ROOT), str(ROOT / "_ext")]
-
-from kcm_book.documents import epub  # noqa: E402
-from kcm_book.pages import downloads  # noqa: E402
 
 GET_BROWSER = (
     "On Debian, run: apt install chromium\nElsewhere, get Chrome from https://www.google.com/chrome"
@@ -24,8 +22,7 @@ GET_BROWSER = (
 def build_pdf(folder: Path) -> bytes:
     """Return the PDF. Only this format needs a browser and the development requirements."""
     from kcm_book.documents import pdf
-
-    from tools.figure_images import NO_BROWSER, find_browser
+    from kcm_book.export.figure_images import NO_BROWSER, find_browser
 
     browser = find_browser()
     if browser is None:

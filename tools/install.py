@@ -1,13 +1,12 @@
 """Install a file of pinned requirements into the environment that runs this script.
 
-python tools/install.py FILE [OPTIONS FOR PIP]
-
 A Python that is newer than the pins gets only wheels, because a build from source takes long and
 then usually fails.
 """
 
 from __future__ import annotations
 
+import argparse
 import platform
 import subprocess
 import sys
@@ -51,4 +50,8 @@ def main(file: str, *options: str) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]))
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("file", help="the file of requirements, such as requirements.txt")
+    parser.add_argument("options", nargs=argparse.REMAINDER, help="options for pip")
+    given = parser.parse_args()
+    sys.exit(main(given.file, *given.options))

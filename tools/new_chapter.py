@@ -1,7 +1,4 @@
-"""Write a short chapter that already works, and add it to ``_toc.yml``.
-
-python -m tools.new_chapter NAME  # make chapter NAME=...
-"""
+"""Write a short chapter that already works, and add it to ``_toc.yml``."""
 
 from __future__ import annotations
 
@@ -14,13 +11,13 @@ from string import Template
 
 import nbformat
 import yaml
+from kcm_book.export.chapters import find_chapters
+from kcm_book.page_lists import JUPYTER_NOTICE, ROOT
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import CellError, read_cells
 from kcm_lite.notebook._chapters import toolkit
-from tools.chapters import find_chapters
-from tools.pages import JUPYTER_NOTICE, ROOT
 
 TEMPLATE = Path(__file__).with_suffix(".yaml")
 KERNEL = {"display_name": "Python 3", "language": "python", "name": "python3"}

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
+import argparse
 import sys
 import threading
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
+from kcm_book.export.figure_images import NO_BROWSER, find_browser
 from playwright.sync_api import Browser, sync_playwright
-
-from tools.figure_images import NO_BROWSER, find_browser
 
 ROOT = Path(__file__).resolve().parent.parent
 PICTURES = {
@@ -63,6 +63,7 @@ def save_step(browser: Browser, path: Path) -> None:
 
 def main() -> int:
     """Take a screenshot of each plot, of a step, and of the editor."""
+    argparse.ArgumentParser(description=__doc__).parse_args()
     if not (program := find_browser()):
         sys.exit(NO_BROWSER)
     with sync_playwright() as playwright:

@@ -1,7 +1,5 @@
 """Record a release, so that the tests keep its programs and its readers' files working.
 
-python -m tests.release COMMIT  # make release COMMIT=...
-
 It reads that commit from git, whatever is checked out. If it fails, you can run it again.
 """
 
@@ -16,39 +14,43 @@ import subprocess
 import sys
 import tempfile
 import zipfile
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
 import yaml
+from kcm_book.export.tangle import files_of
+from kcm_book.page_lists import ROOT
+from kcm_book.releases import notebooks
+from kcm_book.releases.api import RELEASED, notebook_imports
 
 from kcm_lite._workbook.cells import code_of
 from kcm_lite._workbook.editions import released
-from tests import editions
-from tests.released import RECORD, RELEASED, add_release, notebook_imports, released_api
-from tests.support.tools import ROOT
-from tools.tangle import files_of
 
 VERSIONS = RELEASED / "versions.txt"
+ADD_API = "from kcm_book.releases import api; api.add_release({commit!r}, api.current_api())"
 
 
-def git(*arguments):
+def git(*arguments: str) -> subprocess.CompletedProcess[bytes]:
+    """Run git in the repository."""
     return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True)
 
 
-def run_in(checkout, module, argument):
-    """Run a module with the release's own package."""
+def run_with(checkout: Path, *arguments: str, cwd: Path) -> None:
+    """Run Python with the release's own package."""
     environment = os.environ | {"PYTHONPATH": str(checkout)}
-    command = [sys.executable, "-m", module, argument]
-    if subprocess.call(command, cwd=checkout, env=environment, stdout=subprocess.DEVNULL):
+    command = [sys.executable, *arguments]
+    if subprocess.call(command, cwd=cwd, env=environment, stdout=subprocess.DEVNULL):
         sys.exit("The release is not recorded. Fix the error above, and run this again.")
 
 
-def add_lines(path, lines):
+def add_lines(path: Path, lines: Iterable[str]) -> None:
+    """Append the lines that a file lacks."""
     merged = dict.fromkeys([*path.read_text(encoding="utf-8").splitlines(), *lines])
     path.write_text("\n".join([*merged, ""]), encoding="utf-8", newline="\n")
 
 
-def private_imports(source):
+def private_imports(source: str) -> Iterator[tuple[str, list[str]]]:
     """Yield each module of the package with the names that are private, or are in a private one."""
     with suppress(SyntaxError):  # IPython's syntax
         for node in ast.walk(ast.parse(source)):
@@ -57,10 +59,11 @@ def private_imports(source):
             elif isinstance(node, ast.ImportFrom) and f"{node.module}".startswith("kcm_lite"):
                 names = [a.name for a in node.names if "._" in f"{node.module}.{a.name}"]
                 if names:
-                    yield node.module, names
+                    yield str(node.module), names
 
 
-def record_lists(checkout):
+def record_lists(checkout: Path) -> None:
+    """Record the pages, their live cells, and the private names that they import."""
     toc = yaml.safe_load((checkout / "_toc.yml").read_text(encoding="utf-8"))
     pages = [page.removesuffix(".md") for page in files_of(toc) if "*" not in page]
     add_lines(ROOT / "tests/compat/released_pages.txt", pages)
@@ -80,22 +83,23 @@ def record_lists(checkout):
     path.write_text("\n".join([heading, *rows, ""]), encoding="utf-8", newline="\n")
 
 
-def record(commit, checkout):
+def record(commit: str, checkout: Path) -> None:
+    """Record everything but the version, which marks the record as complete."""
     print("Saving a reader's work, and listing the API", flush=True)
-    for name in "tests/work/record.py", "tests/work/site.py":
+    for name in "tests/__init__.py", "tests/work/record.py", "tests/work/site.py":
         shutil.copy(ROOT / name, checkout / name)
-    run_in(checkout, "tests.work.record", str(RELEASED / f"saved_work-{commit}"))
-    run_in(checkout, "tests.released", commit)
-    add_release(commit, released_api(checkout / RECORD.relative_to(ROOT)))
+    prefix = str(RELEASED / f"saved_work-{commit}")
+    run_with(checkout, "-m", "tests.work.record", prefix, cwd=checkout)
+    run_with(checkout, "-c", ADD_API.format(commit=commit), cwd=ROOT / "_ext")
     record_lists(checkout)
-    editions.store_digests(checkout)
+    notebooks.store_digests(checkout)
     if released()[-1].release != commit:
         print("Running its chapters", flush=True)
-        editions.record_notebooks(commit, checkout)
-        editions.store_edition(commit, checkout)
+        notebooks.record_notebooks(commit, checkout)
+        notebooks.store_edition(commit, checkout)
 
 
-def version_to_record(commit):
+def version_to_record(commit: str) -> str:
     """Return a commit's version, or exit if it cannot be the next release."""
     source = git("show", f"{commit}:kcm_lite/__init__.py").stdout.decode()
     (version,) = re.findall(r'^__version__ = "(.+)"', source, re.MULTILINE)
@@ -106,11 +110,12 @@ def version_to_record(commit):
             f"{recorded[version]}. For a new release, set the version in kcm_lite/__init__.py, "
             "and commit it first."
         )
-    return version
+    return str(version)
 
 
-def main():
-    parser = argparse.ArgumentParser(prog="python -m tests.release", description=__doc__)
+def main() -> None:
+    """Run the command."""
+    parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("commit", help="the released commit, such as HEAD or a tag")
     name = parser.parse_args().commit
     commit = git("rev-parse", "--verify", "--short=8", f"{name}^{{commit}}").stdout.decode().strip()

@@ -1,29 +1,47 @@
-"""Run all static checks of the book.
+"""Check the pages, the Python code's style, and that the generated files are up to date."""
 
-python -m tools.style  # part of make style
-"""
-
+import argparse
 import sys
 
+from kcm_book.export import chapters, collapse, reading_times, stamp, strip, tangle
+from kcm_book.page_lists import MAINTAINED, ROOT
+from kcm_book.style import code
+from kcm_book.style.book import read_book
+
 from kcm_lite._workbook.cells import CellError
-from tools.pages import ROOT
-
-sys.path.append(str(ROOT / "_ext"))
-
-from tools.style import contents, first_part, house, names, second_part
-from tools.style.book import read_book
 
 
-def main() -> None:
-    """Exit with all problems, if there are any."""
+def check_pages() -> int:
+    """Print all problems, and return the exit status."""
+    # These import generated modules, so the earlier checks must report a damaged one first.
+    from kcm_book.style import contents, first_part, house, names, second_part
+
+    book = read_book(ROOT)
+    groups = contents, first_part, house, second_part, names
+    problems = [problem for group in groups for problem in group.check(book)]
+    for problem in problems:
+        print(problem, file=sys.stderr)
+    return int(bool(problems))
+
+
+def main() -> int:
+    """Run the checks until one fails, and return the exit status."""
+    argparse.ArgumentParser(description=__doc__).parse_args()
     try:
-        book = read_book(ROOT)
+        chapters.run(check=True)
+        return (
+            tangle.run(ROOT, check=True)
+            or stamp.run(check=True)
+            or collapse.run(MAINTAINED, check=True)
+            or reading_times.run(check=True)
+            or check_pages()
+            or strip.run(MAINTAINED, check=True)
+            or code.lint()
+            or code.reformat(check=True)
+        )
     except CellError as error:
         sys.exit(str(error))
-    groups = contents, first_part, house, second_part, names
-    if problems := [problem for group in groups for problem in group.check(book)]:
-        sys.exit("\n".join(problems))
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -1,4 +1,4 @@
-"""The book's Sphinx extension: pages that need neither a kernel nor another site.
+"""The book's Sphinx extension, and the code that the commands in ``tools/`` share.
 
 ``_ext/README.md`` says what each folder is for, and where its code runs.
 """

@@ -1,17 +1,13 @@
-"""Say which pages the tools maintain. They leave an author's ordinary pages as they are.
-
-python -m tools.pages GROUP  # prints the paths, for the Makefile
-"""
+"""Say which pages the tools maintain. They leave an author's ordinary pages as they are."""
 
 from __future__ import annotations
 
-import argparse
 from pathlib import Path
 
 from kcm_lite._workbook.cells import NOTEBOOKS, OPERATOR_CHAPTERS
 
-ROOT = Path(__file__).resolve().parents[1]
-LIST = Path(__file__).with_name("house_pages.txt")
+ROOT = Path(__file__).resolve().parents[2]
+LIST = ROOT / "tools/house_pages.txt"
 LISTED = LIST.read_text(encoding="utf-8").splitlines()[1:]
 CHAPTERS = [f"book/{name}.ipynb" for name in NOTEBOOKS]
 HOUSE_PAGES = list(dict.fromkeys([*CHAPTERS[: max(OPERATOR_CHAPTERS)], *filter(None, LISTED)]))
@@ -28,14 +24,5 @@ JUPYTER_NOTICE = (
     "also after a kernel restart. On Binder, "
     "<b>your files are deleted</b> after 20 idle minutes, even while you read, so "
 )
-GROUPS = {
-    "chapters": CHAPTERS,
-    "others": OTHERS,
-    "with-outputs": WITH_OUTPUTS,
-    "without-outputs": WITHOUT_OUTPUTS,
-}
-
-if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description="Print the paths of a group of pages.")
-    parser.add_argument("group", choices=GROUPS)
-    print(*GROUPS[parser.parse_args().group])
+MAINTAINED = sorted(ROOT / page for page in WITH_OUTPUTS + WITHOUT_OUTPUTS)
+"""The notebooks that the export can rewrite."""

@@ -4,14 +4,13 @@ import json
 import re
 
 import pytest
+from kcm_book.reference import go_names
+from kcm_book.style.names import resolve
 
 from kcm_lite._workbook.cells import NOTEBOOKS
 from kcm_lite.notebook._calls.names import ROOT_CALLERS, SOURCE, go_functions
 from tests.notebook import support
 from tests.support.tools import ROOT
-
-from kcm_book.reference import go_names  # isort: skip (importing support puts it on the path)
-from tools.style.names import resolve  # isort: skip
 
 pytestmark = pytest.mark.slow
 

@@ -2,10 +2,10 @@
 
 import json
 import re
-import sys
 from collections import defaultdict
 
 import pytest
+from kcm_book.reference import manual, scenario_format
 
 from kcm_lite import cli
 from kcm_lite.cli._controllermanager import OwnFlags
@@ -14,10 +14,6 @@ from kcm_lite.manager.options import new_options
 from kcm_lite.sim.faults.types import KINDS
 from kcm_lite.testing import plugin
 from tests.book import guides
-
-sys.path.append(str(guides.BOOK.parent / "_ext"))
-
-from kcm_book.reference import manual, scenario_format
 
 pytestmark = pytest.mark.slow
 

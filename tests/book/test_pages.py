@@ -1,4 +1,4 @@
-"""What particular pages must say. The rules for all pages are in tools/style/."""
+"""What particular pages must say. The rules for all pages are in kcm_book/style/."""
 
 from __future__ import annotations
 

@@ -3,12 +3,12 @@
 import copy
 import json
 import random
-import sys
 from functools import cache
 from pathlib import Path
 
 import pytest
 from jsonschema import Draft7Validator
+from kcm_book.reference import scenario_format
 
 from kcm_lite.api._codec.yaml import Document, load_documents
 from kcm_lite.sim._analysis.results import as_json
@@ -19,9 +19,7 @@ from tests.book import guides
 from tests.support.sim import assertion_notes_of
 
 ROOT = Path(__file__).parents[2]
-sys.path.append(str(ROOT / "_ext"))
 
-from kcm_book.reference import scenario_format  # noqa: E402
 
 pytestmark = pytest.mark.slow
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
+from kcm_book.page_lists import HOUSE_PAGES
 from playwright.sync_api import Browser, BrowserContext, Page, expect, sync_playwright
 
 from tests.support.browser import FLAGS, TIMEOUT, FileServer, new_context
@@ -15,7 +16,6 @@ from tests.support.programs import chromium, unavailable
 from tests.support.tools import ROOT
 from tests.support.trials import chosen, trials
 from tools import serve
-from tools.pages import HOUSE_PAGES
 
 # V8 optimizes Pyodide in the background at every start, which costs more than a short test gains.
 V8_FLAGS = trials(["--js-flags=--liftoff-only"], full=[])

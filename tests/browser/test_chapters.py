@@ -8,6 +8,7 @@ import zipfile
 from contextlib import contextmanager
 
 import pytest
+from kcm_book.page_lists import HOUSE_PAGES
 from playwright.sync_api import expect
 
 from kcm_lite._workbook import editions
@@ -21,7 +22,6 @@ from tests.support.programs import require, unavailable
 from tests.support.serveprocess import serve
 from tests.support.trials import chosen
 from tests.workbook.support import released_source
-from tools.pages import HOUSE_PAGES
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 

@@ -9,6 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 import nbformat
 import pytest
 from jupyter_cache import get_cache
+from kcm_book.export import figure_images
+from kcm_book.export.outputs import WITH_OUTPUTS, figures_in, images_in, kept_outputs
 from playwright.sync_api import expect
 
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
@@ -16,8 +18,6 @@ from tests.support.livecell import Reader
 from tests.support.programs import chromium
 from tests.support.tools import ROOT
 from tests.support.trials import chosen
-from tools import figure_images
-from tools.outputs import WITH_OUTPUTS, figures_in, images_in, kept_outputs
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 

@@ -51,9 +51,9 @@ def make(root, *arguments):
 def root(tmp_path_factory):
     root = tmp_path_factory.mktemp("clone")
     copy_repository(root)
-    for name in "_ext", "tests/data/released", "tests/compat":
+    for name in "tests/data/released", "tests/compat":
         shutil.copytree(ROOT / name, root / name, ignore=shutil.ignore_patterns("*.pyc.*"))
-    for name in "Makefile", "_config.yml", ".gitignore", "tests/__init__.py", "tests/released.py":
+    for name in "Makefile", "_config.yml", ".gitignore":
         shutil.copy(ROOT / name, root / name)
     for command in ("init", "add .", "-c user.name=a -c user.email=a@b commit --no-gpg-sign -m a"):
         run(root, "git", *command.split())

@@ -4,11 +4,11 @@ import json
 import shutil
 
 import pytest
+from kcm_book.releases.notebooks import RELEASED, results
 
 from kcm_lite._workbook.cells import FOLDER
 from kcm_lite.notebook._chapters.folder import Folder
 from kcm_lite.notebook._chapters.wheel import package_files
-from tests.editions import RELEASED, results
 from tests.support.project import sh_blocks, shell
 from tests.support.trials import chosen
 from tests.workbook.support import released_notebooks, tried_editions

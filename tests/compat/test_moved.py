@@ -12,9 +12,9 @@ from symtable import symtable
 from unittest import mock
 
 import pytest
+from kcm_book.releases.api import notebook_imports, released_api, source_modules
 
 from kcm_lite._compat import MOVED
-from tests.released import notebook_imports, released_api, source_modules
 from tests.support.tools import ROOT
 
 pytestmark = pytest.mark.slow

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import pytest
-
-from tests.released import (
+from kcm_book.releases.api import (
     RECORD,
     UNKNOWN,
     Entry,

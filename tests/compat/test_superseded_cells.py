@@ -3,11 +3,12 @@
 import inspect
 import runpy
 
+from kcm_book.releases.notebooks import store_digests
+
 from kcm_lite.manager import leading, settings, start
 from kcm_lite.manager.groups import KubeControllerManagerConfiguration as Component
 from kcm_lite.notebook import compare_edit
 from kcm_lite.notebook._live import SESSION, superseded
-from tests.editions import store_digests
 from tests.notebook.support import read
 from tests.support.tools import code, write_notebook
 

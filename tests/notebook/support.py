@@ -1,23 +1,20 @@
 """Read, edit and run the book's notebooks."""
 
 import ast
-import atexit
-import re
 import shutil
-import sys
-import tempfile
-from contextlib import ExitStack
-from functools import cache
 from itertools import takewhile
 from pathlib import Path
 
 import nbformat
+from kcm_book.execution.as_reader import execute as execute
+from kcm_book.execution.as_reader import printed as printed
+from kcm_book.execution.as_reader import solve_exercises as solve_exercises
+from kcm_book.execution.as_reader import tagged as tagged
+from kcm_book.page_lists import HOUSE_PAGES
 
 from kcm_lite.notebook import _export
-from tools.pages import HOUSE_PAGES
 
 ROOT = Path(__file__).parents[2]
-sys.path.append(str(ROOT / "_ext"))
 
 NOTEBOOKS = [
     page.removeprefix("book/").removesuffix(".ipynb")
@@ -47,10 +44,6 @@ def read(chapter):
     return nbformat.read(ROOT / "book" / f"{chapter}.ipynb", as_version=4)
 
 
-def tagged(notebook, tag):
-    return [cell for cell in notebook.cells if tag in cell.metadata.get("tags", ())]
-
-
 def is_exported(cell):
     return cell.source.startswith("#| export")
 
@@ -77,43 +70,3 @@ def suggested_edit(experiment):
         if isinstance(node, ast.Call) and ast.unparse(node.func) == "compare_edit"
     ]
     return [ast.literal_eval(a) for a in [*call.args[1:], *(k.value for k in call.keywords)]]
-
-
-def solve_exercises(notebook):
-    for cell in tagged(notebook, "exercise"):
-        answer = notebook.cells[notebook.cells.index(cell) + 1].source
-        for solution in re.findall(r"```python\n(.*?)```", answer, re.DOTALL):
-            if solution.startswith("#|"):
-                header = solution.partition("\n")[0]
-                above = reversed(notebook.cells[: notebook.cells.index(cell)])
-                blank = next(other for other in above if other.source.startswith(header))
-                blank.source += solution.removeprefix(header)
-            else:
-                cell.source = cell.source.replace("\ncheck(", f"\n{solution}\ncheck(")
-
-
-@cache
-def kernel_factory():
-    """Fork this process's kernels from one template, as the build does, to share their imports."""
-    from kcm_book.execution.kernels import kernel_managers
-
-    stack = ExitStack()
-    atexit.register(stack.close)
-    return stack.enter_context(kernel_managers())
-
-
-def execute(notebook, cwd=ROOT / "book", **options):
-    """Run a notebook in a new kernel."""
-    # It imports Sphinx, which the quick tests do not need.
-    from kcm_book.execution.client import new_client
-
-    kernel = kernel_factory()()
-    with tempfile.TemporaryDirectory() as sockets:
-        if sys.platform != "win32":  # kernels that start concurrently can pick the same TCP port
-            kernel.transport, kernel.ip = "ipc", str(Path(sockets, "kernel"))
-        client = new_client(notebook, kernel, timeout=600, **options)
-        return client.execute(cwd=str(cwd), cleanup_kc=True)
-
-
-def printed(cell):
-    return "".join(output.get("text", "") for output in cell.get("outputs", ()))

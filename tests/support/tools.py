@@ -8,8 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-
-from tools.pages import JUPYTER_NOTICE
+from kcm_book.page_lists import JUPYTER_NOTICE
 
 ROOT = Path(__file__).parents[2]
 

@@ -3,7 +3,6 @@
 import ast
 import json
 import re
-import sys
 from html import unescape
 from pathlib import Path
 from typing import Any
@@ -12,16 +11,14 @@ import msgspec
 import pytest
 from docutils import nodes
 from docutils.core import publish_doctree
+from kcm_book.pages import cells, repository
+from kcm_book.pages.navigation import share_navigation
+from kcm_book.reference import api
 from nbformat import NotebookNode, from_dict
 from sphinx.errors import ConfigError
 
 import kcm_lite
-from tests.support.tools import INDEX, PAGE, ROOT, build_book, code, lay_book, text, write_notebook
-
-sys.path.append(str(ROOT / "_ext"))
-from kcm_book.pages import cells, repository
-from kcm_book.pages.navigation import share_navigation
-from kcm_book.reference import api
+from tests.support.tools import INDEX, PAGE, build_book, code, lay_book, text, write_notebook
 
 pytestmark = pytest.mark.slow
 

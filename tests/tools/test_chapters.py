@@ -5,6 +5,8 @@ import shutil
 import zipfile
 
 import pytest
+from kcm_book.export import stamp
+from kcm_book.export.chapters import find_chapters
 
 from kcm_lite._workbook import editions, outlines
 from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, CellError
@@ -12,8 +14,6 @@ from kcm_lite.notebook import download_work, load_work
 from kcm_lite.notebook._chapters import kernel
 from tests.support.tools import code, write_notebook
 from tests.work.support import add_cell, chapter, written
-from tools import stamp
-from tools.chapters import find_chapters
 from tools.new_chapter import add_chapter
 
 NEXT = len(NOTEBOOKS) + 1

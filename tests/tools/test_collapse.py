@@ -1,11 +1,11 @@
-"""tools/collapse.py derives JupyterLab's collapsed state from the tags."""
+"""The export derives JupyterLab's collapsed state from the tags."""
 
 import json
 
 import pytest
+from kcm_book.export.collapse import run, should_collapse
 
 from tests.support.tools import code, text, write_notebook
-from tools.collapse import main, should_collapse
 
 pytestmark = pytest.mark.slow
 
@@ -41,16 +41,16 @@ def test_check_reports_what_a_run_then_fixes(tmp_path, capsys):
         path, [text("title", "控制器"), code("rig", "x = 0", "hide-input"), stale, other]
     )
     before = path.read_bytes()
-    assert main(["--check", str(path)]) == 1
+    assert run([path], check=True) == 1
     assert "rig, stale, other" in capsys.readouterr().out
     assert path.read_bytes() == before
 
-    assert main([str(path)]) == 0
+    assert run([path], check=False) == 0
     written = path.read_text(encoding="utf-8")
     states = [cell["metadata"].get("jupyter") for cell in json.loads(written)["cells"]]
     assert states == [None, {"source_hidden": True}, None, {"outputs_hidden": True}]
     assert "控制器" in written
-    assert main(["--check", str(path)]) == 0
+    assert run([path], check=True) == 0
 
 
 @pytest.mark.parametrize("content", [None, "not JSON", "{}", "[]"])
@@ -58,5 +58,5 @@ def test_an_unreadable_notebook_is_reported(tmp_path, capsys, content):
     path = tmp_path / "page.ipynb"
     if content is not None:
         path.write_text(content)
-    assert main([str(path)]) == 2
+    assert run([path], check=False) == 2
     assert f"{path}: cannot read the notebook" in capsys.readouterr().err

@@ -2,7 +2,6 @@
 
 import base64
 import re
-import sys
 from io import BytesIO
 from xml.etree import ElementTree
 from zipfile import ZipFile
@@ -10,6 +9,7 @@ from zipfile import ZipFile
 import nbformat
 import pytest
 from bs4 import BeautifulSoup
+from kcm_book.documents import chapters, epub, pdf
 from markdown_it import MarkdownIt
 from nbformat.v4 import new_code_cell, new_notebook, new_output
 from pypdf import PdfReader
@@ -20,9 +20,6 @@ from tests.support.documents import letters
 from tests.support.programs import chromium
 from tests.support.tools import ROOT
 from tools import documents
-
-sys.path.append(str(ROOT / "_ext"))
-from kcm_book.documents import chapters, epub, pdf
 
 pytestmark = pytest.mark.slow
 

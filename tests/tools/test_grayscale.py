@@ -1,6 +1,6 @@
 """The series of a saved image differ in more than their color."""
 
-from tools.grayscale import with_patterns
+from kcm_book.export.grayscale import with_patterns
 
 
 def test_each_color_gets_its_own_pattern_in_a_copy():

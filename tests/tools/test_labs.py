@@ -2,13 +2,8 @@
 
 import math
 import random
-import sys
 
 import pytest
-
-from tests.support.tools import ROOT
-
-sys.path.append(str(ROOT / "_ext"))
 from kcm_book.kernel import in_lab
 
 

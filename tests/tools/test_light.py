@@ -2,15 +2,9 @@
 
 from __future__ import annotations
 
-import sys
-
 import pytest
-from plotly.offline import get_plotlyjs_version
-
-from tests.support.tools import ROOT
-
-sys.path.append(str(ROOT / "_ext"))
 from kcm_book.assets import light
+from plotly.offline import get_plotlyjs_version
 
 
 def test_the_small_plotly_is_the_one_of_the_python_package() -> None:

@@ -15,13 +15,8 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
-from sphinx.errors import ExtensionError
-
-from tests.support.tools import ROOT
-
-sys.path.append(str(ROOT / "_ext"))
-
 from kcm_book.assets import npm
+from sphinx.errors import ExtensionError
 
 pytestmark = pytest.mark.slow
 

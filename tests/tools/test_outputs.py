@@ -10,13 +10,13 @@ import zipfile
 import nbformat
 import plotly.graph_objects as go
 import pytest
+from kcm_book.export import figure_images, fresh_outputs, outputs
+from kcm_book.page_lists import HOUSE_PAGES
 from nbformat.v4 import new_code_cell, new_notebook, new_output
 
 from kcm_lite._workbook.cells import NOTEBOOKS
 from kcm_lite.notebook._chapters import library
 from kcm_lite.viz.explorer import Control, Explorer
-from tools import figure_images, fresh_outputs, outputs
-from tools.pages import HOUSE_PAGES
 
 
 def bar(height):

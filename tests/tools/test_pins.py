@@ -4,10 +4,11 @@ import subprocess
 import sys
 
 import pytest
+from kcm_book.assets import pin_plotly
 from packaging.requirements import Requirement
 
 from tests.support.tools import ROOT
-from tools import install, pin_plotly, pins
+from tools import install, pins
 
 
 def pinned(*files, **machine):

@@ -7,13 +7,13 @@ import subprocess
 import sys
 
 import pytest
+from kcm_book.export import stamp
 
 from kcm_lite._workbook import editions
-from tests import release
 from tests.notebook.support import copy_repository
 from tests.support.tools import ROOT
 from tests.support.trials import trials
-from tools import stamp
+from tools import release
 
 pytestmark = pytest.mark.slow
 
@@ -25,8 +25,7 @@ def test_a_changed_cell_is_exported_with_a_warning(tmp_path, monkeypatch, capsys
     editions.CURRENT.write_bytes(current.replace(b"def ", b"def  "))
     monkeypatch.setattr(stamp, "outdated_outlines", lambda *_: {})
     monkeypatch.setattr("kcm_lite.__version__", version)
-    monkeypatch.setattr(sys, "argv", ["stamp"])
-    assert stamp.main() == 0
+    assert stamp.run(check=False) == 0
     assert editions.CURRENT.read_bytes() == current
     assert ("make release COMMIT=" in capsys.readouterr().err) == warns
 
@@ -47,8 +46,7 @@ def test_a_release_is_recorded_from_its_commit(tmp_path):
 
     copy_repository(tmp_path)
     shutil.copy(ROOT / ".gitignore", tmp_path)
-    for name in "_ext", "tests":
-        shutil.copytree(ROOT / name, tmp_path / name, ignore=shutil.ignore_patterns("*.pyc.*"))
+    shutil.copytree(ROOT / "tests", tmp_path / "tests", ignore=shutil.ignore_patterns("*.pyc.*"))
     init = tmp_path / "kcm_lite/__init__.py"
     init.write_text(re.sub("__version__ = .*", '__version__ = "99.0.0"', init.read_text()))
     (tmp_path / "kcm_lite/released.py").write_text("A = 1")
@@ -56,12 +54,13 @@ def test_a_release_is_recorded_from_its_commit(tmp_path):
         run("git", *command.split()).check_returncode()
     (tmp_path / "kcm_lite/released.py").write_text("B = 1")
 
-    done = run(sys.executable, "-m", "tests.release", "HEAD")
+    done = run(sys.executable, "tools/release.py", "HEAD")
     assert done.returncode == 0, done.stderr
     api = (tmp_path / "tests/data/released/api.txt").read_text()
     assert re.findall(r"kcm_lite\.released (\w+)", api) == ["A"]
-    assert "already recorded" in run(sys.executable, "-m", "tests.release", "HEAD").stderr
-    run(sys.executable, "tools/stamp.py").check_returncode()
+    assert "already recorded" in run(sys.executable, "tools/release.py", "HEAD").stderr
+    script = "import tests; from kcm_book.export import stamp; stamp.run(check=False)"
+    run(sys.executable, "-c", script).check_returncode()
     commit = re.search(r"Recorded (\w+)", done.stdout)[1]
     assert f"after-{commit}" in (tmp_path / "book/1_startup.ipynb").read_text()
     loaded = run(sys.executable, "-m", "pytest", "tests/compat/test_saved_work.py", "-k", commit)

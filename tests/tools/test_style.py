@@ -4,10 +4,10 @@ import json
 from dataclasses import replace
 
 import pytest
+from kcm_book.style import contents, first_part, house, names, second_part
+from kcm_book.style.book import read_book
 
 from tests.notebook.support import ROOT
-from tools.style import contents, first_part, house, names, second_part
-from tools.style.book import read_book
 
 pytestmark = pytest.mark.slow
 

@@ -6,9 +6,10 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from kcm_book.export import tangle
 
 from tests.support.tools import write_notebook
-from tools import tangle
+from tools.tangle import main
 
 Project = Callable[..., Path]
 
@@ -46,7 +47,7 @@ def refusal(root: Path) -> str:
 
 
 def run(root: Path, *arguments: str) -> int:
-    return tangle.main(["--root", str(root), *arguments])
+    return main(["--root", str(root), *arguments])
 
 
 # What comes out

@@ -6,6 +6,7 @@ import shutil
 
 import nbformat
 import pytest
+from kcm_book.export import stamp
 
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import CHAPTERS, code_of, source_of, tags_of
@@ -22,7 +23,6 @@ from tests.work.support import CELLS, MINE, add_cell, cell_of, chapter, text_of,
 from tests.work.tools import TOOLS, nb_clean, old_format, several
 from tests.workbook.front_end import Editor, started_kernel
 from tests.workbook.support import released_notebooks
-from tools import stamp
 
 BLANK = "your-three-writes"
 SOLUTION = CELLS["three-writes"].source.partition("\n")[2]

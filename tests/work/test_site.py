@@ -5,15 +5,14 @@ tests/workbook/test_site.py runs the cells, and tests/browser has the controls.
 
 import json
 import random
-import sys
 
 import pytest
+from kcm_book.pages import part_one
 
 from kcm_lite._workbook import editions, transfer
 from kcm_lite._workbook.cells import code_of
 from kcm_lite._workbook.edits import header
 from kcm_lite._workbook.recognition import recognize
-from tests.support.tools import ROOT
 from tests.support.trials import trials
 from tests.work.released import SAVED_WORK, STORAGE
 from tests.work.site import Site, started_site
@@ -31,9 +30,6 @@ from tests.work.support import (
 )
 from tests.work.tools import several
 from tests.workbook.support import released_notebooks, released_source
-
-sys.path.append(str(ROOT / "_ext"))
-from kcm_book.pages import part_one
 
 pytestmark = pytest.mark.slow
 each_release = pytest.mark.parametrize("edition", editions.released(), ids=lambda e: e.release)

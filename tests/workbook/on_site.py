@@ -2,11 +2,7 @@
 
 import asyncio
 import json
-import sys
 
-from tests.support.tools import ROOT
-
-sys.path.append(str(ROOT / "_ext"))
 from kcm_book.browser import in_chapter
 
 

@@ -2,18 +2,15 @@
 
 import json
 import re
-import sys
 
 import pytest
+from kcm_book.browser.analysis import questions
+from kcm_book.pages import folding, part_one
 
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.edits import header, with_drafts
 from kcm_lite._workbook.modules import assemble
 from tests.support.tools import ROOT
-
-sys.path.append(str(ROOT / "_ext"))
-from kcm_book.browser.analysis import questions
-from kcm_book.pages import folding, part_one
 
 TEXTS = {cell.id: cell.source[len(header(cell)) :] for cell in read_cells()}
 SYNC = "async def sync(controller, client, informers, key):\n    "

@@ -8,6 +8,8 @@ import zipfile
 from dataclasses import replace
 
 import pytest
+from kcm_book.export import stamp
+from kcm_book.releases.api import RECORD
 
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.carry import Obstacle, carry, edits_in
@@ -18,12 +20,10 @@ from kcm_lite._workbook.page import Page
 from kcm_lite.notebook import download_manager, download_project
 from kcm_lite.notebook._chapters import library, package, toolkit, wheel
 from kcm_lite.notebook._chapters.folder import Folder
-from tests.released import RECORD
 from tests.support.programs import unavailable
 from tests.support.tools import code, write_notebook
 from tests.support.trials import evenly_spaced
 from tests.workbook.support import edition, exported, released_notebooks
-from tools import stamp
 
 RELEASES = [each.release for each in editions.released()]
 SIGNATURE = "def parse_flags("

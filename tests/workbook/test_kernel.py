@@ -3,6 +3,7 @@
 import subprocess
 
 import pytest
+from kcm_book.export import stamp
 
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import read_cells
@@ -10,7 +11,6 @@ from kcm_lite._workbook.edits import replacements, with_drafts
 from kcm_lite.notebook._chapters import download
 from tests.workbook.front_end import KINDS, Editor
 from tests.workbook.support import BOOK, save
-from tools import stamp
 
 pytestmark = pytest.mark.slow
 

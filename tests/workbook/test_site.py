@@ -10,6 +10,9 @@ import sys
 import zipfile
 
 import pytest
+from kcm_book.browser import in_chapter
+from kcm_book.execution import inputs
+from kcm_book.pages import folding, part_one
 
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell, read_cells
@@ -20,11 +23,6 @@ from tests.support.tools import ROOT
 from tests.support.trials import CHECKS, SKIPPED_CHECKS, chosen
 from tests.workbook.on_site import run
 from tests.workbook.support import BOOK, released_source, save, tried_editions
-
-sys.path.append(str(ROOT / "_ext"))
-from kcm_book.browser import in_chapter
-from kcm_book.execution import inputs
-from kcm_book.pages import folding, part_one
 
 PLOT_OR_PLAYER = re.compile(r"^\[Plot\]|\n +\d+\.\d{3} s  ")
 WITHOUT = "This example runs without your experiment with"

@@ -1,21 +1,18 @@
 """Derive the list of the first part's chapters from the files in ``book/``.
 
-python -m tools.chapters          # the first step of make export
-python -m tools.chapters --check  # part of make style
-
 A chapter is a notebook such as ``10_cleanup.ipynb`` that exports to ``mini``. Readers' files have
 its number and its name, so neither can change after a release.
 """
 
 from __future__ import annotations
 
-import argparse
 import json
 import re
 import sys
 from itertools import count
 from pathlib import Path
 
+from kcm_book.export.stamp import released_chapters
 from kcm_lite._workbook.cells import (
     CHAPTER_LIST,
     FOLDER,
@@ -26,7 +23,6 @@ from kcm_lite._workbook.cells import (
     parse_notebook,
     reporting_damage,
 )
-from tools.stamp import released_chapters
 
 FILE_NAME = re.compile(r"(?P<number>[1-9]\d*)_(?P<subject>.+)")
 
@@ -69,21 +65,12 @@ def find_chapters(folder: Path) -> list[str]:
     return names
 
 
-def main() -> None:
-    """Write or check the list."""
-    parser = argparse.ArgumentParser(description="Update the list of chapters.")
-    parser.add_argument("--check", action="store_true", help="only report an outdated list")
-    check = parser.parse_args().check
-    try:
-        names = find_chapters(FOLDER)
-    except CellError as error:
-        sys.exit(str(error))
+def run(check: bool) -> bool:
+    """Write or check the list, and return whether it has changed."""
+    names = find_chapters(FOLDER)
     if changed := ", ".join(sorted({*names} ^ {*NOTEBOOKS})):
         if check:
             sys.exit(f"The list of chapters is out of date for {changed}; run make export")
         CHAPTER_LIST.write_text(f"{json.dumps(names, indent=0)}\n", encoding="utf-8", newline="\n")
-        print(f"updated the list of chapters for {changed}")
-
-
-if __name__ == "__main__":
-    main()
+        print(f"updated the list of chapters for {changed}", flush=True)
+    return bool(changed)

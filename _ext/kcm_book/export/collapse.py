@@ -1,23 +1,18 @@
 """Collapse test rigs, plotting code, site code and solutions in JupyterLab.
 
-JupyterLab ignores the tags that fold or remove code on the site, so this tool sets each code cell's
+JupyterLab ignores the tags that fold or remove code on the site, so this step sets each code cell's
 metadata.jupyter.source_hidden to match. Exported cells stay visible, because readers edit them.
 """
 
 from __future__ import annotations
 
-import argparse
 import json
 import sys
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-ROOT = Path(__file__).resolve().parent.parent
-sys.path += [str(ROOT), str(ROOT / "_ext")]
-
-from kcm_book.pages.folding import EXPORT, summary  # noqa: E402
-
-from tools.pages import WITH_OUTPUTS, WITHOUT_OUTPUTS  # noqa: E402
+from kcm_book.pages.folding import EXPORT, summary
 
 
 def should_collapse(cell: dict[str, Any]) -> bool:
@@ -50,15 +45,10 @@ def update(notebook: dict[str, Any]) -> list[str]:
     return changed
 
 
-def main(argv: list[str] | None = None) -> int:
-    """Run the command. Return 1 if --check finds a difference, or 2 for an unreadable notebook."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("notebooks", nargs="*", type=Path, help="default: those of the book")
-    parser.add_argument("--check", action="store_true", help="report differences without writing")
-    options = parser.parse_args(argv)
+def run(notebooks: Iterable[Path], check: bool) -> int:
+    """Update the notebooks. Return 1 if a check finds a difference, or 2 for an unreadable one."""
     status = 0
-    book = [ROOT / page for page in WITH_OUTPUTS + WITHOUT_OUTPUTS]
-    for path in options.notebooks or sorted(book):
+    for path in notebooks:
         try:
             notebook = json.loads(path.read_text(encoding="utf-8"))
             changed = update(notebook)
@@ -66,7 +56,7 @@ def main(argv: list[str] | None = None) -> int:
             print(f"{path}: cannot read the notebook: {error}", file=sys.stderr)
             status = 2
             continue
-        if changed and options.check:
+        if changed and check:
             cells = ", ".join(changed)
             print(f"{path}: the collapsed state of {cells} is out of date; run make export")
             status = max(status, 1)
@@ -77,7 +67,3 @@ def main(argv: list[str] | None = None) -> int:
             temporary.replace(path)
             print(f"updated {path}")
     return status
-
-
-if __name__ == "__main__":
-    sys.exit(main())

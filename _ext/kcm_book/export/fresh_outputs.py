@@ -1,7 +1,5 @@
 """Remember which notebooks' saved outputs are up to date, so that ``make export`` can skip them.
 
-python -m tools.fresh_outputs  # exits with status 1 if tools/outputs.py has something to do
-
 A notebook's fingerprint covers its code cells with their outputs, and the inputs that it uses; see
 ``_ext/kcm_book/execution/inputs.py``.
 
@@ -15,25 +13,21 @@ import ast
 import io
 import json
 import subprocess
-import sys
 import tempfile
 import zipfile
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from kcm_book.execution import inputs
+from kcm_book.page_lists import ROOT, WITH_OUTPUTS
 from kcm_lite._workbook.cells import Cell, source_of
 from kcm_lite._workbook.directives import LOOKS_LIKE_DIRECTIVE
 from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
-from tools.pages import ROOT, WITH_OUTPUTS
-
-sys.path.append(str(ROOT / "_ext"))
-
-from kcm_book.execution import inputs
 
 RECORD = ROOT / "_build/fresh_outputs.json"
 PATHS = [ROOT / page for page in WITH_OUTPUTS]
-TOOLS = (*inputs.TOOLS, "tools/outputs.py", "_ext/kcm_book/pages/cells.py")
+TOOLS = (*inputs.TOOLS, "_ext/kcm_book/export/outputs.py", "_ext/kcm_book/pages/cells.py")
 
 
 def inputs_of(root: Path) -> inputs.Files:
@@ -118,8 +112,3 @@ def _last_value(source: str) -> str:
             if isinstance(node, ast.Expr) and not Cell(0, "", source).module:
                 return "\n".join(source.split("\n")[node.lineno - 1 :])
     return ""
-
-
-if __name__ == "__main__":
-    record = read_record()
-    sys.exit(any(path not in record for path in PATHS))

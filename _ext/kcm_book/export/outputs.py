@@ -1,9 +1,5 @@
 """Run the notebooks that keep their outputs, and save their text, tables and figures in them.
 
-python tools/outputs.py           # part of make export; skips those that no change can affect
-python tools/outputs.py --all     # skips none
-python tools/outputs.py --redraw  # also draws every image again, after a change to their style
-
 Someone who reads a notebook in the repository then sees its results. A player or a tree becomes
 text, and a plot or a widget becomes a PNG image. Pixels differ between machines, so each image has
 the digest of its figure's data, and is drawn again only when that changes.
@@ -11,7 +7,6 @@ the digest of its figure's data, and is drawn again only when that changes.
 
 from __future__ import annotations
 
-import argparse
 import json
 import os
 import subprocess
@@ -26,20 +21,16 @@ import nbformat
 from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernelError
 from nbformat import NotebookNode
 
+from kcm_book.execution.execute import ANSI_COLOR, MAX_KERNELS, Execution
+from kcm_book.execution.kernels import kernel_managers
+from kcm_book.export import figure_images, grayscale
+from kcm_book.export.fresh_outputs import PATHS, FreshOutputs
+from kcm_book.extension import KERNEL_ENVIRONMENT
+from kcm_book.page_lists import ROOT
+from kcm_book.pages.cells import EXPLORER, PLOTLY, join_streams, starting_point
 from kcm_lite._workbook.cells import NOTEBOOKS
 from kcm_lite.reconcile._incremental.digests import file_digest
 from kcm_lite.viz.sweep import cores
-
-ROOT = Path(__file__).resolve().parent.parent
-sys.path += [str(ROOT), str(ROOT / "_ext")]
-
-from kcm_book.execution.execute import ANSI_COLOR, MAX_KERNELS, Execution  # noqa: E402
-from kcm_book.execution.kernels import kernel_managers  # noqa: E402
-from kcm_book.extension import KERNEL_ENVIRONMENT  # noqa: E402
-from kcm_book.pages.cells import EXPLORER, PLOTLY, join_streams, starting_point  # noqa: E402
-
-from tools import figure_images, grayscale  # noqa: E402
-from tools.fresh_outputs import PATHS, FreshOutputs, read_record  # noqa: E402
 
 WITH_OUTPUTS = [path.relative_to(ROOT / "book").with_suffix("").as_posix() for path in PATHS]
 TIMEOUT = 600  # seconds for a cell
@@ -180,6 +171,7 @@ def _warn(path: Path, problem: str) -> None:
 
 def refresh(paths: Sequence[Path], fresh: FreshOutputs, redraw: bool) -> int:
     """Run and save some notebooks, and return the exit status. One that fails stays unchanged."""
+    print(f"Running {', '.join(path.stem for path in paths)}", flush=True)
     os.environ.update(KERNEL_ENVIRONMENT)  # the same outputs as on the site, which a test compares
     os.environ["KCM_STARTING_VALUES_ONLY"] = "1"
     executions = [Execution(path, TIMEOUT) for path in paths]
@@ -202,22 +194,3 @@ def refresh(paths: Sequence[Path], fresh: FreshOutputs, redraw: bool) -> int:
         elif save(path, execution.notebook.cells, redraw):
             fresh.add(path)
     return int(any(errors))
-
-
-def main() -> int:
-    """Refresh the notebooks whose outputs can have changed."""
-    parser = argparse.ArgumentParser(description="Refresh the outputs that notebooks keep.")
-    parser.add_argument("--all", action="store_true", help="run the unchanged notebooks too")
-    parser.add_argument("--redraw", action="store_true", help="run all, and draw all images again")
-    options = parser.parse_args()
-    runs_all = options.all or options.redraw
-    fresh = read_record()
-    paths = [path for path in PATHS if runs_all or path not in fresh]
-    if not paths:
-        return 0
-    print(f"Running {', '.join(path.stem for path in paths)}", flush=True)
-    return refresh(paths, fresh, options.redraw)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

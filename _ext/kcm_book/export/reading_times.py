@@ -6,16 +6,12 @@ at the end of a page do not count.
 
 from __future__ import annotations
 
-import argparse
 import json
 import re
-import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
-sys.path.append(str(ROOT / "_ext"))
-
-from kcm_book.pages.folding import summary  # noqa: E402
+from kcm_book.page_lists import ROOT
+from kcm_book.pages.folding import summary
 
 FOLDER = ROOT / "book" / "kubernetes"
 OVERVIEW = FOLDER / "00_overview.ipynb"
@@ -50,11 +46,8 @@ def _lesson_size(notebook: str) -> tuple[int, int]:
     return words, lines
 
 
-def main(argv: list[str] | None = None) -> int:
-    """Run the command. Return 1 if --check finds a time that is out of date."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--check", action="store_true", help="report differences without writing")
-    check = parser.parse_args(argv).check
+def run(check: bool) -> int:
+    """Update the pages. Return 1 if a check finds a time that is out of date."""
     times = {
         path.stem: minutes(path) for path in FOLDER.glob("*.*") if path.suffix in (".md", ".ipynb")
     }
@@ -73,7 +66,3 @@ def main(argv: list[str] | None = None) -> int:
             path.write_text(new, encoding="utf-8", newline="\n")
             print(f"updated {path}")
     return status
-
-
-if __name__ == "__main__":
-    sys.exit(main())

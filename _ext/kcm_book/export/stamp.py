@@ -1,17 +1,12 @@
 """Stamp the first part's notebooks with their edition, and write it to ``current.json``.
 
 The stamp changes once for each release; see ``kcm_lite/_workbook/editions.py``.
-This script also adds the IDs of their plain cells to ``examples.json``, and writes the outlines
+This step also adds the IDs of their plain cells to ``examples.json``, and writes the outlines
 by which the cells of a reader's notebook are recognized.
-
-python tools/stamp.py          # part of make export
-python tools/stamp.py --check  # part of make style
-python tools/stamp.py --adopt  # also counts the cells that were added in an editor as the book's
 """
 
 from __future__ import annotations
 
-import argparse
 import json
 import re
 import sys
@@ -37,7 +32,7 @@ from kcm_lite._workbook.cells import (
 from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.recognition import recognize
 
-RELEASED = Path(__file__).parents[1] / "tests/data/released"
+RELEASED = Path(__file__).parents[3] / "tests/data/released"
 GENERATED_ID = re.compile(r"[-0-9a-f]{8,}|\d*|own-\d+-.*")
 """An editor has made up such an ID, so the cell can be one that a reader has added to a clone."""
 WORDS = 6
@@ -184,19 +179,10 @@ def unrecorded_release(version: str) -> str:
     )
 
 
-def main() -> int:
+def run(check: bool, adopt: bool = False) -> int:
     """Write or check the files, and return the exit status."""
-    parser = argparse.ArgumentParser(description="Stamp the first part with its edition.")
-    parser.add_argument("--check", action="store_true", help="only report outdated files")
-    parser.add_argument("--adopt", action="store_true", help="count all cells as the book's")
-    options = parser.parse_args()
-    check = options.check
-    try:
-        files = outdated_files(FOLDER, editions.CURRENT, options.adopt)
-        files |= outdated_outlines(FOLDER, options.adopt)
-    except CellError as error:
-        print(error, file=sys.stderr)
-        return 1
+    files = outdated_files(FOLDER, editions.CURRENT, adopt)
+    files |= outdated_outlines(FOLDER, adopt)
     for path, text in files.items():
         if check:
             print(f"{path} has an outdated edition; run make export", file=sys.stderr)
@@ -208,7 +194,3 @@ def main() -> int:
         print(f"Note: the new cells in {path.name} count as a reader's own.")
         print("If they are a part of the book, run: make export ADOPT=1")
     return int(check and bool(files))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

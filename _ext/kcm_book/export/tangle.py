@@ -1,8 +1,5 @@
 """Write the modules of ``kcm_lite`` from the notebooks' ``#| export MODULE`` cells.
 
-    python tools/tangle.py           write the modules, remove generated ones without cells
-    python tools/tangle.py --check   change nothing; print a diff and exit 1 on any drift
-
 A code cell whose first line is ``#| export client.workqueue`` ships to
 ``kcm_lite/client/workqueue.py``. Notebooks are read in the order of ``_toc.yml``, and then
 those that it leaves out. Several cells, of several notebooks if need be, make one module.
@@ -23,7 +20,6 @@ is written (exit 2).
 
 from __future__ import annotations
 
-import argparse
 import ast
 import difflib
 import io
@@ -46,7 +42,6 @@ from kcm_lite._workbook import cells as workbook
 from kcm_lite._workbook.directives import EXPORT
 from kcm_lite._workbook.modules import assemble
 
-ROOT = Path(__file__).resolve().parent.parent
 PACKAGE = "kcm_lite"
 GENERATED = re.compile(r"^# Generated from .*tangle\.py; edit ", re.MULTILINE)
 """The line that tells a generated module from a hand-written one."""
@@ -460,17 +455,10 @@ def read(path: Path) -> str:
     return path.read_text(encoding="utf-8") if path.exists() else ""
 
 
-def main(argv: list[str] | None = None) -> int:
-    """Run the command; 0 if all is well, 1 on drift, 2 if the notebooks are refused."""
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter
-    )
-    parser.add_argument("--check", action="store_true", help="change nothing, fail on drift")
-    parser.add_argument("--root", type=Path, default=ROOT, help="the project's folder")
-    options = parser.parse_args(argv)
-    root: Path = options.root
+def run(root: Path, check: bool) -> int:
+    """Write or check the modules; 0 if all is well, 1 on drift, 2 if the notebooks are refused."""
     try:
-        files = tangle(root, options.check)
+        files = tangle(root, check)
     except Refused as refused:
         for problem in refused.problems:
             print(problem, file=sys.stderr)
@@ -481,7 +469,7 @@ def main(argv: list[str] | None = None) -> int:
         if (root / path).exists() and read(root / path) == text:
             continue
         drift = True
-        if options.check:
+        if check:
             old, new = read(root / path).splitlines(True), text.splitlines(True)
             print(
                 f"{path}: differs from the notebooks; run make export"
@@ -496,13 +484,9 @@ def main(argv: list[str] | None = None) -> int:
     for path in sorted((root / PACKAGE).rglob("*.py")):
         if path.relative_to(root) not in files and is_generated(path):
             drift = True
-            if options.check:
+            if check:
                 print(f"{path.relative_to(root)}: stale, no cell exports it any more")
             else:
                 path.unlink()
                 print(f"removed {path.relative_to(root)}")
-    return int(drift and options.check)
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    return int(drift and check)

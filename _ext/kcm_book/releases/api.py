@@ -1,7 +1,5 @@
 """The released API: every public name with its arguments, on which programs may rely.
 
-python -m tests.released COMMIT  # adds the API of the imported package, which is that of COMMIT
-
 A line of the record has a module, a name, its kind, and its signature or type. ``x=`` is an
 argument with a default, and ``(...)`` an unknown signature. A name has a line for each signature
 that it has been released with.
@@ -9,7 +7,6 @@ that it has been released with.
 
 from __future__ import annotations
 
-import argparse
 import ast
 import importlib
 import inspect
@@ -22,7 +19,7 @@ import msgspec
 
 import kcm_lite
 
-RELEASED = Path(__file__).parent / "data/released"
+RELEASED = Path(__file__).parents[3] / "tests/data/released"
 RECORD = RELEASED / "api.txt"
 UNKNOWN = "(...)"
 
@@ -36,6 +33,8 @@ class Entry(NamedTuple):
 
 
 class Parameter(NamedTuple):
+    """A parameter of a signature."""
+
     name: str
     kind: str  # as in inspect.Parameter
     required: bool
@@ -193,7 +192,7 @@ def changed(old_signature: str, new_signature: str) -> list[str]:
     ]
 
 
-def inherited(module, name):
+def inherited(module: ModuleType, name: str) -> Entry | None:
     """Return the entry of a method that has moved to a base class, if there is one."""
     owner, _, method = name.partition(".")
     function = getattr(getattr(module, owner, None), method, None)
@@ -219,13 +218,3 @@ def incompatibilities(path: str, entries: set[Entry]) -> list[str]:
         elif (then.signature, now.signature) not in READ_ALIKE:
             found.add(f"{then.name}: was {' '.join(then[1:])}, is {' '.join(now[1:])}")
     return sorted(found)
-
-
-if __name__ == "__main__":
-    parser = argparse.ArgumentParser(
-        prog="python -m tests.released",
-        description=__doc__,
-        formatter_class=argparse.RawTextHelpFormatter,
-    )
-    parser.add_argument("commit", help="the released commit that is checked out")
-    add_release(parser.parse_args().commit, current_api())

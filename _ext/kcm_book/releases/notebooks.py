@@ -12,22 +12,23 @@ from pathlib import Path
 
 import nbformat
 
+from kcm_book.execution.as_reader import execute, printed, solve_exercises
+from kcm_book.export.chapters import find_chapters
+from kcm_book.export.stamp import encode
+from kcm_book.page_lists import ROOT
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import code_of, stamp_of
 from kcm_lite._workbook.directives import EXPORT
 from kcm_lite.notebook._chapters import archives, project
 from kcm_lite.notebook._live import released_cells
 from kcm_lite.notebook._live.superseded import cell_digest
-from tests.notebook.support import ROOT, execute, printed, solve_exercises
-from tools.chapters import find_chapters
-from tools.stamp import encode
 
 RELEASED = ROOT / "tests/data/released"
 NOT_COMPARED = {"widget", "interact", "needs-kernel", "download"}
 """The tags of cells that have only controls, need a socket, or follow the rule for downloads."""
 
 
-def results(path):
+def results(path: Path) -> dict[str, str]:
     """Run a notebook with its exercises solved, and return what each experiment prints, by ID."""
     notebook = nbformat.read(path, as_version=4)
     solve_exercises(notebook)
@@ -42,7 +43,8 @@ def results(path):
     return {cell.id: printed(cell) for cell in experiments if printed(cell)}
 
 
-def without_outputs(path):
+def without_outputs(path: Path) -> bytes:
+    """Return a notebook's file without its outputs."""
     notebook = nbformat.read(path, as_version=4)
     for cell in notebook.cells:
         if cell.cell_type == "code":
@@ -50,11 +52,13 @@ def without_outputs(path):
     return f"{nbformat.writes(notebook)}\n".encode()
 
 
-def chapters_in(checkout):
+def chapters_in(checkout: Path) -> list[Path]:
+    """Return the paths of a release's chapters."""
     return [checkout / f"book/{name}.ipynb" for name in find_chapters(checkout / "book")]
 
 
-def store_edition(commit, checkout):
+def store_edition(commit: str, checkout: Path) -> None:
+    """Add a release's exported cells and project files to the package."""
     earlier = editions.released()
     notebooks = {
         n: json.loads(path.read_bytes()) for n, path in enumerate(chapters_in(checkout), 1)
@@ -72,7 +76,7 @@ def store_edition(commit, checkout):
     path.write_text(encode(edition, *earlier[-1:]), encoding="utf-8", newline="\n")
 
 
-def store_digests(checkout, target=Path(released_cells.__file__)):
+def store_digests(checkout: Path, target: Path = Path(released_cells.__file__)) -> None:
     """Add the second part's exported cells to the digests of the earlier releases."""
     heading, _, earlier = target.read_text(encoding="utf-8").partition("DIGESTS = ")
     digests = set(earlier.replace('"', "").split())
@@ -85,7 +89,8 @@ def store_digests(checkout, target=Path(released_cells.__file__)):
     target.write_text(f'{heading}DIGESTS = """\n{lines}\n"""\n', encoding="utf-8", newline="\n")
 
 
-def record_notebooks(commit, checkout):
+def record_notebooks(commit: str, checkout: Path) -> None:
+    """Store a release's chapters, and what they print."""
     paths = chapters_in(checkout)
     os.environ["PYTHONPATH"] = str(checkout)  # the kernels import that release's package
     record = {path.name: results(path) for path in paths}

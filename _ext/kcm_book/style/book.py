@@ -11,6 +11,8 @@ from pathlib import Path
 
 import yaml
 
+from kcm_book.export.tangle import files_of
+from kcm_book.page_lists import CHAPTERS, HOUSE_PAGES
 from kcm_lite._workbook.cells import (
     Cell,
     Json,
@@ -19,8 +21,6 @@ from kcm_lite._workbook.cells import (
     reporting_damage,
     source_of,
 )
-from tools.pages import CHAPTERS, HOUSE_PAGES
-from tools.tangle import files_of
 
 
 @dataclass

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from fnmatch import fnmatch
 from itertools import pairwise
 
+from kcm_book.page_lists import HOUSE_PAGES
+from kcm_book.style.book import Book, read_page
 from kcm_lite._workbook.transfer import REPLACED
-from tools.pages import HOUSE_PAGES
-from tools.style.book import Book, read_page
 
 
 def check(book: Book) -> Iterator[str]:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kcm_book.page_lists import CHAPTERS
+from kcm_book.style.book import Book
 from kcm_lite._workbook.cells import MANAGER_CHAPTERS, OPERATOR_CHAPTERS, Cell, CellError
 from kcm_lite._workbook.modules import names_in
 from kcm_lite.notebook._chapters import toolkit, wheel
 from kcm_lite.notebook._exercises.mini import EXERCISES
-from tools.pages import CHAPTERS
-from tools.style.book import Book
 
 
 def check(book: Book) -> Iterator[str]:

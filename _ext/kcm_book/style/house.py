@@ -8,9 +8,9 @@ import re
 from collections.abc import Iterator
 from itertools import pairwise
 
+from kcm_book.page_lists import CHAPTERS, JUPYTER_NOTICE, WITHOUT_OUTPUTS
+from kcm_book.style.book import Book, Page, prose_of, tree_of
 from kcm_lite._workbook.cells import Cell
-from tools.pages import CHAPTERS, JUPYTER_NOTICE, WITHOUT_OUTPUTS
-from tools.style.book import Book, Page, prose_of, tree_of
 
 NEEDS_BUILD = re.compile(r"^(```|:::)\{|\{\w+\}`|<!-- generate:", re.MULTILINE)
 NOTE = '<p class="kcm-jupyter">'

@@ -8,10 +8,9 @@ from functools import reduce
 from typing import Any
 
 from kcm_book.reference import go_names
-
+from kcm_book.releases.api import incompatibilities, released_api
+from kcm_book.style.book import Book
 from kcm_lite.notebook._calls.names import go_functions
-from tests.released import incompatibilities, released_api
-from tools.style.book import Book
 
 TABLE = "kcm_lite/notebook/_calls/go_names.toml"
 IN_MINI = "add the line 'old_name = new_name' below the definition, and run make export"

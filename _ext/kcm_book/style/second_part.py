@@ -6,13 +6,13 @@ import re
 from collections.abc import Iterator
 
 import yaml
-from kcm_book.reference import go_names
 
+from kcm_book.export.tangle import files_of
+from kcm_book.reference import go_names
+from kcm_book.style.book import Book, Page, tree_of
 from kcm_lite._workbook.cells import Cell, code_of, source_of, tags_of
 from kcm_lite._workbook.directives import EXPORT
 from kcm_lite._workbook.modules import Definition, Import, defined_names
-from tools.style.book import Book, Page, tree_of
-from tools.tangle import files_of
 
 OVERVIEW = "book/kubernetes/00_overview.ipynb"
 

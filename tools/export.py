@@ -1,0 +1,51 @@
+"""Write kcm_lite/ from the notebooks, and refresh the saved outputs that can differ."""
+
+import argparse
+import subprocess
+import sys
+
+from kcm_book.export import chapters, collapse, fresh_outputs, reading_times, stamp, strip, tangle
+from kcm_book.page_lists import MAINTAINED, ROOT
+
+from kcm_lite._workbook.cells import CellError
+
+
+def refresh_outputs() -> int:
+    """Run the notebooks whose outputs can have changed, and return the exit status."""
+    fresh = fresh_outputs.read_record()
+    paths = [path for path in fresh_outputs.PATHS if path not in fresh]
+    if not paths:
+        return 0
+    # This import takes seconds, and needs the modules that the earlier steps have written.
+    from kcm_book.export import outputs
+
+    return outputs.refresh(paths, fresh, redraw=False)
+
+
+def main() -> int:
+    """Run the steps until one fails, and return the exit status."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument(
+        "--adopt",
+        action="store_true",
+        help="count the cells that were added to a released chapter as the book's",
+    )
+    adopt = parser.parse_args().adopt
+    try:
+        if chapters.run(check=False):
+            # The package reads the list of chapters when it is imported.
+            return subprocess.call([sys.executable, *sys.argv])
+        return (
+            strip.run(MAINTAINED, check=False)
+            or stamp.run(check=False, adopt=adopt)
+            or tangle.run(ROOT, check=False)
+            or collapse.run(MAINTAINED, check=False)
+            or reading_times.run(check=False)
+            or refresh_outputs()
+        )
+    except CellError as error:
+        sys.exit(str(error))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

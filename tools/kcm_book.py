@@ -1,0 +1,14 @@
+"""Let the commands in this folder import ``_ext/kcm_book``, which is not installed.
+
+Python looks for a module in the script's folder first. It finds this one, which replaces itself
+with the package.
+"""
+
+import importlib
+import sys
+from pathlib import Path
+
+if __name__ == "kcm_book":
+    sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "_ext"))
+    del sys.modules[__name__]
+    importlib.import_module(__name__)
