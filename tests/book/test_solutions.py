@@ -5,6 +5,7 @@ solutions of its chapter.
 """
 
 import ast
+import re
 
 import pytest
 from nbformat.v4 import new_code_cell, new_notebook
@@ -27,19 +28,19 @@ assert_never_fewer(cluster, "fleet/web", 2)
 """,
 }
 """Code that runs after each page's solution."""
-SETUP = {"live-cells", "apply"}
-"""The cells that prepare the kernel, and so run in full."""
+SETUP = re.compile(r"^(enable_live_cells|register_fleet_kind)\(", re.MULTILINE)
+"""Matches a cell that prepares the kernel, and so runs in full."""
 Definition = ast.Import | ast.ImportFrom | ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
 
 
 def is_definition(node):
     if isinstance(node, ast.Assign):
-        return ast.unparse(node.targets[0])[0].isupper()  # a constant or a type
+        return ast.unparse(node.targets[0]).lstrip("(")[0].isupper()  # a constant or a type
     return isinstance(node, Definition)
 
 
 def without_experiments(cell):
-    if is_exported(cell) or cell.id in SETUP:
+    if is_exported(cell) or SETUP.search(cell.source):
         return cell.source
     return "\n".join(ast.unparse(n) for n in ast.parse(cell.source).body if is_definition(n))
 

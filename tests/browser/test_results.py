@@ -6,9 +6,9 @@ Most of these pages have no saved outputs, so this reads those of the build. It 
 import re
 
 import pytest
+from kcm_book.export.outputs import kept_outputs
 
 from tests.notebook.support import built_cells, printed, read
-from tools.outputs import kept_outputs
 
 pytestmark = pytest.mark.book
 
