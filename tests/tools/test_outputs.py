@@ -11,12 +11,13 @@ import nbformat
 import plotly.graph_objects as go
 import pytest
 from kcm_book.export import figure_images, fresh_outputs, outputs
-from kcm_book.page_lists import HOUSE_PAGES
+from kcm_book.page_lists import HOUSE_PAGES, OTHERS, WITH_OUTPUTS
 from nbformat.v4 import new_code_cell, new_notebook, new_output
 
 from kcm_lite._workbook.cells import NOTEBOOKS
 from kcm_lite.notebook._chapters import library
 from kcm_lite.viz.explorer import Control, Explorer
+from kcm_lite.viz.show import Lookup
 
 
 def bar(height):
@@ -114,6 +115,19 @@ def test_a_notebook_runs_only_after_a_change_that_it_can_show(path, source, modu
     record = path.with_name("record.json")
     outputs.FreshOutputs(record, {"a.py": b"A = 1"}).add(path)
     assert (path in outputs.FreshOutputs(record, {"a.py": module})) == is_fresh
+
+
+def test_a_reference_table_is_saved_as_html_whose_long_values_can_wrap(path):
+    table = Lookup([{"controller": "job"}])
+    outputs.save(path, ran({"text/html": table._repr_html_(), "text/plain": repr(table)}))
+    assert "<td>job</td>" in saved(path)[0].data["text/html"]
+
+
+@pytest.mark.parametrize("page", [p for p in WITH_OUTPUTS if p in OTHERS])
+def test_a_corrected_docstring_runs_no_page_after_the_first_part(page, tmp_path):
+    record = tmp_path / "record.json"
+    outputs.FreshOutputs(record, {"a.py": b'"Teh."'}).add(outputs.ROOT / page)
+    assert outputs.ROOT / page in outputs.FreshOutputs(record, {"a.py": b'"The."'})
 
 
 def test_other_outputs_as_after_a_merge_make_a_notebook_run(path, drawn):

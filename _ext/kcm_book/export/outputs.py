@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Mapping, Sequence
@@ -34,6 +35,7 @@ from kcm_lite.viz.sweep import cores
 
 WITH_OUTPUTS = [path.relative_to(ROOT / "book").with_suffix("").as_posix() for path in PATHS]
 TIMEOUT = 600  # seconds for a cell
+TABLE = re.compile(r'class="(dataframe|table kcm-lookup)"')
 PNG = "image/png"
 DIGEST = "kcm_figure"
 """The key in an image's metadata that identifies its figure."""
@@ -58,7 +60,7 @@ def kept_outputs(cell: NotebookNode, images: Mapping[str, str]) -> list[Json]:
             kept.append(_image(figure, meta.get("alt", ""), images))
             if caption := meta.get("caption"):
                 kept.append(_shown({"text/markdown": caption}))
-        elif 'class="dataframe"' in data.get("text/html", ""):
+        elif TABLE.search(data.get("text/html", "")):
             kept.append(_shown({name: data[name] for name in ("text/html", "text/plain")}))
         elif "text/plain" in data:
             kept.append(_shown({"text/plain": data["text/plain"]}))
