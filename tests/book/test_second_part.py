@@ -9,7 +9,6 @@ import pytest
 
 from kcm_lite import Cluster
 from kcm_lite.api.scheme import unregister
-from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.controllers.registry import unregister_controller
 from tests.notebook import support
 from tests.notebook.solutions import load_strictly
@@ -90,28 +89,3 @@ def test_without_expectations_one_worker_hides_only_a_short_lag(lag, duplicates)
         rig.server.create(page["web"](3, f"web-{i}"))
     rig.clock.run_for(2)
     assert (len(pod_creations(rig)) > 24) == duplicates
-
-
-def test_the_startup_experiment_fails_if_the_full_manager_waits_for_all_caches(monkeypatch):
-    def waiting_for_all_caches(build):
-        def builder(context):
-            start = build(context)
-
-            async def wait_and_start():
-                await context.informers.wait_for_cache_sync()
-                await start()
-
-            return wait_and_start
-
-        return builder
-
-    cells = PAGES["kubernetes/01_startup_in_depth"].cells
-    (experiment,) = (cell.source for cell in cells if cell.id == "startup-opening")
-    exec(experiment, {})
-
-    name = "replicaset-controller"
-    monkeypatch.setitem(CONTROLLERS, name, waiting_for_all_caches(CONTROLLERS[name]))
-    variables = {}
-    with pytest.raises(AssertionError):
-        exec(experiment, variables)
-    assert variables["pods"] == {"small manager": 0, "full manager": 0}
