@@ -16,6 +16,15 @@ from setuptools.command.build_py import build_py
 class BuildWithoutOutputs(build_py):
     """Leaves out the notebooks' saved outputs, because the package reads only their source."""
 
+    def find_data_files(self, package: str, src_dir: str) -> list[str]:
+        """Add the images that the chapters show, but not the README's."""
+        files = super().find_data_files(package, src_dir)
+        if package == "kcm_lite.chapters":
+            files_for = runpy.run_path("kcm_lite/_workbook/images.py")["files_for"]
+            notebooks = [Path(file).read_bytes() for file in files if file.endswith(".ipynb")]
+            files += [str(Path(src_dir, path)) for path in files_for(notebooks, Path(src_dir))]
+        return files
+
     def run(self) -> None:
         """Copy the files, and then rewrite the copies of the notebooks."""
         super().run()

@@ -22,6 +22,7 @@ from kcm_book.pages import (
     checks,
     downloads,
     finished_files,
+    images,
     live,
     mathml,
     moved,
@@ -126,6 +127,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     progress.setup(app)
     builders.setup(app)
     downloads.setup(app)
+    images.setup(app)
     licenses.setup(app)
     live.setup(app)
     manual.setup(app)

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite._workbook.directives import BLANK, MINI_EXPORT
+from kcm_lite._workbook.images import restore_markdown
 
 CHAPTER_LIST = Path(__file__).parents[1] / "_editions/chapters.json"
 """``make export`` derives it from the book's files, which a reader can later move or rename."""
@@ -172,6 +173,7 @@ def parse_notebook(content: bytes) -> Json:
             texts = cell.get("id", ""), cell["cell_type"], source_of(cell), *tags_of(cell)
             if not all(isinstance(text, str) for text in texts):
                 raise TypeError("a cell's ID, type and tags must be strings")
+            restore_markdown(cell)
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
         raise ValueError(f"{type(error).__name__}: {error}") from None
     return notebook

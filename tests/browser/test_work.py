@@ -10,13 +10,13 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
-from kcm_lite._workbook import transfer
+from kcm_lite._workbook import images, transfer
 from tests.browser.conftest import QuietHandler, Watched
 from tests.notebook.support import copy_repository, read
 from tests.support.browser import FileServer, new_context
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 from tests.support.livecell import Reader
-from tests.work.support import MINE, add_cell, chapter, text_of
+from tests.work.support import MINE, add_cell, book_images, chapter, images_in, text_of
 from tests.work.tools import several
 from tests.workbook.answers import CREATIONS_SATISFIED
 
@@ -105,6 +105,7 @@ def test_work_goes_to_jupyter_and_returns_to_an_empty_browser(reader, browser, a
     expect(reader.unsaved).to_be_hidden()
     expect(reader.panel).to_contain_text("Only this browser has the 1 edit that you have reset")
     assert not reader.page.workers, "saving needs no Python"
+    assert images_in(work, "my-work") == book_images()
 
     (home := tmp_path / "home").mkdir()
     copy_repository(home)
@@ -126,6 +127,8 @@ def test_work_goes_to_jupyter_and_returns_to_an_empty_browser(reader, browser, a
         assert "In Jupyter" in reader.cell("closing-scratch").code.input_value()
         from_site, _ = reader.cell("closing-project").download(tmp_path)
     assert work_in(from_site) == work_in(work) == work_in(project)
+    for path in from_site, project:
+        assert images_in(path, "my-operator/notebooks") == book_images()
     package = package_in(from_site)
     assert package == package_in(project)
     assert "my_wait" in package["expectations.py"] and "while True" not in package["rollout.py"]
@@ -167,7 +170,8 @@ def test_a_downloaded_notebook_has_the_pages_edits(reader, tmp_path, path, cell_
     cell.code.fill(cell.code.input_value() + MINE)
     saved = downloaded(reader.page, "Download the notebook", tmp_path / "page.ipynb")
     expected = [(c.cell_type, c.source + MINE * (c.id == cell_id)) for c in read(path).cells]
-    assert transfer.texts_of(json.loads(saved.read_bytes())) == expected
+    assert transfer.texts_of(transfer.decode(saved.read_bytes())) == expected
+    assert not images.paths_in_file(saved.read_bytes()), "its images are embedded"
     assert reader.page.locator(".tag_exercise .cell_output").count() == 0
 
 

@@ -37,6 +37,14 @@ LAYOUTS = {
         {"s1_1/my-work.zip": WORK, "s2_2/3_replicaset.ipynb": THREE, "s3_3/essay.pdf": b""},
         ["s1_1", "s2_2", "s3_3"],
     ),
+    "images beside the chapters": (
+        {
+            "a/my-work/4_job.ipynb": FOUR,
+            "a/my-work/images/loop.svg": b"",
+            "b.zip": archive({"my-work/4_job.ipynb": FOUR, "my-work/images/sub/loop.svg": b""}),
+        },
+        ["a", "b"],
+    ),
     "different chapters": (
         {"s1_12_3_replicaset.ipynb": THREE, "s2_14_4_job.ipynb": FOUR},
         ["s1_12_3_replicaset.ipynb!", "s2_14_4_job.ipynb!"],

@@ -3,8 +3,8 @@
 import json
 import zipfile
 
-from kcm_lite._workbook import editions, transfer
-from kcm_lite._workbook.cells import FOLDER, read_cells, source_of
+from kcm_lite._workbook import editions, images, transfer
+from kcm_lite._workbook.cells import CHAPTERS, FOLDER, book_notebook, read_cells, source_of
 from kcm_lite._workbook.edits import header
 
 CELLS = {cell.id: cell for cell in read_cells()}
@@ -48,6 +48,20 @@ def zipped(path, files):
         for name, content in files.items():
             archive.writestr(name, encoded(content))
     return path
+
+
+def book_images():
+    return images.files_for((book_notebook(number).read_bytes() for number in CHAPTERS), FOLDER)
+
+
+def images_in(path, folder):
+    """Return the images in a folder of an archive, by their paths in that folder."""
+    with zipfile.ZipFile(path) as archive:
+        return {
+            name.removeprefix(f"{folder}/"): archive.read(name)
+            for name in archive.namelist()
+            if name.startswith(f"{folder}/") and name.lower().endswith(tuple(images.MEDIA_TYPES))
+        }
 
 
 def draft(cell_id, text=MINE):

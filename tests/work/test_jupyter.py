@@ -20,6 +20,7 @@ from tests.work.support import (
     MINE,
     REJECTED,
     add_cell,
+    book_images,
     cell_of,
     chapter,
     draft,
@@ -63,11 +64,12 @@ def test_saving_in_the_wrong_folder_is_an_error(folder):
         download_work()
 
 
-def test_loading_writes_only_chapters(folder, tmp_path, capsys):
+def test_loading_writes_only_chapters_and_their_images(folder, tmp_path, capsys):
     load_work(from_finder(tmp_path / "work.zip"))
     assert text_of(chapter(4, folder=folder), "job-exercise-time").endswith(MINE)
     copy = "notebooks/replaced-notebooks/1/4_job.ipynb"
-    assert set(contents(tmp_path)) == {"work.zip", "notebooks/4_job.ipynb", copy}
+    images = {f"notebooks/{path}" for path in book_images()}
+    assert set(contents(tmp_path)) - images == {"work.zip", "notebooks/4_job.ipynb", copy}
     assert "Skipped my work/Untitled.ipynb" in capsys.readouterr().out
 
 

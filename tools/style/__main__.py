@@ -10,7 +10,7 @@ from tools.pages import ROOT
 
 sys.path.append(str(ROOT / "_ext"))
 
-from tools.style import contents, first_part, house, names, second_part
+from tools.style import contents, first_part, house, images, names, second_part
 from tools.style.book import read_book
 
 
@@ -20,7 +20,7 @@ def main() -> None:
         book = read_book(ROOT)
     except CellError as error:
         sys.exit(str(error))
-    groups = contents, first_part, house, second_part, names
+    groups = contents, first_part, house, second_part, names, images
     if problems := [problem for group in groups for problem in group.check(book)]:
         sys.exit("\n".join(problems))
 

@@ -7,7 +7,7 @@ import shutil
 from pathlib import Path
 
 from kcm_lite._outputs import without_outputs
-from kcm_lite._workbook import editions, transfer
+from kcm_lite._workbook import editions, images, transfer
 from kcm_lite._workbook.cells import CHAPTERS, read_cells, stamp_of
 from kcm_lite.notebook._chapters import archives
 
@@ -22,6 +22,11 @@ def pack(book: Path, target: Path) -> None:
         for name in map(transfer.file_name, CHAPTERS)
     }
     files = {name: transfer.encode(notebook) for name, notebook in notebooks.items()}
+    files |= images.files_for(files.values(), book)
+    embeddings: dict[str, str] = {}
+    for notebook in notebooks.values():
+        embeddings |= images.embeddings(notebook, book)
+    files["embeddings.json"] = json.dumps(embeddings).encode()
     target.mkdir()
     (target / "current.zip").write_bytes(archives.zipped(files, compress=True))
     stamp = stamp_of(notebooks[transfer.file_name(1)])

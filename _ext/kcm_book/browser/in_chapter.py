@@ -44,8 +44,8 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
             ``editions`` has each draft's stamp, or null if it is too old to have one,
             and ``settings`` has a widget's choices by control label. ``initial`` has the initial
             values that the page knows, for the controls that have not moved since the last edit.
-            ``notebooks`` has the files of the reader's work, for a download. With ``starter``, the
-            cell does not run.
+            ``notebooks`` has the files of the reader's work, for a download, and ``images`` has
+            their images in Base64. With ``starter``, the cell does not run.
         send: Receives each item of output, as in `in_cell.run`. An item can also have ``file`` and
             ``content`` (in Base64), and a widget's figure comes with ``question`` and ``controls``.
             An item with ``steps`` has a run for the player.
@@ -191,7 +191,9 @@ def _on_site(
             output.emit(groups=verdicts.groups_in(result))
 
     def notebooks() -> dict[str, bytes]:
-        return {name: text.encode() for name, text in asked.get("notebooks", {}).items()}
+        texts = {name: text.encode() for name, text in asked.get("notebooks", {}).items()}
+        images = {name: base64.b64decode(data) for name, data in asked.get("images", {}).items()}
+        return texts | images
 
     reader_notebooks = download.reader_notebooks
     download.reader_notebooks = notebooks

@@ -16,7 +16,7 @@ from sphinx.util.docutils import docutils_namespace, patch_docutils
 
 import kcm_lite
 from kcm_book.documents import chapters
-from kcm_book.pages import mathml, part_one, selection
+from kcm_book.pages import images, mathml, part_one, selection
 
 HERE = Path(__file__).parent
 TITLE_PAGE = "book/index"
@@ -123,5 +123,6 @@ def setup(app: Sphinx) -> None:
     app.add_html_math_renderer("kcm_mathml", (mathml.inline, None), (mathml.block, None))
     app.connect("source-read", _read)
     app.connect("doctree-read", _link_to_site)
+    images.setup(app)
     selection.setup(app)
     app.connect("html-page-context", _finish_page)

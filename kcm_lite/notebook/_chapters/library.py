@@ -8,6 +8,7 @@ from pathlib import Path
 
 import kcm_lite
 from kcm_lite._outputs import file_without_outputs
+from kcm_lite._workbook import images
 from kcm_lite._workbook.cells import CHAPTERS, FOLDER, book_notebook
 from kcm_lite.notebook._chapters import archives, wheel
 from kcm_lite.sim._loader import examples
@@ -46,6 +47,8 @@ def build() -> bytes:
     files |= _read(examples.FOLDER, "examples/", _sources(examples.FOLDER))
     chapters = _read(FOLDER, "chapters/", filter(Path.exists, map(book_notebook, CHAPTERS)))
     files |= {name: file_without_outputs(content) for name, content in chapters.items()}
+    for path, content in images.files_for(chapters.values(), FOLDER).items():
+        files[f"{PACKAGE.name}/chapters/{path}"] = content
     installed = distribution("kcm-lite")
     header = (installed.read_text("METADATA") or installed.read_text("PKG-INFO") or "").split("\n")
     metadata = ["Metadata-Version: 2.4", f"Version: {kcm_lite.__version__}"]

@@ -3,15 +3,22 @@
 from __future__ import annotations
 
 from kcm_lite._outputs import file_without_outputs, without_outputs
-from kcm_lite._workbook import transfer
-from kcm_lite._workbook.cells import CHAPTERS, CellError, Json, book_notebook, unknown_chapters
+from kcm_lite._workbook import images, transfer
+from kcm_lite._workbook.cells import (
+    CHAPTERS,
+    FOLDER,
+    CellError,
+    Json,
+    book_notebook,
+    unknown_chapters,
+)
 from kcm_lite._workbook.page import Page
 from kcm_lite._workbook.transfer import UNUSED_ANSWERS
 from kcm_lite.notebook._chapters.folder import Folder
 
 
 def notebook_files(folder: Folder, page: Page | None) -> dict[str, bytes]:
-    """Return the chapters without outputs, and the unused answers, by their paths.
+    """Return the chapters without outputs, their images and the unused answers, by their paths.
 
     Args:
         folder: The reader's notebooks. The book supplies those that it lacks.
@@ -32,6 +39,7 @@ def notebook_files(folder: Folder, page: Page | None) -> dict[str, bytes]:
         files[transfer.file_name(chapter)] = content
     for path in unknown_chapters(folder.path):
         files[path.name] = file_without_outputs(path.read_bytes())
+    files |= images.files_for(files.values(), folder.path, FOLDER)
     for path in sorted((folder.path / UNUSED_ANSWERS).glob("*.txt")):
         files[f"{UNUSED_ANSWERS}/{path.name}"] = path.read_bytes()
     return files

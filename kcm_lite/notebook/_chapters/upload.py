@@ -12,7 +12,8 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from kcm_lite._workbook import loading, transfer
+from kcm_lite._workbook import images, loading, transfer
+from kcm_lite._workbook.cells import CHAPTERS, FOLDER
 from kcm_lite._workbook.recognition import missing_lines, recognize
 from kcm_lite._workbook.transfer import REPLACED, UNUSED_ANSWERS, SavedWork, WorkError
 from kcm_lite.notebook._chapters import blanks, download
@@ -85,11 +86,27 @@ def load(work: SavedWork, folder: Folder) -> str:
         if left_out:
             lines.append(f"  The copy has your earlier text of: {', '.join(left_out)}")
     lines += work.skipped
+    copies = _replace(files, folder.path) if files else None
+    lines += _add_images(folder)
     if not files:
         return "\n".join([*lines, f"Nothing has changed, because {folder.path} has every edit."])
-    if copies := _replace(files, folder.path):
+    if copies:
         lines.append(f"The replaced files have a copy in {copies}")
     return "\n".join([*lines, RELOAD])
+
+
+def _add_images(folder: Folder) -> list[str]:
+    """Copy the book's images that the folder's chapters lack, and return any warning."""
+    try:
+        notebooks = [path.read_bytes() for path in map(folder.find, CHAPTERS) if path]
+        for name, content in images.files_for(notebooks, FOLDER).items():
+            path = folder.path / name
+            if not path.exists():
+                path.parent.mkdir(parents=True, exist_ok=True)
+                path.write_bytes(content)
+    except OSError as error:  # the notebooks are already loaded
+        return [f"Warning: some images are missing ({error}). Correct that, and load again."]
+    return []
 
 
 def _replace(files: Mapping[Path, bytes | None], folder: Path) -> Path | None:

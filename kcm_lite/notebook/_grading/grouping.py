@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import re
 import unicodedata
+from collections.abc import Iterable
+from contextlib import suppress
 from pathlib import Path
 
+from kcm_lite._workbook import images
 from kcm_lite._workbook.cells import CHAPTERS, NOTEBOOKS, is_chapter
 
 USUAL_NAMES = {"book", "notebooks", "my-work", "my-operator", "kcm-lite"}
@@ -45,6 +48,17 @@ def chapters_in(folder: Path) -> dict[Path, int]:
         for chapter, title in zip(CHAPTERS, NOTEBOOKS, strict=True)
         if (path.stem == title if path.stem in NOTEBOOKS else is_chapter(path, chapter))
     }
+
+
+def images_beside(chapters: Iterable[Path]) -> set[str]:
+    """Return the names of the files and folders that have the images of some chapters."""
+    names = set()
+    for chapter in chapters:
+        names.add("images")  # a student may have removed the chapters that show them
+        with suppress(OSError):  # grading reports an unreadable chapter
+            paths = images.paths_in_file(chapter.read_bytes())
+            names.update(path.partition("/")[0] for path in paths)
+    return names
 
 
 def names_its_chapter(folder: Path) -> bool:

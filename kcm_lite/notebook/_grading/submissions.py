@@ -112,7 +112,9 @@ class _Search:
         else:
             found = Found([_row_for(chapters, folder, shown)] if chapters else [])
         children = _children(folder)
-        places = sum(child.is_dir() or child.suffix.lower() == ".zip" for child in children)
+        images = grouping.images_beside(chapters)
+        others = [child for child in children if child.name not in images]
+        places = sum(child.is_dir() or child.suffix.lower() == ".zip" for child in others)
         inside = replace(self, has_classmates=self.has_classmates or places > 1)
         rest = []
         for child in children:
@@ -121,7 +123,7 @@ class _Search:
                 found.rows += inner.rows
                 found.left_out += inner.left_out
                 found.guesses += inner.guesses
-            elif child not in chapters:
+            elif child not in chapters and child.name not in images:
                 rest.append(child)
         students = {p for row in found.rows for p in _own_parts(row.shown.relative_to(shown))[:1]}
         is_clone = (folder / "pyproject.toml").exists()

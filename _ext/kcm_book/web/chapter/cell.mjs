@@ -28,7 +28,7 @@ export class ChapterCell extends Cell {
   widget;
   /** @type {Run | undefined} */
   #run;
-  /** @type {Record<string, string> | undefined} */
+  /** @type {{ files: Record<string, string>, images: Record<string, string> } | undefined} */
   #notebooks;
   #verdict = element("p", "kcm-remembered");
   #warning = element("p", "kcm-notice");
@@ -70,7 +70,8 @@ export class ChapterCell extends Cell {
       bases: each("base"),
       editions: each("edition"),
       ...chosen ?? cells.get(this.about.example ?? this.id)?.widget?.choices,
-      notebooks: this.#notebooks,
+      notebooks: this.#notebooks?.files,
+      images: this.#notebooks?.images,
     });
     const needsEditions = drafts.some(([, { edition }]) => edition !== this.edition);
     return { does: "chapter", request, needsEditions, needsLibrary: /download_(manager|project)/.test(this.source) };
@@ -119,7 +120,7 @@ export class ChapterCell extends Cell {
     /** @type {typeof import("../work/transfer.mjs") | undefined} */
     const transfer = needsNotebooks ? await importBundle("transfer") : undefined;
     const collected = transfer && await transfer.collect(work);
-    this.#notebooks = collected?.files;
+    this.#notebooks = collected;
     const status = await super.run(started).finally(announce);
     for (const warning of collected?.warnings ?? []) this.show({ warning });
     this.linkCells();

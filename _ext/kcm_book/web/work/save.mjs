@@ -113,6 +113,14 @@ function withNotes(cells, notes) {
   return [...[...groups.values()].flat(), ...atEnd];
 }
 
+/** @param {Cell} cell @param {[string, string][]} embeddings */
+function withImages(cell, embeddings) {
+  if (cell.cell_type !== "markdown") return cell;
+  let text = sourceOf(cell);
+  for (const [markdown, html] of embeddings) text = text.replaceAll(markdown, () => html);
+  return text === sourceOf(cell) ? cell : withSource(cell, text);
+}
+
 /**
  * Returns the files that leave the browser, and remembers their texts for when they come back.
  * @param {Work} work
@@ -166,7 +174,8 @@ export async function notebookFiles(work, editions, only) {
       warnings.push(`Your edit to ${work.nameOf(id, draft)} is only text at the end of ${name}, because ${reason}. Jupyter does not use it, but loading it here restores it.`);
     }
     const notes = [...work.notes().values()].filter(({ note, reset }) => note?.chapter === chapter && !reset);
-    files[name] = encode({ ...notebook, cells: withNotes(cells, notes) });
+    const embeddings = only ? await editions.embeddings() : [];
+    files[name] = encode({ ...notebook, cells: withNotes(cells, notes).map((cell) => withImages(cell, embeddings)) });
   }
   return { files, warnings };
 }

@@ -32,18 +32,25 @@ function offer(name, content) {
 
 /** Downloads the notebooks that saving this work needs, so that it then needs no connection. @param {Work} work */
 export async function prepare(work) {
-  await notebookFiles(work, await openEditions());
+  const opened = await openEditions();
+  await notebookFiles(work, opened);
+  await opened.images();
 }
 
-/** Returns the files for a project's notebooks folder, and the warnings about them. @param {Work} work */
+/** Returns the files for a project's notebooks folder, with the images in base64, and the warnings. @param {Work} work */
 export async function collect(work) {
-  return filesToSave(work, await openEditions());
+  const opened = await openEditions();
+  const { files, warnings } = await filesToSave(work, opened);
+  const images = (await opened.images()).map(([name, content]) => [name, btoa(strFromU8(content, true))]);
+  return { files, images: Object.fromEntries(images), warnings };
 }
 
 /** Downloads all chapters, and returns the number of edits and the warnings. @param {Work} work */
 export async function saveWork(work) {
-  const { files, warnings, digests } = await collect(work);
+  const opened = await openEditions();
+  const { files, warnings, digests } = await filesToSave(work, opened);
   const entries = Object.entries(files).map(([name, text]) => [`my-work/${name}`, strToU8(text)]);
+  for (const [name, content] of await opened.images()) entries.push([`my-work/${name}`, content]);
   offer("my-work.zip", zipSync(Object.fromEntries(entries)));
   work.markSaved(digests);
   return { count: digests.size, warnings };
