@@ -28,8 +28,10 @@ CLASS = re.compile(r"\.(-?[A-Za-z_][\w-]*+)(?!\\)")
 ELSEWHERE = re.compile(r"/\*.*?\*/|:not\((?:[^()]|\([^()]*\))*\)", re.DOTALL)
 """Parts of a selector that name classes which the element need not have."""
 LICENSE = re.compile(r"/\*!.*?\*/", re.DOTALL)
-GLYPH = re.compile(r'\{content:"\\(f[0-9a-f]+)"\}')
-DRAWING = re.compile(r'\[(\d+),(\d+),\[[^\]]*\],"(f[0-9a-f]+)","(M[^"]+)"\]')
+GLYPH = re.compile(
+    r'(?P<selector>\.fa-[\w-]+:before)\{content:"(?:\\(?P<place>[0-9a-f]+)|\\?(?P<character>.))"\}'
+)
+DRAWING = re.compile(r'\[(\d+),(\d+),\[[^\]]*\],"([0-9a-f]+)","(M[^"]+)"\]')
 
 
 def lighten(app: Sphinx, exception: Exception | None) -> None:
@@ -86,16 +88,22 @@ def keep_used(sheet: str, used: set[str]) -> str:
 
 def drawings(script: str) -> dict[str, str]:
     """Return the icons of FontAwesome's script as CSS, by their place in its font."""
-    found = {}
+    found: dict[str, str] = {}
     for width, height, place, path in DRAWING.findall(script):  # the solid ones come last
         svg = f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}">'
         url = "data:image/svg+xml," + quote(f'{svg}<path d="{path}"/></svg>', safe=" =:/")
-        found[place] = f'width:{int(width) / int(height):g}em;--kcm-icon:url("{url}")'
+        style = f'width:{int(width) / int(height):g}em;--kcm-icon:url("{url}")'
+        if outline := found.get(place):
+            style = f"{outline.replace('--kcm-icon', '--kcm-outline')};{style}"
+        found[place] = style
     return found
 
 
 def draw_icons(sheet: str, icons: dict[str, str]) -> str:
     """Give each icon's rule its picture; ``kcm_book.css`` shows it instead of the font's."""
-    return GLYPH.sub(
-        lambda match: f'{{content:"";{icons[match[1]]}}}' if match[1] in icons else match[0], sheet
-    )
+
+    def draw(rule: re.Match[str]) -> str:
+        place = rule["place"] or f"{ord(rule['character']):x}"
+        return f'{rule["selector"]}{{content:"";{icons[place]}}}' if place in icons else rule[0]
+
+    return GLYPH.sub(draw, sheet)
