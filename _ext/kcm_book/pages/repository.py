@@ -24,12 +24,15 @@ from sphinx.config import Config
 from sphinx.errors import ConfigError
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
+from kcm_book.progress import report
+
 MARKER = "<!-- launch-links -->"
 """An HTML comment, so that JupyterLab shows nothing in its place."""
 JUPYTER_ONLY = '<p class="kcm-jupyter">'
 """Starts a paragraph for readers in JupyterLab, which the site leaves out."""
 FORGES = {"github.com": "gh", "gitlab.com": "gl"}
 """Public forges, with Binder's abbreviation of each."""
+JUPYTER_BOOK_DEFAULT = "https://github.com/executablebooks/jupyter-book"
 ADDRESS = re.compile(
     r"(?:https://(?:[^@/\s]*@)?|(?:ssh://)?git@)"
     r"(?P<forge>[\w.-]+)[/:](?P<owner>[\w.-]+(?:/\w[\w.-]*)*)/(?P<name>[\w.-]+?)(?:\.git)?/?"
@@ -84,12 +87,24 @@ def find(root: Path, configured: str, branch: str) -> Repository | None:
     """
     by_hand = os.environ.get("KCM_LITE_REPOSITORY", "")
     if not by_hand and (found := parse(remote(root), branch)):
+        _report_conflict(found, configured)
         return found
     address = by_hand or configured
     found = parse(address, branch)
     if address and found is None:
         raise ConfigError(f"repository {address!r}: expected https://github.com/OWNER/NAME")
     return found
+
+
+def _report_conflict(origin: Repository, configured: str) -> None:
+    other = parse(configured)
+    address = other.url if other else re.sub(r"//[^/]*@", "//", configured)  # without credentials
+    if address.lower() not in ("", JUPYTER_BOOK_DEFAULT, origin.url.lower()):
+        report(
+            f"Warning: the site links to {origin.url}, which is the Git remote origin, although "
+            f"repository.url in _config.yml is {address}. To choose, set the environment variable "
+            "KCM_LITE_REPOSITORY to the repository's URL, or clear repository.url."
+        )
 
 
 def remote(root: Path) -> str:
