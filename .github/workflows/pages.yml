@@ -18,7 +18,7 @@ jobs:
       - uses: actions/setup-python@v6
         with: {python-version: "3.11", cache: pip, cache-dependency-path: "requirements*.txt"}
       - id: pages
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       - run: make pdf epub
         env: {KCM_LITE_SITE: "${{ steps.pages.outputs.base_url }}"}
       - run: make book
