@@ -31,7 +31,7 @@ def checks_in(cells: Sequence[Cell]) -> Iterator[dict[str, str]]:
     above: list[Cell] = []  # the exported cells since the last plain one
     for cell in cells:
         exercise = re.search(r'^check\("[\w.]+", (\w+)\)', cell.source, re.MULTILINE)
-        chapter = re.search(r"check_manager\(.*chapter=(\d)", cell.source)
+        chapter = re.search(r"check_manager\(.*chapter=(\d+)", cell.source)
         feature = re.search(r'check_manager\(.*feature="(\w+)"', cell.source)
         if cell.target:
             yield _check("blank", cell.id, f"Blank: {cell.target}", cell)
