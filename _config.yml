@@ -18,6 +18,10 @@ execute:
   timeout: 600 # seconds per cell; notebooks run in parallel and share the cores
   stderr_output: warn
 
+parse:
+  # Jupyter Book's defaults, and amsmath, because Jupyter shows \begin{align} without dollars too.
+  myst_enable_extensions: [amsmath, colon_fence, dollarmath, linkify, substitution, tasklist]
+
 html:
   home_page_in_navbar: true
   use_multitoc_numbering: false
@@ -159,6 +163,7 @@ sphinx:
     # Formulas have no space inside their dollars: so $NS and $setElementOrder in prose are none.
     myst_dmath_allow_space: false
     myst_dmath_allow_digits: false
+    myst_dmath_double_inline: true # as in Jupyter, $$...$$ can be inside a paragraph
     html_context: {default_mode: auto}
     # A depth of 0 collapses the parts of the sidebar. navigation.py keeps the first one open.
     html_theme_options: {navbar_persistent: [], show_navbar_depth: 0}

@@ -31,6 +31,7 @@ from kcm_book.pages import (
     repository,
     search,
     selection,
+    widgets,
 )
 from kcm_book.reference import api, manual, source_pages
 
@@ -99,7 +100,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_post_transform(appendix.FoldAppendix)
     app.add_post_transform(cells.ExportBadge)
     app.add_post_transform(cells.BreakLongNames)
-    app.add_html_math_renderer("kcm_mathml", (mathml.inline, None), (mathml.block, None))
+    app.add_post_transform(widgets.ExplainWidgets)
     app.add_post_transform(repository.LaunchLinks)
     app.setup_extension("sphinx.ext.autodoc")
     app.add_autodocumenter(api.StructDocumenter)
@@ -129,6 +130,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     licenses.setup(app)
     live.setup(app)
     manual.setup(app)
+    mathml.setup(app)
     search.setup(app)
     selection.setup(app)
     app.connect("build-finished", moved.write_old_addresses, priority=900)

@@ -13,9 +13,13 @@ from jupyter_book.config import get_final_config  # type: ignore[import-untyped]
 from sphinx.addnodes import pending_xref
 from sphinx.application import Sphinx
 from sphinx.util.docutils import docutils_namespace, patch_docutils
+from sphinx.util.matching import patmatch
+from sphinx_external_toc.api import SiteMap  # type: ignore[import-untyped]
+from sphinx_external_toc.parsing import parse_toc_yaml  # type: ignore[import-untyped]
 
 import kcm_lite
 from kcm_book.documents import chapters
+from kcm_book.documents.builder import EpubBuilder
 from kcm_book.pages import mathml, part_one, selection
 
 HERE = Path(__file__).parent
@@ -45,6 +49,7 @@ def build(root: Path, folder: Path) -> Path:
         "html_static_path": [str(HERE / "document.css"), str(HERE.parent / "static/kcm_print.css")],
         "html_baseurl": address.rstrip("/"),
         "html_math_renderer": "kcm_mathml",
+        "kcm_build_folder": str(root / "_build"),
         "pygments_style": "xcode",
         "epub_basename": "book",
         "epub_description": "Build a controller manager",
@@ -71,17 +76,24 @@ def _read(app: Sphinx, page: str, source: list[str]) -> None:
 
 
 def _link_to_site(app: Sphinx, doctree: nodes.document) -> None:
-    """Link to the other pages on the site. Without its address, set their names in italics."""
+    """Link to the other pages on the site. If it lacks a page or an address, use italics."""
+    contents = parse_toc_yaml(Path(app.srcdir, "_toc.yml"))
     for link in list(doctree.findall(pending_xref)):
         if link["refdomain"] == "doc" and link["reftarget"] not in part_one.PAGES:
             address = f"{app.config.html_baseurl}/{link['reftarget']}.html"
             if section := link.get("reftargetid"):
                 address += f"#{nodes.make_id(section)}"
             text = link[0].children or [nodes.Text(link["reftarget"])]
-            if app.config.html_baseurl:
+            if app.config.html_baseurl and _is_listed(link["reftarget"], contents):
                 link.replace_self(nodes.reference("", "", *text, refuri=address))
             else:
                 link.replace_self(nodes.emphasis("", "", *text))
+
+
+def _is_listed(page: str, contents: SiteMap) -> bool:
+    if any(page + suffix in contents for suffix in ("", ".ipynb", ".md")):
+        return True
+    return any(patmatch(page, pattern) for pattern in contents.globs())
 
 
 def _finish_page(
@@ -120,7 +132,8 @@ def _split_lines(block: Tag) -> None:
 
 def setup(app: Sphinx) -> None:
     """Register the listeners."""
-    app.add_html_math_renderer("kcm_mathml", (mathml.inline, None), (mathml.block, None))
+    app.add_builder(EpubBuilder, override=True)
+    mathml.setup(app)
     app.connect("source-read", _read)
     app.connect("doctree-read", _link_to_site)
     selection.setup(app)

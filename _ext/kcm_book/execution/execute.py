@@ -103,21 +103,23 @@ def _precomputing_labs(notebook: nbformat.NotebookNode) -> Iterator[None]:
 
 
 def _unwrap_widgets(notebook: nbformat.NotebookNode) -> None:
-    """Replace each widget with what it has shown, because its controls need a kernel."""
+    """Add what each widget has shown. ``pages/widgets.py`` replaces the rest of it with a note."""
     models = notebook.metadata.pop("widgets", {}).get(WIDGET_STATE, {}).get("state", {})
 
-    def shown_in(model_id: str) -> Iterator[Any]:
+    def shown_in(model_id: str, view: Any) -> Iterator[Any]:
         state = models[model_id.removeprefix("IPY_MODEL_")]["state"]
+        if "outputs" not in state and "children" not in state:
+            yield view
         yield from map(nbformat.from_dict, state.get("outputs", ()))
         for child in state.get("children", ()):
-            yield from shown_in(child)
+            yield from shown_in(child, view)
 
     for cell in notebook.cells:
         if cell.cell_type == "code":
             outputs, cell.outputs = cell.outputs, []
             for output in outputs:
                 view = output.get("data", {}).get(WIDGET_VIEW)
-                cell.outputs += shown_in(view["model_id"]) if view else [output]
+                cell.outputs += shown_in(view["model_id"], output) if view else [output]
             # `interact` catches an error, and shows it in its widget.
             if error := next((o for o in cell.outputs if o.output_type == "error"), None):
                 raise CellExecutionError.from_cell_and_msg(cell, error)

@@ -1,0 +1,36 @@
+// Converts a page's formulas from TeX to MathML: node temml.mjs FOLDER < formulas.json
+import { json } from "node:stream/consumers";
+import { pathToFileURL } from "node:url";
+
+const { default: temml } = await import(pathToFileURL(`${process.argv[2]}/dist/temml.mjs`).href);
+const DEFINES_MACRO = /\\(newcommand|renewcommand|def)\b/;
+const NEW_COMMAND = /\\newcommand\s*(?=\{?(\\[a-zA-Z]+))/g;
+const macros = {};
+
+/**
+ * @param {string} tex
+ * @param {boolean} displayMode
+ */
+function convert(tex, displayMode) {
+  try {
+    const options = { displayMode, throwOnError: true, xml: true };
+    const mathml = temml.renderToString(tex, { ...options, macros: { ...macros } });
+    // As in Jupyter, a macro applies to the rest of the page.
+    if (DEFINES_MACRO.test(tex)) Object.assign(macros, temml.definePreamble(tex, { ...options, macros }));
+    return { mathml };
+  } catch (error) {
+    return { error: /** @type {Error} */ (error).message.split(" at position")[0].trim() };
+  }
+}
+
+const formulas = /** @type {[string, boolean][]} */ (await json(process.stdin));
+const results = formulas.map(([source, displayMode]) => {
+  // Temml has more macros than TeX, such as \R, and would refuse to define them again.
+  const tex = source.replace(NEW_COMMAND, "\\def$1{}\\renewcommand");
+  const result = convert(tex, displayMode);
+  if (result.mathml || !displayMode) return result;
+  // Sphinx lets & align the lines of a formula that has no environment.
+  const aligned = convert(`\\begin{align*}${tex}\n\\end{align*}`, displayMode);
+  return aligned.mathml ? aligned : result;
+});
+process.stdout.write(JSON.stringify(results));
