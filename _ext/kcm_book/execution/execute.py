@@ -43,10 +43,11 @@ MAX_KERNELS = 4  # limits memory use, because each kernel may start a process pe
 class Execution:
     """One run of a notebook, which another thread can cancel."""
 
-    def __init__(self, path: Path, timeout: int) -> None:
+    def __init__(self, path: Path, timeout: int, keep_views: bool = False) -> None:
         self.path = path
         self.notebook = nbformat.read(path, as_version=4)
         self._timeout = timeout
+        self._keep_views = keep_views
         self._kernel: AsyncKernelManager | None = None
         self._cancelled = threading.Event()
 
@@ -70,7 +71,7 @@ class Execution:
                 self._kernel.ip = str(Path(sockets, "kernel"))
             with _precomputing_labs(self.notebook):
                 client.execute(cwd=str(self.path.parent), cleanup_kc=True)
-        _unwrap_widgets(self.notebook)
+        _unwrap_widgets(self.notebook, self._keep_views)
         return time.monotonic() - start
 
     def cancel(self) -> None:
@@ -102,13 +103,16 @@ def _precomputing_labs(notebook: nbformat.NotebookNode) -> Iterator[None]:
         cell.source, cell.outputs = source, cell.outputs[-1:]
 
 
-def _unwrap_widgets(notebook: nbformat.NotebookNode) -> None:
-    """Add what each widget has shown. ``pages/widgets.py`` replaces the rest of it with a note."""
+def _unwrap_widgets(notebook: nbformat.NotebookNode, keep_views: bool) -> None:
+    """Replace each widget with what it has shown, because its controls need a kernel.
+
+    With ``keep_views``, its view stays in place of each control, for ``pages/widgets.py``.
+    """
     models = notebook.metadata.pop("widgets", {}).get(WIDGET_STATE, {}).get("state", {})
 
     def shown_in(model_id: str, view: Any) -> Iterator[Any]:
         state = models[model_id.removeprefix("IPY_MODEL_")]["state"]
-        if "outputs" not in state and "children" not in state:
+        if keep_views and "outputs" not in state and "children" not in state:
             yield view
         yield from map(nbformat.from_dict, state.get("outputs", ()))
         for child in state.get("children", ()):
@@ -133,7 +137,7 @@ def fill_cache(app: Sphinx, env: BuildEnvironment, docnames: list[str]) -> None:
     pending = []
     for path in sorted(Path(env.doc2path(name)) for name in docnames):
         if path.suffix == ".ipynb":
-            execution = Execution(path, app.config.nb_execution_timeout)
+            execution = Execution(path, app.config.nb_execution_timeout, keep_views=True)
             try:
                 cache.match_cache_notebook(execution.notebook)
             except KeyError:
