@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import shutil
 import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -23,11 +24,19 @@ def build_pdf(folder: Path) -> bytes:
     """Return the PDF. Only this format needs a browser and the development requirements."""
     from kcm_book.documents import pdf
     from kcm_book.export.figure_images import NO_BROWSER, find_browser
+    from playwright.sync_api import Error
 
     browser = find_browser()
     if browser is None:
         sys.exit(f"The PDF needs Chromium or Chrome. {NO_BROWSER}.\n{GET_BROWSER}")
-    return pdf.print_pages(epub.build(ROOT, folder).parent / "book", browser)
+    try:
+        return pdf.print_pages(epub.build(ROOT, folder).parent / "book", browser)
+    except Error as error:
+        sys.exit(
+            f"{browser} could not print the PDF: {error.message.splitlines()[0]}\n"
+            "To use another browser, set KCM_LITE_CHROMIUM to its path. "
+            "A snap can read the book only if it is in your home directory."
+        )
 
 
 def main(argv: list[str] | None = None) -> None:
@@ -43,14 +52,16 @@ def main(argv: list[str] | None = None) -> None:
         if notebook.stem not in NOTEBOOKS:
             remedy = "If it is a new chapter, run: make export"
             print(f"Warning: {notebook} is left out. {remedy}", file=sys.stderr)
-    with TemporaryDirectory() as folder:
+    path = ROOT / "_build" / downloads.FOLDER / downloads.FILES[kind]
+    path.parent.mkdir(parents=True, exist_ok=True)
+    # A snap of Chromium cannot read the system's temporary folder, because it has its own.
+    with TemporaryDirectory(dir=path.parent) as folder:
         if kind == "pdf":
             content = build_pdf(Path(folder))
         else:
             content = epub.build(ROOT, Path(folder)).read_bytes()
-    path = ROOT / "_build" / downloads.FOLDER / downloads.FILES[kind]
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(content)
+        path.write_bytes(content)
+        shutil.copyfile(Path(folder, epub.SOURCES), downloads.record_of(path))
     print(f"Wrote {path.relative_to(ROOT)}. The next build of the site links to it.")
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from pathlib import Path
@@ -20,10 +21,14 @@ from sphinx_external_toc.parsing import parse_toc_yaml  # type: ignore[import-un
 import kcm_lite
 from kcm_book.documents import chapters
 from kcm_book.documents.builder import EpubBuilder
-from kcm_book.pages import mathml, part_one, selection
+from kcm_book.pages import downloads, mathml, part_one, selection
 
 HERE = Path(__file__).parent
 TITLE_PAGE = "book/index"
+SETTINGS = ("_config.yml", "_toc.yml", "kcm_lite/__init__.py", "kcm_lite/_editions/chapters.json")
+"""The files with the title, the pages to link to, the version and the list of chapters."""
+SOURCES = "sources.json"
+"""The digests of the files that a build has read, in its folder."""
 CHAPTER_LINK = re.compile(r"^(\w+)\.(?:html|ipynb)\b")
 PLAIN_TOKEN = re.compile(r'<span class="[nopw]">([^<]*)</span>')
 """A name, an operator or punctuation has no color, but would still get its own tag in the PDF."""
@@ -59,10 +64,15 @@ def build(root: Path, folder: Path) -> Path:
         "epub_tocscope": "includehidden",  # the default loses the folder of the title page
         "epub_use_index": False,
     }
+    notebooks = [f"{page}.ipynb" for page in part_one.PAGES]
+    sources = downloads.digests(root, [*notebooks, *SETTINGS])
     with patch_docutils(), docutils_namespace():
         app = Sphinx(root, None, folder / "epub", folder / "doctrees", "epub", config, None)
         app.builder.supported_data_uri_images = False  # some e-readers show only image files
         app.build()
+    for included in app.env.dependencies.values():  # such as images
+        sources |= downloads.digests(root, included)
+    (folder / SOURCES).write_text(json.dumps(sources), encoding="utf-8")
     return folder / "epub/book.epub"
 
 

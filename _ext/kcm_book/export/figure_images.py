@@ -24,8 +24,17 @@ BROWSERS = (
     "google-chrome",
     "google-chrome-stable",
     "chrome",
+    "/snap/bin/chromium",
+    "/Applications/Chromium.app/Contents/MacOS/Chromium",
+    "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
+    "$HOME/Applications/Chromium.app/Contents/MacOS/Chromium",
+    "$HOME/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
+    "%ProgramFiles%/Google/Chrome/Application/chrome.exe",
+    "%ProgramFiles(x86)%/Google/Chrome/Application/chrome.exe",
+    "%LocalAppData%/Google/Chrome/Application/chrome.exe",
 )
-NO_BROWSER = "Chromium is not on PATH; install it, or set KCM_LITE_CHROMIUM to its path"
+"""The names to look for on ``PATH``, and then the places that installers use."""
+NO_BROWSER = "Chromium was not found; install it, or set KCM_LITE_CHROMIUM to its path"
 DRAW = """async ({ data, layout }) => {
   await Plotly.newPlot("plot", data, layout, { staticPlot: true });
 }"""
@@ -33,7 +42,8 @@ DRAW = """async ({ data, layout }) => {
 
 def find_browser() -> str | None:
     """Return the path of Chromium or Chrome, if there is one."""
-    program = os.environ.get("KCM_LITE_CHROMIUM") or next(filter(shutil.which, BROWSERS), "")
+    usual = map(os.path.expandvars, BROWSERS)
+    program = os.environ.get("KCM_LITE_CHROMIUM") or next(filter(shutil.which, usual), "")
     return shutil.which(program)
 
 
