@@ -10,8 +10,8 @@ from bs4 import BeautifulSoup
 from markdown_it import MarkdownIt
 
 from kcm_lite._workbook import images
-from tools.pages import CHAPTERS
-from tools.style.book import Book
+from kcm_book.page_lists import CHAPTERS
+from kcm_book.style.book import Book
 
 
 def check(book: Book) -> Iterator[str]:
