@@ -9,6 +9,7 @@ from typing import Any
 
 import msgspec
 import pytest
+from bs4 import BeautifulSoup
 from docutils import nodes
 from docutils.core import publish_doctree
 from kcm_book.pages import cells, repository
@@ -29,7 +30,13 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     root = lay_book(tmp_path_factory.mktemp("book"))
     (root / "book/guides").mkdir()
     (root / "book/guides/edit_and_export_the_code.md").write_text(
-        "# Edit the code\n", encoding="utf-8"
+        "# Edit the code\n\n![a](<../my é.SVG>)\n\n*A `caption`.*\n\n"
+        "![b](../dark.svg)\n\n*Only* prose.\n",
+        encoding="utf-8",
+    )
+    (root / "book/my é.SVG").write_text("<svg/>")
+    (root / "book/dark.svg").write_text(
+        "<svg><style>@media (prefers-color-scheme) {}</style></svg>"
     )
     with (root / "_toc.yml").open("a") as toc:
         toc.write("- file: book/guides/edit_and_export_the_code\n")
@@ -62,6 +69,16 @@ def test_an_exported_cell_has_a_badge_instead_of_its_directive(page: str) -> Non
     assert "#| export" not in page and "#|" not in page
     assert page.count('class="kcm-export"') == 1
     assert '<pre><span></span><span class="k">def</span>' in page, "no blank lines are left on top"
+
+
+def test_an_image_has_its_caption_a_plain_name_and_its_own_dark_colors(site: Path) -> None:
+    path = site / "book/guides/edit_and_export_the_code.html"
+    page = BeautifulSoup(path.read_text(encoding="utf-8"), "html.parser")
+    assert [each.text for each in page.select(".kcm-image .caption-text")] == ["A caption."]
+    assert [each["alt"] for each in page.select("article img.dark-light")] == ["b"]
+    address = str(page.select(".kcm-image img")[0]["src"])
+    assert re.fullmatch(r"[\w./]+\.svg", address, re.ASCII)
+    assert (path.parent / address).exists()
 
 
 def test_long_names_in_a_table_break_between_their_parts(page: str) -> None:

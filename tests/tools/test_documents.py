@@ -19,6 +19,7 @@ from kcm_lite._workbook.cells import NOTEBOOKS, code_of
 from tests.support.documents import letters
 from tests.support.programs import chromium
 from tests.support.tools import ROOT
+from tests.work.support import book_images
 from tools import documents
 
 pytestmark = pytest.mark.slow
@@ -61,6 +62,12 @@ def test_the_epub_has_every_image_step_and_solution(built):
             content = letters("".join(page.itertext()))
             assert [text for text in texts if letters(text) not in content] == []
             assert not re.search("RunAllCells|openchapter|Runthenotebooktomove", content)
+
+
+def test_the_epub_has_every_drawing(built):
+    with ZipFile(built) as archive:
+        packed = {archive.read(name) for name in archive.namelist()}
+    assert [path for path, content in book_images().items() if content not in packed] == []
 
 
 def test_a_link_leads_into_the_epub_or_to_the_site(built):

@@ -54,6 +54,9 @@ def book():
         (second_part, second_part.OVERVIEW, "22_cronjob", "other", "as _toc.yml does"),
         (second_part, second_part.OVERVIEW, "### ", "### Renamed ", "as _toc.yml does"),
         (house, JOB, "## Completions", "### Completions", "skips a level"),
+        (images, LESSON, "<!-- launch-links -->", "![a](images/a.svg)", "a.svg is missing"),
+        (images, JOB, "<!-- save-work -->", "![a](../a.png)", "downloads would lack"),
+        (images, JOB, "<!-- save-work -->", "<img src='images/a.png'>", "downloads would lack"),
         (contents, LESSON, '"live"', '"other"', "readers have drafts"),
     ],
 )
@@ -61,7 +64,7 @@ def test_a_mistake_in_a_page_is_named(book, group, name, old, new, remedy):
     page = book.pages[name]
     edited = replace(page, notebook=json.loads(json.dumps(page.notebook).replace(old, new)))
     others = book.pages
-    if group in (house, second_part) and remedy not in ("same title", "as _toc.yml does"):
+    if group in (house, images, second_part) and remedy not in ("same title", "as _toc.yml does"):
         others = {}  # which is faster
     assert remedy in "\n".join(group.check(replace(book, pages=others | {name: edited})))
 

@@ -9,9 +9,9 @@ from urllib.parse import unquote, urlsplit
 from bs4 import BeautifulSoup
 from markdown_it import MarkdownIt
 
-from kcm_lite._workbook import images
 from kcm_book.page_lists import CHAPTERS
 from kcm_book.style.book import Book
+from kcm_lite._workbook import images
 
 
 def check(book: Book) -> Iterator[str]:
