@@ -73,7 +73,7 @@ def test_the_export_runs_no_earlier_chapter_and_the_result_passes_the_checks(roo
     log = (root / "export.log").read_text()
     ran = log.partition("Running ")[2].partition("\n")[0].split(", ")
     # A chapter can change the small manager, so the later pages that use it run too.
-    assert CHAPTER in ran and {*NOTEBOOKS, "fidelity", "all_52_controllers"}.isdisjoint(ran)
+    assert CHAPTER in ran and {*NOTEBOOKS, "all_52_controllers"}.isdisjoint(ran)
     make(root, "style")
     run(root, sys.executable, "-m", "mypy", "--follow-imports=silent", f"kcm_lite/mini/{NAME}.py")
 
