@@ -51,9 +51,9 @@ def make(root, *arguments):
 def root(tmp_path_factory):
     root = tmp_path_factory.mktemp("clone")
     copy_repository(root)
-    for name in "_ext", "tests/data/released", "tests/compat":
+    for name in "tests/data/released", "tests/compat":
         shutil.copytree(ROOT / name, root / name, ignore=shutil.ignore_patterns("*.pyc.*"))
-    for name in "Makefile", "_config.yml", ".gitignore", "tests/__init__.py", "tests/released.py":
+    for name in "Makefile", "_config.yml", ".gitignore":
         shutil.copy(ROOT / name, root / name)
     for command in ("init", "add .", "-c user.name=a -c user.email=a@b commit --no-gpg-sign -m a"):
         run(root, "git", *command.split())
@@ -70,7 +70,10 @@ def root(tmp_path_factory):
 
 
 def test_the_export_runs_no_earlier_chapter_and_the_result_passes_the_checks(root):
-    assert f"Running {CHAPTER}, use_the_python_library\n" in (root / "export.log").read_text()
+    log = (root / "export.log").read_text()
+    ran = log.partition("Running ")[2].partition("\n")[0].split(", ")
+    # A chapter can change the small manager, so the later pages that use it run too.
+    assert CHAPTER in ran and {*NOTEBOOKS, "all_52_controllers"}.isdisjoint(ran)
     make(root, "style")
     run(root, sys.executable, "-m", "mypy", "--follow-imports=silent", f"kcm_lite/mini/{NAME}.py")
 

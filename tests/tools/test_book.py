@@ -3,25 +3,23 @@
 import ast
 import json
 import re
-import sys
 from html import unescape
 from pathlib import Path
 from typing import Any
 
 import msgspec
 import pytest
+from bs4 import BeautifulSoup
 from docutils import nodes
 from docutils.core import publish_doctree
+from kcm_book.pages import cells, repository
+from kcm_book.pages.navigation import share_navigation
+from kcm_book.reference import api
 from nbformat import NotebookNode, from_dict
 from sphinx.errors import ConfigError
 
 import kcm_lite
-from tests.support.tools import INDEX, PAGE, ROOT, build_book, code, lay_book, text, write_notebook
-
-sys.path.append(str(ROOT / "_ext"))
-from kcm_book.pages import cells, repository
-from kcm_book.pages.navigation import share_navigation
-from kcm_book.reference import api
+from tests.support.tools import INDEX, PAGE, build_book, code, lay_book, text, write_notebook
 
 pytestmark = pytest.mark.slow
 
@@ -32,7 +30,13 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     root = lay_book(tmp_path_factory.mktemp("book"))
     (root / "book/guides").mkdir()
     (root / "book/guides/edit_and_export_the_code.md").write_text(
-        "# Edit the code\n", encoding="utf-8"
+        "# Edit the code\n\n![a](<../my é.SVG>)\n\n*A `caption`.*\n\n"
+        "![b](../dark.svg)\n\n*Only* prose.\n",
+        encoding="utf-8",
+    )
+    (root / "book/my é.SVG").write_text("<svg/>")
+    (root / "book/dark.svg").write_text(
+        "<svg><style>@media (prefers-color-scheme) {}</style></svg>"
     )
     with (root / "_toc.yml").open("a") as toc:
         toc.write("- file: book/guides/edit_and_export_the_code\n")
@@ -65,6 +69,16 @@ def test_an_exported_cell_has_a_badge_instead_of_its_directive(page: str) -> Non
     assert "#| export" not in page and "#|" not in page
     assert page.count('class="kcm-export"') == 1
     assert '<pre><span></span><span class="k">def</span>' in page, "no blank lines are left on top"
+
+
+def test_an_image_has_its_caption_a_plain_name_and_its_own_dark_colors(site: Path) -> None:
+    path = site / "book/guides/edit_and_export_the_code.html"
+    page = BeautifulSoup(path.read_text(encoding="utf-8"), "html.parser")
+    assert [each.text for each in page.select(".kcm-image .caption-text")] == ["A caption."]
+    assert [each["alt"] for each in page.select("article img.dark-light")] == ["b"]
+    address = str(page.select(".kcm-image img")[0]["src"])
+    assert re.fullmatch(r"[\w./]+\.svg", address, re.ASCII)
+    assert (path.parent / address).exists()
 
 
 def test_long_names_in_a_table_break_between_their_parts(page: str) -> None:
