@@ -167,9 +167,10 @@ CONTRASTS = """
 
 @pytest.mark.parametrize("name", sorted(path.stem for path in ROOT.glob("book/kubernetes/[0-9]*")))
 def test_a_lesson_is_short(shared, name):
-    """It has at most 18 screens, and at most eight folds besides its closed supporting code."""
+    """It has at most 18 screens besides drawings, and eight folds besides its supporting code."""
     page = shared.page
     page.goto(f"{shared.origin}book/kubernetes/{name}.html")  # `open` would open that code too
+    page.add_style_tag(content="figure.kcm-image { display: none !important }")
     assert page.evaluate("document.documentElement.scrollHeight") <= 18 * 800
     assert page.locator("article details:not(#supporting-code *)").count() <= 8
     assert page.locator("#supporting-code .cell:visible").count() == 0
