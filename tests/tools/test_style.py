@@ -13,6 +13,7 @@ pytestmark = pytest.mark.slow
 
 JOB = "book/4_job.ipynb"
 LESSON = "book/kubernetes/11_job_in_depth.ipynb"
+LESSON_WITHOUT_OUTPUTS = "book/kubernetes/12_job_policies.ipynb"
 GLOSSARY = "book/reference/glossary.md"
 SCRATCH = "# Write your code here."
 
@@ -37,7 +38,7 @@ def book():
         (house, JOB, SCRATCH, "captioned(figure)", "full sentence"),
         (house, JOB, '["scratch"]', '["opening"]', "only one figure"),
         (house, LESSON, "Prerequisites:", "Prerequisites: [A](22_cronjob.ipynb),", "comes later"),
-        (house, LESSON, '"outputs": []', '"outputs": [{}]', "make export"),
+        (house, LESSON_WITHOUT_OUTPUTS, '"outputs": []', '"outputs": [{}]', "make export"),
         (house, GLOSSARY, "kcm-jupyter", "other", "cannot show"),
         (house, GLOSSARY, "{glossary}\\n", "{glossary}\\nzz\\n\\n", "sort the terms"),
         (house, GLOSSARY, " See [", " [", "one indented line"),
