@@ -1,6 +1,7 @@
 """The project's tests for any operator find ordinary bugs, and accept correct operators."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -16,7 +17,7 @@ from kcm_lite.notebook._chapters import library, project
 from tests.book import guides
 from tests.mini.workloads import crd
 from tests.support.project import unpack
-from tests.support.trials import evenly_spaced, trials
+from tests.support.trials import chosen, trials
 
 pytestmark = pytest.mark.slow
 
@@ -80,6 +81,16 @@ RETURNS_EARLY = """\
         return
 """
 AGE = 'time.time() - datetime.fromisoformat(website["metadata"]["creationTimestamp"]).timestamp()'
+TRUSTS_A_HASH = """\
+async def ensure_if_changed(controller, desired):
+    digest = fingerprint(repr(desired))
+    desired["metadata"]["annotations"] = {"hash": digest}
+    actual = find_actual(controller, desired)
+    if not actual or actual["metadata"]["annotations"]["hash"] != digest:
+        await ensure(controller, desired)
+"""
+POD_LABELS = '{f"{GROUP}/website": website["metadata"]["name"]}'
+SECRET = '{"kind": "Secret", "metadata": child_metadata(website), "stringData": %s}'
 BUGS = {
     "ignores edits": (
         "edited",
@@ -96,6 +107,51 @@ BUGS = {
         "edited",
         "was `spec.replicas: (left out)`",
         (CODE, '.get("replicas", KEEP)', '["replicas"]'),
+    ),
+    "optional spec": ("edited", "add `required: [spec]`", (CRD, "required: [spec]", "")),
+    "field without a schema": (
+        "edited",
+        "was `spec.title: (left out)`",
+        in_sync('website["spec"]["title"]'),
+        ("example.yaml", "  replicas:", "  title: Blog\n  replicas:"),
+        (CRD, "[pages]", "[pages]\n            x-kubernetes-preserve-unknown-fields: true"),
+    ),
+    "never scales": (
+        "edited",
+        "spec.replicas differs: got 2, expected 3\nThis is probably a bug.",
+        (CODE, ENSURE, f"find_actual(controller, new_deployment(website)) or {ENSURE}"),
+        ("tests/settings.py", "NOT_EDITED = []", 'NOT_EDITED = ["spec.pages"]'),
+    ),
+    "outdated Secret": (
+        "edited",
+        "Secret/blog in default: data.extra differs\n",
+        in_sync(
+            "secret = " + SECRET % 'website["spec"]["pages"]',
+            "find_actual(controller, secret) or await ensure(controller, secret)",
+        ),
+        (CODE, "", 'CHILD_KINDS += ("Secret",)'),
+    ),
+    "trusts a hash": (
+        "repairs",
+        "Deployment/blog in default: an edit to spec.replicas stays",
+        (CODE, ENSURE, ENSURE.replace("ensure", "ensure_if_changed")),
+        (CODE, "", TRUSTS_A_HASH),
+    ),
+    "labels in a selector": (
+        "new_label",
+        "field is immutable",
+        (CODE, POD_LABELS, f'{POD_LABELS} | website["metadata"].get("labels", {{}})'),
+    ),
+    "no retry": (
+        "no_crash",
+        "blog-extra",
+        in_sync(
+            'if "annotations" not in website["metadata"]:',
+            '    done = changed(website, "metadata", annotations={"done": "yes"})',
+            "    await controller.client.update(done)",
+            f"    await ensure(controller, {SUFFIXED})",
+        ),
+        (CODE, "", "from .objects import changed"),
     ),
     "modifies its defaults": (
         "edited",
@@ -245,15 +301,76 @@ BUGS = {
         in_sync('open("example.yaml").close()'),
     ),
 }
+CLAIMS = {
+    "`datetime.now()` in the status": "hot loop",
+    "A child that is never updated": "ignores edits",
+    '`obj["spec"]` without `required: [spec]`': "optional spec",
+    "Trusting a hash in an annotation": "trusts a hash",
+    "The owner's labels in a selector": "labels in a selector",
+    "A fixed child name": "fixed name",
+    "An early return": "early return",
+    "`hash()` in a pod template": "hash",
+    "A child without an owner": "no owner",
+    "A Role that grants more than the operator has": "escalation",
+    "A misspelled flag": "flag",
+    "A missing dependency": "dependency",
+    "A write that is never retried": "no retry",
+}
+USUAL_BUGS = [
+    "never scales",
+    "optional spec",
+    "trusts a hash",
+    "long name",
+    "escalation",
+    "host name",
+    "file outside the package",
+]
 
 
-@pytest.mark.parametrize("bug", evenly_spaced(list(BUGS), usual=5))
+def test_each_bug_that_the_guide_claims_to_find_is_planted(original):
+    table = (original / "TOOLKIT.md").read_text().split("A bug that it finds")[1].split("\n\n")[0]
+    assert [row.split("|")[2].strip() for row in table.splitlines()[2:]] == list(CLAIMS)
+    assert set(CLAIMS.values()) <= set(BUGS)
+
+
+@pytest.mark.parametrize("bug", chosen(BUGS, usual=USUAL_BUGS))
 def test_a_bug_fails_with_its_cause(folder, bug):
     selection, message, *edits = BUGS[bug]
     for each in edits:
         edit(folder, *each)
     status, output = run_tests(folder, selection)
     assert status == 1 and message in output, output
+
+
+UNTRIED = {
+    "ignored field": (
+        "ends_like",
+        "no effect on the children that are compared: Website spec.replicas. ",
+        (CODE, 'website["spec"].get("replicas", KEEP)', "1"),
+    ),
+    "no child": (
+        "settles",
+        "The example got no child",
+        (CODE, REPORTING, f"    if time.gmtime().tm_hour != 3: return\n{REPORTING}"),
+        (CODE, "", "import time"),
+        in_sync("misspelled"),
+    ),
+    "only an initial number": (
+        "repairs",
+        "The repair of an edited child was not tried",
+        (CODE, 'website["spec"].get("replicas", KEEP)', 'KEEP if "status" in website else 2'),
+    ),
+    "not ready": ("settles", "blog is not ready", (CODE, 'True, "RolledOut"', 'False, "Never"')),
+}
+
+
+@pytest.mark.parametrize("case", chosen(UNTRIED, usual=["ignored field", "no child"]))
+def test_a_pass_says_what_it_has_not_shown(folder, case):
+    selection, message, *edits = UNTRIED[case]
+    for each in edits:
+        edit(folder, *each)
+    status, output = run_tests(folder, selection)
+    assert status == 0 and message in output, output
 
 
 def test_the_settings_allow_a_kept_child_and_a_changing_field(folder):
@@ -298,17 +415,52 @@ def use_operator(folder, name):
     edit(folder, "my_manager/operator.py", "new_website_controller", "build")
     edit(folder, RBAC, "websites", f"{name}s")
     edit(folder, RBAC, "watch, update]", "watch, update, delete]")
-    edit(folder, RBAC, "[configmaps]", "[configmaps, secrets, services]")
-    edit(folder, RBAC, "[deployments]", "[deployments, statefulsets]")
+    edit(folder, RBAC, "[configmaps]", "[configmaps, secrets, services, persistentvolumeclaims]")
+    edit(folder, RBAC, "[apps]", "[apps, batch]")
+    edit(folder, RBAC, "[deployments]", "[deployments, statefulsets, jobs]")
 
 
-@pytest.mark.parametrize("name", ["database", "preview", "labeler"])
+CORRECT = ["database", "preview", "labeler", "cache", "app"]
+
+
+@pytest.mark.parametrize("name", chosen(CORRECT, usual=["database", "preview", "cache"]))
 def test_a_correct_operator_of_another_kind_passes(folder, name):
     use_operator(folder, name)
     status, output = run_tests(
         folder, trials("edited or second or restart_changes", full="not no_crash")
     )
     assert status == 0 and "skipped" not in output, output
+
+
+def test_a_claim_grows_with_the_storage_class_that_the_failure_gives(folder):
+    use_operator(folder, "volume")
+    status, output = run_tests(folder, "ends_like")
+    assert status == 1 and "NOT_EDITED" not in output, output
+    edit(
+        folder,
+        "tests/storage.yaml",
+        "",
+        re.search(r"apiVersion: storage(.+\n)+?allow.*", output)[0],
+    )
+    edit(folder, "tests/settings.py", "", 'PREREQUISITES = ["tests/storage.yaml"]')
+    status, output = run_tests(folder, trials("ends_like", full=""))
+    assert status == 0 and "no effect" not in output, output
+
+
+def test_a_status_without_observed_generation_is_explained(folder):
+    use_operator(folder, "cache")
+    edit(folder, CRD, "observedGeneration", "other")
+    status, output = run_tests(folder, "settles")
+    assert status == 1 and "observedGeneration: {type: integer}" in output, output
+
+
+def test_an_operator_that_deletes_old_jobs_is_told_about_history(folder):
+    use_operator(folder, "schedule")
+    status, output = run_tests(folder, "sibling")
+    assert status == 1 and '"Job/*" to HISTORY' in output and "SINGLETON" not in output, output
+    edit(folder, "tests/settings.py", "HISTORY = []", 'HISTORY = ["Job/*"]')
+    status, output = run_tests(folder, trials("sibling", full="not no_crash"))
+    assert status == 0, output
 
 
 def test_without_cel_the_tests_say_what_they_skip(folder):
@@ -409,10 +561,15 @@ def test_the_guides_recipes_and_a_cluster_scoped_kind_pass_unchanged(folder):
         crd("Backup", "backups", "Namespaced"),
         crd("Tenant", "tenants", "Cluster"),
     ]
+    required = {"Share": ["secretName", "namespaceLabels"], "Backup": ["image"]}
     for each in crds:
         name = {"name": {"type": "string", "maxLength": 52}}
         schema = each["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
         schema["properties"] = {"metadata": {"type": "object", "properties": name}}
+        if fields := required.get(each["spec"]["names"]["kind"]):
+            spec = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
+            schema["properties"]["spec"] = spec | {"required": fields}
+            schema["required"] = ["spec"]
     (folder / CRD).write_text(yaml.safe_dump_all(crds))
     (folder / "example.yaml").write_text(EXAMPLE)
     monitor = "{apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor, metadata: {name: a}}"
@@ -422,4 +579,4 @@ def test_the_guides_recipes_and_a_cluster_scoped_kind_pass_unchanged(folder):
     edit(folder, RBAC, "[configmaps]", "[configmaps, secrets, services, namespaces]")
     edit(folder, RBAC, "[apps]\n  resources: [deployments]", "[batch]\n  resources: [jobs]")
     status, output = run_tests(folder, trials("not no_crash", full=""))
-    assert status == 0 and "warning" not in output, output
+    assert status == 0 and " 1 warning " in output and "sets no number" in output, output
