@@ -146,7 +146,7 @@ BUGS = {
         "no_crash",
         "blog-extra",
         in_sync(
-            'if "annotations" not in website["metadata"]:',
+            'if "done" not in website["metadata"]["annotations"]:',
             '    done = changed(website, "metadata", annotations={"done": "yes"})',
             "    await controller.client.update(done)",
             f"    await ensure(controller, {SUFFIXED})",
