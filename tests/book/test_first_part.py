@@ -107,6 +107,7 @@ RESULTS = {
     "expectations-lab-table": r"seconds *\n.* 20 +10\n.* 14 +10\n.* 10 +10$",
     "options-steps": r"waits 1\.00 s(?s:.*) 1\.0\d+ s .* reads(?s:.*) 2\.0\d+ s .* reads",
     "options-serve": r"node-1",
+    "replicaset-spec": r"web +3 +0 +0 ",
     "replicaset-toy": r"AGE\n(web-.*\n){3}$",
     "replicaset-index": r"'default/web': \['default/a'\], 'default/': \['default/orphan'\]",
     "replicaset-works": r"AGE\n(api-.*\n){2}(web-.*\n){3}$",

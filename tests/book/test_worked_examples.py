@@ -37,7 +37,7 @@ def listing(cell, language):
 )
 def test_the_manifest_is_the_one_that_the_experiment_builds(chapter, text, experiments):
     cells = cells_of(chapter)
-    names = {name: Mock() for name in ("Sandbox", "run", "new_config", "pprint")}
+    names = {name: Mock() for name in ("Sandbox", "run", "new_config")}
     names["workload"] = Mock(side_effect=InterruptedError)
     for experiment in experiments:
         with suppress(InterruptedError):
