@@ -74,7 +74,7 @@ def test_an_exported_cell_has_a_badge_instead_of_its_directive(page: str) -> Non
 def test_an_image_has_its_caption_a_plain_name_and_its_own_dark_colors(site: Path) -> None:
     path = site / "book/guides/edit_and_export_the_code.html"
     page = BeautifulSoup(path.read_text(encoding="utf-8"), "html.parser")
-    assert [each.text for each in page.select(".kcm-image .caption-text")] == ["A caption."]
+    assert [each.text for each in page.select(".kcm-image figcaption p")] == ["A caption."]
     assert [each["alt"] for each in page.select("article img.dark-light")] == ["b"]
     address = str(page.select(".kcm-image img")[0]["src"])
     assert re.fullmatch(r"[\w./]+\.svg", address, re.ASCII)

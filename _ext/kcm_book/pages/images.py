@@ -23,7 +23,7 @@ def _prepare(app: Sphinx, doctree: nodes.document) -> None:
             _, file = app.env.relfn2path(image["uri"])
             if _has_dark_colors(Path(file)):
                 image["classes"].append("dark-light")  # or the dark theme dims it, on white
-        _add_caption(doctree, image)
+        _add_caption(image)
 
 
 def _has_dark_colors(file: Path) -> bool:
@@ -31,17 +31,22 @@ def _has_dark_colors(file: Path) -> bool:
     return is_drawing and b"prefers-color-scheme" in file.read_bytes()
 
 
-def _add_caption(doctree: nodes.document, image: nodes.image) -> None:
+def _add_caption(image: nodes.image) -> None:
     """Make one figure of an image's paragraph and a following one in italics."""
     paragraph = image.parent
     below = paragraph.next_node(descend=False, siblings=True)
     italics = _only_child(below)
     if _only_child(paragraph) is image and isinstance(italics, nodes.emphasis):
         paragraph.parent.remove(below)
-        caption = nodes.caption("", "", *italics.children)
-        figure = nodes.figure("", image, caption, classes=["kcm-image"])
+        # Sphinx would give its own figure node a number, which the notebook does not have.
+        figure = nodes.container(classes=["kcm-image"], is_div=True)
+        figure += [_html("<figure>"), image, _html("<figcaption>")]
+        figure += [nodes.paragraph("", "", *italics.children), _html("</figcaption></figure>")]
         paragraph.replace_self(figure)
-        doctree.set_id(figure)
+
+
+def _html(text: str) -> nodes.raw:
+    return nodes.raw(text=text, format="html")
 
 
 def _only_child(node: nodes.Node | None) -> nodes.Node | None:
