@@ -58,7 +58,7 @@ def test_a_selection_builds_and_runs_without_dead_links(site, context, tmp_path)
         (built / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(site / name, built / name)
 
-    done = build_book(tmp_path)
+    done = build_book(tmp_path, KCM_LITE_REPOSITORY="https://github.com/someone/kcm-lite")
     assert done.returncode == 0, done.stderr
     assert dead_links(built) == []
     assert [name for name in EARLIER if (built / name).exists()] == []
@@ -71,6 +71,8 @@ def test_a_selection_builds_and_runs_without_dead_links(site, context, tmp_path)
         watched.open("book/summary.html")
         expect(article).to_contain_text("Skip Jobs, latency, startup, informer and Cluster.")
         expect(article.locator("p a")).to_have_text(["this"])
+        icon = watched.page.locator(".fa-github")
+        assert "svg" in icon.evaluate("(icon) => getComputedStyle(icon, '::before').maskImage")
         reader.open(3)
         reader.edit("slow-start", "min(count, 500)", "min(count - 1, 500)")
         reader.open(5)

@@ -11,13 +11,14 @@ import msgspec
 import pytest
 from docutils import nodes
 from docutils.core import publish_doctree
-from kcm_book.pages import cells, repository
+from kcm_book.pages import cells, checks, repository
 from kcm_book.pages.navigation import share_navigation
 from kcm_book.reference import api
 from nbformat import NotebookNode, from_dict
 from sphinx.errors import ConfigError
 
 import kcm_lite
+from kcm_lite._workbook.cells import code_of
 from tests.support.tools import INDEX, PAGE, build_book, code, lay_book, text, write_notebook
 
 pytestmark = pytest.mark.slow
@@ -130,7 +131,7 @@ def test_an_explorer_without_figure_has_no_plot(page: str) -> None:
 
 def test_formulas_are_mathml(page: str) -> None:
     assert re.search(r"<math [^>]*>\s*<mfrac>\s*<mi>a</mi>", page)
-    assert re.search(r'<div class="math"><math [^>]*display="block">', page)
+    assert re.search(r'<span class="kcm-formula"><math [^>]*display="block"', page)
 
 
 def test_nothing_comes_from_another_site(site: Path) -> None:
@@ -290,7 +291,31 @@ def test_mistakes_fail_the_build_and_unknown_repositories_show_no_dead_link(tmp_
     assert "../_sources/book/page.ipynb" in page
 
 
+def test_a_widget_and_an_old_document_are_reported_without_failing_the_build(tmp_path):
+    widgets = [
+        code("both", "import ipywidgets as w\nw.interact(lambda a, b: print(a * b), a=41, b=43);"),
+        code("accepted", "w.IntSlider()", "needs-kernel"),
+        code("no-controls", "w.Output()"),
+    ]
+    root = lay_book(tmp_path, [text("title", "# Widgets"), *widgets])
+    (root / "_build/documents").mkdir(parents=True)
+    (root / "_build/documents/kcm-lite.epub").touch()
+    done = build_book(root, KCM_LITE_REPOSITORY="https://github.com/someone/kcm-lite")
+    assert done.returncode == 0, done.stderr
+    assert re.findall(r"book/page.ipynb, cell (\d)", done.stdout) == ["2"]
+    assert "run: make epub book" in done.stdout
+    page = (root / "_build/html/book/page.html").read_text(encoding="utf-8")
+    assert len(re.findall("runs in Jupyter.*?mybinder.org.*?book/page.ipynb", page)) == 2
+    assert "1763\n" in page and "widget-view" not in page
+
+
 # The parts by themselves
+
+
+def test_a_check_can_belong_to_a_chapter_above_nine():
+    cell = code("rules", "result = check_manager(run, new_config, chapter=10)")
+    (check,) = checks.checks_in(code_of({"cells": [{**cell, "cell_type": "code"}]}))
+    assert check["name"] == "10"
 
 
 @pytest.mark.parametrize(
@@ -367,6 +392,18 @@ def test_the_environment_wins_then_the_remote_then_the_configuration(
     monkeypatch.setenv("KCM_LITE_REPOSITORY", "https://intern/x")
     with pytest.raises(ConfigError, match="expected https://"):
         owner()
+
+
+def test_an_overridden_repository_is_reported(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(repository, "remote", lambda root: "git@github.com:remote/x.git")
+    monkeypatch.delenv("KCM_LITE_REPOSITORY", raising=False)
+    for no_conflict in ("", "https://github.com/Remote/x/", repository.JUPYTER_BOOK_DEFAULT):
+        repository.find(tmp_path, no_conflict, "main")
+    assert capsys.readouterr().out == ""
+    for host in ("github.com", "git.example"):
+        repository.find(tmp_path, f"https://user:secret@{host}/config/x", "main")
+        expected = f"remote/x.*https://{host}/config/x.*KCM_LITE_REPOSITORY"
+        assert re.search(expected, capsys.readouterr().out)
 
 
 def test_a_folder_without_git_has_no_remote(tmp_path: Path) -> None:

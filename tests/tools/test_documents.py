@@ -2,6 +2,7 @@
 
 import base64
 import re
+import shutil
 from io import BytesIO
 from xml.etree import ElementTree
 from zipfile import ZipFile
@@ -10,8 +11,11 @@ import nbformat
 import pytest
 from bs4 import BeautifulSoup
 from kcm_book.documents import chapters, epub, pdf
+from kcm_book.export import figure_images
+from kcm_book.pages import downloads, part_one
 from markdown_it import MarkdownIt
 from nbformat.v4 import new_code_cell, new_notebook, new_output
+from playwright.sync_api import Error
 from pypdf import PdfReader
 
 import kcm_lite
@@ -109,4 +113,61 @@ def test_a_plot_without_an_image_is_reported(tmp_path, monkeypatch, saved):
 def test_the_pdf_says_how_to_get_a_browser(monkeypatch, tmp_path):
     monkeypatch.setenv("KCM_LITE_CHROMIUM", str(tmp_path / "missing"))
     with pytest.raises(SystemExit, match="apt install chromium"):
+        documents.main(["pdf"])
+
+
+def test_chrome_is_found_among_the_applications_of_macos(monkeypatch, tmp_path):
+    chrome = "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome"
+    monkeypatch.delenv("KCM_LITE_CHROMIUM", raising=False)
+    monkeypatch.setenv("HOME", str(tmp_path))
+    for path in (chrome, f"{tmp_path}{chrome}"):
+        monkeypatch.setattr(shutil, "which", {path: path}.get)
+        assert figure_images.find_browser() == path
+
+
+@pytest.fixture
+def short_book(tmp_path, monkeypatch):
+    """A book whose documents have one short chapter, with an image and three links."""
+    (tmp_path / "book").mkdir()
+    shutil.copy(ROOT / "_config.yml", tmp_path)
+    for name in ("index", *NOTEBOOKS):
+        shutil.copy(ROOT / f"book/{name}.ipynb", tmp_path / "book")
+    for name in ("listed.md", "matched.md", "omitted.md"):
+        (tmp_path / "book" / name).write_text("# Page")
+    (tmp_path / "book/a.svg").write_text('<svg xmlns="http://www.w3.org/2000/svg"/>')
+    toc = "format: jb-book\nroot: book/index\nchapters: [file: book/listed.md, glob: book/mat*]"
+    (tmp_path / "_toc.yml").write_text(toc)
+    page = "# Title\n\n![A](a.svg) [a](listed.md) [b](matched.md) [c](omitted.md)"
+    monkeypatch.setattr(chapters, "markdown_of", lambda path, cells: page)
+    monkeypatch.setattr(part_one, "PAGES", part_one.PAGES[:1])
+    monkeypatch.setattr(documents, "ROOT", tmp_path)
+    return tmp_path
+
+
+def test_a_document_links_only_to_the_pages_of_a_selection(short_book, monkeypatch):
+    monkeypatch.setenv("KCM_LITE_SITE", "https://example.com")
+    with ZipFile(epub.build(short_book, short_book / "_build")) as archive:
+        page = archive.read(f"book/{NOTEBOOKS[0]}.xhtml").decode()
+    assert re.findall(r"example.com/book/(\w+)", page) == ["listed", "matched"]
+    assert "<em>c</em>" in page
+
+
+def test_a_document_is_outdated_only_by_its_own_sources(short_book):
+    documents.main(["epub"])
+    document = short_book / "_build/documents/kcm-lite.epub"
+    (short_book / "book/listed.md").write_text("# Changed")
+    assert downloads.why_outdated(document, short_book) is None
+    for name in (f"book/{NOTEBOOKS[0]}.ipynb", "book/a.svg", "_toc.yml"):
+        (short_book / name).write_text("changed")
+        assert name in downloads.why_outdated(document, short_book)
+
+
+def test_the_browser_reads_from_the_build_folder_and_its_error_is_short(short_book, monkeypatch):
+    def print_pages(folder, program):
+        assert folder.is_relative_to(short_book / "_build")
+        raise Error("access denied\nCall log")
+
+    monkeypatch.setattr(figure_images, "find_browser", lambda: "chromium")
+    monkeypatch.setattr(pdf, "print_pages", print_pages)
+    with pytest.raises(SystemExit, match="access denied\nTo use another browser"):
         documents.main(["pdf"])

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 from kcm_book.assets import light
 from plotly.offline import get_plotlyjs_version
@@ -43,3 +45,10 @@ def test_icons_become_pictures() -> None:
     )
     assert "%3Cpath d=%22M0 0L9 9z%22/%3E" in sheet
     assert sheet.endswith('.fa-x:before{content:"\\f00"}')
+
+
+def test_every_icon_of_the_theme_has_a_picture() -> None:
+    icons = light.drawings((light.THEME / light.ICONS).read_text(encoding="utf-8"))
+    sheet = (light.THEME / "styles/pydata-sphinx-theme.css").read_text(encoding="utf-8")
+    assert re.findall(r'\.fa-[\w-]+:before\{content:"[^"]', light.draw_icons(sheet, icons)) == []
+    assert "--kcm-outline" in icons["f005"], "a star has two styles"

@@ -5,6 +5,7 @@ import { pathToFileURL } from "node:url";
 const { default: temml } = await import(pathToFileURL(`${process.argv[2]}/dist/temml.mjs`).href);
 const DEFINES_MACRO = /\\(newcommand|renewcommand|def)\b/;
 const NEW_COMMAND = /\\newcommand\s*(?=\{?(\\[a-zA-Z]+))/g;
+const ENVIRONMENT = /\\begin(\{[^}]+\}).*?\\end\1/gs;
 const macros = {};
 
 /**
@@ -27,10 +28,8 @@ const formulas = /** @type {[string, boolean][]} */ (await json(process.stdin));
 const results = formulas.map(([source, displayMode]) => {
   // Temml has more macros than TeX, such as \R, and would refuse to define them again.
   const tex = source.replace(NEW_COMMAND, "\\def$1{}\\renewcommand");
-  const result = convert(tex, displayMode);
-  if (result.mathml || !displayMode) return result;
-  // Sphinx lets & align the lines of a formula that has no environment.
-  const aligned = convert(`\\begin{align*}${tex}\n\\end{align*}`, displayMode);
-  return aligned.mathml ? aligned : result;
+  // Unlike TeX, Sphinx lets a formula break and align its lines outside an environment.
+  const hasLines = displayMode && /\\\\|(?<!\\)&/.test(tex.replace(ENVIRONMENT, ""));
+  return convert(hasLines ? `\\begin{align*}${tex}\n\\end{align*}` : tex, displayMode);
 });
 process.stdout.write(JSON.stringify(results));

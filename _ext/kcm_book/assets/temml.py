@@ -19,6 +19,14 @@ PACKAGE = npm.Package(
     "sha512-tz1LW/5IZpThK8c7ZpdTSH/n56eAj+ThirLieErtKxYC3EKCIiB4sKdRUehAgH+fQmvIKqMfP3gqTLBdLpy9zw==",
 )
 STYLES = "temml.css"
+OWN_RULES = """
+math {
+  font-family: "Cambria Math", "STIX Two Math", STIXTwoMath-Regular, "Latin Modern Math",
+    "DejaVu Math TeX Gyre", "Noto Sans Math", NotoSansMath-Regular, math;
+}
+.tml-tageqn > :last-child { text-align: right; text-align: -webkit-right; }
+"""
+"""Brackets stretch only in a math font, and Temml's list lacks the usual ones of Linux."""
 
 
 class Formula(NamedTuple):
@@ -68,5 +76,5 @@ def write_styles(folder: Path, static: Path) -> None:
     sheet = (folder / "dist/Temml-Local.css").read_text(encoding="utf-8")
     sheet = sheet.replace("direction: ltr;", "")  # an EPUB must not have this property
     static.mkdir(parents=True, exist_ok=True)
-    (static / STYLES).write_text(f"/*! Temml\n{notice}*/\n{sheet}", encoding="utf-8")
+    (static / STYLES).write_text(f"/*! Temml\n{notice}*/\n{sheet}{OWN_RULES}", encoding="utf-8")
     shutil.copyfile(folder / "dist/Temml.woff2", static / "Temml.woff2")
