@@ -21,7 +21,7 @@ from sphinx_external_toc.parsing import parse_toc_yaml  # type: ignore[import-un
 import kcm_lite
 from kcm_book.documents import chapters
 from kcm_book.documents.builder import EpubBuilder
-from kcm_book.pages import downloads, mathml, part_one, selection
+from kcm_book.pages import downloads, images, mathml, part_one, selection
 
 HERE = Path(__file__).parent
 TITLE_PAGE = "book/index"
@@ -146,5 +146,6 @@ def setup(app: Sphinx) -> None:
     mathml.setup(app)
     app.connect("source-read", _read)
     app.connect("doctree-read", _link_to_site)
+    images.setup(app)
     selection.setup(app)
     app.connect("html-page-context", _finish_page)
