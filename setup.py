@@ -6,7 +6,9 @@ cannot combine these mappings with package discovery, and a symlink would not su
 download.
 """
 
+import json
 import runpy
+import shutil
 from pathlib import Path
 
 from setuptools import find_namespace_packages, setup
@@ -17,19 +19,29 @@ class BuildWithoutOutputs(build_py):
     """Leaves out the notebooks' saved outputs, because the package reads only their source."""
 
     def find_data_files(self, package: str, src_dir: str) -> list[str]:
-        """Add the images that the chapters show, but not the README's."""
-        files = super().find_data_files(package, src_dir)
+        """Take only the chapters and their images from ``book/``, which can have private files."""
+        if package != "kcm_lite.chapters":
+            return super().find_data_files(package, src_dir)
+        names = json.loads(Path("kcm_lite/_editions/chapters.json").read_bytes())
+        # The list still has a deleted chapter until make export has run.
+        notebooks = [path for path in sorted(Path(src_dir).glob("*.ipynb")) if path.stem in names]
+        files_for = runpy.run_path("kcm_lite/_workbook/images.py")["files_for"]
+        images = files_for(map(Path.read_bytes, notebooks), Path(src_dir))
+        return [*map(str, notebooks), *(str(Path(src_dir, path)) for path in images)]
+
+    def find_package_modules(self, package: str, package_dir: str) -> list[tuple[str, str, str]]:
+        """Leave out the scripts in ``book/``."""
         if package == "kcm_lite.chapters":
-            files_for = runpy.run_path("kcm_lite/_workbook/images.py")["files_for"]
-            notebooks = [Path(file).read_bytes() for file in files if file.endswith(".ipynb")]
-            files += [str(Path(src_dir, path)) for path in files_for(notebooks, Path(src_dir))]
-        return files
+            return []
+        return super().find_package_modules(package, package_dir)
 
     def run(self) -> None:
         """Copy the files, and then rewrite the copies of the notebooks."""
+        chapters = Path(self.build_lib, "kcm_lite/chapters")
+        shutil.rmtree(chapters, ignore_errors=True)  # the wheel would pack an earlier build's files
         super().run()
         file_without_outputs = runpy.run_path("kcm_lite/_outputs.py")["file_without_outputs"]
-        for path in Path(self.build_lib, "kcm_lite/chapters").glob("*.ipynb"):
+        for path in chapters.glob("*.ipynb"):
             path.write_bytes(file_without_outputs(path.read_bytes()))
 
 
