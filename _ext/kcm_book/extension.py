@@ -15,6 +15,7 @@ from sphinx.config import Config
 import kcm_lite
 from kcm_book import builders, progress
 from kcm_book.assets import licenses, light, versions
+from kcm_book.documents import manifest
 from kcm_book.execution import cache, execute
 from kcm_book.pages import (
     appendix,
@@ -131,6 +132,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     images.setup(app)
     licenses.setup(app)
     live.setup(app)
+    manifest.setup(app)
     manual.setup(app)
     mathml.setup(app)
     search.setup(app)

@@ -6,7 +6,7 @@ from zipfile import ZipFile
 import pytest
 from bs4 import BeautifulSoup
 from kcm_book.assets import npm, temml
-from kcm_book.documents.builder import EpubBuilder
+from kcm_book.documents import manifest
 from kcm_book.pages import mathml
 from sphinx.application import Sphinx
 from sphinx.util.docutils import docutils_namespace
@@ -17,7 +17,7 @@ from tests.support.tools import ROOT
 pytestmark = pytest.mark.slow
 
 CONFIG = {
-    "extensions": ["myst_parser", mathml.__name__],
+    "extensions": ["myst_parser", mathml.__name__, manifest.__name__],
     "html_math_renderer": "kcm_mathml",
     "myst_enable_extensions": ["amsmath", "dollarmath"],
     "myst_dmath_double_inline": True,
@@ -51,9 +51,6 @@ def build(root, *paragraphs, builder="html", downloads=ROOT / "_build"):
     config = CONFIG | {"kcm_build_folder": str(downloads)}
     with docutils_namespace():
         app = Sphinx(root, None, root / "out", root / "trees", builder, config, None, warnings)
-        if builder == "epub":
-            app.builder = EpubBuilder(app, app.env)
-            app.builder.init()
         app.build()
     (page,) = root.glob("out/index.*html")
     return BeautifulSoup(page.read_bytes(), "html.parser"), warnings.getvalue()

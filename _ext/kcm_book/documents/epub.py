@@ -19,8 +19,7 @@ from sphinx_external_toc.api import SiteMap  # type: ignore[import-untyped]
 from sphinx_external_toc.parsing import parse_toc_yaml  # type: ignore[import-untyped]
 
 import kcm_lite
-from kcm_book.documents import chapters
-from kcm_book.documents.builder import EpubBuilder
+from kcm_book.documents import chapters, manifest
 from kcm_book.pages import downloads, images, mathml, part_one, selection
 
 HERE = Path(__file__).parent
@@ -142,7 +141,7 @@ def _split_lines(block: Tag) -> None:
 
 def setup(app: Sphinx) -> None:
     """Register the listeners."""
-    app.add_builder(EpubBuilder, override=True)
+    manifest.setup(app)
     mathml.setup(app)
     app.connect("source-read", _read)
     app.connect("doctree-read", _link_to_site)

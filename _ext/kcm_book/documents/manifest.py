@@ -7,6 +7,7 @@ from html import unescape
 from pathlib import Path
 from urllib.parse import unquote
 
+from sphinx.application import Sphinx
 from sphinx.builders.epub3 import Epub3Builder
 
 PAGE = re.compile(r'href="(?P<path>[^"]+)" media-type="application/xhtml\+xml"(?= />)')
@@ -29,3 +30,8 @@ class EpubBuilder(Epub3Builder):
         page = Path(self.outdir, unquote(unescape(item["path"]))).read_text(encoding="utf-8")
         names = " ".join(name for name, tag in PROPERTIES.items() if tag in page)
         return f'{item[0]} properties="{names}"' if names else item[0]
+
+
+def setup(app: Sphinx) -> None:
+    """Replace Sphinx's builder."""
+    app.add_builder(EpubBuilder, override=True)
