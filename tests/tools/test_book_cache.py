@@ -55,12 +55,14 @@ ALL = "plain 1 3 5 7 8 managers tree source unknown"
         ({"kcm_lite/mini/job.py": b"X = 1\nY = X\nZ = 2"}, "3 managers source unknown"),
         ({"kcm_lite/mini/job.py": b"X = 2\nY = X\nZ = 1"}, "1 3 5 7 8 managers source unknown"),
         ({"book/cases/a.yaml": b"x: 1  # a chapter prints this file"}, ALL),
+        ({"kcm_lite/README.md": b"Reworded."}, ""),
         ({"kcm_lite/new.py": b""}, ALL),
         ({"kcm_lite/clock.py": b"X = 2"}, ALL),
         ({"kcm_lite/clock.py": None}, ALL),
     ],
 )
-def test_a_change_removes_the_notebooks_that_it_can_affect(tmp_path, change, removed):
+def test_a_change_removes_the_notebooks_that_it_can_affect(tmp_path, monkeypatch, change, removed):
+    monkeypatch.setattr(inputs, "HOUSE_PAGES", list(PAGES))
     before = inputs.Inputs(FILES, tmp_path / "memory")
     cache.remove_outdated(tmp_path, before)
     for name, (source, output) in PAGES.items():
@@ -73,6 +75,27 @@ def test_a_change_removes_the_notebooks_that_it_can_affect(tmp_path, change, rem
     cache.remove_outdated(tmp_path, inputs.Inputs(changed, tmp_path / "memory"))
     kept = {record.uri for record in get_cache(tmp_path).list_cache_records()}
     assert {*ALL.split()} - kept == {*removed.split()}
+
+
+@pytest.mark.parametrize(
+    ("page", "source", "file", "runs"),
+    [
+        ("4_job", "check_manager(run)", f"{inputs.RULES}job.py", True),
+        ("4_job", "1", f"{inputs.RULES}job.py", False),
+        ("notes", "import helper", f"{inputs.RULES}job.py", True),
+        ("notes", "import helper", "kcm_lite/mini/new.py", True),
+        ("notes", "import helper", inputs.CHAPTER_LIST, True),
+        ("index", "load_package()", "chapter 99/a.py", True),
+        ("index", "1", "chapter 99/a.py", False),
+        ("4_job", "1", inputs.CHAPTER_LIST, False),
+    ],
+)
+def test_a_page_runs_after_a_change_that_it_uses_indirectly(tmp_path, page, source, file, runs):
+    files = {f"{inputs.RULES}job.py": b'"""A sentence."""'}
+    notebook = new_notebook(cells=[new_code_cell(source)])
+    used = inputs.Inputs(files, tmp_path / "memory").used_by(ROOT / f"book/{page}.ipynb", notebook)
+    after = inputs.Inputs(files | {file: b'"""Reworded."""'}, tmp_path / "memory")
+    assert after.are_unchanged(used) != runs
 
 
 def test_the_inputs_include_the_books_data_and_scripts(tmp_path):

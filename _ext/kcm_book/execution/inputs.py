@@ -5,6 +5,9 @@ parts has changed. For example, chapter 5 uses ``code of package`` and ``code of
 not ``code of chapter 6``. On the site, its players also quote the ``lines of chapter 4``. So a new
 constant in chapter 4 runs it, a comment runs it only for the site, and a docstring does not.
 
+These guesses are for the pages in the house style. Any other page can reach the reader's manager
+through code that we do not know, so it depends on all of it.
+
 This module does not import Sphinx, which would take longer than an export that runs nothing.
 """
 
@@ -19,8 +22,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from kcm_book.execution import helpers
+from kcm_book.page_lists import HOUSE_PAGES
 from kcm_lite._workbook.cells import (
-    CHAPTERS,
     NOTEBOOKS,
     Json,
     chapters_up_to,
@@ -42,13 +45,17 @@ LINE_NUMBER = re.compile(r"(\.py|<chapter [^>]+>)\W+(line )?\d")
 IMPORTS_MINI = re.compile(r"kcm_lite\.mini\b|\bmini\b(?!\.\w)|both_managers")
 USES_MINI = re.compile(r"\bmini\b|both_managers|check_manager|step_through")
 LOADS_CHAPTERS = re.compile(r"open_chapter|load_package")
-DERIVED = re.compile(r"kcm_lite/_editions/(chapters|current|outlines)\.json")
-"""These change with any chapter, so the chapters' own cells count in their place."""
+PRINTS_RULES = re.compile(r"check_manager|check.notebooks")
+IGNORED = re.compile(r"kcm_lite/(README\.md|_editions/(current|outlines)\.json)")
+"""No page shows the first. The others change with any chapter, whose cells count in their place."""
 IN_BOOK = ("book/data/**/*", "book/cases/**/*", "book/*.py", "book/*/*.py")
 IN_PACKAGE = ("kcm_lite/**/*", "examples/**/*")
 TOOLS = ("requirements.txt", "_ext/kcm_book/kernel/*.py", "_ext/kcm_book/execution/execute.py")
 EXAMPLES = "kcm_lite/_editions/examples.json"
+CHAPTER_LIST = "kcm_lite/_editions/chapters.json"
 MINI = "kcm_lite/mini/"
+RULES = "kcm_lite/notebook/_rules/"
+ALL_CHAPTERS = "chapter "
 
 Files = dict[str, bytes]
 
@@ -83,7 +90,7 @@ class Inputs:
     """
 
     def __init__(self, files: Files, memory: Path) -> None:
-        self._files = {name: text for name, text in files.items() if not DERIVED.fullmatch(name)}
+        self._files = {name: text for name, text in files.items() if not IGNORED.fullmatch(name)}
         self._examples = set(json.loads(files.get(EXAMPLES, "[]")))
         self._code = _oldest_equivalents(self._files, memory)
         self._helpers = helpers.Helpers(self._files)
@@ -110,16 +117,26 @@ class Inputs:
         outputs = str([cell.get("outputs") for cell in notebook["cells"]])
         if READS_SOURCE.search(code) or any("shows-source" in cell.tags for cell in cells):
             return ["text of everything"]
+        is_ours = path.as_posix().endswith(tuple(HOUSE_PAGES))
         parts = []
+        managers = []
         if path.stem in NOTEBOOKS:
             numbers = chapters_up_to(NOTEBOOKS.index(path.stem) + 1)
+            managers += [f"chapter {number}/" for number in numbers]
             parts.append(f"helpers of {' '.join(self._helpers.checkers_in(code))}")
             parts.append(f"examples of {' '.join(cell.id for cell in cells)}")
             has_mini = IMPORTS_MINI.search(code)
+            has_all_chapters = "load_package" in code
         else:
-            numbers = CHAPTERS if LOADS_CHAPTERS.search(code) else []
             has_mini = USES_MINI.search(code)
-        managers = [*(f"chapter {number}/" for number in numbers), *([MINI] if has_mini else [])]
+            has_all_chapters = bool(LOADS_CHAPTERS.search(code))
+        if has_mini or not is_ours:
+            managers.append(MINI)
+        if has_all_chapters or not is_ours:
+            managers.append(ALL_CHAPTERS)
+            parts.append(f"code of {CHAPTER_LIST}")
+        if PRINTS_RULES.search(code) or not is_ours:
+            parts.append(f"wording of {RULES}")  # a rule's sentence is its docstring
         if LINE_NUMBER.search(outputs):
             return [*parts, *(f"text of {each}" for each in ["package", *managers])]
         level = "lines" if "kcm-film" in outputs else "code"
@@ -133,7 +150,7 @@ class Inputs:
         if level == "examples":  # the kernel runs any other cell as a reader's own
             return sorted(self._examples.intersection(subject.split()))
         if subject == "package":
-            other_parts = MINI, EXAMPLES, "chapter "
+            other_parts = MINI, EXAMPLES, CHAPTER_LIST, ALL_CHAPTERS
             names = [name for name in self._files if not name.startswith(other_parts)]
         else:
             names = [n for n in self._files if subject == "everything" or n.startswith(subject)]
