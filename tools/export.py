@@ -4,6 +4,7 @@ import argparse
 import subprocess
 import sys
 
+from kcm_book import generated
 from kcm_book.export import chapters, collapse, fresh_outputs, reading_times, stamp, strip, tangle
 from kcm_book.page_lists import MAINTAINED, ROOT
 
@@ -12,6 +13,7 @@ from kcm_lite._workbook.cells import CellError
 
 def refresh_outputs() -> int:
     """Run the notebooks whose outputs can have changed, and return the exit status."""
+    generated.require_intact()  # a kernel would not name the file
     fresh = fresh_outputs.read_record()
     paths = [path for path in fresh_outputs.PATHS if path not in fresh]
     if not paths:

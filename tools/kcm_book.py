@@ -1,7 +1,7 @@
 """Let the commands in this folder import ``_ext/kcm_book``, which is not installed.
 
 Python looks for a module in the script's folder first. It finds this one, which replaces itself
-with the package.
+with the package, and lets every command name a damaged file instead of showing a traceback.
 """
 
 import importlib
@@ -11,4 +11,4 @@ from pathlib import Path
 if __name__ == "kcm_book":
     sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "_ext"))
     del sys.modules[__name__]
-    importlib.import_module(__name__)
+    sys.excepthook = importlib.import_module("kcm_book.generated").explain_crash

@@ -3,6 +3,7 @@
 import argparse
 import sys
 
+from kcm_book import generated
 from kcm_book.export import chapters, collapse, reading_times, stamp, strip, tangle
 from kcm_book.page_lists import MAINTAINED, ROOT
 from kcm_book.style import code
@@ -27,6 +28,7 @@ def check_pages() -> int:
 def main() -> int:
     """Run the checks until one fails, and return the exit status."""
     argparse.ArgumentParser(description=__doc__).parse_args()
+    generated.require_intact()
     try:
         chapters.run(check=True)
         return (

@@ -5,9 +5,12 @@
 
 from typing import Any
 
+from kcm_book import generated
+
 
 def setup(app: Any) -> dict[str, Any]:
     """Register everything with Sphinx."""
+    generated.require_intact()
     # The import takes seconds, and the tools of make export need only a few of the modules.
     from kcm_book import extension
 

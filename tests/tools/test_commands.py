@@ -1,11 +1,15 @@
 """Every file in tools/ is a command, which works without make and in any folder."""
 
+import json
+import os
 import subprocess
 import sys
 
+import nbformat
 import pytest
-from kcm_book.export import fresh_outputs, outputs
+from kcm_book.export import fresh_outputs, outputs, stamp, strip
 
+from tests.notebook.support import copy_repository
 from tests.support.tools import ROOT
 from tools import export
 
@@ -28,3 +32,38 @@ def test_a_crash_is_not_taken_for_stale_outputs(monkeypatch):
     monkeypatch.delattr(outputs, "refresh")
     with pytest.raises(ZeroDivisionError):
         export.refresh_outputs()
+
+
+def test_git_merges_the_cells_that_two_branches_have_added(tmp_path):
+    base = ["job", "startup"]
+    branches = {"base": base, "a": ["startup", "3f", "job"], "b": ["startup", "job", "4e"]}
+    for name, ids in branches.items():
+        (tmp_path / name).write_text(json.dumps(stamp.with_examples(base, ids), indent=0))
+    subprocess.run(["git", "merge-file", "a", "base", "b"], cwd=tmp_path, check=True)
+    assert sorted(json.loads((tmp_path / "a").read_text())) == ["3f", "4e", *base]
+
+
+def test_the_export_names_a_damaged_file(tmp_path):
+    copy_repository(tmp_path)
+    command = [sys.executable, tmp_path / "tools/export.py"]
+    environment = os.environ | {"PYTHONPATH": str(tmp_path)}
+    for name in "kcm_lite/_editions/examples.json", "kcm_lite/_editions/chapters.json":
+        (tmp_path / name).write_text("[\n<<<<<<< HEAD\n")
+        done = subprocess.run(command, env=environment, capture_output=True, text=True)
+        assert done.returncode == 1 and "Traceback" not in done.stderr
+        assert f"git checkout HEAD -- {name}" in done.stderr
+
+
+def test_after_run_all_the_check_asks_for_the_export_that_undoes_it(tmp_path, capsys):
+    original = ROOT / "book/4_job.ipynb"
+    notebook = nbformat.read(original, as_version=4)
+    notebook.metadata.language_info = {"name": "python"}
+    for cell in notebook.cells:
+        if cell.cell_type == "code":
+            cell.execution_count = 1
+    path = tmp_path / original.name
+    nbformat.write(notebook, path)
+    assert strip.run([path], check=True) == 1
+    assert "run make export" in capsys.readouterr().out
+    assert strip.run([path], check=False) == 0
+    assert json.loads(path.read_bytes()) == json.loads(original.read_bytes())

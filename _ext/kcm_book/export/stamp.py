@@ -11,7 +11,7 @@ import json
 import re
 import sys
 import zipfile
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from pathlib import Path
 
 import kcm_lite
@@ -118,16 +118,29 @@ def outdated_files(folder: Path, current: Path, adopt: bool = False) -> dict[Pat
     if not current.exists() or current.read_text(encoding="utf-8") != encode(edition):
         files[current] = encode(edition)
     examples = current.with_name(editions.EXAMPLES.name)
-    listed = set(json.loads(examples.read_bytes())) if examples.exists() else set()
-    plain = {cell.id for cell in code if not cell.module}
-    if new := plain.difference(listed, () if adopt else readers_cells(notebooks)):
-        files[examples] = f"{json.dumps(sorted(listed | new), indent=0)}\n"
+    listed = json.loads(examples.read_bytes()) if examples.exists() else []
+    omitted = {} if adopt else readers_cells(notebooks)
+    plain = [cell.id for cell in code if not cell.module and cell.id not in omitted]
+    if set(plain).difference(listed):
+        files[examples] = f"{json.dumps(with_examples(listed, plain), indent=0)}\n"
     for path in (each for each in notebooks if stamp_of(notebooks[each]) != stamp):
         content = json.loads(path.read_bytes())
         content["metadata"]["kcm_lite"] = {"edition": stamp}
         text = json.dumps(content, indent=1, sort_keys=True, ensure_ascii=False)  # as Jupyter does
         files[path] = f"{text}\n"
     return files
+
+
+def with_examples(listed: Sequence[str], ids: Sequence[str]) -> list[str]:
+    """Put each new ID beside that of the cell above it, so that git can merge two additions."""
+    merged = list(listed)
+    position = 0
+    for cell_id in ids:
+        if cell_id in merged:
+            position = merged.index(cell_id)
+        else:
+            merged.insert(position, cell_id)  # after the last line, it would add a comma to that
+    return merged
 
 
 def encode_outlines(
