@@ -5,7 +5,16 @@ import subprocess
 import sys
 
 from kcm_book import generated
-from kcm_book.export import chapters, collapse, fresh_outputs, reading_times, stamp, strip, tangle
+from kcm_book.export import (
+    chapters,
+    collapse,
+    fresh_outputs,
+    reading_times,
+    stamp,
+    strip,
+    tangle,
+    verdicts,
+)
 from kcm_book.page_lists import MAINTAINED, ROOT
 
 from kcm_lite._workbook.cells import CellError
@@ -16,12 +25,16 @@ def refresh_outputs() -> int:
     generated.require_intact()  # a kernel would not name the file
     fresh = fresh_outputs.read_record()
     paths = [path for path in fresh_outputs.PATHS if path not in fresh]
-    if not paths:
-        return 0
-    # This import takes seconds, and needs the modules that the earlier steps have written.
-    from kcm_book.export import outputs
+    status = 0
+    if paths:
+        # This import takes seconds, and needs the modules that the earlier steps have written.
+        from kcm_book.export import outputs
 
-    return outputs.refresh(paths, fresh, redraw=False)
+        status = outputs.refresh(paths, fresh, redraw=False)
+    for path in fresh_outputs.PATHS:
+        for warning in verdicts.failures(path):
+            print(warning, file=sys.stderr)
+    return status
 
 
 def main() -> int:

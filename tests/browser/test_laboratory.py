@@ -169,7 +169,11 @@ def test_the_saved_outputs_are_those_of_the_build(site, name):
             images = images_in([saved])
             stale = f"{saved.id} is stale; run make export, or else python tools/outputs.py --all"
             assert set(images) == set(figures_in([executed])), stale
-            assert saved.outputs == kept_outputs(executed, images), stale
+            expected = kept_outputs(executed, images)
+            for output in (*saved.outputs, *expected):
+                for kind in {"image/png", "image/jpeg"}.intersection(output.get("data", ())):
+                    output["data"][kind] = ""  # matplotlib's pixels differ between machines too
+            assert saved.outputs == expected, stale
 
 
 def test_an_image_has_its_figures_size_and_data():

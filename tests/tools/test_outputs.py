@@ -5,16 +5,21 @@ import io
 import json
 import re
 import subprocess
+import uuid
 import zipfile
 
 import nbformat
+import pandas as pd
 import plotly.graph_objects as go
 import pytest
-from kcm_book.export import figure_images, fresh_outputs, outputs
+from IPython import display
+from IPython.core.formatters import DisplayFormatter
+from kcm_book.export import figure_images, fresh_outputs, outputs, verdicts
 from kcm_book.page_lists import HOUSE_PAGES
 from nbformat.v4 import new_code_cell, new_notebook, new_output
 
 from kcm_lite._workbook.cells import NOTEBOOKS
+from kcm_lite.notebook import _exercises
 from kcm_lite.notebook._chapters import library
 from kcm_lite.viz.explorer import Control, Explorer
 
@@ -82,6 +87,52 @@ def test_without_a_browser_a_changed_figure_has_a_warning(path, drawn, monkeypat
     assert not outputs.save(path, plotted(2))
     assert "KCM_LITE_CHROMIUM" in capsys.readouterr().err
     assert "image/png" not in saved(path)[0].data
+
+
+def displayed(value):
+    return ran(DisplayFormatter().format(value)[0])
+
+
+def drawing():
+    name = f"p{uuid.uuid4().hex[:10]}"
+    return display.SVG(f'<svg><clipPath id="{name}"/><g clip-path="url(#{name})"/></svg>')
+
+
+@pytest.mark.parametrize(
+    ("make", "kind"),
+    [
+        (lambda: pd.DataFrame({"pods": [1, 2]}).style.highlight_max(), "text/html"),
+        (lambda: display.HTML(pd.DataFrame({"pods": [1]}).to_html()), "text/html"),
+        (lambda: display.Markdown("**Two** pods"), "text/markdown"),
+        (lambda: display.Math("2^n"), "text/latex"),
+        (lambda: display.JSON({"pods": 2}), "text/plain"),
+        (lambda: display.Image(b"pixels", format="png"), "image/png"),
+        (drawing, "image/svg+xml"),
+    ],
+)
+def test_an_ordinary_output_is_saved_and_is_the_same_in_each_run(path, capsys, make, kind):
+    outputs.save(path, displayed(make()))
+    first = path.read_text()
+    outputs.save(path, displayed(make()))
+    assert path.read_text() == first and not re.search("0x|object>", first)
+    assert kind in saved(path)[0].data
+    assert not capsys.readouterr().err
+
+
+@pytest.mark.parametrize("value", [object(), [object()], display.HTML("<script>draw()</script>")])
+def test_an_output_that_cannot_be_saved_has_a_warning(path, capsys, value):
+    (cell,) = displayed(value)
+    assert outputs.save(path, [cell])
+    assert f"#{cell.id}: an output is saved only as" in capsys.readouterr().err
+    assert "0x" not in path.read_text()
+
+
+@pytest.mark.parametrize("passed", [True, False])
+def test_a_failed_check_has_a_warning(path, monkeypatch, passed):
+    monkeypatch.setattr(_exercises, "current_shell", object)
+    monkeypatch.setattr(display, "display", lambda data, raw: outputs.save(path, ran(data)))
+    _exercises.show_verdict(passed)
+    assert any(verdicts.failures(path)) != passed
 
 
 def test_a_notebook_that_was_edited_while_it_ran_is_left_alone(path, drawn):

@@ -27,7 +27,12 @@ from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
 
 RECORD = ROOT / "_build/fresh_outputs.json"
 PATHS = [ROOT / page for page in WITH_OUTPUTS]
-TOOLS = (*inputs.TOOLS, "_ext/kcm_book/export/outputs.py", "_ext/kcm_book/pages/cells.py")
+TOOLS = (
+    *inputs.TOOLS,
+    "_ext/kcm_book/export/outputs.py",
+    "_ext/kcm_book/export/rich_outputs.py",
+    "_ext/kcm_book/pages/cells.py",
+)
 
 
 def inputs_of(root: Path) -> inputs.Files:

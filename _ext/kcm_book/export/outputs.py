@@ -21,14 +21,14 @@ import nbformat
 from nbclient.exceptions import CellExecutionError, CellTimeoutError, DeadKernelError
 from nbformat import NotebookNode
 
-from kcm_book.execution.execute import ANSI_COLOR, MAX_KERNELS, Execution
+from kcm_book.execution.execute import ANSI_COLOR, MAX_KERNELS, WIDGET_VIEW, Execution
 from kcm_book.execution.kernels import kernel_managers
-from kcm_book.export import figure_images, grayscale
+from kcm_book.export import figure_images, grayscale, rich_outputs
 from kcm_book.export.fresh_outputs import PATHS, FreshOutputs
 from kcm_book.extension import KERNEL_ENVIRONMENT
 from kcm_book.page_lists import ROOT
 from kcm_book.pages.cells import EXPLORER, PLOTLY, join_streams, starting_point
-from kcm_lite._workbook.cells import NOTEBOOKS
+from kcm_lite._workbook.cells import NOTEBOOKS, tags_of
 from kcm_lite.reconcile._incremental.digests import file_digest
 from kcm_lite.viz.sweep import cores
 
@@ -50,7 +50,7 @@ def kept_outputs(cell: NotebookNode, images: Mapping[str, str]) -> list[Json]:
     for output in join_streams(cell.outputs):
         data = output.get("data", {})
         if output.output_type == "stream":
-            kept.append(dict(output))
+            kept.append({**output, "text": rich_outputs.without_addresses(output.text)})
         elif EXPLORER in data:
             kept += _widget_outputs(data, images, is_lab="interact" in tags)
         elif figure := _figure_in(data):
@@ -58,11 +58,27 @@ def kept_outputs(cell: NotebookNode, images: Mapping[str, str]) -> list[Json]:
             kept.append(_image(figure, meta.get("alt", ""), images))
             if caption := meta.get("caption"):
                 kept.append(_shown({"text/markdown": caption}))
-        elif 'class="dataframe"' in data.get("text/html", ""):
-            kept.append(_shown({name: data[name] for name in ("text/html", "text/plain")}))
-        elif "text/plain" in data:
-            kept.append(_shown({"text/plain": data["text/plain"]}))
+        elif _is_ordinary(data):
+            kept.append({"output_type": "display_data", **rich_outputs.kept_form(output)})
     return kept
+
+
+def _is_ordinary(data: Json) -> bool:
+    return bool(data) and {EXPLORER, PLOTLY, WIDGET_VIEW}.isdisjoint(data)
+
+
+def _report_lost_outputs(path: Path, cell: NotebookNode) -> None:
+    if {"skip-execution", "remove-cell", "remove-output"}.intersection(tags_of(cell)):
+        return
+    for output in cell.outputs:
+        if _is_ordinary(output.get("data", {})) and rich_outputs.is_lost(output):
+            text = rich_outputs.without_addresses(output.data.get("text/plain", ""))
+            print(
+                f"Warning: {path}#{cell.get('id')}: an output is saved only as {text[:80]!r}. "
+                "Show text, an image, Markdown or HTML without scripts instead. If you do not "
+                "need the value of the last line, end that line with a semicolon.",
+                file=sys.stderr,
+            )
 
 
 def _widget_outputs(data: Json, images: Mapping[str, str], is_lab: bool) -> list[Json]:
@@ -158,6 +174,7 @@ def save(path: Path, executed: Sequence[NotebookNode], redraw: bool = False) -> 
     for cell, result in zip(saved.cells, executed, strict=True):
         if cell.cell_type == "code":
             cell.outputs = [nbformat.from_dict(output) for output in kept_outputs(result, images)]
+            _report_lost_outputs(path, result)
     text = f"{nbformat.writes(saved)}\n"
     if path.read_text(encoding="utf-8") != text:
         path.write_text(text, encoding="utf-8", newline="\n")
