@@ -106,6 +106,21 @@ def test_a_plot_without_an_image_is_reported(tmp_path, monkeypatch, saved):
     assert re.search("10_cleanup.*make export", warnings[0])
 
 
+@pytest.mark.parametrize(
+    ("data", "expected"),
+    [
+        ({"image/svg+xml": "<svg/>", "text/plain": "Figure"}, "image/svg+xml;base64,PHN2Zy8+"),
+        ({"text/latex": "$2^n$", "text/plain": "$2^n$"}, "\n\n$2^n$"),
+        ({"text/html": '<style>#a, #b {color: red;}</style><table id="b">'}, 'style="color: red;"'),
+    ],
+)
+def test_another_librarys_output_is_shown(tmp_path, data, expected):
+    cell = new_code_cell("draw()", outputs=[new_output("display_data", data)])
+    notebook = new_notebook(cells=[cell])
+    nbformat.write(notebook, tmp_path / "10_cleanup.ipynb")
+    assert expected in chapters.markdown_of(tmp_path / "10_cleanup.ipynb", code_of(notebook))
+
+
 def test_the_pdf_says_how_to_get_a_browser(monkeypatch, tmp_path):
     monkeypatch.setenv("KCM_LITE_CHROMIUM", str(tmp_path / "missing"))
     with pytest.raises(SystemExit, match="apt install chromium"):

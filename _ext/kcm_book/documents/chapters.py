@@ -1,11 +1,12 @@
 """Turn a chapter's notebook and its saved outputs into Markdown for a reader who cannot run it.
 
-For example, a widget's cell has plotting code and three outputs from ``tools/outputs.py``. The code
+For example, a widget's cell has plotting code and three outputs from ``make export``. The code
 is left out, and the outputs become a line with the settings, an image and its caption.
 """
 
 from __future__ import annotations
 
+import base64
 import json
 import re
 from collections.abc import Iterator, Sequence
@@ -15,9 +16,11 @@ from itertools import pairwise
 from pathlib import Path
 
 import nbformat
+from bs4 import BeautifulSoup
 from nbformat import NotebookNode
 from sphinx.util import logging
 
+from kcm_book.export.rich_outputs import IMAGES, MARKUP, SVG
 from kcm_book.pages import folding, part_one
 from kcm_lite._workbook.cells import Cell, tags_of
 from kcm_lite._workbook.edits import header, replacements
@@ -93,15 +96,20 @@ def _mark_changes(before: str, code: str) -> str:
 def _output(output: NotebookNode, place: str) -> str:
     data = output.get("data", {})
     text = output.get("text") or data.get("text/plain", "")
-    if "image/png" in data:
+    if kind := next((each for each in IMAGES if each in data), None):
         alt = json.dumps(text.removeprefix("[Plot] "), ensure_ascii=False)
-        image = "".join(data["image/png"].split())
-        return f"{FENCE}{{image}} data:image/png;base64,{image}\n:alt: {alt}\n{FENCE}"
+        encoded = base64.b64encode(data[kind].encode()).decode() if kind == SVG else data[kind]
+        image = "".join(encoded.split())
+        return f"{FENCE}{{image}} data:{kind};base64,{image}\n:alt: {alt}\n{FENCE}"
+    if any(data.get(kind) == text for kind in MARKUP):  # a caption has no plain text
+        return str(text)
     if markdown := data.get("text/markdown"):
         kind = "kcm-settings" if CONTROLS in markdown else "kcm-caption"
         return f'<div class="{kind}">\n\n{markdown.replace(CONTROLS, "Settings:")}\n\n</div>'
     if 'class="dataframe"' in data.get("text/html", ""):
         return f"{FENCE}{{raw}} html\n{data['text/html']}\n{FENCE}"
+    if set(data) == {"text/html"}:
+        return f"{FENCE}{{raw}} html\n{_with_inline_styles(data['text/html'])}\n{FENCE}"
     if not text or text.startswith("[Plot]") or set(data) - {"text/plain"}:
         logger.warning(f"{place}: an output is not saved as text or an image. Run: make export")
     if not text.strip():
@@ -109,6 +117,22 @@ def _output(output: NotebookNode, place: str) -> str:
     if data and any(map(STEP.fullmatch, text.splitlines())):
         return f'<table class="kcm-transcript">{"".join(map(_step, text.splitlines()))}</table>'
     return f"{FENCE}none\n{text.rstrip()}\n{FENCE}"
+
+
+def _with_inline_styles(html: str) -> str:
+    """Keep the colors of ``df.style``, although an EPUB allows no style sheet in a page's body."""
+    fragment = BeautifulSoup(html, "html.parser")
+    sheets = "".join(sheet.get_text() for sheet in fragment.select("style"))
+    elements = {
+        f"#{element['id']}": element for element in fragment.select("table[id], table [id]")
+    }
+    for selectors, declarations in re.findall(r"([^{}]+)\{([^{}]*)\}", sheets):
+        for selector in selectors.split(","):
+            if element := elements.get(selector.strip()):
+                element["style"] = f"{element.get('style', '')}{' '.join(declarations.split())}"
+    for element in elements.values():
+        del element["id"]  # two equal tables would have the same ones
+    return str(fragment)
 
 
 def _step(line: str) -> str:
