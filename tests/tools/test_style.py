@@ -46,6 +46,7 @@ def book():
         (first_part, JOB, SCRATCH, "#| export mini.owners\\nA = 1", "another module"),
         (first_part, JOB, SCRATCH, "#| export mini.job\\nfrom .website import A", "no website.py"),
         (first_part, JOB, SCRATCH, "#| answer mini.job new", "no checker"),
+        (first_part, JOB, SCRATCH, "import pandas", "#job-scratch: it needs pandas"),
         (first_part, JOB, '"setup"', '"other"', "tag setup"),
         (second_part, LESSON, "enable_live_cells()", "", "call enable_live_cells"),
         (second_part, LESSON, '"export_order"', '"other"', "to export_order"),

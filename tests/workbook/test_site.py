@@ -28,8 +28,8 @@ PLOT_OR_PLAYER = re.compile(r"^\[Plot\]|\n +\d+\.\d{3} s  ")
 WITHOUT = "This example runs without your experiment with"
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", chosen(NOTEBOOKS, usual=NOTEBOOKS[:8]))  # 9 has long searches
+@pytest.mark.slow  # chapter 9 has long searches
+@pytest.mark.parametrize("name", chosen(NOTEBOOKS, usual=NOTEBOOKS[:8] + NOTEBOOKS[9:]))
 def test_every_cell_prints_what_it_prints_in_the_notebook(name):
     cells = {cell.id: cell for cell in read_cells() if part_one.is_runnable(cell)}
     before = set(_sandbox._open)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kcm_book.page_lists import CHAPTERS
+from kcm_book.style import on_site
 from kcm_book.style.book import Book
 from kcm_lite._workbook.cells import MANAGER_CHAPTERS, OPERATOR_CHAPTERS, Cell, CellError
 from kcm_lite._workbook.modules import names_in
@@ -17,6 +18,7 @@ def check(book: Book) -> Iterator[str]:
     cells = [cell for name in CHAPTERS for cell in book.pages[name].code]
     yield from _duplicates(cells)
     yield from _uses_of_the_operator(cells)
+    yield from (f"{_place(cell)}: {problem}" for cell, problem in on_site.problems(cells))
     for cell, below in zip(cells, [*cells[1:], Cell(0, "", "")], strict=True):
         if cell.target and cell.target not in EXERCISES:
             yield (
