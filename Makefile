@@ -21,6 +21,7 @@
 #                (ADOPT=1 makes the cells that you have added to a released chapter the book's)
 # make release   record a release, so that its programs and files keep working (COMMIT=1a2b3c4d)
 # make pins      pin the newest versions of the requirements, and of plotly.js
+#                (ADD=matplotlib only adds and installs a package that your pages need)
 # make pictures  save the README's plots from the built book
 # make clean     remove what was built; make clean-all removes the environment too
 #
@@ -137,7 +138,8 @@ release: $(VENV)/dev-ready
 	$(MAKE) export
 
 pins: $(VENV)/book-ready
-	$(BIN)/python tools/pins.py
+	$(BIN)/python tools/pins.py $(if $(ADD),--add $(foreach each,$(ADD),"$(each)"))
+	$(if $(ADD),@$(MAKE) -s $(VENV)/book-ready)
 
 pictures: book $(VENV)/dev-ready
 	$(BIN)/python tools/pictures.py

@@ -15,6 +15,7 @@ from packaging.utils import canonicalize_name
 
 from tests.notebook.support import NOTEBOOKS, read
 from tests.support.tools import ROOT
+from tools.pins import OWN_LIST, listed_in
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 
@@ -132,8 +133,10 @@ def test_binder_installs_what_the_notebooks_need_with_the_same_pins_as_the_book(
             pending += metadata.requires(name) or ()
     book, binder = pins("requirements.txt"), pins("binder/requirements.txt")
     assert binder.items() <= book.items()
-    if (sys.platform, sys.version_info[:2]) == ("linux", (3, 11)):  # as on Binder
-        assert binder.keys() == needed
+    own = listed_in(OWN_LIST)  # these can have extras, or be resolved on another system
+    assert own.keys() <= binder.keys(), "run: make pins ADD=NAME"
+    if (sys.platform, sys.version_info[:2]) == ("linux", (3, 11)) and not own:  # as on Binder
+        assert binder.keys() == needed, "to add a package, run: make pins ADD=NAME"
 
 
 @pytest.mark.parametrize("minor", range(9, 17))

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 import tomllib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 from kcm_book.assets import pin_plotly
@@ -21,6 +21,10 @@ from kcm_book.assets import pin_plotly
 ROOT = Path(__file__).resolve().parent.parent
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 EXTRAS = PROJECT["optional-dependencies"]
+
+OWN_LIST = "requirements-own.txt"
+OWN_HEADING = "# What your own pages need. To add a package, run: make pins ADD=NAME"
+FILES = ("requirements.txt", "binder/requirements.txt", "requirements-dev.txt")
 
 BINDER = [*PROJECT["dependencies"], *EXTRAS["serve"], "ipykernel", "ipywidgets", "kopf"]
 BINDER += ["nbformat", "pandas", "plotly"]
@@ -47,6 +51,19 @@ def normalized(name: str) -> str:
     return re.sub(r"[-_.]+", "-", name).lower()
 
 
+def by_name(requirements: Iterable[str]) -> dict[str, str]:
+    """Return some requirements by their normalized names."""
+    return {normalized(re.split(r"[^\w.-]", each)[0]): each for each in requirements}
+
+
+def listed_in(file: str) -> dict[str, str]:
+    """Return the requirements in a file, if it exists, in the form that `rewritten` takes."""
+    path = ROOT / file
+    lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
+    entries = (line.partition(" #")[0].strip() for line in lines if re.match(r"\w", line))
+    return by_name(e.removesuffix(f"; {ELSEWHERE}") for e in entries if ON_INTEL_MAC not in e)
+
+
 def resolve(requirements: Sequence[str], constraints: Sequence[str]) -> dict[str, str]:
     """Return the pin of each package that pip would install, by its normalized name."""
     with tempfile.TemporaryDirectory() as folder:
@@ -54,6 +71,8 @@ def resolve(requirements: Sequence[str], constraints: Sequence[str]) -> dict[str
         limits.write_text("\n".join(constraints), encoding="utf-8")
         command = [sys.executable, "-m", "pip", "install", "-q", "--disable-pip-version-check"]
         command += ["--dry-run", "--ignore-installed", f"--report={report}", f"-c{limits}"]
+        if sys.version_info[:2] != (3, 11):  # Binder's version
+            command += ["--python-version=3.11", "--only-binary=:all:", f"--target={folder}"]
         if subprocess.call([*command, *requirements]):
             sys.exit("pip found no versions that fit together, so no file was changed.")
         packages = [item["metadata"] for item in json.loads(report.read_bytes())["install"]]
@@ -71,9 +90,31 @@ def rewritten(text: str, pins: Mapping[str, str]) -> str:
     return "\n".join([*lines, ""])
 
 
-def main() -> None:
+def write(book: Mapping[str, str], binder: Mapping[str, str], dev: Mapping[str, str]) -> None:
+    """Write the three files."""
+    only_dev = {name: pin for name, pin in dev.items() if name not in book}
+    for name, pins in zip(FILES, (book, binder, only_dev), strict=True):
+        text = rewritten((ROOT / name).read_text(encoding="utf-8"), pins)
+        (ROOT / name).write_text(text, encoding="utf-8", newline="\n")
+
+
+def add(requirements: Sequence[str]) -> None:
+    """Pin more packages for the book and for Binder, and keep the versions of all others."""
+    book, binder, dev = map(listed_in, FILES)
+    added = by_name(requirements)
+    own = listed_in(OWN_LIST)
+    may_change = added.keys() & own.keys()
+    kept = [pin for name, pin in (book | dev).items() if name not in may_change]
+    own |= added
+    new = resolve(list(own.values()), kept)
+    write(book | new, binder | new, dev)
+    text = "\n".join([OWN_HEADING, *own.values(), ""])
+    (ROOT / OWN_LIST).write_text(text, encoding="utf-8", newline="\n")
+    print(f"Added {', '.join(requirements)}. Commit {OWN_LIST} together with the pins.")
+
+
+def update() -> None:
     """Resolve all three lists, and only then write the files."""
-    argparse.ArgumentParser(description=__doc__).parse_args()
     if (sys.platform, sys.version_info[:2]) != ("linux", (3, 11)):
         sys.exit(
             "The pins must install on Binder, so resolve them on Linux with Python 3.11: "
@@ -81,21 +122,33 @@ def main() -> None:
         )
     plotly, script = pin_plotly.newest_pair(json.loads(pin_plotly.PIN.read_bytes()))
     limits = [name + limit for name, (limit, _) in LIMITS.items()]
-    dev = resolve(DEV, [*limits, f"plotly=={plotly}"])
-    book, binder = resolve(BOOK, list(dev.values())), resolve(BINDER, list(dev.values()))
+    own = listed_in(OWN_LIST).values()
+    dev = resolve([*DEV, *own], [*limits, f"plotly=={plotly}"])
+    book = resolve([*BOOK, *own], list(dev.values()))
+    binder = resolve([*BINDER, *own], list(dev.values()))
     others = [pin for name, pin in dev.items() if name not in INTEL_MAC]
     older = [f"{name}=={version}" for name, version in INTEL_MAC.items()]
     resolve(DEV, [*others, *older])  # fails if a new pin needs a later version of these
-    files = {
-        "requirements.txt": book,
-        "binder/requirements.txt": binder,
-        "requirements-dev.txt": {name: pin for name, pin in dev.items() if name not in book},
-    }
-    for name, pins in files.items():
-        text = rewritten((ROOT / name).read_text(encoding="utf-8"), pins)
-        (ROOT / name).write_text(text, encoding="utf-8", newline="\n")
+    if dropped := ", ".join(sorted(listed_in("requirements.txt").keys() - book.keys())):
+        print(f"Removing {dropped}. If your pages need one of them, run: make pins ADD=NAME")
+    write(book, binder, dev)
     pin_plotly.PIN.write_text(f"{json.dumps(script, indent=2)}\n", encoding="utf-8", newline="\n")
     print("The pins are updated. Now run: make export lint test")
+
+
+def main() -> None:
+    """Run the command."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument(
+        "--add",
+        nargs="+",
+        metavar="PACKAGE",
+        help="only add packages that your pages need, such as matplotlib",
+    )
+    if requirements := parser.parse_args().add:
+        add(requirements)
+    else:
+        update()
 
 
 if __name__ == "__main__":

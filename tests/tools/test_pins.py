@@ -1,5 +1,6 @@
 """The scripts that install the pins and regenerate them."""
 
+import shutil
 import subprocess
 import sys
 
@@ -29,7 +30,7 @@ def test_only_an_intel_mac_gets_the_older_versions():
     assert pinned(file, sys_platform="darwin", platform_machine="arm64") == linux
     assert pinned(file, sys_platform="darwin", platform_machine="x86_64") == linux | older != linux
     text = (ROOT / file).read_text("utf-8")
-    assert pins.rewritten(text, linux) == text
+    assert pins.rewritten(text, linux) == text, "to add a package, run: make pins ADD=NAME"
 
 
 @pytest.mark.parametrize(
@@ -80,3 +81,29 @@ def test_plotly_is_as_new_as_its_script_allows(monkeypatch, registry, plotly, sc
     monkeypatch.setattr(pin_plotly, "checksum", registry.get)
     pin = {"name": "small", "version": "1", "integrity": "old"}
     assert pin_plotly.newest_pair(pin) == (plotly, pin | script)
+
+
+def test_an_added_package_reaches_binder_and_survives_an_update(tmp_path, monkeypatch):
+    def resolve(requirements, constraints):
+        known = pins.by_name(pin for pin in constraints if "==" in pin)
+        return {name: known.get(name, f"{name}==1") for name in pins.by_name(requirements)}
+
+    (tmp_path / "binder").mkdir()
+    for name in pins.FILES:
+        shutil.copy(ROOT / name, tmp_path / name)
+    monkeypatch.setattr(pins, "ROOT", tmp_path)
+    monkeypatch.setattr(pins, "resolve", resolve)
+    book, binder, dev = map(pins.listed_in, pins.FILES)
+    pins.add(["charts[svg]>=1"])
+    pins.add(["mypy"])
+    new = {"charts": "charts==1", "mypy": dev.pop("mypy")}
+    assert list(map(pins.listed_in, pins.FILES)) == [book | new, binder | new, dev]
+
+    (tmp_path / "plotly.json").write_text("{}")
+    monkeypatch.setattr(pin_plotly, "PIN", tmp_path / "plotly.json")
+    monkeypatch.setattr(pin_plotly, "newest_pair", lambda pin: ("1", pin))
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "platform", "linux")
+        patch.setattr(sys, "version_info", (3, 11, 0))
+        pins.update()
+    assert all("charts" in pins.listed_in(name) for name in pins.FILES[:2])
