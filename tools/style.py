@@ -15,10 +15,10 @@ from kcm_lite._workbook.cells import CellError
 def check_pages() -> int:
     """Print all problems, and return the exit status."""
     # These import generated modules, so the earlier checks must report a damaged one first.
-    from kcm_book.style import contents, first_part, house, names, second_part
+    from kcm_book.style import contents, first_part, house, images, names, second_part
 
     book = read_book(ROOT)
-    groups = contents, first_part, house, second_part, names
+    groups = contents, first_part, house, second_part, names, images
     problems = [problem for group in groups for problem in group.check(book)]
     for problem in problems:
         print(problem, file=sys.stderr)

@@ -22,6 +22,7 @@ from kcm_book.pages import (
     checks,
     downloads,
     finished_files,
+    images,
     live,
     mathml,
     moved,
@@ -31,6 +32,7 @@ from kcm_book.pages import (
     repository,
     search,
     selection,
+    widgets,
 )
 from kcm_book.reference import api, manual, source_pages
 
@@ -99,7 +101,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_post_transform(appendix.FoldAppendix)
     app.add_post_transform(cells.ExportBadge)
     app.add_post_transform(cells.BreakLongNames)
-    app.add_html_math_renderer("kcm_mathml", (mathml.inline, None), (mathml.block, None))
+    app.add_post_transform(widgets.ExplainWidgets)
     app.add_post_transform(repository.LaunchLinks)
     app.setup_extension("sphinx.ext.autodoc")
     app.add_autodocumenter(api.StructDocumenter)
@@ -126,9 +128,11 @@ def setup(app: Sphinx) -> dict[str, Any]:
     progress.setup(app)
     builders.setup(app)
     downloads.setup(app)
+    images.setup(app)
     licenses.setup(app)
     live.setup(app)
     manual.setup(app)
+    mathml.setup(app)
     search.setup(app)
     selection.setup(app)
     app.connect("build-finished", moved.write_old_addresses, priority=900)

@@ -9,15 +9,17 @@ from typing import Any
 
 import msgspec
 import pytest
+from bs4 import BeautifulSoup
 from docutils import nodes
 from docutils.core import publish_doctree
-from kcm_book.pages import cells, repository
+from kcm_book.pages import cells, checks, repository
 from kcm_book.pages.navigation import share_navigation
 from kcm_book.reference import api
 from nbformat import NotebookNode, from_dict
 from sphinx.errors import ConfigError
 
 import kcm_lite
+from kcm_lite._workbook.cells import code_of
 from tests.support.tools import INDEX, PAGE, build_book, code, lay_book, text, write_notebook
 
 pytestmark = pytest.mark.slow
@@ -29,7 +31,13 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     root = lay_book(tmp_path_factory.mktemp("book"))
     (root / "book/guides").mkdir()
     (root / "book/guides/edit_and_export_the_code.md").write_text(
-        "# Edit the code\n", encoding="utf-8"
+        "# Edit the code\n\n![a](<../my é.SVG>)\n\n*A `caption`.*\n\n"
+        "![b](../dark.svg)\n\n*Only* prose.\n",
+        encoding="utf-8",
+    )
+    (root / "book/my é.SVG").write_text("<svg/>")
+    (root / "book/dark.svg").write_text(
+        "<svg><style>@media (prefers-color-scheme) {}</style></svg>"
     )
     with (root / "_toc.yml").open("a") as toc:
         toc.write("- file: book/guides/edit_and_export_the_code\n")
@@ -62,6 +70,16 @@ def test_an_exported_cell_has_a_badge_instead_of_its_directive(page: str) -> Non
     assert "#| export" not in page and "#|" not in page
     assert page.count('class="kcm-export"') == 1
     assert '<pre><span></span><span class="k">def</span>' in page, "no blank lines are left on top"
+
+
+def test_an_image_has_its_caption_a_plain_name_and_its_own_dark_colors(site: Path) -> None:
+    path = site / "book/guides/edit_and_export_the_code.html"
+    page = BeautifulSoup(path.read_text(encoding="utf-8"), "html.parser")
+    assert [each.text for each in page.select(".kcm-image .caption-text")] == ["A caption."]
+    assert [each["alt"] for each in page.select("article img.dark-light")] == ["b"]
+    address = str(page.select(".kcm-image img")[0]["src"])
+    assert re.fullmatch(r"[\w./]+\.svg", address, re.ASCII)
+    assert (path.parent / address).exists()
 
 
 def test_long_names_in_a_table_break_between_their_parts(page: str) -> None:
@@ -130,7 +148,7 @@ def test_an_explorer_without_figure_has_no_plot(page: str) -> None:
 
 def test_formulas_are_mathml(page: str) -> None:
     assert re.search(r"<math [^>]*>\s*<mfrac>\s*<mi>a</mi>", page)
-    assert re.search(r'<div class="math"><math [^>]*display="block">', page)
+    assert re.search(r'<span class="kcm-formula"><math [^>]*display="block"', page)
 
 
 def test_nothing_comes_from_another_site(site: Path) -> None:
@@ -290,7 +308,31 @@ def test_mistakes_fail_the_build_and_unknown_repositories_show_no_dead_link(tmp_
     assert "../_sources/book/page.ipynb" in page
 
 
+def test_a_widget_and_an_old_document_are_reported_without_failing_the_build(tmp_path):
+    widgets = [
+        code("both", "import ipywidgets as w\nw.interact(lambda a, b: print(a * b), a=41, b=43);"),
+        code("accepted", "w.IntSlider()", "needs-kernel"),
+        code("no-controls", "w.Output()"),
+    ]
+    root = lay_book(tmp_path, [text("title", "# Widgets"), *widgets])
+    (root / "_build/documents").mkdir(parents=True)
+    (root / "_build/documents/kcm-lite.epub").touch()
+    done = build_book(root, KCM_LITE_REPOSITORY="https://github.com/someone/kcm-lite")
+    assert done.returncode == 0, done.stderr
+    assert re.findall(r"book/page.ipynb, cell (\d)", done.stdout) == ["2"]
+    assert "run: make epub book" in done.stdout
+    page = (root / "_build/html/book/page.html").read_text(encoding="utf-8")
+    assert len(re.findall("runs in Jupyter.*?mybinder.org.*?book/page.ipynb", page)) == 2
+    assert "1763\n" in page and "widget-view" not in page
+
+
 # The parts by themselves
+
+
+def test_a_check_can_belong_to_a_chapter_above_nine():
+    cell = code("rules", "result = check_manager(run, new_config, chapter=10)")
+    (check,) = checks.checks_in(code_of({"cells": [{**cell, "cell_type": "code"}]}))
+    assert check["name"] == "10"
 
 
 @pytest.mark.parametrize(
@@ -367,6 +409,18 @@ def test_the_environment_wins_then_the_remote_then_the_configuration(
     monkeypatch.setenv("KCM_LITE_REPOSITORY", "https://intern/x")
     with pytest.raises(ConfigError, match="expected https://"):
         owner()
+
+
+def test_an_overridden_repository_is_reported(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(repository, "remote", lambda root: "git@github.com:remote/x.git")
+    monkeypatch.delenv("KCM_LITE_REPOSITORY", raising=False)
+    for no_conflict in ("", "https://github.com/Remote/x/", repository.JUPYTER_BOOK_DEFAULT):
+        repository.find(tmp_path, no_conflict, "main")
+    assert capsys.readouterr().out == ""
+    for host in ("github.com", "git.example"):
+        repository.find(tmp_path, f"https://user:secret@{host}/config/x", "main")
+        expected = f"remote/x.*https://{host}/config/x.*KCM_LITE_REPOSITORY"
+        assert re.search(expected, capsys.readouterr().out)
 
 
 def test_a_folder_without_git_has_no_remote(tmp_path: Path) -> None:
