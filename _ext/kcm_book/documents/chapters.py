@@ -20,7 +20,7 @@ from bs4 import BeautifulSoup
 from nbformat import NotebookNode
 from sphinx.util import logging
 
-from kcm_book.export.rich_outputs import IMAGES, MARKUP, SVG
+from kcm_book.export.rich_outputs import IMAGES, MARKUP, SVG, TABLE
 from kcm_book.pages import folding, part_one
 from kcm_lite._workbook.cells import Cell, tags_of
 from kcm_lite._workbook.edits import header, replacements
@@ -106,7 +106,7 @@ def _output(output: NotebookNode, place: str) -> str:
     if markdown := data.get("text/markdown"):
         kind = "kcm-settings" if CONTROLS in markdown else "kcm-caption"
         return f'<div class="{kind}">\n\n{markdown.replace(CONTROLS, "Settings:")}\n\n</div>'
-    if 'class="dataframe"' in data.get("text/html", ""):
+    if text and TABLE.search(data.get("text/html", "")):
         return f"{FENCE}{{raw}} html\n{data['text/html']}\n{FENCE}"
     if set(data) == {"text/html"}:
         return f"{FENCE}{{raw}} html\n{_with_inline_styles(data['text/html'])}\n{FENCE}"

@@ -14,6 +14,7 @@ from kcm_lite.reconcile._incremental.digests import file_digest
 SVG = "image/svg+xml"
 IMAGES = ("image/png", "image/jpeg", "image/gif", SVG)
 MARKUP = ("text/markdown", "text/latex")
+TABLE = re.compile(r'class="(dataframe|table kcm-lookup)"')
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=>)")
 PLACEHOLDER = re.compile(r"[\[(]?<.*( at 0x[0-9a-fA-F]+| object)>[\])]?", re.DOTALL)
 """Matches a text that gives only the type of an object, or of those in a list."""
@@ -37,7 +38,7 @@ def kept_form(output: Json) -> Json:
         image = _reproducible(data[kind]) if kind == SVG else data[kind]
         kept = {kind: image, "text/plain": settings.get("alt", "Figure")}
         metadata = {kind: settings} if settings else {}
-    elif 'class="dataframe"' in html and has_text:
+    elif TABLE.search(html) and has_text:
         kept["text/html"] = html
     elif kind := next((each for each in MARKUP if each in data), None):
         kept = {kind: data[kind], "text/plain": data[kind]}
