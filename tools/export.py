@@ -5,16 +5,7 @@ import subprocess
 import sys
 
 from kcm_book import generated
-from kcm_book.export import (
-    chapters,
-    collapse,
-    fresh_outputs,
-    reading_times,
-    stamp,
-    strip,
-    tangle,
-    verdicts,
-)
+from kcm_book.export import chapters, collapse, reading_times, stamp, strip, tangle, verdicts
 from kcm_book.page_lists import MAINTAINED, ROOT
 
 from kcm_lite._workbook.cells import CellError
@@ -23,12 +14,14 @@ from kcm_lite._workbook.cells import CellError
 def refresh_outputs() -> int:
     """Run the notebooks whose outputs can have changed, and return the exit status."""
     generated.require_intact()  # a kernel would not name the file
+    # This imports generated modules, which the earlier steps may have had to repair.
+    from kcm_book.export import fresh_outputs
+
     fresh = fresh_outputs.read_record()
     paths = [path for path in fresh_outputs.PATHS if path not in fresh]
     status = 0
     if paths:
-        # This import takes seconds, and needs the modules that the earlier steps have written.
-        from kcm_book.export import outputs
+        from kcm_book.export import outputs  # this takes seconds
 
         status = outputs.refresh(paths, fresh, redraw=False)
     for path in fresh_outputs.PATHS:

@@ -24,9 +24,7 @@ from pathlib import Path
 from typing import Any
 
 import coverage
-import libcst  # type: ignore[import-not-found, unused-ignore]
 import pytest
-from mutmut.mutation import mutators  # type: ignore[import-not-found, unused-ignore]
 
 from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, read_cells
 from kcm_lite._workbook.modules import assemble
@@ -54,6 +52,10 @@ class Mutant:
 
 def mutants_of(path: Path) -> Iterator[Mutant]:
     """Yield every mutant of a file, in a fixed order."""
+    # Only make mutants installs these, and --help must work without them.
+    import libcst  # type: ignore[import-not-found, unused-ignore]
+    from mutmut.mutation import mutators  # type: ignore[import-not-found, unused-ignore]
+
     wrapper = libcst.MetadataWrapper(libcst.parse_module(path.read_bytes()))
     positions: Any = wrapper.resolve(libcst.metadata.PositionProvider)
     counts: Counter[int] = Counter()

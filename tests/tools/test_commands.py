@@ -15,8 +15,7 @@ from tools import export
 
 pytestmark = pytest.mark.slow
 
-# mutate.py needs requirements-mutants.txt.
-COMMANDS = {path.stem for path in ROOT.glob("tools/*.py")} - {"__init__", "kcm_book", "mutate"}
+COMMANDS = {path.stem for path in ROOT.glob("tools/*.py")} - {"__init__", "kcm_book"}
 
 
 @pytest.mark.parametrize("name", sorted(COMMANDS))
@@ -45,6 +44,8 @@ def test_git_merges_the_cells_that_two_branches_have_added(tmp_path):
 
 def test_the_export_names_a_damaged_file(tmp_path):
     copy_repository(tmp_path)
+    with (tmp_path / "kcm_lite/client/cache.py").open("a") as module:
+        module.write("<<<<<<< HEAD")  # the export must not import what it is about to repair
     command = [sys.executable, tmp_path / "tools/export.py"]
     environment = os.environ | {"PYTHONPATH": str(tmp_path)}
     for name in "kcm_lite/_editions/examples.json", "kcm_lite/_editions/chapters.json":
