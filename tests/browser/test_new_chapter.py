@@ -1,6 +1,7 @@
 """In a new copy, an author adds a chapter and an ordinary notebook, and corrects a word."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -55,6 +56,9 @@ def root(tmp_path_factory):
         shutil.copytree(ROOT / name, root / name, ignore=shutil.ignore_patterns("*.pyc.*"))
     for name in "Makefile", "_config.yml", ".gitignore":
         shutil.copy(ROOT / name, root / name)
+    # A new module in mini would also run the in-depth pages, which takes minutes.
+    lists = root / "_ext/kcm_book/page_lists.py"
+    lists.write_text(re.sub(r' +"book/(kubernetes/\d+_|reference/).*\n', "", lists.read_text()))
     for command in ("init", "add .", "-c user.name=a -c user.email=a@b commit --no-gpg-sign -m a"):
         run(root, "git", *command.split())
     make(root, "chapter", f"NAME={NAME}")

@@ -42,6 +42,8 @@ def saved_in(name):
         for data in (output.data for output in cell.get("outputs", ()) if "data" in output):
             if "image/png" in data:
                 images.append(base64.b64decode(data["image/png"]))
+            elif "text/plain" in data and len(data) > 1:
+                continue  # the document shows the other format
             elif "text/markdown" in data:
                 texts += data["text/markdown"].split(chapters.CONTROLS)
             elif "text/html" not in data:

@@ -17,6 +17,7 @@ from kcm_book.style.book import tree_of
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.examples import prerequisites
 from kcm_lite._workbook.modules import Definition, Import, defined_names
+from kcm_lite.notebook._chapters.package import HTTP_SIDE
 from kcm_lite.notebook._live.source import undefined_globals
 
 IN_BROWSER = {*sys.stdlib_module_names, "kcm_lite", "msgspec", "my_manager", "yaml"}
@@ -58,6 +59,8 @@ def problems(cells: Sequence[Cell]) -> Iterator[tuple[Cell, str]]:
 def _exported(cell: Cell) -> Iterator[str]:
     imports: list[ast.stmt] = [node for node in tree_of(cell).body if isinstance(node, Import)]
     for name in _libraries(ast.Module(imports, [])):
+        if name == "aiohttp" and cell.module in HTTP_SIDE:
+            continue  # the site skips these modules
         yield (
             f"{name} does not run on the site, so no later cell could load {cell.module}.py; "
             "import it in the function that needs it"
