@@ -8,12 +8,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 import nbformat
 import pytest
-from jupyter_cache import get_cache
 from kcm_book.export import figure_images
 from kcm_book.export.outputs import WITH_OUTPUTS, figures_in, images_in, kept_outputs
 from playwright.sync_api import expect
 
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
+from tests.notebook.support import built_cells
 from tests.support.livecell import Reader
 from tests.support.programs import chromium
 from tests.support.tools import ROOT
@@ -127,12 +127,6 @@ def test_the_readers_own_cell(reader):
     assert reader.page.locator(".kcm-affected").count() == 0
 
 
-def built_cells(site, name):
-    cache = site.parent / ".jupyter_cache"
-    _, built = get_cache(cache).merge_match_into_file(str(ROOT / f"book/{name}.ipynb"))
-    return built.cells
-
-
 def check_player(html, chapter):
     """It calls no cache stale for a kind that is not watched, and hides the chapter's solutions."""
     data = re.search(r'class="kcm-data"[^>]*>(.*?)</script>', html)
@@ -169,7 +163,11 @@ def test_the_saved_outputs_are_those_of_the_build(site, name):
             images = images_in([saved])
             stale = f"{saved.id} is stale; run make export, or else python tools/outputs.py --all"
             assert set(images) == set(figures_in([executed])), stale
-            assert saved.outputs == kept_outputs(executed, images), stale
+            expected = kept_outputs(executed, images)
+            for output in (*saved.outputs, *expected):
+                for kind in {"image/png", "image/jpeg"}.intersection(output.get("data", ())):
+                    output["data"][kind] = ""  # matplotlib's pixels differ between machines too
+            assert saved.outputs == expected, stale
 
 
 def test_an_image_has_its_figures_size_and_data():

@@ -6,6 +6,7 @@ from itertools import takewhile
 from pathlib import Path
 
 import nbformat
+from jupyter_cache import get_cache
 from kcm_book.execution.as_reader import execute as execute
 from kcm_book.execution.as_reader import printed as printed
 from kcm_book.execution.as_reader import solve_exercises as solve_exercises
@@ -42,6 +43,13 @@ def copy_repository(target):
 
 def read(chapter):
     return nbformat.read(ROOT / "book" / f"{chapter}.ipynb", as_version=4)
+
+
+def built_cells(site, name):
+    """Return a notebook's cells with the outputs of the book's build."""
+    cache = site.parent / ".jupyter_cache"
+    _, built = get_cache(cache).merge_match_into_file(str(ROOT / f"book/{name}.ipynb"))
+    return built.cells
 
 
 def is_exported(cell):

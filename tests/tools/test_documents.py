@@ -42,6 +42,8 @@ def saved_in(name):
         for data in (output.data for output in cell.get("outputs", ()) if "data" in output):
             if "image/png" in data:
                 images.append(base64.b64decode(data["image/png"]))
+            elif "text/plain" in data and len(data) > 1:
+                continue  # the document shows the other format
             elif "text/markdown" in data:
                 texts += data["text/markdown"].split(chapters.CONTROLS)
             elif "text/html" not in data:
@@ -115,6 +117,21 @@ def test_a_plot_without_an_image_is_reported(tmp_path, monkeypatch, saved):
     monkeypatch.setattr(chapters.logger, "warning", warnings.append)
     chapters.markdown_of(tmp_path / "10_cleanup.ipynb", code_of(notebook))
     assert re.search("10_cleanup.*make export", warnings[0])
+
+
+@pytest.mark.parametrize(
+    ("data", "expected"),
+    [
+        ({"image/svg+xml": "<svg/>", "text/plain": "Figure"}, "image/svg+xml;base64,PHN2Zy8+"),
+        ({"text/latex": "$2^n$", "text/plain": "$2^n$"}, "\n\n$2^n$"),
+        ({"text/html": '<style>#a, #b {color: red;}</style><table id="b">'}, 'style="color: red;"'),
+    ],
+)
+def test_another_librarys_output_is_shown(tmp_path, data, expected):
+    cell = new_code_cell("draw()", outputs=[new_output("display_data", data)])
+    notebook = new_notebook(cells=[cell])
+    nbformat.write(notebook, tmp_path / "10_cleanup.ipynb")
+    assert expected in chapters.markdown_of(tmp_path / "10_cleanup.ipynb", code_of(notebook))
 
 
 def test_the_pdf_says_how_to_get_a_browser(monkeypatch, tmp_path):
