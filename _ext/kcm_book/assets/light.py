@@ -29,7 +29,8 @@ ELSEWHERE = re.compile(r"/\*.*?\*/|:not\((?:[^()]|\([^()]*\))*\)", re.DOTALL)
 """Parts of a selector that name classes which the element need not have."""
 LICENSE = re.compile(r"/\*!.*?\*/", re.DOTALL)
 GLYPH = re.compile(
-    r'(?P<selector>\.fa-[\w-]+:before)\{content:"(?:\\(?P<place>[0-9a-f]+) ?|\\?(?P<character>.))"\}'
+    r"(?P<selector>\.fa-[\w-]+:before)"
+    r'\{content:"(?:\\(?P<place>[0-9a-f]+) ?|\\?(?P<character>.))"\}'
 )
 DRAWING = re.compile(r'\[(\d+),(\d+),\[[^\]]*\],"([0-9a-f]+)","(M[^"]+)"\]')
 

@@ -115,6 +115,8 @@ def _finish_page(
     for element in page.select("details, summary"):  # not every e-reader can open them
         element.attrs = {"class": f"kcm-{element.name}"}
         element.name = "div"
+    for row in page.select("mrow[displaystyle], mrow[scriptlevel]"):
+        row.name = "mstyle"  # an EPUB has MathML 3, in which a row cannot have these attributes
     for table in page.select("table[border]"):
         del table["border"]
     for link in page.select("a[href]"):
