@@ -14,7 +14,7 @@ const macros = {};
  */
 function convert(tex, displayMode) {
   try {
-    const options = { displayMode, throwOnError: true, xml: true };
+    const options = { displayMode, throwOnError: true, xml: true, wrap: "tex" };
     const mathml = temml.renderToString(tex, { ...options, macros: { ...macros } });
     // As in Jupyter, a macro applies to the rest of the page.
     if (DEFINES_MACRO.test(tex)) Object.assign(macros, temml.definePreamble(tex, { ...options, macros }));

@@ -15,8 +15,8 @@ from sphinx.addnodes import pending_xref
 from sphinx.application import Sphinx
 from sphinx.util.docutils import docutils_namespace, patch_docutils
 from sphinx.util.matching import patmatch
-from sphinx_external_toc.api import SiteMap  # type: ignore[import-untyped]
-from sphinx_external_toc.parsing import parse_toc_yaml  # type: ignore[import-untyped]
+from sphinx_external_toc.api import SiteMap
+from sphinx_external_toc.parsing import parse_toc_yaml
 
 import kcm_lite
 from kcm_book.documents import chapters, manifest
