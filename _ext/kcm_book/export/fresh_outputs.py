@@ -17,6 +17,7 @@ import tempfile
 import zipfile
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 
 from kcm_book.execution import inputs
@@ -105,9 +106,14 @@ class FreshOutputs:
         for cell in cells:
             source = source_of(cell)
             if not shows_text:
-                directives = [match[0] for match in LOOKS_LIKE_DIRECTIVE.finditer(source)]
-                cell["source"] = [*directives, _last_value(source), code_digest(source.encode())]
+                cell["source"] = _code_of(source)
         return file_digest(json.dumps([cells, used], sort_keys=True).encode())
+
+
+@cache  # a fresh clone asks twice, for the commit's cell and for the file's
+def _code_of(source: str) -> list[str]:
+    directives = [match[0] for match in LOOKS_LIKE_DIRECTIVE.finditer(source)]
+    return [*directives, _last_value(source), code_digest(source.encode())]
 
 
 def _last_value(source: str) -> str:
