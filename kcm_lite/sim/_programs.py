@@ -31,7 +31,7 @@ class Programs(ManagerProcess):
     ) -> None:
         super().__init__(wire, trace, self._run_next)
         self._run = run
-        self._program_of = WeakKeyDictionary[Process, Program]()  # a fault keeps those it killed
+        self._program_of = WeakKeyDictionary[Process, Program]()  # planned restarts keep theirs
         self._last_running: list[Process] = []
         self._next: Program
 
@@ -44,10 +44,9 @@ class Programs(ManagerProcess):
         """Start one process for each distinct program that was running most recently."""
         self._start_successors(self.processes or self._last_running)
 
-    def kill(self, which: Collection[Process] | None = None) -> None:
-        """Kill the given processes, or all of them."""
+    def _stop(self, which: Collection[Process]) -> None:
         self._last_running = self.processes or self._last_running
-        super().kill(which)
+        super()._stop(which)
 
     def _start_successors(self, old: list[Process]) -> None:
         for program in _distinct(self._program_of[process] for process in old):

@@ -2,6 +2,7 @@
 
 import asyncio
 from functools import partial
+from random import Random
 
 import numpy as np
 import pytest
@@ -97,3 +98,56 @@ def test_restart_also_starts_a_manager_that_its_fault_has_not_killed(sandbox, ma
     assert not sandbox.manager.alive
     restart(fault)
     assert sandbox.manager.alive
+
+
+LOSS = {"fault": "loseLease", "takenOverAfter": 2.5}
+FAULTS = {"crash": CRASH | {"restartAfter": 2.5}, "loss": LOSS, "overlap": LOSS | {"overlap": 0.2}}
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_kill_cancels_a_restart(sandbox, main, started, fault):
+    sandbox.start(main, "v1").run_for(1)
+    sandbox.inject(FAULTS[fault])
+    sandbox.manager.kill()
+    sandbox.start(main, "v2").run_for(60)
+    assert started == ["v1", "v2"]
+
+
+def test_clearing_a_fault_restores_the_program_that_has_lost_its_lease(sandbox, main):
+    sandbox.start(main, "first").inject(LOSS)
+    sandbox.start(main, "second").faults.clear()
+    assert len(sandbox.manager.processes) == 2
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_random_sequences_run_the_programs_that_a_model_predicts(sandbox, seed):
+    async def program(connection, name):
+        names[connection._process] = name
+        await asyncio.Event().wait()
+
+    rng = Random(seed)
+    names = {}
+    running = set()
+    returning = {}  # the programs that faults start, by step
+    for step in range(100):
+        action = rng.choice(["start", "start", "wait", "kill", "kill one", *FAULTS])
+        if action == "start":
+            sandbox.start(program, step)
+            running.add(step)
+        elif action == "kill":
+            sandbox.manager.kill()
+            running.clear()
+            returning.clear()
+        elif action == "kill one" and names:
+            victim = rng.choice(list(names.values())[-3:])
+            sandbox.manager.kill([process for process in names if names[process] == victim])
+            for programs in (running, *returning.values()):
+                programs.discard(victim)
+        elif action in FAULTS:
+            sandbox.inject(FAULTS[action])
+            returning[step + 2] = set(running)
+            if action != "overlap":
+                running.clear()
+        sandbox.run_for(1)
+        running |= returning.pop(step, set())
+        assert {names[process] for process in sandbox.manager.processes} == running, step

@@ -273,6 +273,7 @@ class ManagerProcess:
         self.ahead = 0.0
         self.lives = 0
         self._traces: dict[Process, ProcessTrace] = {}
+        self._restarts: dict[object, list[Process]] = {}  # what each fault is going to replace
 
     @property
     def processes(self) -> list[Process]:
@@ -300,13 +301,33 @@ class ManagerProcess:
         """Return whether the program of a killed process is running again."""
         return self.alive
 
+    def _plan_restart(self, fault: object) -> None:
+        """Record that a fault is going to replace the processes that are running now."""
+        self._restarts[fault] = self.processes
+
+    def _has_restart(self, fault: object) -> bool:
+        return bool(self._restarts.get(fault))
+
+    def _take_restart(self, fault: object) -> list[Process]:
+        """Return the processes that a fault has yet to replace, and forget them."""
+        return self._restarts.pop(fault, [])
+
     def kill(self, which: Collection[Process] | None = None) -> None:
-        """Kill the given processes, or all of them.
+        """Kill the given processes, or all of them, and cancel their restart by a fault.
 
         Requests that have not reached the API server are lost. The processes' tasks, timers and
         watches stop, and they write no further trace records.
         """
-        for process in list(self._traces) if which is None else which:
+        if which is None:
+            self._restarts.clear()
+        killed = self.processes if which is None else list(which)
+        for planned in self._restarts.values():
+            planned[:] = [process for process in planned if process not in killed]
+        self._stop(killed)
+
+    def _stop(self, which: Collection[Process]) -> None:
+        """Stop processes that crash or exit, which a fault can still replace."""
+        for process in which:
             if process in self._traces:
                 self._traces.pop(process).fall_silent()
                 self.wire.lose(process.transport.pending.values())

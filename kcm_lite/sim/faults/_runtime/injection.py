@@ -22,7 +22,6 @@ from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._manifests.kinds import CustomKind
 from kcm_lite.sim.faults import types as faults
 from kcm_lite.sim.faults._runtime.target import FaultTarget, disrupt_pod, running_pods
-from kcm_lite.sim.faults.process import Process
 from kcm_lite.sim.faults.stalereplica import OlderReplica, version_at
 from kcm_lite.sim.faults.wire import Fate, WatchRule
 from kcm_lite.sim.input.chance import draw
@@ -57,7 +56,6 @@ class ActiveFault:
         self.plans: list[asyncio.TimerHandle | asyncio.Task[Any]] = []
         self.fired = False
         self.undo: Undo | None = None
-        self._stopped: list[Process] = []  # killed by a crash, and not restarted yet
 
     def fires(self, applies: bool) -> bool:
         """Record whether the fault applies to a request or an event, and return ``applies``."""
@@ -134,8 +132,7 @@ class Injection:
                 plan.cancel()
             if active.fired:
                 _recover(self.cluster, active.fault)
-            if active._stopped:
-                restart(active)
+            _restart_if_planned(active)
 
     def _begin(self, active: ActiveFault, rng: Random) -> None:
         if active not in self.added:
@@ -160,7 +157,7 @@ def _recover(cluster: FaultTarget, fault: faults.Fault) -> None:
     """Repair the effects that outlast a fault."""
     match fault:
         case faults.CrashManager() | faults.LoseLease() | faults.StaleCache():
-            cluster.manager.kill()
+            cluster.manager._stop(cluster.manager.processes)
             cluster.manager.start()
         case faults.WatchLag() | faults.StallWatch() | faults.Latency():
             # Later events would wait behind those that are already delayed.
@@ -368,17 +365,21 @@ def crash_manager(harm: ActiveFault, fault: faults.CrashManager, rng: Random, en
     delay = fault.restart_after
     restarts = "" if delay is None else f", a new one starts in {delay:g} s"
     harm.note(f"the manager crashes{restarts}", writes=harm.cluster.transport.writes)
-    harm._stopped = manager.processes
-    manager.kill()
+    manager._plan_restart(harm)
+    manager._stop(manager.processes)
     if delay is not None:
-        harm.later(delay, restart, harm)
+        harm.later(delay, _restart_if_planned, harm)
+
+
+def _restart_if_planned(harm: ActiveFault) -> None:
+    if harm.cluster.manager._has_restart(harm):
+        restart(harm)
 
 
 def restart(harm: ActiveFault) -> None:
     """Start each program that a crash has stopped, unless it is already running."""
     manager = harm.cluster.manager
-    down = [process for process in harm._stopped if not manager._has_successor(process)]
-    harm._stopped = []
+    down = [old for old in manager._take_restart(harm) if not manager._has_successor(old)]
     if down:
         harm.note("the manager starts", over=True)
         manager._start_successors(down)
@@ -394,19 +395,17 @@ def lose_lease(harm: ActiveFault, fault: faults.LoseLease, rng: Random, end: End
         harm.note("lease loss skipped: no manager is running")
         return
     old, overlaps = manager.processes, fault.overlap > 0
+    manager._plan_restart(harm)
 
     def stop() -> None:
         harm.note("the manager that lost its lease exits", over=overlaps)
-        manager.kill(old)
+        manager._stop(old)
 
     def take_over() -> None:
-        harm.note("another manager becomes the leader", over=not overlaps)
-        if not overlaps:
-            manager._start_successors(old)
-        elif running := [process for process in old if process.alive]:
-            manager._start_successors(running)
-        else:
-            manager.start()
+        if planned := manager._take_restart(harm):
+            harm.note("another manager becomes the leader", over=not overlaps)
+            running = [process for process in planned if process.alive]
+            manager._start_successors(running or planned)
 
     later = fault.taken_over_after
     harm.note(f"the manager loses its lease; another one takes over in {later:g} s")
