@@ -65,7 +65,10 @@ songs: []
     ("text", "problem"),
     [
         ("a: 1\nb: 2\na: 3\n", 'document 1, line 3: key "a" occurs twice (first on line 1)'),
-        ("x: 1\n---\ny:\n  z: 1\n  z: 2\n", 'document 2, line 5: key "z" occurs twice'),
+        (
+            "x: 1\n---\ny:\n  z: 1\n  z: 2\n",
+            'document 2, line 5: key "z" occurs twice (first on line 4)',
+        ),
         ('{"a": 1,\n "a": 2}', 'document 1, line 2: key "a" occurs twice (first on line 1)'),
         ("a: b: c", "document 1, line 1: "),
         ("ok: 1\n---\na: [1\n", "document 2, line 4: "),

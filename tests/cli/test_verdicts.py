@@ -327,6 +327,14 @@ def test_adopted_sets_bring_their_pods(ask: Any) -> None:
     assert "peak of 3 pods (3 desired)" in out
 
 
+def test_orphaning_is_not_an_outage(ask: Any, tmp_path: Path) -> None:
+    new = tmp_path / "new.yaml"
+    new.write_text(json.dumps(deployment(2)))
+    delete = "delete, propagation: Orphan, at: 20"
+    code, out, _, _ = ask(deployment(2), "--do", delete, "--apply", str(new), "--fail-on", "outage")
+    assert code == 0, out
+
+
 def test_orphaned_sets_keep_theirs() -> None:
     cluster = Cluster()
     cluster.apply(deployment(2))

@@ -50,6 +50,11 @@ def test_further_failures_are_only_listed_and_point_to_their_common_function(cap
     assert "failures involve job_backoff" in output
 
 
+def test_the_common_function_is_one_that_the_reader_has_edited(capsys):
+    check(edited(NO_MINIMUM[0], NO_MINIMUM[0] + "1 + "), chapter=5)
+    assert "failures involve limits, so start there" in in_one_line(capsys.readouterr().out)
+
+
 @pytest.fixture
 def low_limits(monkeypatch):
     monkeypatch.setattr(watchdog, "LOOKS", 30)

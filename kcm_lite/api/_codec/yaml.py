@@ -20,7 +20,7 @@ from kcm_lite.api._codec.redaction import REDACTED, contains_secret
 from kcm_lite.api._codec.serial import encode, to_wire
 from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES, sanitize
 from kcm_lite.api._codec.yamlreader import LARGEST as LARGEST
-from kcm_lite.api._codec.yamlreader import TAG, Unreadable, read_value
+from kcm_lite.api._codec.yamlreader import TAG, RepeatedKey, Unreadable, read_value
 from kcm_lite.api._codec.yamlreader import TOO_DEEP as TOO_DEEP
 from kcm_lite.api._codec.yamlscalars import means_itself
 from kcm_lite.api.golang import quote
@@ -136,6 +136,8 @@ def load_documents(
             # An unindented "-----BEGIN" starts a new part in the middle of a Secret.
             secret = contains_secret(text if _bad_separator(part) else str(part))
             error = explained(str(part), error, secret=secret)
+            if isinstance(error, RepeatedKey):
+                error = RepeatedKey(error.key, part.line_in_file(error.first_line), error.line)
             problem = _without_values(error, str(part)) if secret else error
             where = f"{source}: document {index}, line {part.line_in_file(error.line)}"
             raise ManifestError(f"{where}: {problem}") from None

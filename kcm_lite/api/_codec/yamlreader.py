@@ -58,6 +58,15 @@ class Unreadable(ValueError):
         self.line = line
 
 
+class RepeatedKey(Unreadable):
+    """A key that occurs twice in a map."""
+
+    def __init__(self, key: str, first_line: int, line: int) -> None:
+        super().__init__(f"key {quote(key)} occurs twice (first on line {first_line})", line)
+        self.key = key
+        self.first_line = first_line
+
+
 def read_value(
     text: str,
     lines: dict[int, int],
@@ -275,7 +284,7 @@ class _Reader:
                 continue
             self._characters += len(key)
             if key in lines and self._repeats is None:
-                self._fail(f"key {quote(key)} occurs twice (first on line {lines[key]})", item)
+                raise RepeatedKey(key, lines[key], item.start_mark.line + 1)
             out[key] = self._value(start := self._next(), depth + 1)
             if key in lines and self._repeats is not None:
                 line = start.start_mark.line + 1

@@ -83,7 +83,7 @@ def check_manager(
     if show and is_whole:
         display.blanks(run)
     if show:
-        display.verdict(outcome, [each for _, selected in selection for each in selected])
+        display.verdict(outcome, [each for _, selected in selection for each in selected], run)
     return outcome
 
 

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import ast
 import asyncio
 import textwrap
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from html import escape
 
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS
-from kcm_lite._workbook.modules import answer_in
+from kcm_lite._workbook import editions
+from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell
+from kcm_lite._workbook.modules import answer_in, parse
 from kcm_lite.notebook import _exercises
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._rules.result import (
@@ -71,7 +73,7 @@ def blanks(run: object) -> None:
             print(f"  {cell.target} (chapter {cell.chapter})")
 
 
-def verdict(result: CheckResult, rules: Sequence[Rule]) -> None:
+def verdict(result: CheckResult, rules: Sequence[Rule], run: object) -> None:
     """Explain the earliest failure, and only list the others."""
     statuses = [each.status for each in result.rules.values()]
     if set(statuses) == {NOT_STARTED}:
@@ -101,7 +103,7 @@ def verdict(result: CheckResult, rules: Sequence[Rule]) -> None:
             print(fill(f"{other.sentence} ({other.name})", "- "))
     if len(others) > MAX_LISTED:
         print(f"- and {len(others) - MAX_LISTED} more")
-    if suspects := _in_common(failed):
+    if others and (suspects := _in_common(failed, _edited_names(run))):
         print(fill(f"Several of these failures involve {' and '.join(suspects)}, so start there."))
     if NOT_RUN in statuses:
         print(f"\n{statuses.count(NOT_RUN)} rules have not run, because they would fail likewise.")
@@ -110,9 +112,30 @@ def verdict(result: CheckResult, rules: Sequence[Rule]) -> None:
         print("The result's `sandbox` is the cluster in which it has failed.")
 
 
-def _in_common(failed: Sequence[Rule]) -> list[str]:
-    """Return those of the first rule's functions that the most other failed rules share."""
-    counts = {name: sum(name in r.functions for r in failed[1:]) for name in failed[0].functions}
+def _edited_names(run: object) -> set[str]:
+    """Return the functions and methods in a manager's cells whose code is not the book's."""
+    cells = [cell for cell in package.cells_of(run) if cell.module]
+    if not cells:
+        return set()
+    written = {cell.target for cell in cells if cell.target and answer_in(cell)}
+    changed = set(_functions(cells)) - set(_functions(editions.current().cells))
+    return written | {name for name, _ in changed}
+
+
+def _functions(cells: Sequence[Cell]) -> Iterator[tuple[str, str]]:
+    """Yield the name and the syntax tree of each definition, apart from the blanks."""
+    for statement in (each for cell in cells if not cell.target for each in parse(cell)):
+        yield statement.name, ast.dump(statement.node)
+        if isinstance(statement.node, ast.ClassDef):
+            for node in statement.node.body:
+                if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+                    yield f"{statement.name}.{node.name}", ast.dump(node)
+
+
+def _in_common(failed: Sequence[Rule], edited: set[str]) -> list[str]:
+    """Return those of the first rule's edited functions that the most other failed rules share."""
+    names = [name for name in failed[0].functions if name in edited]
+    counts = {name: sum(name in r.functions for r in failed[1:]) for name in names}
     most = max(counts.values(), default=0)
     return [name for name, count in counts.items() if count == most > 0]
 

@@ -55,10 +55,12 @@ def controllers_named(names: Iterable[str] | None) -> list[str]:
     """Return full names of controllers; ``replicaset`` is short for ``replicaset-controller``.
 
     As in ``--controllers``, ``*`` stands for the default controllers, ``-name`` excludes one, and
-    the names of Kubernetes 1.22, such as ``podgc``, are accepted.
+    the names of Kubernetes 1.22, such as ``podgc``, are accepted. A string is split at commas.
     """
     if names is None:
         return list(CONTROLLERS)
+    if isinstance(names, str):
+        names = [name.strip() for name in names.split(",") if name.strip()]
     out: list[str] = []
     excluded: set[str] = set()
     problems: list[Problem] = []

@@ -79,6 +79,7 @@ class Course(msgspec.Struct):
     gone: tuple[float, str] | None = None
     points: list[Point] = []
     sizes: list[tuple[float, str, int]] = []
+    _orphaned: float = math.inf  # when it was deleted with the propagation policy Orphan
 
     @property
     def is_first(self) -> bool:
@@ -135,6 +136,8 @@ def _read_workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
         if not keep:
             _change(course, d, w.t)
     course.last = d
+    if d.metadata.deletion_timestamp and "orphan" in d.metadata.finalizers:
+        course._orphaned = min(course._orphaned, w.t)
     if w.new is None:
         course.gone = (w.t, w.agent)
     # A StatefulSet can get a new template without a new generation, so its status looks current.

@@ -58,6 +58,7 @@ def to_pandas(cluster: Cluster, what: str, *, namespace: str = "") -> pd.DataFra
       ``node``, ``phase``, ``restarts``, and the times ``created``, ``started``, ``ready``,
       ``finished`` and ``deleted``. A time is NaN if the pod has not reached it. A running pod that
       is deleted usually ends as Failed, unless the profile has ``"terminationExitCode": 0``.
+      ``owner`` is the last owner that the pod had, even if that owner has since released it.
     - ``"events"``: a row for each time that an Event was recorded, with ``time``, ``namespace``,
       ``object``, ``type``, ``reason``, ``message`` and its ``count`` so far. An Event follows
       the change that it reports, so call ``run_for(1)`` after ``wait`` to get the last ones.
