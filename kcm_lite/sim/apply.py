@@ -78,7 +78,7 @@ def outcome(obj: Loaded, stored: Object | None, records: Iterable[Record]) -> st
     for write in records:
         if not isinstance(write, ApiWrite) or write.old is write.new or write.new is None:
             continue
-        if (write.new.KIND, write.name) == (kind, name):
+        if (write.new.KIND, write.name) == (kind, name) and what != "created":
             what = "created" if write.old is None else "configured"
     group = api_version.rpartition("/")[0]
     return f"{kind.lower()}{'.' if group else ''}{group}/{name} {what}"

@@ -21,11 +21,12 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
 
+from kcm_lite._notes import log_note
 from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api._kinds.gates import feature_gates
 from kcm_lite.api.core import Namespace, Node, Pod, ResourceQuota
-from kcm_lite.api.errors import NotFound, StatusError
+from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.apiserver._plugins.crdschema import definition_of, enforce_schemas
@@ -130,7 +131,7 @@ class Cluster:
         burst: The controllers' ``--kube-api-burst``.
         controllers: The names of the controllers to run. ``*``, the default, stands for those that
             upstream enables by default and those that you register. ``-name`` excludes one
-            from ``*``.
+            from ``*``. Pass a list, or a string with commas, as for ``--controllers``.
         release: The Kubernetes version to emulate, such as ``"1.37"``. It sets both ``gates`` and
             ``api``.
         gates: Selects the Kubernetes version that the controllers emulate.
@@ -172,6 +173,7 @@ class Cluster:
     # `ServedCluster` overrides these.
     _strict = False  # whether pods wait for objects that the input never mentions
     _disabled: Collection[str] = ()  # the components that an outside client provides
+    _may_elect_leader = False
 
     @suggests_arguments
     def __init__(
@@ -274,7 +276,8 @@ class Cluster:
             QuotaLoop(self.server, self.clock, delay=latency.watch + latency.call / 2)
         self.server.subscribe(Node, self.machines.on_node)
         self.server.subscribe(Pod, self.kubelets.on_pod)
-        for machine in first_nodes(nodes, namespace, self.clock.timestamp(), node_shape(node)):
+        self._node_shape = node_shape(node)
+        for machine in first_nodes(nodes, namespace, self.clock.timestamp(), self._node_shape):
             self.server.create(machine, agent=CLUSTER)
         self.ensure_namespace(namespace)
         # Use a separate random stream so that startup does not affect the UIDs of user objects.
@@ -391,6 +394,11 @@ class Cluster:
         """
         for each in read_plan(fault, self.server.kinds):
             self.faults.add(each)
+            if getattr(each, "resource", None) == "leases" and not self._may_elect_leader:
+                log_note(
+                    f"{each.fault} for leases cannot cause a failover, because this cluster's "
+                    "manager holds no Lease; to simulate a failover, inject loseLease"
+                )
 
     # ---- time
 
@@ -475,6 +483,9 @@ class Cluster:
     def apply(self, what: _Source | Iterable[_Source], *, namespace: str = "") -> Applied:
         """Create or update objects, as ``kubectl apply`` does.
 
+        Objects from another cluster's ``kubectl get -o yaml`` resume: ready pods stay ready, and
+        finished Jobs stay finished. Their nodes are added if a pod cannot run anywhere else.
+
         Args:
             what: The path of a file or a folder, YAML text, an object, a mapping, or several of
                 them. Paths are read as by ``kcm-lite simulate``. Bytes are YAML text, and None
@@ -491,7 +502,7 @@ class Cluster:
             ValueError: A file or its YAML cannot be read. Nothing was applied.
             StatusError: The API server rejected an object. Earlier objects remain applied.
         """
-        from kcm_lite.sim._library.sources import read_sources
+        from kcm_lite.sim._library.sources import read_sources, storing
 
         with feature_gates(self._api.enabled):
             items, notes = read_sources(self, what, namespace or self.namespace)
@@ -499,22 +510,20 @@ class Cluster:
         reserve(self.server.registry, prepared)
         self._priority_classes.expect(prepared)
         lines, objects = [], []
-        for i in after_their_crds(prepared):
-            obj, manifest, location, _ = items[i]
-            before = len(self.trace.records)
-            try:
-                stored = self.put(obj, manifest)
-            except StatusError as error:
-                if location:
-                    error.add_note(location)
-                raise
-            if stored is not None:
-                objects.append(stored)
-            if isinstance(obj, Inert) and not self._serves(obj):
-                reason = why_unserved(obj.api_version, obj.kind) or "its CRD is missing"
-                lines.append(f"{obj} skipped, because {reason}")
-            else:
-                lines.append(outcome(obj, stored, self.trace.records[before:]))
+        with storing(self, items) as store:
+            for i in after_their_crds(prepared):
+                obj = prepared[i]
+                before = len(self.trace.records)
+                stored = store(items[i])
+                if items[i].is_implied:
+                    continue
+                if stored is not None:
+                    objects.append(stored)
+                if isinstance(obj, Inert) and not self._serves(obj):
+                    reason = why_unserved(obj.api_version, obj.kind) or "its CRD is missing"
+                    lines.append(f"{obj} skipped, because {reason}")
+                else:
+                    lines.append(outcome(obj, stored, self.trace.records[before:]))
         if any(item.has_exported_owner for item in items):
             notes += self._observe_as_a_whole()
         return Applied([*lines, *notes], objects)
@@ -525,6 +534,8 @@ class Cluster:
             return []
         self.manager.kill()
         self.manager.start()
+        if not self.clock.is_running():  # Python warns about tasks that have never begun
+            self.clock.settle(until=self.now)
         return ["restarted the controller manager, so that it lists the exported objects together"]
 
     def put(self, obj: Object | Inert, manifest: Mapping[str, Any] | None = None) -> Object | None:

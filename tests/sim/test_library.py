@@ -775,3 +775,17 @@ def test_a_persistent_volume_is_inert_although_a_controller_acts_on_it():
     cluster = cluster_after(volume("web"), 5)
     assert [each.kind for each in cluster.inert] == ["PersistentVolume"]
     assert cluster.read("pv/web")["status"]["phase"] == "Available"
+
+
+def test_controllers_can_be_a_string_as_on_the_command_line():
+    cluster = cluster_after([web(), job()], 5, controllers="*,bootstrapsigner,-job")
+    assert cluster.created("pods") == 3
+
+
+def test_a_fault_for_leases_gets_a_note_if_the_manager_holds_none(caplog):
+    fault = {"fault": "callError", "error": "conflict", "resource": "Lease"}
+    Sandbox(faults=[fault])
+    Cluster(faults=[fault | {"resource": "Pod"}])
+    assert not caplog.text
+    Cluster(faults=[fault])
+    assert "holds no Lease" in caplog.text

@@ -194,6 +194,8 @@ class Kubelets:
             if pod.status.phase == "Pending":
                 if before is pod and self._is_misplaced(state):
                     self._plan(now, "start", state)  # which rejects it
+                elif state._exported_ready:
+                    self._plan(now, "start", state)
                 else:
                     if self.events.routine and self.profile.version > 1:
                         self._plan(now, "accept", state)
@@ -374,9 +376,34 @@ class Kubelets:
             _update_readiness(state, False, now)
             self._report(state, creating_status(state, now, self._host_ips(state)))
 
+    def _skip_startup(self, pod: Pod, ready_since: datetime) -> None:
+        """Make an exported pod ready as soon as it has a node, unless the profile prevents that."""
+        state = self.pods[pod.metadata.uid]
+        behaviour = state.behaviour
+        fails = behaviour.never_start or behaviour.never_pull or behaviour.never_ready
+        if fails or state.rejection or not self.enabled:
+            return
+        state._exported_ready = ready_since
+        if not state.bound:  # a rollout would delete it if a controller observed it unready
+            self._run("bind", state, self.clock.time() + self._watch)
+        if state.bound:
+            self._run("start", state, self.clock.time())
+
+    def _start_ready(self, state: PodState, due: float) -> None:
+        if state.runtime is not None:  # `_skip_startup` has already started it
+            return
+        state.runtime = PodRuntime(state.pod, state.behaviour, self._environment)
+        state.runtime.skip_startup()
+        state.ready = True
+        state.ready_since = state._exported_ready
+        self._sync(state, due)
+
     def _start(self, state: PodState, due: float) -> None:
         behaviour, now, spec = state.behaviour, self.clock.timestamp(), state.pod.spec
         if state.done:
+            return
+        if state._exported_ready:
+            self._start_ready(state, due)
             return
         plan = self._start_plan
         if plan is None or not plan.is_for(spec, behaviour):

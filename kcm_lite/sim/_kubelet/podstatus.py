@@ -66,6 +66,7 @@ class PodState(msgspec.Struct, eq=False):
     rejection: tuple[str, str] | None = None  # the reason and message of the kubelet
     _stop_code: int = 0  # its exit code, once the kubelet has begun to stop it
     _expired: bool = False  # being stopped because of its activeDeadlineSeconds
+    _exported_ready: datetime | None = None  # since when it was ready in another cluster
 
 
 HOST_IPS = (PodIP(ip="127.0.0.1"),)

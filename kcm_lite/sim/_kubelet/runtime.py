@@ -347,6 +347,24 @@ class PodRuntime:
             if run.pending.get(PodRuntime._become_ready, inf) < now:
                 del run.pending[PodRuntime._become_ready]
 
+    def skip_startup(self) -> None:
+        """Take over a pod that has run its init containers and passed its probes elsewhere."""
+        stamp = self.env.clock.timestamp()
+        self.mounted = True
+        self._launched = len(self.runs)
+        for run in self.runs:
+            self._become_ready(run)
+            if run.init and not is_sidecar(run.spec):
+                run.state = terminated(0, stamp, stamp)
+                run.done = True
+                continue
+            run.state = ContainerState(running=ContainerStateRunning(started_at=stamp))
+            run.started = True
+            run.since = self._now
+            run.exit = self._exit_of(run)
+            if run.exit:
+                run.pending[PodRuntime._exit] = self._now + run.exit.after
+
     def begin_stop(self, now: float, grace: float) -> Exit | None:
         """Send SIGTERM. If a container ignores it, return the pod's time left and its exit code."""
         running = [run for run in self.runs if run.state.running]

@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from io import IOBase
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from kcm_lite.api._codec.yaml import Document, load_documents
-from kcm_lite.api.apps import DaemonSet, StatefulSet
-from kcm_lite.api.core import Pod
-from kcm_lite.api.errors import NotFound
+from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
+from kcm_lite.sim._library.item import Item
 from kcm_lite.sim._manifests.reading import (
-    Loaded,
     crds_of_classes,
     custom_kinds,
     in_namespace,
@@ -22,20 +21,9 @@ from kcm_lite.sim._manifests.reading import (
 )
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.kubectl import CommandError, pod_spec_of
-from kcm_lite.sim.report._common.history import owner_uid
-from kcm_lite.sim.report._common.wording import counted
 
 if TYPE_CHECKING:
     from kcm_lite.sim.cluster import Cluster
-
-
-class Item(NamedTuple):
-    """An object to apply, with its manifest and its place in a file, if it has them."""
-
-    obj: Loaded
-    manifest: Mapping[str, Any] | None = None
-    location: str = ""
-    has_exported_owner: bool = False
 
 
 def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item], list[str]]:
@@ -70,9 +58,31 @@ def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item
                 if hasattr(source, "openapi_types"):  # its to_dict has Python's names for fields
                     remedy = "pass kubernetes.client.ApiClient().sanitize_for_serialization(obj)"
                 raise TypeError(f"cannot apply a value of type {type(source).__name__}; {remedy}")
-    return (
-        _from_dump(cluster, items, notes) if _has_foreign_owner(cluster, items) else (items, notes)
-    )
+    return _prepared(cluster, items, notes, is_file=False)
+
+
+@contextmanager
+def storing(cluster: Cluster, items: list[Item]) -> Iterator[Callable[[Item], Object | None]]:
+    """Yield a function that applies one of the items, and adds its location to an error."""
+    restorer = None
+    if resumed := [item.obj for item in items if item.resumes]:
+        from kcm_lite.sim.scenario._setup.restore import Restorer
+
+        restorer = Restorer(cluster, resumed)
+
+    def store(item: Item) -> Object | None:
+        try:
+            if restorer and item.resumes:
+                return restorer.put(item.obj)
+            return cluster.put(item.obj, item.manifest)
+        except StatusError as error:
+            if item.location:
+                error.add_note(item.location)
+            raise
+
+    yield store
+    if restorer:
+        restorer.finish()
 
 
 def _is_model(value: object) -> bool:
@@ -127,45 +137,18 @@ def _read_paths(
     documents, hooks = files.without_test_hooks(documents)
     items = _decode(cluster, documents, namespace)
     notes = [*files.skip_notes(skipped), *hooks]
-    if any(isinstance(item.obj, Object) and item.obj.metadata.uid for item in items):
-        return _from_dump(cluster, items, notes)
-    return items, notes
+    return _prepared(cluster, items, notes, is_file=True)
 
 
-def _has_foreign_owner(cluster: Cluster, items: list[Item]) -> bool:
-    """Return whether the objects include an owner from another cluster, and its dependents."""
-    objects = [item.obj for item in items if isinstance(item.obj, Object)]
-    owners = {ref.uid for obj in objects for ref in obj.metadata.owner_references}
-    return any(
-        obj.metadata.uid in owners and _stored_uid(cluster, obj) != obj.metadata.uid
-        for obj in objects
-    )
-
-
-def _stored_uid(cluster: Cluster, obj: Object) -> str:
-    try:
-        return cluster.server.get(type(obj), obj.metadata.namespace, obj.metadata.name).metadata.uid
-    except NotFound:
-        return ""
-
-
-def _from_dump(
-    cluster: Cluster, items: list[Item], notes: list[str]
+def _prepared(
+    cluster: Cluster, items: list[Item], notes: list[str], *, is_file: bool
 ) -> tuple[list[Item], list[str]]:
-    """Prepare the output of ``kubectl get -o yaml``."""
-    from kcm_lite.sim._manifests import exported
+    if not any(isinstance(item.obj, Object) and item.obj.metadata.uid for item in items):
+        return items, notes
+    from kcm_lite.sim._library.dumps import prepare
 
-    # These would replace their pods, whose revision hashes are those of the other cluster.
-    sets = (item.obj for item in items if isinstance(item.obj, StatefulSet | DaemonSet))
-    managed = (obj for obj in sets if f"{obj.KIND.lower()}-controller" in cluster._controllers)
-    owners = {obj.metadata.uid for obj in managed if obj.metadata.uid}
-    kept = [i.obj for i in items if not (isinstance(i.obj, Pod) and owner_uid(i.obj) in owners)]
-    objects, changes = exported.adapted(kept, cluster.machines.by_name)
-    if skipped := len(items) - len(kept):
-        changes.append(f"skipped {counted(skipped, 'exported pod')}, which controllers recreate")
-    changes.append("exported objects start without their status")
-    adapted = [Item(obj, has_exported_owner=bool(exported.owners_of(obj))) for obj in objects]
-    return adapted, [*notes, *changes]
+    items, changes = prepare(cluster, items, is_file=is_file)
+    return items, [*notes, *changes]
 
 
 def read_image(obj: Object, text: str) -> dict[str, str]:

@@ -9,7 +9,7 @@ from kcm_lite.api._objects.conditions import has_condition
 from kcm_lite.api.apps import DaemonSet, Deployment
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import ContainerStateTerminated, Node, Pod
-from kcm_lite.api.meta import Object, controller_of, replace
+from kcm_lite.api.meta import Object, controller_of, object_key, replace
 from kcm_lite.controllers.deployment.status import PROGRESSING
 from kcm_lite.controllers.deployment.templates import HASH_LABEL
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
@@ -37,16 +37,17 @@ def broken_pods(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
     }
     overrides: list[Override] = []
     lines = _missing_pod_notes(manifests, timed_out)
+    ready = frozenset(object_key(o) for o in manifests if isinstance(o, Pod) and is_pod_ready(o))
     for pod in manifests:
         if not isinstance(pod, Pod) or not pod.metadata.uid:
             continue
         changes, why = _failure_of(pod, timed_out)
-        override = Override(match=_same_template(pod), changes=changes)
+        override = Override(match=replace(_same_template(pod), _except=ready), changes=changes)
         if changes and override not in overrides:
             overrides.append(override)
             lines.append(
                 f"Pod/{pod.metadata.name} {why}, so all pods with its template are simulated "
-                "that way"
+                "that way, unless they were ready"
             )
     return overrides, lines
 
@@ -131,7 +132,7 @@ def _same_template(pod: Pod) -> Match:
 
 
 def nodes_of_pods(
-    objects: Iterable[Object], *, least: int, namespace: str, shape: NodeShape
+    objects: Iterable[Object], *, least: int, namespace: str, shape: NodeShape, _after: int = 0
 ) -> list[Node]:
     """Return a Node for each node name that the exported pods refer to.
 
@@ -140,18 +141,24 @@ def nodes_of_pods(
         least: The minimum node count. Ignored if DaemonSet pods already identify every node.
         namespace: Used in the node labels.
         shape: The resources, labels and taints of each node.
+        _after: The highest node number that is in use.
     """
     pods = [obj for obj in objects if isinstance(obj, Pod) and obj.metadata.uid]
     names = list(dict.fromkeys(pod.spec.node_name for pod in pods if pod.spec.node_name))
     everywhere = any(is_owned_by(pod, DaemonSet) for pod in pods)
     if not names:
         return []
+    selected: dict[str, dict[str, str]] = {name: {} for name in names}
+    for pod in pods:
+        if pod.spec.node_name:  # without these labels, a DaemonSet would delete its pod
+            selected[pod.spec.node_name].update(pod.spec.node_selector)
     out = []
     for number in range(1, max(len(names), 0 if everywhere else least) + 1):
-        node = node_object(number, scenario=namespace, now=START, shape=shape)
+        node = node_object(_after + number, scenario=namespace, now=START, shape=shape)
         meta = node.metadata
         if number <= len(names):
             name = names[number - 1]
-            meta = replace(meta, name=name, labels={**meta.labels, **own_labels(name)})
+            labels = {**meta.labels, **own_labels(name), **selected[name]}
+            meta = replace(meta, name=name, labels=labels)
         out.append(replace(node, metadata=meta))
     return out

@@ -12,6 +12,7 @@ from typing import Any, TypeVar
 
 from kcm_lite.api._codec.serial import convert, to_wire
 from kcm_lite.api._objects.storage import BIND_COMPLETED, with_annotations
+from kcm_lite.api._rules.core.pods import MIRROR_POD
 from kcm_lite.api.core import Namespace, Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
 from kcm_lite.reconcile.podutil import is_pod_terminal
@@ -51,6 +52,10 @@ def adapted(objects: Iterable[Loaded], nodes: Collection[str]) -> tuple[list[Loa
         if isinstance(obj, Pod) and obj.metadata.uid and is_pod_terminal(obj):
             ended += 1
             continue
+        if isinstance(obj, Pod) and is_static(obj) and obj.spec.node_name not in nodes:
+            node = obj.spec.node_name
+            lines.append(f"skipped static Pod/{obj.metadata.name}: node {node} is not simulated")
+            continue
         if owners_of(obj):
             obj = _with_known_owners(obj, known, lines)
         if not isinstance(obj, Inert):
@@ -84,9 +89,17 @@ def _unbound(obj: Loaded, lines: list[str], *, has_nodes: bool) -> Loaded:
     return obj._replace(raw={**obj.raw, "metadata": meta, "spec": spec})
 
 
+def is_static(pod: Pod) -> bool:
+    """Return whether a pod mirrors a file on its node, so that it cannot run on another node."""
+    return MIRROR_POD in pod.metadata.annotations
+
+
+def metadata_of(obj: Loaded) -> ObjectMeta:
+    return convert(obj.raw["metadata"], ObjectMeta) if isinstance(obj, Inert) else obj.metadata
+
+
 def owners_of(obj: Loaded) -> tuple[OwnerReference, ...]:
-    meta = convert(obj.raw["metadata"], ObjectMeta) if isinstance(obj, Inert) else obj.metadata
-    return meta.owner_references
+    return metadata_of(obj).owner_references
 
 
 def _owner_key(ref: OwnerReference, obj: Loaded, known: Collection[Key]) -> Key | None:

@@ -62,6 +62,7 @@ class ManagedCluster(Cluster):
     """
 
     candidate: Manager
+    _may_elect_leader = True
 
     def __init__(
         self,
@@ -117,6 +118,6 @@ class ManagedCluster(Cluster):
         if process.alive:
             latest = process is self.manager.processes[-1]
             self.manager.note(f"exit {code}: {why}")
-            self.manager.kill([process])
+            self.manager._stop([process])
             if latest:
                 self._on_exit(code, why)

@@ -16,7 +16,7 @@ from functools import cache
 from typing import Any
 
 from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import Condition, Struct, controller_of, replace
+from kcm_lite.api.meta import Condition, Struct, controller_of, object_key, replace
 from kcm_lite.sim._manifests.reading import SCENARIO_VERSION
 from kcm_lite.sim.input.chance import Chance, Range, share, span
 from kcm_lite.sim.input.check import (
@@ -98,6 +98,7 @@ class Match(Struct, frozen=True, kw_only=True):
     owner: str | None = None
     share: Fraction | None = None
     _one_off: bool = False
+    _except: frozenset[str] = frozenset()  # the keys of pods that never match
 
 
 class Override(Struct, frozen=True, kw_only=True):
@@ -163,6 +164,7 @@ def matches(match: Match, pod: Pod, index: int) -> bool:
         and (match.image is None or match.image in _images(pod).values())
         and (match.images is None or match.images.items() <= _images(pod).items())
         and (not match._one_off or _is_one_off(pod))
+        and (not match._except or object_key(pod) not in match._except)
         and (match.owner is None or _owned_by(pod, match.owner))
         and (
             match.job_index is None

@@ -20,7 +20,7 @@ from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import DaemonSet, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object
-from kcm_lite.reconcile.podutil import is_pod_active
+from kcm_lite.reconcile.podutil import is_pod_active, pod_ready_condition
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
 from kcm_lite.trace import ApiWrite, Trace
@@ -41,6 +41,7 @@ class _PodState(msgspec.Struct):
     owned_since: float
     terminating: bool = False
     ready_since: float | None = None
+    was_exported_ready: bool = False  # so minReadySeconds has already passed
 
 
 class _Ownership(msgspec.Struct):
@@ -127,8 +128,11 @@ class PodHistory:
             self._changes[owner].append((t, -1, 1, 0))
         if state.terminating or not is_ready(pod):
             self._end_availability(state, t)
-        elif state.ready_since is None:
+            return
+        if state.ready_since is None:
             state.ready_since = t
+        if self._min_ready.get(owner):
+            state.was_exported_ready = _was_ready_before_creation(pod)
 
     def _release(self, state: _PodState, t: float) -> None:
         """Stop counting a pod for its owner."""
@@ -148,13 +152,21 @@ class PodHistory:
         since = state.ready_since
         if since is None:
             return False
-        if delay := self._min_ready.get(state.owner):
+        delay = self._min_ready.get(state.owner)
+        if delay and not state.was_exported_ready:
             # It is counted from the time of the condition, which is in whole seconds.
             since = max(since, math.floor(since + FRACTION) - FRACTION + delay)
         since = max(since, state.owned_since)
         if since <= t:
             self._changes[state.owner].append((since, 0, 0, 1))
         return since <= t
+
+
+def _was_ready_before_creation(pod: Pod) -> bool:
+    condition = pod_ready_condition(pod)
+    since = condition.last_transition_time if condition else None
+    created = pod.metadata.creation_timestamp
+    return since is not None and created is not None and since < created
 
 
 def _owner_of(obj: Object) -> str:

@@ -7,33 +7,40 @@ as a whole instead, so that a Deployment keeps its ReplicaSet and a completed Jo
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import datetime
+from contextlib import suppress
+from datetime import datetime, timedelta
 from itertools import chain, repeat
 
 from kcm_lite.api._codec.serial import convert, to_wire
 from kcm_lite.api._kinds.defaults import default_pod_template
+from kcm_lite.api._objects.conditions import has_condition
 from kcm_lite.api.apps import (
     TEMPLATE_GENERATION,
     ControllerRevision,
     DaemonSet,
+    Deployment,
     StatefulSet,
     StatefulSetStatus,
     template_generation,
 )
-from kcm_lite.api.batch import Job, JobStatus, is_job_finished
+from kcm_lite.api.batch import Job, JobStatus
 from kcm_lite.api.core import Pod, PodTemplateSpec
-from kcm_lite.api.errors import StatusError
-from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.errors import AlreadyExists, StatusError
+from kcm_lite.api.meta import Condition, Object, replace
 from kcm_lite.apiserver.transport import Latency
 from kcm_lite.controllers.daemonset.placement import GENERATION_LABEL
 from kcm_lite.controllers.statefulset.history import HASH_LABEL
+from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.reconcile.revisions import REVISION_LABEL, new_revision, template_data, template_of
 from kcm_lite.sim._manifests.reading import Loaded
 from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.kubectl import CommandError
+from kcm_lite.sim.report._common.podhistory import REPLICA_CONTROLLERS
 
 PROGRAM = ("image", "command", "args", "env")
 """The container fields that reveal whether a pod was created from an older template."""
+
+_INTERIM = {"Complete": "SuccessCriteriaMet", "Failed": "FailureTarget"}
 
 
 def put_from(cluster: Cluster, obj: Loaded, location: str | None) -> Object | None:
@@ -61,52 +68,89 @@ def restore(
     """
     cluster.manager.kill()
     manifests = list(objects)
-    pods = [obj for obj in manifests if isinstance(obj, Pod)]
-    for meta in (pod.metadata for pod in pods):
-        cluster.kubelets.admitted.add((meta.namespace or cluster.namespace, meta.name))
-    sets: dict[tuple[str, str], StatefulSet] = {}  # by namespace and name of their revision
+    restorer = Restorer(cluster, manifests)
     for obj, location in zip(manifests, chain(locations, repeat(None)), strict=False):
-        if isinstance(obj, ControllerRevision):
-            meta = obj.metadata
-            obj = _reencoded(obj, sets.pop((meta.namespace, meta.name), None))
-        if isinstance(obj, DaemonSet):
-            obj = _with_template_generation(obj, pods)
-        stored = put_from(cluster, obj, location)
-        if isinstance(obj, Job) and isinstance(stored, Job) and obj.status != JobStatus():
-            _write_status(
-                cluster, replace(stored, status=_restored_status(obj, cluster.clock.timestamp()))
-            )
-        if isinstance(obj, StatefulSet) and isinstance(stored, StatefulSet):
-            status = StatefulSetStatus(current_revision=obj.status.current_revision)
-            _write_status(cluster, replace(stored, status=status))
-            sets[stored.metadata.namespace, obj.status.update_revision] = stored
-    for (_, name), sts in sets.items():
-        _recreate_revision(cluster, sts, name, pods)
+        restorer.put(obj, location)
+    restorer.finish()
     latency, cluster.transport.latency = cluster.transport.latency, Latency(0.0, 0.0)
     cluster.manager.start()
     cluster.clock.settle(until=cluster.now)  # sync the caches without advancing the clock
     cluster.transport.latency = latency
 
 
-def _write_status(cluster: Cluster, obj: Object) -> None:
-    cluster.server.update(obj, subresource="status", agent=CLUSTER)
+class Restorer:
+    """Stores exported objects, with the state that a create request drops."""
+
+    def __init__(self, cluster: Cluster, objects: list[Loaded]) -> None:
+        self._cluster = cluster
+        self._pods = [obj for obj in objects if isinstance(obj, Pod)]
+        self._ready: list[Pod] = []
+        self._sets: dict[tuple[str, str], StatefulSet] = {}  # by their revision's key
+        workloads = (obj for obj in objects if isinstance(obj, (Deployment, REPLICA_CONTROLLERS)))
+        self._min_ready = max((obj.spec.min_ready_seconds for obj in workloads), default=0)
+        for meta in (pod.metadata for pod in self._pods):
+            cluster.kubelets.admitted.add((meta.namespace or cluster.namespace, meta.name))
+
+    def put(self, obj: Loaded, location: str | None = None) -> Object | None:
+        """Store one of the objects, after its owners."""
+        cluster = self._cluster
+        if isinstance(obj, ControllerRevision):
+            meta = obj.metadata
+            obj = _reencoded(obj, self._sets.pop((meta.namespace, meta.name), None))
+        if isinstance(obj, DaemonSet):
+            obj = _with_template_generation(obj, self._pods)
+        stored = put_from(cluster, obj, location)
+        if isinstance(obj, Pod) and isinstance(stored, Pod) and is_pod_ready(obj):
+            self._ready.append(stored)
+        if isinstance(obj, Job) and isinstance(stored, Job) and obj.status != JobStatus():
+            now = cluster.clock.timestamp()
+            return _write_status(cluster, replace(stored, status=_restored_status(obj, now)))
+        if isinstance(obj, StatefulSet) and isinstance(stored, StatefulSet):
+            self._sets[stored.metadata.namespace, obj.status.update_revision] = stored
+            status = StatefulSetStatus(current_revision=obj.status.current_revision)
+            return _write_status(cluster, replace(stored, status=status))
+        return stored
+
+    def finish(self) -> None:
+        """Add the missing revisions, and make the pods that were ready available."""
+        for (_, name), sts in self._sets.items():
+            with suppress(AlreadyExists):  # left by a StatefulSet that has just been deleted
+                _recreate_revision(self._cluster, sts, name, self._pods)
+        since = self._cluster.clock.timestamp() - timedelta(seconds=self._min_ready)
+        for pod in self._ready:
+            self._cluster.kubelets._skip_startup(pod, since)
+
+
+def _write_status(cluster: Cluster, obj: Object) -> Object:
+    return cluster.server.update(obj, subresource="status", agent=CLUSTER)
 
 
 def _restored_status(job: Job, now: datetime) -> JobStatus:
     """Return the counts and conditions of a Job, as if they had just been written."""
-    status, done = job.status, is_job_finished(job)
+    status = job.status
+    conditions = _with_interim(status.conditions)
     return replace(
         status,
         conditions=tuple(
-            replace(c, last_probe_time=now, last_transition_time=now) for c in status.conditions
+            replace(c, last_probe_time=now, last_transition_time=now) for c in conditions
         ),
         start_time=now,
-        completion_time=now if done and status.completion_time is not None else None,
+        completion_time=now if has_condition(job, "Complete", "True") else None,
         active=0,
         ready=0,
         terminating=0,
         uncounted_terminated_pods=None,
     )
+
+
+def _with_interim(conditions: tuple[Condition, ...]) -> tuple[Condition, ...]:
+    """Add the condition that must precede a Job's final one, which clusters before 1.31 omit."""
+    present = {condition.type for condition in conditions}
+    for i, condition in enumerate(conditions):
+        interim = _INTERIM.get(condition.type)
+        if interim and condition.status == "True" and interim not in present:
+            return (*conditions[:i], replace(condition, type=interim), *conditions[i:])
+    return conditions
 
 
 # ---- matching pods to the current template
