@@ -332,7 +332,8 @@ def test_orphaning_is_not_an_outage(ask: Any, tmp_path: Path) -> None:
     new.write_text(json.dumps(deployment(2)))
     delete = "delete, propagation: Orphan, at: 20"
     code, out, _, _ = ask(deployment(2), "--do", delete, "--apply", str(new), "--fail-on", "outage")
-    assert code == 0, out
+    assert code == 0
+    assert "availability later fell" not in out
 
 
 def test_orphaned_sets_keep_theirs() -> None:

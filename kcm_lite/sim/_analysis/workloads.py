@@ -248,6 +248,7 @@ def _pod_counts(final: FinalState, course: Course, stop: float) -> tuple[list[st
 def _availability_drop(course: Course, end: float) -> dict[str, Any] | None:
     """Return the size and duration of any drop in availability after the rollout finished."""
     end = end if course.gone is None else course.gone[0]  # stop measuring at deletion
+    end = min(end, course._orphaned)
     after = [
         p for p in course.points if course.finished is not None and course.finished < p.t < end
     ]
