@@ -159,3 +159,49 @@ def test_a_written_object_keeps_its_missing_owner_even_beside_a_dump():
     written = job("true")
     written["metadata"]["ownerReferences"] = [CRON_JOB]
     assert not cluster_after([written, static_pod()], 5).read_all("jobs")
+
+
+def test_a_written_status_is_ignored_even_beside_a_dump():
+    written = job("true") | {"status": {"conditions": [{"type": "Complete", "status": "True"}]}}
+    assert new_cluster([written, *dump_of(web())]).wait(JOB) > 0
+
+
+def test_a_file_resumes_beside_other_exported_objects():
+    path = save("job.yaml", dump_of(job("true"), 20))
+    assert new_cluster([path, *dump_of(web())]).wait(JOB) == 0
+
+
+def test_exported_and_written_objects_keep_their_order():
+    first, last = dump_of([web(), workload("StatefulSet", "db")], controllers=[])
+    lines = str(new_cluster([]).apply([first, job("true"), last])).splitlines()
+    assert [line.partition(".")[0] for line in lines] == ["deployment", "job", "statefulset"]
+
+
+@pytest.mark.parametrize("nodes", [0, 1, 3])
+def test_a_daemon_set_gets_only_the_nodes_that_the_cluster_lacks(nodes):
+    items = dump_of([workload("DaemonSet", "agent"), web()], 20)
+    cluster = cluster_after(items, 20, nodes=nodes)
+    cluster.apply(items)
+    assert len(cluster.read_all("nodes")) == 3
+    assert cluster.created("pods") == len(ready_pods(cluster)) == 6
+
+
+def test_pods_with_a_node_affinity_stay_ready(load):
+    terms = [{"matchExpressions": [{"key": "disk", "operator": "Exists"}]}]
+    rule = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}
+    manifest = with_pod_spec(web(), affinity={"nodeAffinity": rule})
+    cluster = load(dump_of(manifest, 20, node={"labels": {"disk": "ssd"}}))
+    cluster.run_for(20)
+    assert len(ready_pods(cluster)) == 3
+
+
+def test_a_job_whose_status_no_longer_fits_runs_again(caplog):
+    items = dump_of(job("true", completions=3, completionMode="Indexed"))
+    items[-1]["spec"]["completions"] = 2
+    assert new_cluster(items).wait(JOB) > 0
+    assert "starts without its status" in caplog.text
+
+
+def test_a_suspended_job_has_not_started(load):
+    cluster = load(dump_of(job("true", suspend=True), 20))
+    assert "startTime" not in cluster.read(JOB)["status"]

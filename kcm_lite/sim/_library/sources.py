@@ -8,8 +8,9 @@ from contextlib import contextmanager
 from io import IOBase
 from typing import TYPE_CHECKING, Any
 
+from kcm_lite._notes import log_note
 from kcm_lite.api._codec.yaml import Document, load_documents
-from kcm_lite.api.errors import StatusError
+from kcm_lite.api.errors import Invalid, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.sim._library.item import Item
 from kcm_lite.sim._manifests.reading import (
@@ -24,6 +25,7 @@ from kcm_lite.sim.kubectl import CommandError, pod_spec_of
 
 if TYPE_CHECKING:
     from kcm_lite.sim.cluster import Cluster
+    from kcm_lite.sim.scenario._setup.restore import Restorer
 
 
 def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item], list[str]]:
@@ -73,7 +75,7 @@ def storing(cluster: Cluster, items: list[Item]) -> Iterator[Callable[[Item], Ob
     def store(item: Item) -> Object | None:
         try:
             if restorer and item.resumes:
-                return restorer.put(item.obj)
+                return _resume(cluster, restorer, item)
             return cluster.put(item.obj, item.manifest)
         except StatusError as error:
             if item.location:
@@ -83,6 +85,17 @@ def storing(cluster: Cluster, items: list[Item]) -> Iterator[Callable[[Item], Ob
     yield store
     if restorer:
         restorer.finish()
+
+
+def _resume(cluster: Cluster, restorer: Restorer, item: Item) -> Object | None:
+    """Store an exported object, without its status if an edit has made that invalid."""
+    try:
+        return restorer.put(item.obj)
+    except Invalid as error:
+        reason = str(error)
+    stored = cluster.put(item.obj)  # raises the error again unless the status was its cause
+    log_note(f"an exported object starts without its status, because {reason}")
+    return stored
 
 
 def _is_model(value: object) -> bool:

@@ -23,7 +23,7 @@ from kcm_lite.api.apps import (
     StatefulSetStatus,
     template_generation,
 )
-from kcm_lite.api.batch import Job, JobStatus
+from kcm_lite.api.batch import Job, JobStatus, is_job_finished
 from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.errors import AlreadyExists, StatusError
 from kcm_lite.api.meta import Condition, Object, replace
@@ -128,13 +128,14 @@ def _write_status(cluster: Cluster, obj: Object) -> Object:
 def _restored_status(job: Job, now: datetime) -> JobStatus:
     """Return the counts and conditions of a Job, as if they had just been written."""
     status = job.status
+    is_waiting = job.spec.suspend and status.start_time is None and not is_job_finished(job)
     conditions = _with_interim(status.conditions)
     return replace(
         status,
         conditions=tuple(
             replace(c, last_probe_time=now, last_transition_time=now) for c in conditions
         ),
-        start_time=now,
+        start_time=None if is_waiting else now,
         completion_time=now if has_condition(job, "Complete", "True") else None,
         active=0,
         ready=0,
