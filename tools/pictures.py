@@ -51,18 +51,8 @@ def save_editor(browser: Browser, path: Path) -> None:
         server.shutdown()
 
 
-def save_step(browser: Browser, path: Path) -> None:
-    """Take a screenshot of the step at which a sync acts on its stale cache."""
-    page = browser.new_page(viewport={"width": 1440, "height": 900}, device_scale_factor=1.5)
-    page.goto((ROOT / "_build/html/book/6_expectations.html").as_uri())
-    cell = page.locator("#cell-expectations-stale-steps")
-    cell.scroll_into_view_if_needed()
-    cell.get_by_role("button", name="Acts on it").click()
-    cell.locator(".kcm-film").screenshot(path=path, animations="disabled")
-
-
 def main() -> int:
-    """Take a screenshot of each plot, of a step, and of the editor."""
+    """Take a screenshot of each plot and of the editor."""
     argparse.ArgumentParser(description=__doc__).parse_args()
     if not (program := find_browser()):
         sys.exit(NO_BROWSER)
@@ -75,8 +65,6 @@ def main() -> int:
             plot = page.locator(f"#{anchor} .kcm-plot[data-drawn]")
             plot.screenshot(path=ROOT / "book/images" / name)
             print(f"wrote book/images/{name}")
-        save_step(browser, ROOT / "book/images/step_through.png")
-        print("wrote book/images/step_through.png")
         save_editor(browser, ROOT / "book/images/editor.png")
         print("wrote book/images/editor.png")
     return 0
