@@ -39,7 +39,9 @@ def expect_error(*types: type[BaseException]) -> Iterator[None]:
         for line in f"{type(error).__name__}: {error}".splitlines():
             print(textwrap.fill(line, WIDTH, subsequent_indent="    ", break_long_words=False))
     else:
-        raise AssertionError(f"expected {' or '.join(t.__name__ for t in types)}, got no error")
+        failure = AssertionError(f"expected {' or '.join(t.__name__ for t in types)}, got no error")
+        failure.add_note("If your change avoids that error, remove expect_error from the cell.")
+        raise failure
 
 
 def table(rows: Iterable[Mapping[str, object]], columns: Sequence[str] = ()) -> None:
