@@ -5,6 +5,7 @@ import json
 import shutil
 
 import pytest
+from kcm_book.execution import inputs
 from kcm_book.pages.images import with_embedded_images
 
 from kcm_lite._workbook import images, transfer
@@ -13,6 +14,7 @@ from kcm_lite._workbook.recognition import read_notebook
 from kcm_lite.notebook import download_work, load_work
 from kcm_lite.notebook._chapters import kernel, library
 from kcm_lite.notebook._grading import submissions
+from tests.support.tools import ROOT
 from tests.work.support import add_cell, book_images, chapter, images_in, written
 
 
@@ -94,3 +96,8 @@ def test_an_embedded_image_keeps_its_description(tmp_path):
 @pytest.mark.slow
 def test_the_wheel_has_only_the_chapters_images():
     assert images_in(io.BytesIO(library.build()), "kcm_lite/chapters") == book_images()
+
+
+def test_editing_a_drawing_runs_no_notebook():
+    used = inputs.read_book(ROOT)
+    assert [path for path in book_images() if f"book/{path}" in used] == []

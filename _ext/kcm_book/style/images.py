@@ -23,7 +23,8 @@ def check(book: Book) -> Iterator[str]:
                 if not (page.path.parent / path).is_file():
                     yield f"{page.name}: the image {path} is missing. Add it, or correct the path."
             if page.name in CHAPTERS:
-                for path in sorted(_shown_in(text).difference(filter(images.can_travel, paths))):
+                packed = {path for path in paths if images.can_travel(path)}
+                for path in sorted(_shown_in(text) - packed):
                     yield (
                         f"{page.name}: the downloads would lack the image {path}. Use an SVG, PNG "
                         "or JPEG file in book/images, and write ![DESCRIPTION](images/FILE)."
