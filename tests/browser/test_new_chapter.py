@@ -1,6 +1,7 @@
 """In a new copy, an author adds a chapter and an ordinary notebook, and corrects a word."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -55,6 +56,9 @@ def root(tmp_path_factory):
         shutil.copytree(ROOT / name, root / name, ignore=shutil.ignore_patterns("*.pyc.*"))
     for name in "Makefile", "_config.yml", ".gitignore":
         shutil.copy(ROOT / name, root / name)
+    # A new module in mini would also run the in-depth pages, which takes minutes.
+    lists = root / "_ext/kcm_book/page_lists.py"
+    lists.write_text(re.sub(r' +"book/(kubernetes/\d+_|reference/).*\n', "", lists.read_text()))
     for command in ("init", "add .", "-c user.name=a -c user.email=a@b commit --no-gpg-sign -m a"):
         run(root, "git", *command.split())
     make(root, "chapter", f"NAME={NAME}")
@@ -70,7 +74,10 @@ def root(tmp_path_factory):
 
 
 def test_the_export_runs_no_earlier_chapter_and_the_result_passes_the_checks(root):
-    assert f"Running {CHAPTER}, use_the_python_library\n" in (root / "export.log").read_text()
+    log = (root / "export.log").read_text()
+    ran = log.partition("Running ")[2].partition("\n")[0].split(", ")
+    # A chapter can change the small manager, so the later pages that use it run too.
+    assert CHAPTER in ran and {*NOTEBOOKS, "all_52_controllers"}.isdisjoint(ran)
     make(root, "style")
     run(root, sys.executable, "-m", "mypy", "--follow-imports=silent", f"kcm_lite/mini/{NAME}.py")
 

@@ -15,12 +15,11 @@ from sphinx.addnodes import pending_xref
 from sphinx.application import Sphinx
 from sphinx.util.docutils import docutils_namespace, patch_docutils
 from sphinx.util.matching import patmatch
-from sphinx_external_toc.api import SiteMap  # type: ignore[import-untyped]
-from sphinx_external_toc.parsing import parse_toc_yaml  # type: ignore[import-untyped]
+from sphinx_external_toc.api import SiteMap
+from sphinx_external_toc.parsing import parse_toc_yaml
 
 import kcm_lite
-from kcm_book.documents import chapters
-from kcm_book.documents.builder import EpubBuilder
+from kcm_book.documents import chapters, manifest
 from kcm_book.pages import downloads, images, mathml, part_one, selection
 
 HERE = Path(__file__).parent
@@ -116,6 +115,8 @@ def _finish_page(
     for element in page.select("details, summary"):  # not every e-reader can open them
         element.attrs = {"class": f"kcm-{element.name}"}
         element.name = "div"
+    for row in page.select("mrow[displaystyle], mrow[scriptlevel]"):
+        row.name = "mstyle"  # an EPUB has MathML 3, in which a row cannot have these attributes
     for table in page.select("table[border]"):
         del table["border"]
     for link in page.select("a[href]"):
@@ -142,7 +143,7 @@ def _split_lines(block: Tag) -> None:
 
 def setup(app: Sphinx) -> None:
     """Register the listeners."""
-    app.add_builder(EpubBuilder, override=True)
+    manifest.setup(app)
     mathml.setup(app)
     app.connect("source-read", _read)
     app.connect("doctree-read", _link_to_site)

@@ -17,6 +17,7 @@ import tempfile
 import zipfile
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 
 from kcm_book.execution import inputs
@@ -27,7 +28,12 @@ from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
 
 RECORD = ROOT / "_build/fresh_outputs.json"
 PATHS = [ROOT / page for page in WITH_OUTPUTS]
-TOOLS = (*inputs.TOOLS, "_ext/kcm_book/export/outputs.py", "_ext/kcm_book/pages/cells.py")
+TOOLS = (
+    *inputs.TOOLS,
+    "_ext/kcm_book/export/outputs.py",
+    "_ext/kcm_book/export/rich_outputs.py",
+    "_ext/kcm_book/pages/cells.py",
+)
 
 
 def inputs_of(root: Path) -> inputs.Files:
@@ -100,9 +106,14 @@ class FreshOutputs:
         for cell in cells:
             source = source_of(cell)
             if not shows_text:
-                directives = [match[0] for match in LOOKS_LIKE_DIRECTIVE.finditer(source)]
-                cell["source"] = [*directives, _last_value(source), code_digest(source.encode())]
+                cell["source"] = _code_of(source)
         return file_digest(json.dumps([cells, used], sort_keys=True).encode())
+
+
+@cache  # a fresh clone asks twice, for the commit's cell and for the file's
+def _code_of(source: str) -> list[str]:
+    directives = [match[0] for match in LOOKS_LIKE_DIRECTIVE.finditer(source)]
+    return [*directives, _last_value(source), code_digest(source.encode())]
 
 
 def _last_value(source: str) -> str:
