@@ -49,6 +49,7 @@ export async function collect(work) {
 export async function saveWork(work) {
   const opened = await openEditions();
   const { files, warnings, digests } = await filesToSave(work, opened);
+  /** @type {[string, Uint8Array][]} */
   const entries = Object.entries(files).map(([name, text]) => [`my-work/${name}`, strToU8(text)]);
   for (const [name, content] of await opened.images()) entries.push([`my-work/${name}`, content]);
   offer("my-work.zip", zipSync(Object.fromEntries(entries)));
