@@ -24,7 +24,7 @@ def test_a_subclass_is_expected_too_and_named_itself(capsys: Capture) -> None:
 
 def test_no_error_fails() -> None:
     with (
-        pytest.raises(AssertionError, match="expected KeyError or OSError, got no error\n.*remove"),
+        pytest.raises(AssertionError, match=r"KeyError or OSError, got no error\n.*remove"),
         expect_error(KeyError, OSError),
     ):
         pass
