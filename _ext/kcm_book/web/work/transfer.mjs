@@ -50,8 +50,8 @@ export async function saveWork(work) {
   const opened = await openEditions();
   const { files, warnings, digests } = await filesToSave(work, opened);
   const entries = Object.entries(files).map(([name, text]) => [`my-work/${name}`, strToU8(text)]);
-  for (const [name, content] of await opened.images()) entries.push([`my-work/${name}`, content]);
-  offer("my-work.zip", zipSync(Object.fromEntries(entries)));
+  const images = (await opened.images()).map(([name, content]) => [`my-work/${name}`, content]);
+  offer("my-work.zip", zipSync(Object.fromEntries([...entries, ...images])));
   work.markSaved(digests);
   return { count: digests.size, warnings };
 }
