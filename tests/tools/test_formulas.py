@@ -31,6 +31,7 @@ FORMULAS = [
     r"$$\begin{array}{lr} 1 & 2 \end{array}$$",
     r"\begin{equation} a \tag{A} \end{equation}",
     r"$\texttt{a} \textbf{b} \color{red} c$",
+    r"$\texttt{max_surge} = \textbf{25%} \mbox{ of } \text{a\_b}_1$",
     r"In a paragraph: $$a \tag{B}$$",
     "```{math}\na &= \\texttt{b}\n\nc &= d\n```",
     r"$\newcommand{\R}{r} \newcommand{\pods}[1]{P_#1}$",

@@ -6,7 +6,8 @@ const { default: temml } = await import(pathToFileURL(`${process.argv[2]}/dist/t
 const DEFINES_MACRO = /\\(newcommand|renewcommand|def)\b/;
 const NEW_COMMAND = /\\newcommand\s*(?=\{?(\\[a-zA-Z]+))/g;
 const ENVIRONMENT = /\\begin(\{[^}]+\}).*?\\end\1/gs;
-const macros = {};
+const PLAIN_TEXT = /\\(text(bf|it|rm|sf|tt)?|mbox)\s*\{([^{}$\\]|\\[^(])*\}/g;
+const macros = { "\\mbox": "\\text" };
 
 /**
  * @param {string} tex
@@ -27,7 +28,9 @@ function convert(tex, displayMode) {
 const formulas = /** @type {[string, boolean][]} */ (await json(process.stdin));
 const results = formulas.map(([source, displayMode]) => {
   // Temml has more macros than TeX, such as \R, and would refuse to define them again.
-  const tex = source.replace(NEW_COMMAND, "\\def$1{}\\renewcommand");
+  let tex = source.replace(NEW_COMMAND, "\\def$1{}\\renewcommand");
+  // Unlike TeX, Jupyter accepts a name such as \texttt{max_surge}.
+  tex = tex.replace(PLAIN_TEXT, (text) => text.replace(/(?<!\\)([_%&]|#(?!\d))/g, "\\$&"));
   // Unlike TeX, Sphinx lets a formula break and align its lines outside an environment.
   const hasLines = displayMode && /\\\\|(?<!\\)&/.test(tex.replace(ENVIRONMENT, ""));
   return convert(hasLines ? `\\begin{align*}${tex}\n\\end{align*}` : tex, displayMode);
