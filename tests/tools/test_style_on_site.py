@@ -19,6 +19,8 @@ def problems(above, source):
         ("", "import matplotlib.pyplot as plt", "needs matplotlib"),
         ("import pandas as pd\ndef table(): return pd.DataFrame()", "table()", "needs pandas"),
         ("from kcm_lite import to_pandas", "to_pandas(1)", "needs pandas"),
+        ("", "from kcm_lite.viz import frames", "needs pandas"),
+        ("", "import kcm_lite.viz.frames", "needs pandas"),
         ("", "display(1)", "needs display"),
         ("", "%time print(1)", "IPython's syntax"),
         ("", "#| export mini.new\nimport numpy", "in the function that needs it"),
@@ -43,6 +45,7 @@ def test_a_cell_that_would_fail_is_named(above, source, message):
         ("pods = 1", "def count(pods): return pods"),
         ("pods = 1\ndef count(): return pods", "pods = 2\ncount()"),
         ("", "try: import numpy\nexcept ImportError: pass"),
+        ("", "from kcm_lite.viz.show import expect_error"),
         ("", "# What happens?"),
     ],
 )

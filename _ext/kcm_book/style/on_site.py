@@ -11,7 +11,9 @@ import re
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import cache
 
+from kcm_book.page_lists import ROOT
 from kcm_book.pages.part_one import is_runnable
 from kcm_book.style.book import tree_of
 from kcm_lite._workbook.cells import Cell
@@ -58,7 +60,7 @@ def problems(cells: Sequence[Cell]) -> Iterator[tuple[Cell, str]]:
 
 def _exported(cell: Cell) -> Iterator[str]:
     imports: list[ast.stmt] = [node for node in tree_of(cell).body if isinstance(node, Import)]
-    for name in _libraries(ast.Module(imports, [])):
+    for name in sorted(set(_libraries(ast.Module(imports, [])))):
         if name == "aiohttp" and cell.module in HTTP_SIDE:
             continue  # the site skips these modules
         yield (
@@ -87,13 +89,25 @@ def _libraries(node: ast.AST) -> Iterator[str]:
             return
         case ast.Import(aliases):
             modules = [alias.name for alias in aliases]
-        case ast.ImportFrom(str(module), level=0):
-            modules = [module]
+        case ast.ImportFrom(str(module), aliases, level=0):
+            modules = [module, *(f"{module}.{alias.name}" for alias in aliases)]
         case ast.Call(ast.Name("to_pandas") | ast.Attribute(attr="to_pandas")):
             modules = ["pandas"]
+    for module in modules:
+        yield from _needed_by_figures(module)
     yield from sorted({module.partition(".")[0] for module in modules} - IN_BROWSER)
     for child in ast.iter_child_nodes(node):
         yield from _libraries(child)
+
+
+@cache
+def _needed_by_figures(module: str) -> set[str]:
+    """Return what the browser lacks to import a module, if that is a part of ``kcm_lite.viz``."""
+    path = ROOT / f"{module.replace('.', '/')}.py"
+    if not module.startswith("kcm_lite.viz.") or not path.is_file():
+        return set()
+    imports = [node for node in ast.parse(path.read_bytes()).body if isinstance(node, Import)]
+    return {name for node in imports for name in _libraries(node)}
 
 
 def _catches_import_error(handler: ast.ExceptHandler) -> bool:
