@@ -120,6 +120,19 @@ def test_an_ordinary_output_is_saved_and_is_the_same_in_each_run(path, capsys, m
     assert not capsys.readouterr().err
 
 
+def test_highlighted_code_is_saved_as_its_source(path):
+    outputs.save(path, displayed(display.Code("replicas: 3", language="yaml")))
+    assert saved(path)[0].data == {"text/plain": "replicas: 3"}
+
+
+def test_a_warning_is_saved_without_the_process_id(path):
+    (cell,) = displayed(1)
+    text = "/tmp/ipykernel_159/1187.py:2: UserWarning: no labels"
+    cell.outputs = [nbformat.v4.new_output("stream", name="stderr", text=text)]
+    outputs.save(path, [cell])
+    assert saved(path)[0].text == "<cell>:2: UserWarning: no labels"
+
+
 @pytest.mark.parametrize("value", [object(), [object()], display.HTML("<script>draw()</script>")])
 def test_an_output_that_cannot_be_saved_has_a_warning(path, capsys, value):
     (cell,) = displayed(value)

@@ -16,6 +16,8 @@ IMAGES = ("image/png", "image/jpeg", "image/gif", SVG)
 MARKUP = ("text/markdown", "text/latex")
 TABLE = re.compile(r'class="(dataframe|table kcm-lookup)"')
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=>)")
+CELL_FILE = re.compile(r"(?<!\S)\S*\bipykernel_\d+[/\\]\d+\.py")
+"""Matches the place of a warning, which has the kernel's process ID."""
 PLACEHOLDER = re.compile(r"[\[(]?<.*( at 0x[0-9a-fA-F]+| object)>[\])]?", re.DOTALL)
 """Matches a text that gives only the type of an object, or of those in a list."""
 NEEDS_BROWSER = re.compile(r"<(script|iframe|audio|video)\b", re.IGNORECASE)
@@ -40,13 +42,20 @@ def kept_form(output: Json) -> Json:
         metadata = {kind: settings} if settings else {}
     elif TABLE.search(html) and has_text:
         kept["text/html"] = html
-    elif kind := next((each for each in MARKUP if each in data), None):
+    elif kind := _markup_in(data, has_text):
         kept = {kind: data[kind], "text/plain": data[kind]}
     elif html and not has_text and not NEEDS_BROWSER.search(html):
         kept = {"text/html": _reproducible(html)}
     elif "application/json" in data and not has_text:
         kept = {"text/plain": json.dumps(data["application/json"], indent=2, ensure_ascii=False)}
     return {"data": kept, "metadata": metadata}
+
+
+def _markup_in(data: Json, has_text: bool) -> str | None:
+    kind = next((each for each in MARKUP if each in data), None)
+    if kind == "text/latex" and has_text and not data[kind].lstrip().startswith("$"):
+        return None  # it is not a formula, so only LaTeX could show it, as with Code(...)
+    return kind
 
 
 def is_lost(output: Json) -> bool:
@@ -58,8 +67,8 @@ def is_lost(output: Json) -> bool:
 
 
 def without_addresses(text: str) -> str:
-    """Turn ``<Pod object at 0x7f3a>`` into ``<Pod object>``."""
-    return ADDRESS.sub("", text)
+    """Turn ``<Pod object at 0x7f3a>`` into ``<Pod object>``, and a cell's file into ``<cell>``."""
+    return CELL_FILE.sub("<cell>", ADDRESS.sub("", text))
 
 
 def _reproducible(markup: str) -> str:
