@@ -54,7 +54,7 @@ def root(tmp_path_factory):
     copy_repository(root)
     for name in "tests/data/released", "tests/compat":
         shutil.copytree(ROOT / name, root / name, ignore=shutil.ignore_patterns("*.pyc.*"))
-    for name in "Makefile", "_config.yml", ".gitignore":
+    for name in "Makefile", "_config.yml", ".gitignore", "tests/__init__.py":
         shutil.copy(ROOT / name, root / name)
     # A new module in mini would also run the in-depth pages, which takes minutes.
     lists = root / "_ext/kcm_book/page_lists.py"
