@@ -392,9 +392,11 @@ class Cluster:
         Raises:
             BadInput: A fault is invalid, or its end time has already passed.
         """
+        # Without controllers, the program brings its own managers, as `Replicas` does.
+        may_elect_leader = self._may_elect_leader or not self._controllers
         for each in read_plan(fault, self.server.kinds):
             self.faults.add(each)
-            if getattr(each, "resource", None) == "leases" and not self._may_elect_leader:
+            if getattr(each, "resource", None) == "leases" and not may_elect_leader:
                 log_note(
                     f"{each.fault} for leases cannot cause a failover, because this cluster's "
                     "manager holds no Lease; to simulate a failover, inject loseLease"

@@ -785,6 +785,7 @@ def test_controllers_can_be_a_string_as_on_the_command_line():
 def test_a_fault_for_leases_gets_a_note_if_the_manager_holds_none(caplog):
     fault = {"fault": "callError", "error": "conflict", "resource": "Lease"}
     Sandbox(faults=[fault])
+    Cluster(controllers=(), faults=[fault])
     Cluster(faults=[fault | {"resource": "Pod"}])
     assert not caplog.text
     Cluster(faults=[fault])
