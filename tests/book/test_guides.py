@@ -224,7 +224,8 @@ def test_ci_runs_the_quick_start():
 )
 def test_links_point_to_existing_files(name):
     markdown = (ROOT / name).read_text(encoding="utf-8")
-    paths = re.findall(r'(?:\]\(|src=")(?!https?:)([^)"#]+)', re.sub("`.*?`", "", markdown))
+    prose = re.sub("(?s:```.*?```)|`.*?`", "", markdown)
+    paths = re.findall(r'(?:\]\(|src=")(?!https?:)([^)"#]+)', prose)
     assert paths and [path for path in paths if not ((ROOT / name).parent / path).exists()] == []
 
 

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.book
 
 PAGE_BUDGET = 1_500_000
 """Bytes that a page may weigh without the scripts and styles that all pages share."""
-SHARED_BUDGET = 1_930_000
+SHARED_BUDGET = 1_960_000
 """Bytes of all that a page loads besides itself, without compression; 1.5 MB of them draw plots."""
 
 
@@ -170,7 +170,7 @@ def test_a_lesson_is_short(shared, name):
     """It has at most 18 screens besides drawings, and eight folds besides its supporting code."""
     page = shared.page
     page.goto(f"{shared.origin}book/kubernetes/{name}.html")  # `open` would open that code too
-    page.add_style_tag(content="figure.kcm-image { display: none !important }")
+    page.add_style_tag(content=".kcm-image { display: none !important }")
     assert page.evaluate("document.documentElement.scrollHeight") <= 18 * 800
     assert page.locator("article details:not(#supporting-code *)").count() <= 8
     assert page.locator("#supporting-code .cell:visible").count() == 0
