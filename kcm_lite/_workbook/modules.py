@@ -14,6 +14,7 @@ from functools import cached_property, lru_cache
 from itertools import groupby
 
 from kcm_lite._workbook.cells import BOOK_VERSION, Cell, CellError
+from kcm_lite._workbook.ordering import reading_order, run_at_load
 
 LINE_LENGTH = 88
 """The first part has shorter lines than the rest of the project, so that they fit on a tablet."""
@@ -199,10 +200,16 @@ class Module:
         docstring = [s.text for s in self.body if s.name == "__doc__"]
         imports = _merge_imports(node for _, node in self.imports())
         text, previous = "\n\n".join([*docstring, *imports]), None
-        for statement in (s for s in self.body if s.name != "__doc__"):
+        for statement in self._in_reading_order():
             text += "\n" * _line_breaks(previous, statement) + self.text_of(statement)
             previous = statement
         return text.lstrip("\n") + "\n"
+
+    def _in_reading_order(self) -> list[Statement]:
+        body = [s for s in self.body if s.name != "__doc__"]
+        relative = [s for s in self.all_imports if getattr(s.node, "level", 0)]
+        names = frozenset(name for s in body + relative for name in defined_names(s.node))
+        return [body[index] for index in reading_order(tuple(map(self.text_of, body)), names)]
 
 
 def assemble(cells: Iterable[Cell]) -> dict[str, Module]:
@@ -240,7 +247,7 @@ def needed_at_load(modules: dict[str, Module]) -> set[str]:
     statements = [s for module in modules.values() for s in module.statements]
     uses = {statement.name: statement.uses for statement in statements}
     needed, called = set[str](), set[str]()
-    for node in (part for statement in statements for part in _run_at_load(statement.node)):
+    for node in (part for statement in statements for part in run_at_load(statement.node)):
         match node:
             case ast.Name(name, ast.Load()) | ast.Attribute(attr=name):
                 needed.add(name)
@@ -252,14 +259,6 @@ def needed_at_load(modules: dict[str, Module]) -> set[str]:
     while (more := called.union(*(uses.get(name, ()) for name in called))) != called:
         called = more
     return needed | called
-
-
-def _run_at_load(node: ast.AST) -> Iterator[ast.AST]:
-    yield node
-    is_function = isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
-    for child in ast.iter_child_nodes(node):
-        if not (is_function and isinstance(child, ast.stmt)):
-            yield from _run_at_load(child)
 
 
 def names_in(cell: Cell) -> set[str]:

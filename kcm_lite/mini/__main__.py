@@ -19,36 +19,60 @@ from .options import Config, ConfigError, new_config
 Run = Callable[[Connection, Config], Awaitable[None]]
 
 
-async def connect_and_run(config: Config, run: Run = run) -> None:
-    """Check that the API server accepts our credentials, and then run the manager."""
+def explain_failure(config: Config, error: Exception) -> str:
+    """Say why we could not connect, and what to try."""
+    if not config.kubeconfig:
+        return f"cannot use the ServiceAccount: {error}"
+
+    # kubectl supports every way to log in, so it would not show that problem. We go by
+    # the message, because aiohttp replaces the type of a login program's error.
+    is_unsupported_login = "is not supported" in str(error)
+    if is_unsupported_login:
+        hint = "To get a token, run: kubectl create token SERVICE_ACCOUNT\n"
+        hint += 'See "Run it with a token" in TOOLKIT.md in your project.'
+    else:
+        hint = f"Check it with: kubectl --kubeconfig {config.kubeconfig} get pods"
+    return f"cannot use the kubeconfig: {error}\n{hint}"
+
+
+async def open_connection(config: Config, cleanup: AsyncExitStack) -> Connection:
+    """Connect until `cleanup` ends, and check that our credentials are accepted.
+
+    Informers retry forever, so without the check we would run but never do anything.
+    """
     try:
         from .connection import connect, pod_settings  # --help works without aiohttp
     except ModuleNotFoundError as error:
         remedy = "add kcm-lite's remote extra, or run: pip install aiohttp PyYAML"
         raise ConfigError(f"{error.name} is not installed; {remedy}") from None
+
     if not config.kubeconfig and not pod_settings():
         raise ConfigError("--kubeconfig is required; it selects the cluster to manage")
+
+    try:
+        connection = connect(Path(config.kubeconfig) if config.kubeconfig else None)
+        cleanup.push_async_callback(connection.session.close)
+        await Client(connection).send("GET", "/api")
+    except (APIError, OSError, ValueError, TypeError) as error:
+        raise ConfigError(explain_failure(config, error)) from None
+
+    log.info("Connected to %s", connection.server)
+    return connection
+
+
+async def connect_and_run(config: Config, run: Run = run) -> None:
+    """Connect, run the manager, and step down however that ends."""
     async with AsyncExitStack() as cleanup:
-        try:
-            connection = connect(Path(config.kubeconfig) if config.kubeconfig else None)
-            cleanup.push_async_callback(connection.session.close)
-            await Client(connection).send("GET", "/api")
-        except (APIError, OSError, ValueError, TypeError) as error:
-            if not config.kubeconfig:
-                raise ConfigError(f"cannot use the ServiceAccount: {error}") from None
-            hint = f"Check it with: kubectl --kubeconfig {config.kubeconfig} get pods"
-            if "is not supported" in str(error):  # kubectl does support it
-                hint = "To get a token, run: kubectl create token SERVICE_ACCOUNT\n"
-                hint += 'See "Run it with a token" in TOOLKIT.md in your project.'
-            raise ConfigError(f"cannot use the kubeconfig: {error}\n{hint}") from None
-        log.info("Connected to %s", connection.server)
+        connection = await open_connection(config, cleanup)
         if config.lease == LEASE:  # we may be taking kube-controller-manager's place
             log.info("Note that this manager has no garbage collector")
+
         if config.leader_elect:
             elector = Elector(Client(connection), config.lease)
             threads = ThreadPoolExecutor()  # `asyncio.to_thread` runs its calls here
             asyncio.get_running_loop().set_default_executor(threads)
             cleanup.push_async_callback(step_down, elector, threads)
+
         await run(connection, config)
 
 
@@ -58,9 +82,11 @@ async def run_until_terminated(config: Config, run: Run = run) -> None:
     manager = asyncio.create_task(connect_and_run(config, run))
     with suppress(RuntimeError):  # there are no signals on Windows, or in a thread
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, manager.cancel)
+
     try:
         await manager
-    except ExceptionGroup as group:  # from the TaskGroup in `run`
+    except ExceptionGroup as group:
+        # Each TaskGroup wraps an error once more, but `main` needs the original.
         error: Exception = group
         while isinstance(error, ExceptionGroup):
             error = error.exceptions[0]

@@ -10,22 +10,6 @@ from typing import Protocol
 from . import log
 from .objects import Object, key_of
 
-
-class Connection(Protocol):
-    """Everything that the manager needs from the outside world."""
-
-    identity: str  # unique to this process
-
-    def now(self) -> float:
-        """Return the Unix time."""
-
-    async def request(self, method: str, path: str, body: Object | None) -> Object:
-        """Send a request and return the response, even if it reports an error."""
-
-    def stream(self, path: str) -> AsyncIterator[Object]:
-        """Send a GET request and yield each line of the response as it arrives."""
-
-
 API_VERSIONS = {
     "Pod": "v1",
     "Event": "v1",
@@ -43,6 +27,33 @@ API_VERSIONS = {
 PLURALS = {"Endpoints": "endpoints"}
 CLUSTER_SCOPED = {"Namespace", "Node", "PersistentVolume", "StorageClass"}
 
+NAMESPACED = {
+    "Pod",
+    "Event",
+    "ConfigMap",
+    "Secret",
+    "Service",
+    "Lease",
+    "ReplicaSet",
+    "Deployment",
+    "Job",
+}
+
+
+class Connection(Protocol):
+    """Everything that the manager needs from the outside world."""
+
+    identity: str  # unique to this process
+
+    def now(self) -> float:
+        """Return the Unix time."""
+
+    async def request(self, method: str, path: str, body: Object | None) -> Object:
+        """Send a request and return the response, even if it reports an error."""
+
+    def stream(self, path: str) -> AsyncIterator[Object]:
+        """Send a GET request and yield each line of the response as it arrives."""
+
 
 def plural_of(kind: str) -> str:
     """Return the name of a kind in paths, such as `pods` or `networkpolicies`."""
@@ -56,22 +67,49 @@ def plural_of(kind: str) -> str:
     return name + "s"
 
 
-def path_of(kind: str, key: str = "") -> str:
-    """Return the path of an object, of a namespace's objects, or of all objects."""
+class UnknownKindError(KeyError):
+    """The client cannot build a path, because it does not know the kind's version."""
+
+    def __str__(self) -> str:
+        entry = f'API_VERSIONS["{self.args[0]}"] = "GROUP/VERSION"'
+        return f"the kind {self.args[0]} is unknown; add its apiVersion with {entry}"
+
+
+def check_name(name: str) -> None:
+    """Reject a name or namespace that is empty, or that would change a path."""
+    if name.strip() in ("", ".", "..") or re.search(r"[/%?#\0-\x1f]", name):
+        raise ValueError(f"{name!r} is not a name; use letters, digits and hyphens")
+
+
+def build_path(kind: str, namespace: str, name: str) -> str:
+    """Return a path. An empty namespace or name stands for all of them."""
     if kind not in API_VERSIONS:
         raise UnknownKindError(kind)
-    version = API_VERSIONS[kind]
-    namespace, _, name = key.partition("/")
-    if kind in CLUSTER_SCOPED:
-        name = name or namespace
-        namespace = ""
-    for part in filter(None, (namespace, name)):
-        check_name(part)
     if name and not namespace and kind in NAMESPACED:
         raise ValueError(f"{kind} {name} has no namespace; use the key NAMESPACE/NAME")
-    root = "/api" if version == "v1" else "/apis"
-    scope = f"/namespaces/{namespace}" if namespace else ""
-    return f"{root}/{version}{scope}/{plural_of(kind)}/{name}".removesuffix("/")
+
+    version = API_VERSIONS[kind]
+    path = "/api/v1" if version == "v1" else f"/apis/{version}"
+    if namespace and kind not in CLUSTER_SCOPED:
+        check_name(namespace)
+        path += f"/namespaces/{namespace}"
+    path += f"/{plural_of(kind)}"
+    if name:
+        check_name(name)
+        path += f"/{name}"
+    return path
+
+
+def path_of(kind: str, key: str = "") -> str:
+    """Return the path of an object, of a namespace's objects, or of all objects.
+
+    Their keys look like `default/web`, `default` and the empty string. The key of a
+    cluster-scoped object is its name.
+    """
+    namespace, _, name = key.partition("/")
+    if kind in CLUSTER_SCOPED and not name:
+        return build_path(kind, namespace="", name=key.removesuffix("/"))
+    return build_path(kind, namespace, name)
 
 
 class APIError(Exception):
@@ -91,9 +129,16 @@ class Client:
 
     def path(self, kind: str, key: str) -> str:
         """Return the path of one object. A key without a slash has no namespace."""
-        for part in key.removeprefix("/").split("/", 1):
-            check_name(part)
-        return path_of(kind, key if "/" in key else f"/{key}")
+        if "/" in key:
+            namespace, name = key.split("/", 1)
+        else:
+            namespace = ""
+            name = key
+
+        if namespace:
+            check_name(namespace)
+        check_name(name)  # an empty name would stand for all objects
+        return build_path(kind, namespace, name)
 
     async def send(self, method: str, path: str, body: Object | None = None) -> Object:
         """Send a request and return the response."""
@@ -137,7 +182,9 @@ async def watch(client: Client, kind: str, since: str) -> AsyncIterator[Object]:
     """Yield an event for each change after a `resourceVersion`, for two minutes."""
     query = f"?watch=true&resourceVersion={since}&timeoutSeconds=120"
     async for event in client.connection.stream(path_of(kind) + query):
-        if event.get("type", "ERROR") == "ERROR":
+        if "type" not in event:  # the request was rejected, and this is the response
+            raise APIError(event)
+        if event["type"] == "ERROR":
             raise APIError(event.get("object", event))
         yield event
 
@@ -149,16 +196,6 @@ def log_failure(action: str, error: Exception) -> None:
     else:
         is_bug = not isinstance(error, APIError | OSError)
         log.warning("%s failed: %s", action, str(error) or repr(error), exc_info=is_bug)
-
-
-@contextmanager
-def ignoring(reason: str) -> Iterator[None]:
-    """Leave the block quietly if the API server rejects a request for this reason."""
-    try:
-        yield
-    except APIError as error:
-        if error.reason != reason:
-            raise
 
 
 class RateLimitedClient(Client):
@@ -182,23 +219,16 @@ class RateLimitedClient(Client):
         refill = (now - self.refilled_at) * self.qps
         self.tokens = min(self.tokens + refill, self.burst) - 1
         self.refilled_at = now
+
         if self.tokens < 0:  # a debt, so later requests wait even longer
             await asyncio.sleep(-self.tokens / self.qps)
 
 
-class UnknownKindError(KeyError):
-    """The client cannot build a path, because it does not know the kind's version."""
-
-    def __str__(self) -> str:
-        entry = f'API_VERSIONS["{self.args[0]}"] = "GROUP/VERSION"'
-        return f"the kind {self.args[0]} is unknown; add its apiVersion with {entry}"
-
-
-NAMESPACED = {"Pod", "Event", "ConfigMap", "Secret", "Service", "Lease"}
-NAMESPACED |= {"ReplicaSet", "Deployment", "Job"}
-
-
-def check_name(name: str) -> None:
-    """Reject a name or namespace that is empty, or that would change a path."""
-    if name.strip() in ("", ".", "..") or re.search(r"[/%?#\0-\x1f]", name):
-        raise ValueError(f"{name!r} is not a name; use letters, digits and hyphens")
+@contextmanager
+def ignoring(reason: str) -> Iterator[None]:
+    """Leave the block quietly if the API server rejects a request for this reason."""
+    try:
+        yield
+    except APIError as error:
+        if error.reason != reason:
+            raise

@@ -24,6 +24,12 @@ from . import log
 from .login import Login
 from .objects import Object
 
+MAX_SHARED_LENGTH = 100  # longer strings rarely repeat
+
+WRONG_STRUCTURE = "it is invalid YAML or has the wrong structure"
+
+SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
+
 
 async def failure_in(response: aiohttp.ClientResponse) -> Object:
     """Return an error response in the API server's format, even if a gateway sent it."""
@@ -39,30 +45,46 @@ def content_type(method: str, path: str) -> str:
     """Return the media type of a request's body, which is always JSON."""
     if method != "PATCH":
         return "application/json"
-    if "?force=" in path or "&force=" in path:
-        return "application/apply-patch+yaml"
+
+    # Only a server-side apply may have the parameter `force`, and ours always do.
+    is_apply = "?force=" in path or "&force=" in path
+    if is_apply:
+        return "application/apply-patch+yaml"  # JSON is valid YAML
     return "application/merge-patch+json"
 
 
 def to_json(body: Object | None) -> str:
-    """Return JSON that has the same meaning when it is read as YAML."""
+    """Return JSON that has the same meaning when it is read as YAML.
+
+    YAML rejects JSON's escapes for emoji, but needs escapes for a few more characters.
+    """
     text = json.dumps(body, ensure_ascii=False, separators=(",", ":"))
     special = r"[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]"
     return re.sub(special, lambda match: f"\\u{ord(match[0]):04x}", text)
 
 
-_shared_string = lru_cache(1000)(str)
-_shared_json = lru_cache(100)(json.loads)
+@lru_cache(maxsize=1000)
+def _shared_string(text: str) -> str:
+    """Return an equal string that we have seen recently, or else this one."""
+    return text
+
+
+@lru_cache(maxsize=100)
+def _shared_json(text: str) -> object:
+    """Parse JSON. Equal texts can give the same object, so never modify it."""
+    return json.loads(text)
 
 
 def with_shared_parts(obj: Object) -> Object:
-    """Return an equal dictionary that needs less memory."""
+    """Return an equal dictionary that shares memory with those parsed before it."""
     result = {}
     for name, value in obj.items():
-        if isinstance(value, str) and len(value) < 100:
+        if isinstance(value, str) and len(value) < MAX_SHARED_LENGTH:
             value = _shared_string(value)
         elif name == "fieldsV1" and isinstance(value, dict):
-            value = {key: _shared_json(json.dumps(value[key])) for key in value}
+            # This lists the fields that a client has set, so similar objects repeat it.
+            # A dictionary cannot be the key of a cache, but its JSON can.
+            value = {key: _shared_json(json.dumps(part)) for key, part in value.items()}
         result[_shared_string(name)] = value
     return result
 
@@ -88,8 +110,11 @@ class HTTPConnection:
         media_type = content_type(method, path)
         payload = aiohttp.StringPayload(to_json(body), content_type=media_type)
         data = None if body is None else payload
+
+        # Only what we read can end up in a cache, where sharing saves memory.
         hook = with_shared_parts if method == "GET" else None
         loads = partial(json.loads, object_hook=hook)
+
         try:
             response = await self.session.request(method, url, data=data, timeout=limit)
             for warning in response.headers.getall("Warning", []):
@@ -104,7 +129,7 @@ class HTTPConnection:
     async def stream(self, path: str) -> AsyncIterator[Object]:
         """Send a GET request and yield each line of the response as it arrives."""
         url = self.server + path
-        limit = aiohttp.ClientTimeout(660)
+        limit = aiohttp.ClientTimeout(660)  # far longer than a healthy watch lasts
         try:
             async with self.session.get(url, timeout=limit) as response:
                 if response.status >= 400:
@@ -116,40 +141,50 @@ class HTTPConnection:
             raise ConnectionError(f"the watch broke: {reason}") from error
 
 
-def read_context(path: Path) -> Object:
-    """Return the settings of the current context's cluster and user, merged."""
+def read_kubeconfig(path: Path) -> Object:
+    """Parse the file. An error never quotes it, because it can have a token."""
+    try:
+        kubeconfig: Object = yaml.safe_load(path.read_bytes())
+    except yaml.MarkedYAMLError as error:
+        marks = [mark for mark in (error.context_mark, error.problem_mark) if mark]
+        numbers = sorted({mark.line + 1 for mark in marks})
+        lines = " to ".join(f"line {number}" for number in numbers)
+        raise ValueError(f"it is invalid YAML; check {lines}") from None
+    except (yaml.YAMLError, TypeError, ValueError):
+        raise ValueError(WRONG_STRUCTURE) from None
+    return kubeconfig
 
-    def find(section: str, parent: Object, field: str) -> Object:
+
+def find_entry(kubeconfig: Object, section: str, parent: Object, field: str) -> Object:
+    """Return the context, cluster or user whose name is in `parent[field]`."""
+    try:
         name = parent[field]
-        listed = file.get(f"{section}s") or []
-        entries = {each["name"]: each[section] for each in listed}
+        listed = kubeconfig.get(f"{section}s") or []
+        entries = {entry["name"]: entry[section] for entry in listed}
         if name in entries:
             return dict(entries[name])
-        if not name:
-            raise LookupError(f"{field} is empty; set it to the name of a {section}")
-        raise LookupError(f"{field} {name!r} is missing from {section}s; add it")
-
-    try:
-        file = yaml.safe_load(path.read_bytes())
-        context = find("context", file, "current-context")
-        settings = find("cluster", context, "cluster") | find("user", context, "user")
     except KeyError as error:
         raise ValueError(f"{error} is missing; check the current context") from None
-    except LookupError as error:
-        raise ValueError(str(error)) from None
-    except yaml.MarkedYAMLError as error:
-        marks = filter(None, [error.context_mark, error.problem_mark])
-        lines = " to ".join(dict.fromkeys(f"line {mark.line + 1}" for mark in marks))
-        raise ValueError(f"it is invalid YAML; check {lines}") from None
-    except (yaml.YAMLError, TypeError, ValueError):  # the message could quote a token
-        raise ValueError("it is invalid YAML or has the wrong structure") from None
+    except (TypeError, ValueError):
+        raise ValueError(WRONG_STRUCTURE) from None
+
+    if not name:
+        raise ValueError(f"{field} is empty; set it to the name of a {section}")
+    raise ValueError(f"{field} {name!r} is missing from {section}s; add it")
+
+
+def read_context(path: Path) -> Object:
+    """Return the settings of the current context's cluster and user, merged."""
+    kubeconfig = read_kubeconfig(path)
+    context = find_entry(kubeconfig, "context", kubeconfig, "current-context")
+    cluster = find_entry(kubeconfig, "cluster", context, "cluster")
+    user = find_entry(kubeconfig, "user", context, "user")
+
+    settings = cluster | user
     for name in ("auth-provider", "username", "as"):
-        if settings.get(name):
+        if settings.get(name):  # ignoring it could connect as the wrong user
             raise ValueError(f"{name} is not supported; use a token or a certificate")
     return {name: value for name, value in settings.items() if value is not None}
-
-
-SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 
 
 def pod_settings() -> Object:
@@ -170,28 +205,46 @@ def read_token(settings: Object, folder: Path) -> str:
     return str(settings.get("token") or "")
 
 
+def needs_login(settings: Object) -> bool:
+    """Return whether a login program is our only source of credentials."""
+    others = ("token", "tokenFile", "client-certificate", "client-certificate-data")
+    has_others = any(settings.get(name) for name in others)
+    return bool(settings.get("exec")) and not has_others
+
+
+async def send_with_login(
+    request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType, login: Login
+) -> aiohttp.ClientResponse:
+    """Send a request. If its token is rejected, log in again and retry once."""
+    token = await login.get_token()
+    request.headers["Authorization"] = f"Bearer {token}"
+    response = await send(request)
+    if response.status != 401:
+        return response
+
+    response.release()
+    token = await login.get_token(rejected=token)
+    request.headers["Authorization"] = f"Bearer {token}"
+    return await send(request)
+
+
 def authenticator(settings: Object, folder: Path) -> aiohttp.ClientMiddlewareType:
     """Return a middleware that adds the current token and the server's TLS name."""
-    preferred = "token", "tokenFile", "client-certificate", "client-certificate-data"
-    has_login = settings.get("exec") and not any(map(settings.get, preferred))
-    login = Login(settings, folder) if has_login else None
+    login = Login(settings, folder) if needs_login(settings) else None
 
     async def authenticate(
         request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
     ) -> aiohttp.ClientResponse:
-        if request.url.scheme == "https":
-            request.server_hostname = settings.get("tls-server-name") or None
-            if token := read_token(settings, folder):
-                request.headers["Authorization"] = f"Bearer {token}"
-            elif login:
-                token = await login.get_token()
-                request.headers["Authorization"] = f"Bearer {token}"
-                response = await send(request)
-                if response.status != 401:
-                    return response
-                response.release()
-                token = await login.get_token(rejected=token)
-                request.headers["Authorization"] = f"Bearer {token}"
+        if request.url.scheme != "https":  # never send a token unencrypted
+            return await send(request)
+
+        request.server_hostname = settings.get("tls-server-name") or None
+        if login:
+            return await send_with_login(request, send, login)
+
+        token = read_token(settings, folder)  # each time, because the file can change
+        if token:
+            request.headers["Authorization"] = f"Bearer {token}"
         return await send(request)
 
     return authenticate
@@ -209,9 +262,11 @@ def new_tls_context(settings: Object, folder: Path) -> ssl.SSLContext:
     tls = ssl.create_default_context(cadata=authority or None)
     tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Go accepts what Python 3.13 rejects
     tls.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # it need not be a root authority
+
     if settings.get("insecure-skip-tls-verify") is True:
         tls.check_hostname = False
         tls.verify_mode = ssl.CERT_NONE
+
     if certificate := read("client-certificate"):
         with tempfile.TemporaryDirectory() as private:  # ssl reads keys only from files
             Path(private, "pair").write_bytes(certificate + b"\n" + read("client-key"))
@@ -219,29 +274,41 @@ def new_tls_context(settings: Object, folder: Path) -> ssl.SSLContext:
     return tls
 
 
+def choose_proxy(settings: Object, server: str) -> str | None:
+    """Return the kubeconfig's proxy, or else warn if the environment names one."""
+    url = urllib.parse.urlsplit(server)
+    proxy = str(settings.get("proxy-url", ""))
+    if proxy.startswith(("https://", "http://")):
+        return proxy
+    if proxy:
+        # The message omits the URL, because it can have a password.
+        raise ValueError("proxy-url must be an http:// or https:// URL, and not SOCKS")
+
+    has_variable = url.scheme in urllib.request.getproxies()
+    if has_variable and not urllib.request.proxy_bypass(url.netloc):
+        log.warning("Ignoring %s_PROXY; set proxy-url instead", url.scheme.upper())
+    return None
+
+
 def connect(path: Path | None) -> HTTPConnection:
     """Return a connection to the cluster in a kubeconfig file, or else to the pod's."""
     settings = read_context(path) if path else pod_settings()
     folder = path.absolute().parent if path else SERVICE_ACCOUNT
+
     server = str(settings.get("server"))
     if not server.startswith(("https://", "http://")):
         raise ValueError(f"server is {server}; use a URL such as https://host:6443")
     read_token(settings, folder)  # to report a missing file now
-    url = urllib.parse.urlsplit(server)
-    proxy = str(settings.get("proxy-url", ""))
-    if proxy and not proxy.startswith(("https://", "http://")):
-        # The message omits the URL, because it can have a password.
-        raise ValueError("proxy-url must be an http:// or https:// URL, and not SOCKS")
-    has_variable = url.scheme in urllib.request.getproxies()
-    if has_variable and not proxy and not urllib.request.proxy_bypass(url.netloc):
-        log.warning("Ignoring %s_PROXY; set proxy-url instead", url.scheme.upper())
+    proxy = choose_proxy(settings, server)
+
     try:
         tls = new_tls_context(settings, folder)
     except (ssl.SSLError, ValueError, TypeError) as error:
         raise ValueError(f"invalid or encrypted certificate or key: {error}") from None
+
     session = aiohttp.ClientSession(
         connector=aiohttp.TCPConnector(ssl=tls),
-        proxy=proxy or None,
+        proxy=proxy,
         headers={"User-Agent": "my-manager"},  # managedFields records this name
         middlewares=[authenticator(settings, folder)],
         read_bufsize=4 * 2**20,  # a watch event is one line, and objects can be large

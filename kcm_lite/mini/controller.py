@@ -1,6 +1,7 @@
 # Generated from the book's first part by tools/tangle.py; edit it there.
 """What all controllers share: workers, status updates and Events."""
 
+import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any
 
@@ -36,8 +37,17 @@ class Controller:
 Builder = Callable[[Client, Informers], Controller]
 
 
+def requeue_at_deadline(controller: Controller, key: str) -> None:
+    """If the key expects a pod, ask for a sync even if that pod's events are lost."""
+    expectations = controller.expectations
+    if expectations.creations.get(key, 0) > 0:
+        remaining = expectations.deadlines[key] - asyncio.get_running_loop().time()
+        if remaining > 0:
+            controller.queue.add_after(key, remaining)
+
+
 async def worker(controller: Controller) -> None:
-    """Sync one key after another, forever."""
+    """Sync one key after another, forever, but skip those that wait for the cache."""
     queue = controller.queue
     while True:
         key = await queue.get()
@@ -45,7 +55,7 @@ async def worker(controller: Controller) -> None:
             if controller.expectations.satisfied(key):
                 await controller.sync(controller, key)
                 queue.forget(key)
-                controller.expectations.satisfied(key)  # requeue for the timeout
+                requeue_at_deadline(controller, key)
         except Exception as error:
             log_failure(f"Syncing {controller.kind} {key}", error)
             queue.add_rate_limited(key)
@@ -54,10 +64,17 @@ async def worker(controller: Controller) -> None:
 
 def status_differs(obj: Object, fields: Object) -> bool:
     """Return whether writing these fields would change the stored status."""
+    # The API server keeps the zeros of a custom resource, whose API group has a dot.
+    omits_zeros = "." not in obj["apiVersion"]
+
     status = obj.get("status", {})
-    if "." in obj["apiVersion"]:
-        return any(status.get(name) != fields[name] for name in fields)
-    return any((status.get(name) or None) != (fields[name] or None) for name in fields)
+    for name, value in fields.items():
+        stored = status.get(name)
+        if omits_zeros and not stored and not value:
+            continue
+        if stored != value:
+            return True
+    return False
 
 
 async def update_status(controller: Controller, obj: Object, **fields: Any) -> Object:
@@ -65,7 +82,9 @@ async def update_status(controller: Controller, obj: Object, **fields: Any) -> O
     if not status_differs(obj, fields):
         return obj
     new = await controller.client.update(changed(obj, "status", **fields), "/status")
-    if newer_than(obj)(new):  # the API server ignores a write that changes nothing
+
+    # If the API server has dropped all of our changes, no event will come.
+    if new["metadata"]["resourceVersion"] != obj["metadata"]["resourceVersion"]:
         controller.expectations.expect(key_of(obj), obj, newer_than(obj))
     return new
 
@@ -73,12 +92,18 @@ async def update_status(controller: Controller, obj: Object, **fields: Any) -> O
 async def report_unsupported(client: Client, obj: Object, message: str) -> None:
     """Log a warning, and record one Event for each version of the object's spec."""
     log.warning("%s %s: %s", obj["kind"], key_of(obj), message)
+
     metadata = obj["metadata"]
-    reference = {f: metadata[f] for f in ("namespace", "name", "uid") if f in metadata}
+    reference = {"apiVersion": obj["apiVersion"], "kind": obj["kind"]}
+    for field in ("namespace", "name", "uid"):
+        if field in metadata:
+            reference[field] = metadata[field]
+
+    # The name is fixed, so the API server rejects the Events of repeated syncs.
     name = f"{metadata['uid']}.{metadata.get('generation', 0)}"
     event = {
         "metadata": {"namespace": metadata.get("namespace", "default"), "name": name},
-        "involvedObject": reference | {f: obj[f] for f in ("apiVersion", "kind")},
+        "involvedObject": reference,
         "type": "Warning",
         "reason": "Unsupported",
         "message": message,

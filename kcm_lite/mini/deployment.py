@@ -7,13 +7,34 @@ import json
 from .client import Client
 from .controller import Controller
 from .informer import Informers
-from .objects import Object, annotation, changed, is_terminating, owner_key
+from .objects import (
+    Object,
+    annotation,
+    changed,
+    is_terminating,
+    owner_key,
+    with_annotations,
+)
 from .ownership import claim, owner_reference, watch_children
 from .pods import has_finished
-from .progress import count_replicas, report_deployment
-from .rollout import DESIRED_REPLICAS, roll_out, scale_only, size, stop_old_pods
+from .progress import report_rollout, status_counters
+from .rollout import (
+    Rollout,
+    active_replica_sets,
+    has_stopped,
+    is_rescaled,
+    rolling_update,
+    scale,
+    set_size,
+    size,
+    with_desired_replicas,
+)
 
 HASH_LABEL = "pod-template-hash"
+
+LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
+
+REVISION = "deployment.kubernetes.io/revision"
 
 
 def template_of(obj: Object) -> Object:
@@ -24,24 +45,153 @@ def template_of(obj: Object) -> Object:
     return changed(template, "metadata", labels=labels)
 
 
+def template_hash(deployment: Object) -> str:
+    """Return a short hash of the current template.
+
+    It includes the UID, because a ReplicaSet of an earlier Deployment with the same
+    name may still exist.
+    """
+    uid = deployment["metadata"]["uid"]
+    text = json.dumps([uid, template_of(deployment)], sort_keys=True)
+    return hashlib.sha256(text.encode()).hexdigest()[:10]
+
+
 def new_replica_set(deployment: Object) -> Object:
     """Return an empty ReplicaSet for the Deployment's current template."""
-    owner = deployment["metadata"]
+    digest = template_hash(deployment)
+
     template = template_of(deployment)
-    text = json.dumps([owner["uid"], template], sort_keys=True)
-    digest = hashlib.sha256(text.encode()).hexdigest()[:10]
-    label = {HASH_LABEL: digest}
-    labels = template["metadata"]["labels"] | label
+    labels = template["metadata"]["labels"] | {HASH_LABEL: digest}
+    template = changed(template, "metadata", labels=labels)
+
+    selector = dict(deployment["spec"]["selector"])
+    selector["matchLabels"] = selector.get("matchLabels", {}) | {HASH_LABEL: digest}
+
+    # A name has at most 253 characters, and cannot have a dot before a hyphen.
+    prefix = deployment["metadata"]["name"][:242].rstrip(".")
     metadata = {
-        "namespace": owner["namespace"],
-        "name": f"{owner['name'][:242].rstrip('.')}-{digest}",  # at most 253 characters
+        "namespace": deployment["metadata"]["namespace"],
+        "name": f"{prefix}-{digest}",
         "labels": labels,
         "ownerReferences": [owner_reference(deployment)],
     }
-    selector = changed(deployment["spec"]["selector"], "matchLabels", **label)
-    template = changed(template, "metadata", labels=labels)
     spec = {"replicas": 0, "selector": selector, "template": template}
     return {"metadata": metadata, "spec": spec}
+
+
+def revision(obj: Object) -> int:
+    """Return the revision number, which is 0 if there is none yet."""
+    return annotation(obj, REVISION)
+
+
+def creation_order(rs: Object) -> tuple[str, int]:
+    """Return a sort key. Timestamps have whole seconds, so the revision breaks ties."""
+    return rs["metadata"]["creationTimestamp"], revision(rs)
+
+
+async def find_rollout(controller: Controller, deployment: Object) -> Rollout:
+    """Claim the Deployment's ReplicaSets, and tell the new one from the old ones."""
+    replica_sets = await claim(controller, deployment, "ReplicaSet")
+    replica_sets.sort(key=creation_order)
+
+    new = None
+    for rs in replica_sets:
+        if template_of(rs) == template_of(deployment):
+            new = rs
+    old = [rs for rs in replica_sets if rs is not new]
+    return Rollout(controller, deployment, old, new)
+
+
+def with_settings_of(deployment: Object, rs: Object) -> Object:
+    """Return a copy of the ReplicaSet with the settings that it inherits."""
+    inherited = dict(deployment["metadata"].get("annotations", {}))
+    inherited.pop(REVISION, None)  # each ReplicaSet has its own
+    inherited.pop(LAST_APPLIED, None)  # kubectl's copy of the Deployment's manifest
+    rs = with_annotations(rs, inherited)
+    rs = with_desired_replicas(rs, deployment)
+
+    delay = deployment["spec"].get("minReadySeconds", 0)
+    if delay != rs["spec"].get("minReadySeconds", 0):  # the API server omits a zero
+        rs = changed(rs, "spec", minReadySeconds=delay)
+    return rs
+
+
+def with_highest_revision(new: Object, old: list[Object]) -> Object:
+    """Return a copy of the new ReplicaSet whose revision is above all old ones."""
+    highest = max(map(revision, old), default=0)
+    number = max(revision(new), highest + 1)
+    return with_annotations(new, {REVISION: str(number)})
+
+
+async def update_new(rollout: Rollout, new: Object) -> Object:
+    """Write the new ReplicaSet's revision and settings, and return it as stored."""
+    desired = with_highest_revision(new, rollout.old)
+    desired = with_settings_of(rollout.deployment, desired)
+    if desired == new:
+        return new
+    return await rollout.controller.client.update(desired)
+
+
+async def ensure_new(rollout: Rollout) -> Object:
+    """Create the new ReplicaSet if it is missing, update it, and return it.
+
+    `rollout` gets the results of these writes, so that later ones do not conflict.
+    """
+    client = rollout.controller.client
+    if rollout.new is None:
+        manifest = new_replica_set(rollout.deployment)
+        rollout.new = await client.create("ReplicaSet", manifest)
+
+    rollout.new = await update_new(rollout, rollout.new)
+
+    number = revision(rollout.new)
+    if revision(rollout.deployment) != number:
+        desired = with_annotations(rollout.deployment, {REVISION: str(number)})
+        rollout.deployment = await client.update(desired)
+    return rollout.new
+
+
+async def recreate(rollout: Rollout) -> None:
+    """Stop all old pods, and start the new ones in a sync that finds them stopped."""
+    if rollout.new is not None:
+        await ensure_new(rollout)  # a rollback gets its revision without waiting
+
+    for rs in rollout.old:
+        await set_size(rollout, rs, 0)
+
+    if all(has_stopped(rollout.controller, rs) for rs in rollout.old):
+        new = await ensure_new(rollout)
+        await set_size(rollout, new, size(rollout.deployment))
+
+
+async def roll(rollout: Rollout) -> None:
+    """Take one step of a rolling update."""
+    new = await ensure_new(rollout)
+    sizes = rolling_update(rollout.deployment, rollout.old, new)
+    for rs, replicas in zip([*rollout.old, new], sizes, strict=True):
+        await set_size(rollout, rs, replicas)
+
+
+def is_scaling_event(rollout: Rollout) -> bool:
+    """Return whether an active ReplicaSet was sized for another replica count."""
+    active = active_replica_sets(rollout)
+    return any(is_rescaled(rollout.deployment, rs) for rs in active)
+
+
+def may_prune(rollout: Rollout) -> bool:
+    """Return whether to delete history now.
+
+    During a rollout, that would hide terminating pods from `recreate`. But a paused
+    rollout might never end.
+    """
+    if rollout.deployment["spec"].get("paused"):
+        return True
+    if rollout.new is None:
+        return False
+
+    status = status_counters(rollout)
+    counters = ("replicas", "updatedReplicas", "availableReplicas")
+    return all(status[name] == size(rollout.deployment) for name in counters)
 
 
 async def prune_history(client: Client, deployment: Object, old: list[Object]) -> None:
@@ -56,31 +206,21 @@ async def prune_history(client: Client, deployment: Object, old: list[Object]) -
 
 async def sync_deployment(controller: Controller, key: str) -> None:
     """Move one Deployment toward its desired state."""
-    client = controller.client
     deployment = controller.cache.get(key)
     if deployment is None or is_terminating(deployment):
         return
-    sets = sorted(await claim(controller, deployment, "ReplicaSet"), key=creation_order)
-    new = [rs for rs in sets if template_of(rs) == template_of(deployment)][-1:]
-    old = [rs for rs in sets if rs not in new]
-    may_roll_out = not await scale_only(client, deployment, old + new)
-    if may_roll_out and not new:
-        may_roll_out = await stop_old_pods(controller, deployment, old)
-    if may_roll_out:
-        if not new:
-            new = [await client.create("ReplicaSet", new_replica_set(deployment))]
-        new = [await promote(client, deployment, old + new)]
-        if revision(deployment) != revision(new[0]):
-            number = {REVISION: str(revision(new[0]))}
-            metadata = changed(deployment["metadata"], "annotations", **number)
-            deployment = await client.update(deployment | {"metadata": metadata})
-        await roll_out(controller, deployment, old + new)
-    status = count_replicas(deployment, old, new)
-    deployment = await report_deployment(controller, deployment, status)
-    counters = ("replicas", "updatedReplicas", "availableReplicas")
-    is_complete = all(status[name] == size(deployment) for name in counters)
-    if deployment["spec"].get("paused") or (is_complete and may_roll_out):
-        await prune_history(client, deployment, old)
+
+    rollout = await find_rollout(controller, deployment)
+    if deployment["spec"].get("paused") or is_scaling_event(rollout):
+        await scale(rollout)
+    elif deployment["spec"]["strategy"]["type"] == "Recreate":
+        await recreate(rollout)
+    else:
+        await roll(rollout)
+
+    await report_rollout(rollout)
+    if may_prune(rollout):
+        await prune_history(controller.client, deployment, rollout.old)
 
 
 def new_deployment_controller(client: Client, informers: Informers) -> Controller:
@@ -89,41 +229,12 @@ def new_deployment_controller(client: Client, informers: Informers) -> Controlle
     watch_children(controller, "ReplicaSet")
 
     def enqueue_stopped(old: Object | None, new: Object | None) -> None:
-        if old is None:
-            return
-        rs = informers["ReplicaSet"].cache.get(owner_key(old))
-        if rs and (new is None or has_finished(new)):  # Recreate waits for this
-            controller.queue.add(owner_key(rs))
+        # Recreate waits for old pods to stop, which changes no ReplicaSet.
+        is_stopped = new is None or has_finished(new)
+        if old and is_stopped:
+            rs = informers["ReplicaSet"].cache.get(owner_key(old))
+            if rs:
+                controller.queue.add(owner_key(rs))
 
     informers["Pod"].handlers.append(enqueue_stopped)
     return controller
-
-
-REVISION = "deployment.kubernetes.io/revision"
-
-
-def revision(obj: Object) -> int:
-    """Return the revision number, which is 0 if there is none yet."""
-    return annotation(obj, REVISION)
-
-
-async def promote(client: Client, deployment: Object, sets: list[Object]) -> Object:
-    """Give the last ReplicaSet the highest revision and the Deployment's settings."""
-    *old, new = sets
-    highest = max(map(revision, old), default=0)
-    number = max(revision(new), highest + 1)
-    before = new["metadata"].get("annotations", {})
-    after = before | deployment["metadata"].get("annotations", {})
-    after[REVISION] = str(number)
-    after[DESIRED_REPLICAS] = str(size(deployment))
-    after.pop("kubectl.kubernetes.io/last-applied-configuration", None)
-    delay = deployment["spec"].get("minReadySeconds", 0)
-    if after == before and delay == new["spec"].get("minReadySeconds", 0):
-        return new
-    new = changed(new, "metadata", annotations=after)
-    return await client.update(changed(new, "spec", minReadySeconds=delay))
-
-
-def creation_order(rs: Object) -> tuple[str, int]:
-    """Return a sort key. Timestamps have whole seconds, so the revision breaks ties."""
-    return rs["metadata"]["creationTimestamp"], revision(rs)

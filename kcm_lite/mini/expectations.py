@@ -38,24 +38,31 @@ class Expectations:
         self.changes.setdefault(key, []).append((obj, test))
 
     def creations_satisfied(self, key: str) -> bool:
-        """Return whether all pods have arrived, or the deadline has come."""
+        """Return whether the wait is over. If not, requeue the key for its deadline."""
         remaining = self.deadlines.get(key, 0) - asyncio.get_running_loop().time()
         if self.creations.get(key, 0) > 0 and remaining > 0:
             self.queue.add_after(key, remaining)
             return False
         return True
 
+    def change_observed(self, obj: Object, test: Test) -> bool:
+        """Return whether the cached copy of `obj` passes the test, or is gone."""
+        cached = self.informers[obj["kind"]].cache.get(key_of(obj))
+        if cached is None or cached["metadata"]["uid"] != obj["metadata"]["uid"]:
+            return True
+        return test(cached)
+
     def satisfied(self, key: str) -> bool:
         """Return whether the key may be synced. If so, forget its expectations."""
         if not self.creations_satisfied(key):
             return False
         for obj, test in self.changes.get(key, []):
-            cached = self.informers[obj["kind"]].cache.get(key_of(obj))
-            uid = obj["metadata"]["uid"]
-            if cached and cached["metadata"]["uid"] == uid and not test(cached):
+            if not self.change_observed(obj, test):
                 return False
-        for table in (self.creations, self.deadlines, self.changes):
-            table.pop(key, None)
+
+        self.creations.pop(key, None)
+        self.deadlines.pop(key, None)
+        self.changes.pop(key, None)
         return True
 
 

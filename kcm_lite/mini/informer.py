@@ -2,16 +2,21 @@
 """A local cache of one kind of object, kept up to date by a list and a watch."""
 
 import asyncio
-import re
 from collections import Counter, defaultdict
 from collections.abc import AsyncIterator, Callable
-from urllib.parse import urlencode
+from urllib.parse import parse_qsl, urlencode
 
 from . import log
 from .client import Client, Connection, list_all, log_failure, watch
 from .objects import Object, key_of, owner_key
 
 Handler = Callable[[Object | None, Object | None], None]
+
+WATCH_TIMEOUT = 150  # seconds; well below EXPECTATIONS_TIMEOUT
+
+WATCH_FAILURES: Counter[str] = Counter()  # failed lists and watches, by the list's path
+MAX_LIST_DELAY = 30  # seconds between a failure and the next list
+RECOVERY_TIME = 120  # seconds without a failure, after which that backoff is reset
 
 
 class Informer:
@@ -22,17 +27,21 @@ class Informer:
         self.by_owner: dict[str, dict[str, Object]] = {}
         self.handlers: list[Handler] = []
         self.synced = asyncio.Event()
+        self.labels: dict[str, str] = {}  # cache only the objects that have these
 
     def store(self, key: str, new: Object | None) -> None:
         """Add or replace an object, or remove it if `new` is None."""
         old = self.cache.pop(key, None)
         if old:
-            del self.by_owner[owner_key(old)][key]
-            if not self.by_owner[owner_key(old)]:
+            siblings = self.by_owner[owner_key(old)]
+            del siblings[key]
+            if not siblings:  # or the index would keep every owner that ever existed
                 del self.by_owner[owner_key(old)]
+
         if new:
             self.cache[key] = new
             self.by_owner.setdefault(owner_key(new), {})[key] = new
+
         for handler in self.handlers:
             try:
                 handler(old, new)
@@ -40,7 +49,7 @@ class Informer:
                 log.exception("An event handler failed for %s", key)
 
 
-WATCH_TIMEOUT = 150  # seconds; well below EXPECTATIONS_TIMEOUT
+Informers = defaultdict[str, Informer]  # by kind
 
 
 async def follow(client: Client, kind: str, informer: Informer, since: str) -> None:
@@ -63,18 +72,22 @@ async def run_informer(client: Client, kind: str, informer: Informer) -> None:
     while True:
         try:
             objects, since = await list_all(client, kind)
+            # A key that is only in the cache belongs to an object that was deleted.
             for key in informer.cache | objects:
                 informer.store(key, objects.pop(key, None))
             informer.synced.set()
+
             await follow(client, kind, informer, since)
         except Exception as error:
             log_failure(f"Watching {kind}s", error)
         await asyncio.sleep(1)
 
 
-Informers = defaultdict[str, Informer]  # by kind
-
-WATCH_FAILURES: Counter[str] = Counter()  # failed lists and watches, by the list's path
+def with_query(path: str, changes: dict[str, str]) -> str:
+    """Return the path with some query parameters added or replaced."""
+    base, _, query = path.partition("?")
+    parameters = dict(parse_qsl(query, keep_blank_values=True)) | changes
+    return f"{base}?{urlencode(parameters)}" if parameters else base
 
 
 class InformerConnection:
@@ -87,28 +100,34 @@ class InformerConnection:
         selector = ",".join(f"{name}={value}" for name, value in labels.items())
         self.query = {"labelSelector": selector} if labels else {}
         self.bookmark = ""  # its resourceVersion, if it was the last event
-        self.delay = 0
-        self.listed_at = 0.0
+        self.listed_at: float | None = None
+        self.delay = 1  # seconds between the next failure and the list after it
+
+    async def back_off(self, seconds_since_list: float) -> None:
+        """Wait after a failure, and double the delay for the next one."""
+        if seconds_since_list > RECOVERY_TIME:
+            self.delay = 1
+        await asyncio.sleep(self.delay - 1)  # `run_informer` has waited for one second
+        self.delay = min(2 * self.delay, MAX_LIST_DELAY)
 
     async def request(self, method: str, path: str, body: Object | None) -> Object:
         """Send a list request. Each one but the first follows a failure."""
-        if self.delay:
+        loop = asyncio.get_running_loop()
+        if self.listed_at is not None:
             WATCH_FAILURES[path] += 1
-            if asyncio.get_running_loop().time() > self.listed_at + 120:
-                self.delay = 1  # it had recovered
-            await asyncio.sleep(self.delay - 1)  # `run_informer` has waited a second
-        self.delay = min(2 * self.delay, 30) or 1
-        self.listed_at = asyncio.get_running_loop().time()
+            await self.back_off(loop.time() - self.listed_at)
+
+        self.listed_at = loop.time()
         self.bookmark = ""
-        path += ("&" if "?" in path else "?") + urlencode(self.query)
-        return await self.inner.request(method, path.rstrip("?&"), body)
+        return await self.inner.request(method, with_query(path, self.query), body)
 
     async def stream(self, path: str) -> AsyncIterator[Object]:
         """Send a watch request, and yield all of its events but the bookmarks."""
-        if self.bookmark:
-            path = re.sub(r"(?<=resourceVersion=)[^&]*", self.bookmark, path)
-        query = urlencode(self.query | {"allowWatchBookmarks": "true"})
-        async for event in self.inner.stream(f"{path}&{query}"):
+        query = self.query | {"allowWatchBookmarks": "true"}
+        if self.bookmark:  # it is newer than the last event that the informer has seen
+            query["resourceVersion"] = self.bookmark
+
+        async for event in self.inner.stream(with_query(path, query)):
             if event.get("type") == "BOOKMARK":
                 self.bookmark = event["object"]["metadata"]["resourceVersion"]
             else:

@@ -32,6 +32,28 @@ from .tracking import (
     set_tracked,
 )
 
+SUPPORTED = {
+    "selector",
+    "manualSelector",
+    "template",
+    "parallelism",
+    "completions",
+    "backoffLimit",
+    "activeDeadlineSeconds",
+    "ttlSecondsAfterFinished",
+}
+ONLY_VALUE = {
+    "completionMode": "NonIndexed",
+    "suspend": False,
+    "podReplacementPolicy": "TerminatingOrFailed",
+    "managedBy": "kubernetes.io/job-controller",
+}
+
+BACKOFF_BASE = 10  # seconds after the first failure
+BACKOFF_CAP = 600  # the longest delay
+
+FINAL = {"FailureTarget": "Failed", "SuccessCriteriaMet": "Complete"}  # by verdict
+
 
 def desired_pods(job: Object, active: int) -> int:
     """Return how many pods should be active."""
@@ -40,90 +62,37 @@ def desired_pods(job: Object, active: int) -> int:
     if "completions" in spec:
         remaining = max(spec["completions"] - succeeded, 0)
         return int(min(spec["parallelism"], remaining))
-    return active if succeeded else int(spec["parallelism"])
+
+    # Without completions, one success means that no work is left for a new pod.
+    if succeeded:
+        return active
+    return int(spec["parallelism"])
 
 
-async def manage_job(controller: Controller, job: Object, pods: list[Object]) -> None:
-    """Create the missing pods after the backoff, or delete the surplus."""
-    active = sorted(filter(is_active, pods), key=deletion_rank)
-    missing = desired_pods(job, len(active)) - len(active)
-    delay = retry_at(pods) - controller.client.now()
-    if any(condition(job, name) for name in FINAL):
-        await concurrently(delete_pod(controller, pod) for pod in active)
-    elif missing > 0 and delay > 0:
-        controller.queue.add_after(key_of(job), delay)
-    elif missing > 0:
-        await create_pods(controller, set_tracked(new_pod(job), True), missing)
-    elif missing < 0:
-        for pod in active[:-missing]:
-            if is_tracked(pod):  # a surplus pod must not count as a failure
-                await remove_finalizer(controller, pod)
-            await delete_pod(controller, pod)
-    else:
-        for pod in active:
-            if not is_tracked(pod):  # it is no longer surplus
-                await controller.client.update(set_tracked(pod, True))
+async def start_pods(controller: Controller, job: Object, count: int) -> None:
+    """Create pods that have the finalizer, so that none can disappear uncounted."""
+    pod = set_tracked(new_pod(job), tracked=True)
+    await create_pods(controller, pod, count)
 
 
-SUPPORTED = {"selector", "manualSelector", "template", "parallelism", "completions"}
-SUPPORTED |= {"backoffLimit", "activeDeadlineSeconds", "ttlSecondsAfterFinished"}
-ONLY_VALUE = {
-    "completionMode": "NonIndexed",
-    "suspend": False,
-    "podReplacementPolicy": "TerminatingOrFailed",
-    "managedBy": "kubernetes.io/job-controller",
-}
+async def delete_surplus(controller: Controller, pods: list[Object]) -> None:
+    """Delete pods without counting them as failures."""
+    for pod in pods:
+        if is_tracked(pod):
+            await remove_finalizer(controller, pod)
+        await delete_pod(controller, pod)
 
 
-def unsupported_fields(job: Object) -> list[str]:
-    """Return the fields that this controller cannot honor, including future ones."""
-    spec = job["spec"]
-    others = [name for name in spec if name not in SUPPORTED]
-    return [f"spec.{name}" for name in others if spec[name] != ONLY_VALUE.get(name)]
+async def track_again(controller: Controller, active: list[Object]) -> None:
+    """Restore the finalizer of pods that were surplus, but were never deleted."""
+    for pod in active:
+        if not is_tracked(pod):
+            await controller.client.update(set_tracked(pod, tracked=True))
 
 
-async def sync_job(controller: Controller, key: str) -> None:
-    """Move one Job toward its desired state."""
-    job = controller.cache.get(key)
-    is_finished = job and any(condition(job, name) for name in FINAL.values())
-    if not job or is_terminating(job) or is_finished:
-        return await release_pods(controller, key, None)
-    await release_pods(controller, key, job)
-    fields = ", ".join(unsupported_fields(job))
-    if fields:
-        message = f"Ignoring this Job, because this manager does not support {fields}"
-        return await report_unsupported(controller.client, job, message)
-    start = job["status"].get("startTime") or timestamp(controller.client.now())
-    job = await update_status(controller, job, startTime=start)
-    pods = await claim(controller, job, "Pod", lambda pod: set_tracked(pod, True))
-    job = await count_pods(controller, job, pods)
-    job = await report_job(controller, job, pods)
-    await manage_job(controller, job, pods)
-
-
-def new_job_controller(client: Client, informers: Informers) -> Controller:
-    """Build the controller, and subscribe it to Jobs and pods."""
-    controller = Controller(client, informers, "Job", sync_job)
-    controller.queue.max_delay = 60  # notice soon when a full quota has room again
-    watch_children(controller, "Pod")
-
-    def enqueue_tracked(old: Object | None, new: Object | None) -> None:
-        for pod in (old, new):
-            if pod and is_tracked(pod):  # even if it no longer belongs to a Job
-                controller.queue.add(owner_key(pod))
-
-    informers["Pod"].handlers.append(enqueue_tracked)
-    return controller
-
-
-BACKOFF_BASE = 10  # seconds after the first failure
-BACKOFF_CAP = 600  # the longest delay
-
-
-def job_backoff(failures: int) -> int:
-    """Return the seconds to wait after failures: the base, doubling up to the cap."""
-    delay: int = BACKOFF_BASE * 2 ** (failures - 1)
-    return min(delay, BACKOFF_CAP)
+def recorded_verdict(job: Object) -> Object:
+    """Return the verdict in the Job's status, which is empty if there is none."""
+    return condition(job, "FailureTarget") or condition(job, "SuccessCriteriaMet")
 
 
 def finished_at(pod: Object) -> float:
@@ -132,6 +101,12 @@ def finished_at(pod: Object) -> float:
     for container in pod["status"].get("containerStatuses", []):
         times.append(container["state"].get("terminated", {}).get("finishedAt"))
     return max(parse_time(text) for text in times if text)
+
+
+def job_backoff(failures: int) -> int:
+    """Return the seconds to wait after failures: the base, doubling up to the cap."""
+    delay: int = BACKOFF_BASE * 2 ** (failures - 1)
+    return min(delay, BACKOFF_CAP)
 
 
 def retry_at(pods: list[Object]) -> float:
@@ -148,53 +123,156 @@ def retry_at(pods: list[Object]) -> float:
     return earliest
 
 
-FINAL = {"FailureTarget": "Failed", "SuccessCriteriaMet": "Complete"}
+async def manage_job(controller: Controller, job: Object, pods: list[Object]) -> None:
+    """Create the missing pods after the backoff, or delete those that must stop."""
+    active = sorted(filter(is_active, pods), key=deletion_rank)
+    if recorded_verdict(job):
+        await concurrently(delete_pod(controller, pod) for pod in active)
+        return
+
+    desired = desired_pods(job, len(active))
+    if len(active) < desired:
+        delay = retry_at(pods) - controller.client.now()
+        if delay > 0:
+            controller.queue.add_after(key_of(job), delay)
+        else:
+            await start_pods(controller, job, desired - len(active))
+    elif len(active) > desired:
+        surplus = len(active) - desired
+        await delete_surplus(controller, active[:surplus])
+    else:
+        await track_again(controller, active)
+
+
+def has_ended(job: Object) -> bool:
+    """Return whether the Job has its final condition."""
+    return bool(condition(job, "Complete") or condition(job, "Failed"))
+
+
+async def record_start(controller: Controller, job: Object) -> Object:
+    """Write the `startTime` if it is missing, and return the updated Job."""
+    if job["status"].get("startTime"):
+        return job
+    now = timestamp(controller.client.now())
+    return await update_status(controller, job, startTime=now)
+
+
+def unsupported_fields(job: Object) -> list[str]:
+    """Return the fields that this controller cannot honor, including future ones."""
+    fields = []
+    for name, value in job["spec"].items():
+        if name not in SUPPORTED and value != ONLY_VALUE.get(name):
+            fields.append(f"spec.{name}")
+    return fields
+
+
+def restarts_of(pod: Object) -> int:
+    """Return how often the pod's containers have restarted."""
+    containers = pod["status"].get("containerStatuses", [])
+    init_containers = pod["status"].get("initContainerStatuses", [])
+    return sum(container["restartCount"] for container in containers + init_containers)
 
 
 def exceeds_backoff_limit(job: Object, active: list[Object]) -> bool:
     """Return whether too many pods have failed, or containers have restarted."""
     limit = job["spec"]["backoffLimit"]
+    if job["status"].get("failed", 0) > limit:
+        return True
+
     restarts = 0
     for pod in active:
         if pod["spec"]["restartPolicy"] == "OnFailure":
-            for kind in ("initContainerStatuses", "containerStatuses"):
-                restarts += sum(c["restartCount"] for c in pod["status"].get(kind, []))
-    failed = job["status"].get("failed", 0)
-    return bool(failed > limit or restarts >= max(limit, 1))
+            restarts += restarts_of(pod)
+    # As in Kubernetes, restarts need only reach the limit, but it takes at least one.
+    return restarts > 0 and restarts >= limit
 
 
 def verdict(controller: Controller, job: Object, active: list[Object]) -> Object:
-    """Return the condition that ends the Job, which is empty if the Job continues."""
+    """Return the condition that ends the Job, which is empty if the Job continues.
+
+    If the Job's deadline is still ahead, this also requeues its key for that time.
+    """
     spec = job["spec"]
     status = job["status"]
-    now = controller.client.now()
-    for name in FINAL:
-        if earlier := condition(job, name):
-            return earlier
+    if recorded_verdict(job):
+        return recorded_verdict(job)
+
     if exceeds_backoff_limit(job, active):
         return {"type": "FailureTarget", "reason": "BackoffLimitExceeded"}
+
     if "activeDeadlineSeconds" in spec:
+        now = controller.client.now()
         deadline = parse_time(status["startTime"]) + spec["activeDeadlineSeconds"]
         if deadline <= now:
             return {"type": "FailureTarget", "reason": "DeadlineExceeded"}
         controller.queue.add_after(key_of(job), deadline - now)
+
     if not active and status.get("succeeded", 0) >= spec.get("completions", 1):
         return {"type": "SuccessCriteriaMet", "reason": "CompletionsReached"}
     return {}
 
 
 async def report_job(controller: Controller, job: Object, pods: list[Object]) -> Object:
-    """Write the status. The final condition waits until every pod is counted."""
+    """Write the status, and return the updated Job.
+
+    A Job ends in two steps, so that nobody who waits for `Complete` or `Failed` can
+    continue while its pods are still running.
+    """
     now = timestamp(controller.client.now())
-    active = list(filter(is_active, pods))
+    active = [pod for pod in pods if is_active(pod)]
+    ready = [pod for pod in active if is_ready(pod)]
+    status: Object = {"active": len(active), "ready": len(ready)}
     conditions = {each["type"]: each for each in job["status"].get("conditions", [])}
-    status: Object = {"active": len(active), "ready": sum(map(is_ready, active))}
-    if decided := verdict(controller, job, active):
-        new = decided | {"status": "True", "lastTransitionTime": now}
-        conditions.setdefault(decided["type"], new)
-        if all(has_finished(pod) and not is_tracked(pod) for pod in pods):
-            final = FINAL[decided["type"]]
-            conditions[final] = new | {"type": final}
-            status["completionTime"] = now if final == "Complete" else None
+
+    # 1. Record the verdict, after which `manage_job` stops the pods.
+    outcome = verdict(controller, job, active)
+    true_since_now = {"status": "True", "lastTransitionTime": now}
+    if outcome and not recorded_verdict(job):
+        conditions[outcome["type"]] = outcome | true_since_now
+
+    # 2. Add the final condition, once every pod has stopped and been counted.
+    all_counted = all(has_finished(pod) and not is_tracked(pod) for pod in pods)
+    if outcome and all_counted:
+        final_type = FINAL[outcome["type"]]
+        conditions[final_type] = outcome | true_since_now | {"type": final_type}
+        status["completionTime"] = now if final_type == "Complete" else None
+
     status["conditions"] = list(conditions.values())
     return await update_status(controller, job, **status)
+
+
+async def sync_job(controller: Controller, key: str) -> None:
+    """Move one Job toward its desired state."""
+    job = controller.cache.get(key)
+    if job is None or is_terminating(job) or has_ended(job):
+        await release_pods(controller, key, job=None)
+        return
+    await release_pods(controller, key, job)  # those of an earlier Job with this name
+
+    fields = ", ".join(unsupported_fields(job))
+    if fields:
+        message = f"Ignoring this Job, because this manager does not support {fields}"
+        await report_unsupported(controller.client, job, message)
+        return
+
+    job = await record_start(controller, job)
+    pods = await claim(controller, job, "Pod", lambda pod: set_tracked(pod, True))
+    job = await count_pods(controller, job, pods)
+    job = await report_job(controller, job, pods)
+    await manage_job(controller, job, pods)
+
+
+def new_job_controller(client: Client, informers: Informers) -> Controller:
+    """Build the controller, and subscribe it to Jobs and pods."""
+    controller = Controller(client, informers, "Job", sync_job)
+    controller.queue.max_delay = 60  # notice soon when a full quota has room again
+    watch_children(controller, "Pod")
+
+    def enqueue_tracked(old: Object | None, new: Object | None) -> None:
+        # An orphan's key names no Job, so the sync of that key removes the finalizer.
+        for pod in (old, new):
+            if pod and is_tracked(pod):
+                controller.queue.add(owner_key(pod))
+
+    informers["Pod"].handlers.append(enqueue_tracked)
+    return controller

@@ -5,13 +5,17 @@ import asyncio
 from concurrent.futures import ThreadPoolExecutor
 
 from . import log
-from .client import Client, ignoring, log_failure
-from .objects import Object, changed, key_of, timestamp
+from .client import APIError, Client, ignoring, log_failure
+from .objects import Object, changed, timestamp
 
 LEASE = {"namespace": "kube-system", "name": "kube-controller-manager"}
 LEASE_DURATION = 15  # seconds without a renewal before another manager takes over
 RENEW_DEADLINE = 10  # seconds of failed renewals before the leader gives up
 RETRY_PERIOD = 2  # seconds between attempts
+
+RELEASE_TIMEOUT = 5  # seconds for one attempt to free the Lease
+
+THREADS_TIMEOUT = 60  # seconds that an exiting manager waits for its threads
 
 
 class Elector:
@@ -20,18 +24,24 @@ class Elector:
     def __init__(self, client: Client, lease: Object = LEASE) -> None:
         self.client = client
         self.lease = lease  # its namespace and name
+        self.key = f"{lease['namespace']}/{lease['name']}"
         self.identity = client.connection.identity
-        self.observed: Object = {}
+        self.observed: Object = {}  # the last spec that we have seen of another holder
         self.observed_at = 0.0
 
     def may_take(self, spec: Object) -> bool:
-        """Return whether the Lease is free, ours, or expired by our own clock."""
-        now = asyncio.get_running_loop().time()
+        """Return whether the Lease is free, ours, or expired by our own clock.
+
+        Its `renewTime` comes from another machine, so we record when it last changed.
+        """
         holder = spec.get("holderIdentity")
         if not holder or holder == self.identity:
             return True
+
         if holder != self.observed.get("holderIdentity"):
             log.info("Standing by, because %s holds the Lease", holder)
+
+        now = asyncio.get_running_loop().time()
         if spec != self.observed:
             self.observed = spec
             self.observed_at = now
@@ -39,19 +49,26 @@ class Elector:
 
     async def try_acquire(self) -> bool:
         """Take or renew the Lease, and return whether this manager now holds it."""
-        spec = {"holderIdentity": self.identity, "leaseDurationSeconds": LEASE_DURATION}
-        spec["renewTime"] = timestamp(self.client.now(), "microseconds")
-        with ignoring("NotFound"):
-            lease = await self.client.get("Lease", key_of({"metadata": self.lease}))
+        now = timestamp(self.client.now(), "microseconds")
+        spec = {
+            "holderIdentity": self.identity,
+            "leaseDurationSeconds": LEASE_DURATION,
+            "renewTime": now,
+        }
+
+        try:
+            lease = await self.client.get("Lease", self.key)
             if not self.may_take(lease["spec"]):
                 return False
-            if lease["spec"].get("holderIdentity") != self.identity:
-                spec["acquireTime"] = spec["renewTime"]
-                spec["leaseTransitions"] = lease["spec"].get("leaseTransitions", 0) + 1
+            if lease["spec"].get("holderIdentity") != self.identity:  # a takeover
+                transitions = lease["spec"].get("leaseTransitions", 0) + 1
+                spec |= {"acquireTime": now, "leaseTransitions": transitions}
             await self.client.update(changed(lease, "spec", **spec))
-            return True
-        spec |= {"acquireTime": spec["renewTime"], "leaseTransitions": 0}
-        await self.client.create("Lease", {"metadata": self.lease, "spec": spec})
+        except APIError as error:
+            if error.reason != "NotFound":
+                raise
+            spec |= {"acquireTime": now, "leaseTransitions": 0}
+            await self.client.create("Lease", {"metadata": self.lease, "spec": spec})
         return True
 
 
@@ -67,7 +84,11 @@ async def acquire(elector: Elector) -> None:
 
 
 async def renew(elector: Elector) -> None:
-    """Keep renewing the Lease, and return when it is lost."""
+    """Keep renewing the Lease, and return when it is lost.
+
+    The deadline makes the leader stop before its Lease can expire, because nobody
+    can tell a manager that is cut off that it has been replaced.
+    """
     log.info("Became the leader as %s", elector.identity)
     try:
         while True:
@@ -78,45 +99,70 @@ async def renew(elector: Elector) -> None:
         log.error("Lost the Lease")
 
 
+async def clear_holder(elector: Elector) -> None:
+    """Make one attempt to free the Lease, if it exists and this manager holds it."""
+    with ignoring("NotFound"):
+        lease = await elector.client.get("Lease", elector.key)
+        if lease["spec"].get("holderIdentity") == elector.identity:
+            await elector.client.update(changed(lease, "spec", holderIdentity=""))
+            log.info("Released the Lease")
+
+
 async def release_lease(elector: Elector, may_retry: bool = True) -> None:
-    """Free the Lease if this manager holds it. Its controllers must have stopped."""
-    try:
-        async with asyncio.timeout(5):
-            with ignoring("NotFound"):
-                key = key_of({"metadata": elector.lease})
-                lease = await elector.client.get("Lease", key)
-                if lease["spec"].get("holderIdentity") == elector.identity:
-                    free = changed(lease, "spec", holderIdentity="")
-                    await elector.client.update(free)
-                    log.info("Released the Lease")
-    except Exception as error:
-        # A renewal that was cancelled can still reach the API server after our read.
-        if may_retry and getattr(error, "reason", "") == "Conflict":
-            return await release_lease(elector, may_retry=False)
-        log_failure("Releasing the Lease", error)  # it will expire instead
+    """Free the Lease if this manager holds it. Its controllers must have stopped.
+
+    A renewal that was cancelled can still reach the API server after our read. With
+    `may_retry`, the resulting conflict gets a second attempt.
+    """
+    attempts = 2 if may_retry else 1
+    for _ in range(attempts):
+        try:
+            async with asyncio.timeout(RELEASE_TIMEOUT):
+                await clear_holder(elector)
+            return
+        except Exception as error:
+            log_failure("Releasing the Lease", error)
+            is_conflict = isinstance(error, APIError) and error.reason == "Conflict"
+            if not is_conflict:
+                return  # the Lease will expire instead
 
 
 async def renew_if_held(elector: Elector) -> None:
     """Renew the Lease, but never take it, because our controllers have stopped."""
-    lease = await elector.client.get("Lease", key_of({"metadata": elector.lease}))
+    lease = await elector.client.get("Lease", elector.key)
     if lease["spec"].get("holderIdentity") == elector.identity:
         now = timestamp(elector.client.now(), "microseconds")
         await elector.client.update(changed(lease, "spec", renewTime=now))
 
 
-async def step_down(elector: Elector, threads: ThreadPoolExecutor) -> None:
-    """Hold the Lease until the controllers' threads have finished, and then free it."""
+def close_threads(threads: ThreadPoolExecutor) -> asyncio.Future[None]:
+    """Shut down the loop's thread pool. The future is done when its calls are."""
     loop = asyncio.get_running_loop()
-    loop.set_default_executor(ThreadPoolExecutor())  # our requests need one for DNS
-    finished = loop.run_in_executor(None, threads.shutdown)
-    deadline = loop.time() + 60
+    # Our requests still need a pool, because asyncio resolves host names in a thread.
+    loop.set_default_executor(ThreadPoolExecutor())
+    return loop.run_in_executor(None, threads.shutdown)
+
+
+async def step_down(elector: Elector, threads: ThreadPoolExecutor) -> None:
+    """Hold the Lease until the controllers' threads have finished, and then free it.
+
+    Cancelling a sync does not stop a call that it began with `asyncio.to_thread`, and
+    no standby may take over during that call. `threads` is the pool that runs them.
+    """
+    loop = asyncio.get_running_loop()
+    finished = close_threads(threads)
+    deadline = loop.time() + THREADS_TIMEOUT
+
     while loop.time() < deadline:
         await asyncio.wait([finished], timeout=RETRY_PERIOD)
         if finished.done():
-            return await release_lease(elector)
+            await release_lease(elector)
+            return
+
         log.info("Waiting for a call in a thread to finish")
         try:
             await renew_if_held(elector)
         except Exception as error:
             log_failure("Renewing the Lease", error)
+
     log.warning("A thread is still running, so the Lease is left to expire")

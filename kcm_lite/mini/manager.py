@@ -6,39 +6,10 @@ from collections import defaultdict
 
 from . import log
 from .client import Client, Connection, RateLimitedClient, path_of
-from .controller import Controller, worker
+from .controller import worker
 from .informer import Informer, InformerConnection, Informers, run_informer
 from .leaderelection import Elector, acquire, renew
 from .options import Config
-
-
-async def run_controllers(connection: Connection, config: Config) -> None:
-    """Run the controllers until this task is cancelled."""
-    informers: Informers = defaultdict(Informer)
-    workers: list[Controller] = []
-    for build, count in config.controllers:
-        client = RateLimitedClient(connection, config.qps, config.burst)
-        workers += [build(client, informers)] * count
-    informers.default_factory = None  # an informer that is added later would never run
-    for kind in informers:
-        path_of(kind)  # raises an error for an unknown kind
-    async with asyncio.TaskGroup() as tasks:
-        await start_informers(tasks, connection, informers)
-        log.info("Caches have synced; starting %d workers", len(workers))
-        for controller in workers:
-            tasks.create_task(worker(controller))
-
-
-async def run(connection: Connection, config: Config) -> None:
-    """Run the manager. It returns only if it loses the Lease."""
-    if not config.leader_elect:
-        return await run_controllers(connection, config)
-    elector = Elector(Client(connection), config.lease)
-    await acquire(elector)
-    async with asyncio.TaskGroup() as tasks:
-        controllers = tasks.create_task(run_controllers(connection, config))
-        await renew(elector)
-        controllers.cancel()
 
 
 async def start_informers(
@@ -46,8 +17,45 @@ async def start_informers(
 ) -> None:
     """Start the informers, and wait until their caches have synced."""
     for kind, informer in informers.items():
-        labels = getattr(informer, "labels", {})  # an operator's informers have these
-        client = Client(InformerConnection(connection, labels))
+        client = Client(InformerConnection(connection, informer.labels))
         tasks.create_task(run_informer(client, kind, informer))
+
     for informer in informers.values():
         await informer.synced.wait()
+
+
+async def run_controllers(connection: Connection, config: Config) -> None:
+    """Run the controllers until this task is cancelled."""
+    informers: Informers = defaultdict(Informer)
+    controllers = []
+    for build, count in config.controllers:
+        client = RateLimitedClient(connection, config.qps, config.burst)
+        controllers.append((build(client, informers), count))
+    informers.default_factory = None  # an informer that is added later would never run
+
+    for kind in informers:
+        path_of(kind)  # raises an error for an unknown kind
+
+    async with asyncio.TaskGroup() as tasks:
+        await start_informers(tasks, connection, informers)
+        total = sum(count for _, count in controllers)
+        log.info("Caches have synced; starting %d workers", total)
+
+        for controller, count in controllers:
+            for _ in range(count):
+                tasks.create_task(worker(controller))
+
+
+async def run(connection: Connection, config: Config) -> None:
+    """Run the manager. It returns only if it loses the Lease."""
+    if not config.leader_elect:
+        await run_controllers(connection, config)
+        return
+
+    elector = Elector(Client(connection), config.lease)
+    await acquire(elector)
+
+    async with asyncio.TaskGroup() as tasks:
+        controllers = tasks.create_task(run_controllers(connection, config))
+        await renew(elector)
+        controllers.cancel()

@@ -58,3 +58,9 @@ def annotation(obj: Object, name: str) -> int:
 def parse_time(text: str) -> float:
     """Convert a timestamp to a Unix time."""
     return datetime.fromisoformat(text).timestamp()
+
+
+def with_annotations(obj: Object, annotations: dict[str, str]) -> Object:
+    """Return a copy of the object that also has these annotations."""
+    existing = obj["metadata"].get("annotations", {})
+    return changed(obj, "metadata", annotations=existing | annotations)

@@ -21,21 +21,31 @@ CONTROLLERS: dict[str, Builder] = {
     "deployment": new_deployment_controller,
 }
 
+VALID_NAME = re.compile(r"[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?")
 
-def parse_flags(
-    flags: Sequence[str],
-    known: Mapping[str, Builder],
-    lease: Object = LEASE,
-    defaults: Object | None = None,
-) -> dict[str, Any]:
-    """Return the options: the value of every flag, or else its default."""
+
+def new_parser(
+    known: Mapping[str, Builder], lease: Object, defaults: Object
+) -> argparse.ArgumentParser:
+    """Declare the flags. A value in `defaults` replaces that flag's usual default."""
+    # argparse would call the program `__main__.py` in its messages.
     command = f"python -m {__package__}" if "__main__" in sys.argv[0] else None
     parser = argparse.ArgumentParser(command, allow_abbrev=False)
+
     meaning = "the cluster to manage (required outside a pod)"
     parser.add_argument("--kubeconfig", metavar="FILE", help=meaning)
 
+    names = defaults.get("--controllers", ",".join(known))
+    parser.add_argument(
+        "--controllers",
+        dest="--controllers",
+        action="append",
+        metavar="VALUE",
+        help=f"the controllers to run (default: {names})",
+    )
+
     def flag(name: str, default: Any, meaning: str, **more: Any) -> None:
-        default = (defaults or {}).get(name, default)
+        default = defaults.get(name, default)
         parser.add_argument(
             name,
             dest=name,
@@ -46,7 +56,6 @@ def parse_flags(
             **more,
         )
 
-    flag("--controllers", ",".join(known), "the controllers to run", action="append")
     flag("--leader-elect", "true", "wait for the Lease", nargs="?", const="true")
     flag("--leader-elect-resource-name", lease["name"], "the name of the Lease")
     flag("--leader-elect-resource-namespace", lease["namespace"], "its namespace")
@@ -56,14 +65,25 @@ def parse_flags(
     flag("--log-level", "info", f"verbosity: {', '.join(levels)}", choices=levels)
     for name in known:
         flag(f"--concurrent-{name}-syncs", 5, "the number of workers")
-    # Each --controllers appends to a list, which must not start with the default.
-    initial = argparse.Namespace(**{"--controllers": []})
-    options = vars(parser.parse_args(flags, initial))
-    names = options["--controllers"] or [parser.get_default("--controllers")]
-    return options | {"--controllers": ",".join(names)}
+    return parser
 
 
-VALID_NAME = re.compile(r"[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?")
+def parse_flags(
+    flags: Sequence[str],
+    known: Mapping[str, Builder],
+    lease: Object = LEASE,
+    defaults: Object | None = None,
+) -> dict[str, Any]:
+    """Return the options: the value of every flag, or else its default."""
+    defaults = defaults or {}
+    options = vars(new_parser(known, lease, defaults).parse_args(flags))
+
+    # argparse would append to a default, so we apply this one ourselves.
+    if options["--controllers"]:
+        options["--controllers"] = ",".join(options["--controllers"])
+    else:
+        options["--controllers"] = defaults.get("--controllers", ",".join(known))
+    return options
 
 
 def problems(options: dict[str, Any], known: Mapping[str, Builder]) -> Iterator[str]:
@@ -71,8 +91,10 @@ def problems(options: dict[str, Any], known: Mapping[str, Builder]) -> Iterator[
     for name in options["--controllers"].split(","):
         if name not in known:
             yield f"--controllers: got {name!r}; choose from {', '.join(known)}"
+
     if options["--leader-elect"] not in ("true", "false"):
         yield f"--leader-elect: got {options['--leader-elect']!r}; use true or false"
+
     for flag, value in options.items():
         if isinstance(value, int | float) and not 0 < value <= 10_000:
             yield f"{flag}: got {value}; use a number above 0 and at most 10000"
@@ -94,7 +116,7 @@ class Config:
 
 
 class ConfigError(Exception):
-    """The flags or the kubeconfig cannot be used. The message says what to change."""
+    """The settings cannot be used. The message says what to change."""
 
 
 def new_config(
@@ -105,13 +127,19 @@ def new_config(
 ) -> Config:
     """Return the config for some flags. `ConfigError` lists all `problems`."""
     options = parse_flags(flags, known, lease, defaults)
-    if found := list(problems(options, known)):
-        raise ConfigError("\n".join(found))
-    names = [name for name in known if name in options["--controllers"].split(",")]
-    workers = [(known[name], options[f"--concurrent-{name}-syncs"]) for name in names]
+    messages = list(problems(options, known))
+    if messages:
+        raise ConfigError("\n".join(messages))
+
+    selected = options["--controllers"].split(",")
+    controllers = []
+    for name, build in known.items():
+        if name in selected:
+            controllers.append((build, options[f"--concurrent-{name}-syncs"]))
+
     return Config(
         kubeconfig=options["kubeconfig"],
-        controllers=tuple(workers),
+        controllers=tuple(controllers),
         leader_elect=options["--leader-elect"] == "true",
         qps=options["--kube-api-qps"],
         burst=options["--kube-api-burst"],

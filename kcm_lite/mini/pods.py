@@ -24,7 +24,11 @@ def new_pod(owner: Object) -> Object:
     """Return a pod that is built from the owner's template."""
     template = owner["spec"]["template"]
     copied = ("labels", "annotations", "finalizers")
-    metadata = {k: v for k, v in template.get("metadata", {}).items() if k in copied}
+    metadata = {}
+    for name, value in template.get("metadata", {}).items():
+        if name in copied:
+            metadata[name] = value
+
     metadata["generateName"] = owner["metadata"]["name"] + "-"
     metadata["namespace"] = owner["metadata"].get("namespace", "")
     metadata["ownerReferences"] = [owner_reference(owner)]
@@ -32,7 +36,7 @@ def new_pod(owner: Object) -> Object:
 
 
 async def create_pod(controller: Controller, pod: Object) -> None:
-    """Create one pod."""
+    """Create one pod, and expect its event, which can arrive before the response."""
     key = key_to_sync(controller, pod)
     controller.expectations.raise_creations(key)
     try:
@@ -43,7 +47,7 @@ async def create_pod(controller: Controller, pod: Object) -> None:
 
 
 async def delete_pod(controller: Controller, pod: Object) -> None:
-    """Delete one pod."""
+    """Delete one pod, and expect the cache to show that."""
     with ignoring("NotFound"):
         await controller.client.delete(pod)
     controller.expectations.expect(key_to_sync(controller, pod), pod, is_terminating)

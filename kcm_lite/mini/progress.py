@@ -1,65 +1,113 @@
 # Generated from the book's first part by tools/tangle.py; edit it there.
 """The status of a Deployment, which tells users whether a rollout is stuck."""
 
-from .controller import Controller, update_status
+from .controller import update_status
 from .objects import Object, condition, key_of, parse_time, timestamp
-from .rollout import limits, size
+from .rollout import Rollout, all_replica_sets, limits, size
 
 
-def count_replicas(deployment: Object, old: list[Object], new: list[Object]) -> Object:
-    """Return the counters of the status. `new` is empty or has one ReplicaSet."""
-    status = {"observedGeneration": deployment["metadata"]["generation"]}
-    for field in ("replicas", "readyReplicas", "availableReplicas"):
-        status[field] = sum(rs["status"].get(field, 0) for rs in old + new)
-    status["updatedReplicas"] = sum(rs["status"]["replicas"] for rs in new)
-    missing = sum(map(size, old + new)) - status["availableReplicas"]
-    return status | {"unavailableReplicas": max(missing, 0)}
+def status_counters(rollout: Rollout) -> Object:
+    """Return the numbers in the Deployment's status, from those of its ReplicaSets."""
+    replica_sets = all_replica_sets(rollout)
+
+    def total(counter: str) -> int:
+        return sum(rs["status"].get(counter, 0) for rs in replica_sets)
+
+    updated = rollout.new["status"]["replicas"] if rollout.new else 0
+    requested = sum(size(rs) for rs in replica_sets)
+    return {
+        "observedGeneration": rollout.deployment["metadata"]["generation"],
+        "replicas": total("replicas"),
+        "updatedReplicas": updated,
+        "readyReplicas": total("readyReplicas"),
+        "availableReplicas": total("availableReplicas"),
+        "unavailableReplicas": max(requested - total("availableReplicas"), 0),
+    }
+
+
+def count_old_pods(status: Object) -> int:
+    """Return how many pods do not have the new template."""
+    return int(status.get("replicas", 0) - status.get("updatedReplicas", 0))
 
 
 def has_progressed(before: Object, after: Object) -> bool:
     """Compare two statuses. A change to the spec also counts as progress."""
-    change = {field: after[field] - before.get(field, 0) for field in after}
-    fewer_old_pods = change["replicas"] < change["updatedReplicas"]
-    gains = ("updatedReplicas", "readyReplicas", "availableReplicas")
-    more_pods = any(change[field] > 0 for field in gains)
-    return bool(fewer_old_pods or more_pods or change["observedGeneration"])
+    if after["observedGeneration"] != before.get("observedGeneration", 0):
+        return True
+    for counter in ("updatedReplicas", "readyReplicas", "availableReplicas"):
+        if after[counter] > before.get(counter, 0):
+            return True
+    return count_old_pods(after) < count_old_pods(before)
 
 
-def progressing(controller: Controller, deployment: Object, status: Object) -> Object:
-    """Return the fields of the Progressing condition."""
-    previous = condition(deployment, "Progressing")
-    now = controller.client.now()
+def is_complete(deployment: Object, status: Object) -> bool:
+    """Return whether all pods are new, and all desired ones have become available."""
+    if count_old_pods(status) > 0:
+        return False
+    if condition(deployment, "Progressing").get("reason") == "NewReplicaSetAvailable":
+        return True  # a pod that fails later does not reopen the rollout
+    return bool(status["replicas"] == status["availableReplicas"] == size(deployment))
+
+
+def progress_deadline(deployment: Object, last_progress: str) -> float:
+    """Return the time at which a rollout without further progress is stuck."""
+    seconds: int = deployment["spec"]["progressDeadlineSeconds"]
+    return parse_time(last_progress) + seconds
+
+
+def progressing_condition(deployment: Object, status: Object, now: float) -> Object:
+    """Return the fields of the Progressing condition that goes with a new status."""
     if deployment["spec"].get("paused"):
         return {"status": "Unknown", "reason": "DeploymentPaused"}
-    complete = status["replicas"] == status["availableReplicas"] == size(deployment)
-    was_complete = previous.get("reason") == "NewReplicaSetAvailable"
-    if status["replicas"] == status["updatedReplicas"] and (complete or was_complete):
+    if is_complete(deployment, status):
         return {"status": "True", "reason": "NewReplicaSetAvailable"}
-    since = previous.get("lastUpdateTime")
-    if not since or has_progressed(deployment["status"], status):
-        since = timestamp(now)
-    deadline = parse_time(since) + deployment["spec"]["progressDeadlineSeconds"]
-    if deadline <= now:
-        return {"status": "False", "reason": "ProgressDeadlineExceeded"}
-    controller.queue.add_after(key_of(deployment), deadline - now)
-    return {"status": "True", "reason": "ReplicaSetUpdated", "lastUpdateTime": since}
+
+    last_progress = condition(deployment, "Progressing").get("lastUpdateTime")
+    if not last_progress or has_progressed(deployment["status"], status):
+        last_progress = timestamp(now)
+
+    if now < progress_deadline(deployment, last_progress):
+        fields = {"status": "True", "reason": "ReplicaSetUpdated"}
+    else:
+        fields = {"status": "False", "reason": "ProgressDeadlineExceeded"}
+    return fields | {"lastUpdateTime": last_progress}
 
 
-async def report_deployment(
-    controller: Controller, deployment: Object, status: Object
-) -> Object:
-    """Write the counters, with the Available and Progressing conditions."""
-    enough = status["availableReplicas"] >= limits(deployment)[0]
-    reason = "MinimumReplicasAvailable" if enough else "MinimumReplicasUnavailable"
-    updates = {
-        "Available": {"status": str(enough), "reason": reason},
-        "Progressing": progressing(controller, deployment, status),
-    }
-    existing = deployment["status"].get("conditions", [])
-    conditions = {each["type"]: each for each in existing}
-    for name, fields in updates.items():
-        if condition(deployment, name).get("status") != fields["status"]:
-            fields["lastTransitionTime"] = timestamp(controller.client.now())
-        conditions[name] = condition(deployment, name) | {"type": name} | fields
-    status = status | {"conditions": list(conditions.values())}
-    return await update_status(controller, deployment, **status)
+def available_condition(deployment: Object, status: Object) -> Object:
+    """Return the fields of the Available condition that goes with a new status."""
+    minimum, _ = limits(deployment)
+    if status["availableReplicas"] >= minimum:
+        return {"status": "True", "reason": "MinimumReplicasAvailable"}
+    return {"status": "False", "reason": "MinimumReplicasUnavailable"}
+
+
+def merge_conditions(obj: Object, updates: list[Object], now: float) -> list[Object]:
+    """Return the object's conditions with some updates, and with their times."""
+    conditions = {each["type"]: each for each in obj["status"].get("conditions", [])}
+    for update in updates:
+        previous = conditions.get(update["type"], {})
+        merged = previous | update
+        if previous.get("status") != update["status"]:
+            merged["lastTransitionTime"] = timestamp(now)
+        conditions[update["type"]] = merged
+    return list(conditions.values())
+
+
+async def report_rollout(rollout: Rollout) -> None:
+    """Write the status, and requeue the key for the progress deadline."""
+    controller = rollout.controller
+    deployment = rollout.deployment
+    now = controller.client.now()
+    status = status_counters(rollout)
+
+    progress = progressing_condition(deployment, status, now)
+    if progress["reason"] == "ReplicaSetUpdated":
+        deadline = progress_deadline(deployment, progress["lastUpdateTime"])
+        controller.queue.add_after(key_of(deployment), deadline - now)
+
+    conditions = [
+        {"type": "Available"} | available_condition(deployment, status),
+        {"type": "Progressing"} | progress,
+    ]
+    conditions = merge_conditions(deployment, conditions, now)
+    await update_status(controller, deployment, **status, conditions=conditions)

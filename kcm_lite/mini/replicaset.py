@@ -32,14 +32,20 @@ async def manage_replicas(
 async def report_replicas(
     controller: Controller, rs: Object, pods: list[Object]
 ) -> None:
-    """Write the status. A pod is available once it has been ready for long enough."""
-    ready = [condition(pod, "Ready") for pod in pods if is_ready(pod)]
+    """Write the status, and requeue the key for when the next pod is available."""
+    ready = [pod for pod in pods if is_ready(pod)]
     delay = rs["spec"].get("minReadySeconds", 0)
     now = controller.client.now()
-    times = [parse_time(each["lastTransitionTime"]) + delay for each in ready if delay]
-    waiting = [time for time in times if time > now]
+
+    waiting = []  # the times at which ready pods will become available
+    if delay > 0:  # otherwise we ignore the times, because a node's clock can be ahead
+        for pod in ready:
+            ready_since = parse_time(condition(pod, "Ready")["lastTransitionTime"])
+            if ready_since + delay > now:
+                waiting.append(ready_since + delay)
     if waiting:
         controller.queue.add_after(key_of(rs), min(waiting) - now)
+
     status = {
         "replicas": len(pods),
         "fullyLabeledReplicas": len(pods),
@@ -55,6 +61,7 @@ async def sync_replica_set(controller: Controller, key: str) -> None:
     rs = controller.cache.get(key)
     if rs is None or is_terminating(rs):
         return
+
     pods = [pod for pod in await claim(controller, rs, "Pod") if is_active(pod)]
     await report_replicas(controller, rs, pods)
     await manage_replicas(controller, rs, pods)

@@ -1,13 +1,25 @@
 # Generated from the book's first part by tools/tangle.py; edit it there.
-"""How many pods each ReplicaSet of a Deployment should have next."""
+"""A Deployment with its ReplicaSets, and how many pods each should have next."""
 
 import math
+from dataclasses import dataclass
 
-from .client import Client
 from .controller import Controller, report_unsupported
-from .objects import Object, changed, key_of
+from .objects import Object, changed, key_of, with_annotations
 from .ownership import children, is_owned_by
 from .pods import has_finished
+
+DESIRED_REPLICAS = "deployment.kubernetes.io/desired-replicas"
+
+
+@dataclass
+class Rollout:
+    """What one sync of a Deployment works on."""
+
+    controller: Controller
+    deployment: Object
+    old: list[Object]
+    new: Object | None  # None until a ReplicaSet has the Deployment's template
 
 
 def size(obj: Object) -> int:
@@ -15,39 +27,29 @@ def size(obj: Object) -> int:
     return int(obj["spec"]["replicas"])
 
 
-def has_stopped(controller: Controller, rs: Object) -> bool:
-    """Return whether the ReplicaSet is scaled to zero and all its pods have stopped."""
-    pods = [p for p in children(controller, "Pod", key_of(rs)) if is_owned_by(p, rs)]
-    is_current = rs["status"].get("observedGeneration") == rs["metadata"]["generation"]
-    return size(rs) == 0 and is_current and all(map(has_finished, pods))
+def with_desired_replicas(rs: Object, deployment: Object) -> Object:
+    """Return a copy of the ReplicaSet that records the Deployment's replica count."""
+    return with_annotations(rs, {DESIRED_REPLICAS: str(size(deployment))})
 
 
-async def stop_old_pods(
-    controller: Controller, deployment: Object, old: list[Object]
-) -> bool:
-    """Under Recreate, stop the old pods. Return whether new ones may start."""
-    if deployment["spec"]["strategy"]["type"] != "Recreate":
-        return True
-    for rs in old:
-        if size(rs) > 0:
-            await controller.client.update(changed(rs, "spec", replicas=0))
-    return all(has_stopped(controller, rs) for rs in old)
+def is_rescaled(deployment: Object, rs: Object) -> bool:
+    """Return whether `replicas` has changed since the ReplicaSet recorded it."""
+    recorded = rs["metadata"].get("annotations", {}).get(DESIRED_REPLICAS)
+    return recorded is not None and recorded != str(size(deployment))
 
 
-async def roll_out(
-    controller: Controller, deployment: Object, sets: list[Object]
-) -> None:
-    """Take one step toward the last of the ReplicaSets."""
-    *old, new = sets
-    if not await stop_old_pods(controller, deployment, old):
-        return
-    if deployment["spec"]["strategy"]["type"] == "Recreate":
-        sizes = [0] * len(old) + [size(deployment)]
-    else:
-        sizes = rolling_update(deployment, old, new)
-    for rs, replicas in zip(sets, sizes, strict=True):
-        if replicas != size(rs):
-            await controller.client.update(changed(rs, "spec", replicas=replicas))
+async def set_size(rollout: Rollout, rs: Object, replicas: int) -> None:
+    """Scale one ReplicaSet, and record the Deployment's count in the same write."""
+    if replicas != size(rs):
+        rs = with_desired_replicas(rs, rollout.deployment)
+        await rollout.controller.client.update(changed(rs, "spec", replicas=replicas))
+
+
+def in_pods(margin: int | str, desired: int) -> float:
+    """Convert a margin such as 3 or "25%" to a number of pods."""
+    if isinstance(margin, str):
+        return desired * int(margin.removesuffix("%")) / 100
+    return margin
 
 
 def limits(deployment: Object) -> tuple[int, int]:
@@ -57,14 +59,9 @@ def limits(deployment: Object) -> tuple[int, int]:
     if strategy["type"] == "Recreate":
         return desired, desired
 
-    def pods(name: str) -> float:
-        value: int | str = strategy["rollingUpdate"][name]
-        if isinstance(value, str):
-            return desired * int(value.removesuffix("%")) / 100
-        return value
-
-    surge = math.ceil(pods("maxSurge"))
-    unavailable = math.floor(pods("maxUnavailable"))
+    margins = strategy["rollingUpdate"]
+    surge = math.ceil(in_pods(margins["maxSurge"], desired))
+    unavailable = math.floor(in_pods(margins["maxUnavailable"], desired))
     if surge == unavailable == 0:  # otherwise the rollout could never take a step
         unavailable = 1
     return max(desired - unavailable, 0), desired + surge
@@ -78,55 +75,97 @@ def available(rs: Object) -> int:
 def rolling_update(deployment: Object, old: list[Object], new: Object) -> list[int]:
     """Return the next sizes of the old ReplicaSets, followed by that of the new one."""
     minimum, maximum = limits(deployment)
-    sizes = [size(rs) for rs in old]
-    allowed = max(size(new), maximum - sum(sizes))
-    target = min(size(deployment), allowed)
-    if target != size(new):
-        return [*sizes, target]
-    # This many old pods can be removed. The first pass takes the unavailable ones.
-    spare = max(sum(sizes) + available(new) - minimum, 0)
-    for unavailable_only in (True, False):
-        for index, rs in enumerate(old):
-            keep = available(rs) if unavailable_only else 0
-            removed = min(spare, sizes[index] - keep)
-            sizes[index] -= removed
-            spare -= removed
-    return [*sizes, target]
+    old_sizes = [size(rs) for rs in old]
+
+    # The new ReplicaSet moves first, as far as the maximum allows.
+    room = max(maximum - sum(old_sizes) - size(new), 0)
+    new_size = min(size(new) + room, size(deployment))
+    if new_size != size(new):
+        return [*old_sizes, new_size]
+
+    # Unavailable old pods count as spare too, or broken ones would block a fix.
+    spare = max(sum(old_sizes) + available(new) - minimum, 0)
+
+    # That is safe only because we remove all of those first.
+    for index, rs in enumerate(old):
+        removed = min(spare, size(rs) - available(rs))
+        old_sizes[index] -= removed
+        spare -= removed
+
+    # If any are still spare, available pods follow.
+    for index, rs in enumerate(old):
+        removed = min(spare, available(rs))
+        old_sizes[index] -= removed
+        spare -= removed
+
+    return [*old_sizes, new_size]
 
 
-DESIRED_REPLICAS = "deployment.kubernetes.io/desired-replicas"
-
-
-def is_rescaled(deployment: Object, rs: Object) -> bool:
-    """Return whether `replicas` has changed since the ReplicaSet recorded it."""
-    recorded = rs["metadata"].get("annotations", {}).get(DESIRED_REPLICAS)
-    return recorded is not None and recorded != str(size(deployment))
-
-
-async def resize(client: Client, deployment: Object, rs: Object, replicas: int) -> None:
-    """Set the size of a ReplicaSet, and record the Deployment's replica count."""
-    if replicas != size(rs) or is_rescaled(deployment, rs):
-        count = {DESIRED_REPLICAS: str(size(deployment))}
-        rs = rs | {"metadata": changed(rs["metadata"], "annotations", **count)}
-        await client.update(changed(rs, "spec", replicas=replicas))
-
-
-async def scale_only(client: Client, deployment: Object, sets: list[Object]) -> bool:
-    """Follow a new replica count, and return whether the rollout must wait."""
-    paused = deployment["spec"].get("paused")
-    active = [rs for rs in sets if size(rs)]
-    rescaled = any(is_rescaled(deployment, rs) for rs in active)
-    if not paused and not rescaled:
+def has_stopped(controller: Controller, rs: Object) -> bool:
+    """Return whether the ReplicaSet is scaled to zero and all its pods have stopped."""
+    if size(rs) > 0:
         return False
-    if len(active) <= 1:
-        for rs in active or sets[-1:]:
-            await resize(client, deployment, rs, size(deployment))
+    if rs["status"].get("observedGeneration") != rs["metadata"]["generation"]:
+        return False  # its controller has not seen the scale-down, and may create a pod
+
+    pods = children(controller, "Pod", key_of(rs))
+    return all(has_finished(pod) for pod in pods if is_owned_by(pod, rs))
+
+
+def all_replica_sets(rollout: Rollout) -> list[Object]:
+    """Return the old ReplicaSets, followed by the new one if it exists."""
+    if rollout.new is None:
+        return rollout.old
+    return [*rollout.old, rollout.new]
+
+
+def active_replica_sets(rollout: Rollout) -> list[Object]:
+    """Return the ReplicaSets that ask for at least one pod."""
+    return [rs for rs in all_replica_sets(rollout) if size(rs) > 0]
+
+
+async def record_desired_replicas(rollout: Rollout, rs: Object) -> None:
+    """Record the Deployment's count in a ReplicaSet that keeps its size.
+
+    Otherwise every later sync would be a scaling event too, and would never roll out.
+    """
+    if is_rescaled(rollout.deployment, rs):
+        rs = with_desired_replicas(rs, rollout.deployment)
+        await rollout.controller.client.update(rs)
+
+
+def needs_proportional_scaling(rollout: Rollout) -> bool:
+    """Return whether Kubernetes might now resize several active ReplicaSets."""
+    deployment = rollout.deployment
+    active = active_replica_sets(rollout)
+    if len(active) < 2:
+        return False
+    if any(is_rescaled(deployment, rs) for rs in active):
         return True
+
+    # During a pause, it empties the old ReplicaSets if the latest has enough pods.
+    latest = all_replica_sets(rollout)[-1]
+    if available(latest) == size(deployment):
+        return True
+
+    # Otherwise, it makes the sizes add up to the maximum.
     _, maximum = limits(deployment)
-    is_saturated = available(sets[-1]) == size(deployment)
-    if rescaled or is_saturated or sum(map(size, active)) != maximum:
+    return sum(size(rs) for rs in active) != maximum
+
+
+async def scale(rollout: Rollout) -> None:
+    """Follow the Deployment's replica count, without rolling out its template."""
+    if needs_proportional_scaling(rollout):
         message = "Not scaling proportionally; only the rollout changes the pod count"
-        await report_unsupported(client, deployment, message)
-    for rs in active:
-        await resize(client, deployment, rs, size(rs))  # only record the count
-    return True
+        await report_unsupported(rollout.controller.client, rollout.deployment, message)
+
+    desired = size(rollout.deployment)
+    replica_sets = all_replica_sets(rollout)
+    active = active_replica_sets(rollout)
+    if len(active) == 1 and size(active[0]) != desired:
+        await set_size(rollout, active[0], desired)
+    elif active:
+        for rs in active:
+            await record_desired_replicas(rollout, rs)
+    elif replica_sets:  # all are empty, so the latest one gets the pods
+        await set_size(rollout, replica_sets[-1], desired)

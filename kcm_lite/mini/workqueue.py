@@ -3,6 +3,9 @@
 
 import asyncio
 
+RETRY_BASE = 0.005  # seconds after the first failure
+RETRY_CAP = 1000.0  # the longest delay
+
 
 class WorkQueue:
     """A queue that holds each key once, and gives it to one worker at a time."""
@@ -32,13 +35,10 @@ class WorkQueue:
             self.ready.put_nowait(key)
 
 
-RETRY_BASE = 0.005  # seconds after the first failure
-RETRY_CAP = 1000.0  # the longest delay
-
-
 def retry_delay(failures: int) -> float:
     """Return the backoff in seconds: the base, doubling up to the cap."""
-    return min(RETRY_BASE * 2.0 ** min(failures - 1, 20), RETRY_CAP)
+    doublings = min(failures - 1, 20)  # without a limit, the power would overflow
+    return min(RETRY_BASE * 2.0**doublings, RETRY_CAP)
 
 
 class RetryQueue(WorkQueue):
@@ -51,7 +51,7 @@ class RetryQueue(WorkQueue):
         self.max_delay = RETRY_CAP  # a controller can lower this
 
     def add_after(self, key: str, delay: float) -> None:
-        """Ask for a sync after a delay in seconds."""
+        """Ask for a sync after a delay in seconds, unless one is due sooner."""
         loop = asyncio.get_running_loop()
         if timer := self.timers.get(key):
             if timer.when() <= loop.time() + delay:

@@ -69,9 +69,13 @@ def expect_one_version(story: Story) -> None:
 @rule(
     "One ReplicaSet for each version",
     "new_replica_set",
+    "template_hash",
     "template_of",
+    "find_rollout",
+    "ensure_new",
     "sync_deployment",
-    "roll_out",
+    "roll",
+    "set_size",
 )
 def has_a_replica_set_for_each_template(start: Start) -> None:
     """Each template gets its own ReplicaSet, which selects a hash of it.
@@ -100,7 +104,7 @@ def has_a_replica_set_for_each_template(start: Start) -> None:
     story.expect("the number of ReplicaSets", len(story.read_all("replicasets")), 3)
 
 
-@rule("One ReplicaSet for each version", "sync_deployment", "new_replica_set")
+@rule("One ReplicaSet for each version", "sync_deployment", "template_hash", "new_replica_set")
 def stops_when_it_is_deleted(start: Start) -> None:
     """A deleted Deployment neither rolls out nor blocks a new one with its name.
 
@@ -119,7 +123,7 @@ def stops_when_it_is_deleted(start: Start) -> None:
     story.expect("the number of ReplicaSets", len(story.read_all("replicasets")), 2)
 
 
-@rule("Rolling update", "limits", "rolling_update", "available", "roll_out")
+@rule("Rolling update", "limits", "in_pods", "rolling_update", "available", "roll")
 def keeps_its_limits(start: Start) -> None:
     """A rolling update keeps enough pods available, and stays within its surge.
 
@@ -144,7 +148,7 @@ def keeps_its_limits(start: Start) -> None:
         story.expect_sizes({"app:1": 0, "app:2": replicas})
 
 
-@rule("Rolling update", "limits", "rolling_update")
+@rule("Rolling update", "limits", "in_pods", "rolling_update")
 def stops_at_a_broken_image(start: Start) -> None:
     """A rollout of a broken image goes as far as its limits allow, and stops.
 
@@ -176,7 +180,7 @@ def rolls_forward(start: Start) -> None:
     story.expect_sizes({"app:1": 0, "app:3": 4, "app:broken": 0})
 
 
-@rule("Recreate", "has_stopped", "stop_old_pods", "sync_deployment", "roll_out")
+@rule("Recreate", "has_stopped", "recreate", "sync_deployment")
 def recreate_never_runs_two_versions(start: Start) -> None:
     """Recreate starts no new pod until the last old pod has stopped.
 
@@ -189,7 +193,7 @@ def recreate_never_runs_two_versions(start: Start) -> None:
     expect_one_version(story)
 
 
-@rule("Recreate", "new_deployment_controller", "has_stopped", "roll_out")
+@rule("Recreate", "new_deployment_controller", "has_stopped", "recreate")
 def recreate_continues(start: Start) -> None:
     """Recreate continues as soon as the last old pod has stopped.
 
@@ -207,7 +211,7 @@ def recreate_continues(start: Start) -> None:
         story.expect_sizes({"app:1": 0, "app:2": 1})
 
 
-@rule("Recreate", "sync_deployment", "stop_old_pods")
+@rule("Recreate", "recreate", "sync_deployment")
 def recreate_creates_the_replica_set_last(start: Start) -> None:
     """Recreate creates the new ReplicaSet only after the old pods have stopped.
 
@@ -224,7 +228,7 @@ def revision_of(obj: Json) -> str | None:
     return annotations.get(REVISION)
 
 
-@rule("Revisions", "promote", "revision", "sync_deployment")
+@rule("Revisions", "with_highest_revision", "revision", "update_new", "ensure_new")
 def numbers_its_revisions(start: Start) -> None:
     """The new ReplicaSet has the highest revision, even after a rollback.
 
@@ -250,7 +254,7 @@ def numbers_its_revisions(start: Start) -> None:
     expect_revisions({f"app:{number}": str(number) for number in range(1, 12)})
 
 
-@rule("Revisions", "promote")
+@rule("Inherited settings", "with_settings_of", "update_new", "with_annotations")
 def copies_its_annotations(start: Start) -> None:
     """The new ReplicaSet gets the Deployment's annotations, and keeps its own.
 
@@ -268,7 +272,7 @@ def copies_its_annotations(start: Start) -> None:
     story.expect("the ReplicaSet's annotations among those three", found, ["cause", "team"])
 
 
-@rule("Revisions", "promote", "available")
+@rule("Inherited settings", "with_settings_of", "update_new", "available")
 def waits_for_min_ready_seconds(start: Start) -> None:
     """A rollout waits until a new pod has been ready for minReadySeconds.
 
@@ -285,7 +289,7 @@ def waits_for_min_ready_seconds(start: Start) -> None:
     story.expect("the ReplicaSet's minReadySeconds, after a change to 0", copied, 0)
 
 
-@rule("Pause", "scale_only", "resize", "sync_deployment")
+@rule("Pause", "scale", "set_size", "sync_deployment")
 def pauses(start: Start) -> None:
     """A paused Deployment scales, but does not roll out.
 
@@ -304,7 +308,9 @@ def pauses(start: Start) -> None:
     story.expect_sizes({"app:1": 0, "app:2": 0, "app:3": 2})
 
 
-@rule("Pause", "scale_only", "is_rescaled", "resize", "promote")
+@rule(
+    "Scale first", "scale", "is_scaling_event", "is_rescaled", "set_size", "with_desired_replicas"
+)
 def scales_before_it_rolls_out(start: Start) -> None:
     """A new replica count applies immediately, and before a new template.
 
@@ -329,7 +335,13 @@ def scales_before_it_rolls_out(start: Start) -> None:
     story.expect_sizes({"app:1": 1})
 
 
-@rule("Pause", "scale_only", "resize", "report_unsupported")
+@rule(
+    "The other cases of scaling",
+    "scale",
+    "needs_proportional_scaling",
+    "record_desired_replicas",
+    "report_unsupported",
+)
 def never_ignores_scaling_in_a_rollout(start: Start) -> None:
     """Scaling during a rollout is proportional, or else it gets a warning Event.
 
@@ -353,7 +365,7 @@ def never_ignores_scaling_in_a_rollout(start: Start) -> None:
     story.expect_sizes({"app:1": 8, "app:broken": 0})
 
 
-@rule(STATUS, "count_replicas", "report_deployment", "sync_deployment")
+@rule(STATUS, "status_counters", "report_rollout", "sync_deployment")
 def sums_its_replica_sets(start: Start) -> None:
     """The counters in the status are sums over the ReplicaSets.
 
@@ -371,7 +383,7 @@ def sums_its_replica_sets(start: Start) -> None:
     story.expect("the writes, including the status, after a new label", len(writes), 0)
 
 
-@rule(STATUS, "report_deployment", "progressing", "limits")
+@rule(STATUS, "available_condition", "is_complete", "report_rollout", "limits")
 def reports_whether_it_is_available(start: Start) -> None:
     """With too few pods, Available is false, but a complete rollout stays complete.
 
@@ -392,7 +404,7 @@ def reports_whether_it_is_available(start: Start) -> None:
             expect_condition(story, "Progressing", "True", COMPLETE)
 
 
-@rule(STATUS, "report_deployment")
+@rule("The times of conditions", "merge_conditions", "report_rollout")
 def keeps_its_conditions(start: Start) -> None:
     """A transition time changes only with its status, and other conditions stay.
 
@@ -410,7 +422,7 @@ def keeps_its_conditions(start: Start) -> None:
         story.expect(f"the lastTransitionTime of the condition {name}", actual, about(time, 3))
 
 
-@rule(STATUS, "progressing", "has_progressed")
+@rule(STATUS, "progressing_condition", "progress_deadline", "has_progressed", "report_rollout")
 def exceeds_its_progress_deadline(start: Start) -> None:
     """A rollout without progress exceeds its deadline, unless it is paused.
 
@@ -436,7 +448,7 @@ def exceeds_its_progress_deadline(start: Start) -> None:
         story.expect_sizes({"app:1": 1, "app:broken": 1})
 
 
-@rule(STATUS, "has_progressed", "progressing")
+@rule(STATUS, "has_progressed", "progressing_condition")
 def progress_restarts_the_deadline(start: Start) -> None:
     """Each pod that becomes ready or available restarts the progress deadline.
 
@@ -451,7 +463,7 @@ def progress_restarts_the_deadline(start: Start) -> None:
     expect_condition(story, "Progressing", "True", COMPLETE)
 
 
-@rule(STATUS, "prune_history", "sync_deployment")
+@rule("Prune the history", "prune_history", "may_prune", "sync_deployment")
 def prunes_its_history(start: Start) -> None:
     """The lowest revisions beyond revisionHistoryLimit are deleted.
 
@@ -472,7 +484,7 @@ def prunes_its_history(start: Start) -> None:
     story.expect_sizes({"app:10": 0, "app:11": 0})
 
 
-@rule(STATUS, "sync_deployment", "prune_history")
+@rule("Prune the history", "may_prune", "prune_history", "sync_deployment")
 def prunes_nothing_that_is_needed(start: Start) -> None:
     """History stays during a rollout, and a pause prunes only empty ReplicaSets.
 

@@ -70,7 +70,7 @@ def waits_no_longer_than_needed(start: Start) -> None:
     story.expect_created(4)
 
 
-@rule("Expect creations", "watch_children", "Expectations.satisfied")
+@rule("Expect creations", "watch_children", "observe_creation", "Expectations.satisfied")
 def counts_only_new_pods(start: Start) -> None:
     """An update to an older pod does not count as the expected creation.
 
@@ -100,7 +100,13 @@ def does_not_expect_a_rejected_pod(start: Start) -> None:
     story.expect_created(3)
 
 
-@rule("Expect changes", "delete_pod", "Expectations.expect", "Expectations.satisfied")
+@rule(
+    "Expect changes",
+    "delete_pod",
+    "Expectations.expect",
+    "Expectations.change_observed",
+    "Expectations.satisfied",
+)
 def deletes_no_second_pod(start: Start) -> None:
     """A stale cache does not make a scale-down delete a second pod.
 
@@ -212,7 +218,12 @@ def lose_a_pod(start: Start) -> Story:
     return story
 
 
-@rule("The timeout is a trade-off", "Expectations.creations_satisfied", "worker")
+@rule(
+    "The timeout is a trade-off",
+    "Expectations.creations_satisfied",
+    "requeue_at_deadline",
+    "worker",
+)
 def expires(start: Start) -> None:
     """An expectation whose event is lost expires, and triggers a sync.
 

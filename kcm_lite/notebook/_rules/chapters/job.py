@@ -71,7 +71,7 @@ def crashing_after_each_write(start: Start, manifest: Json, **options: Any) -> I
             return
 
 
-@rule("Completions and parallelism", "desired_pods", "manage_job", "count_pods")
+@rule("Completions and parallelism", "desired_pods", "manage_job", "start_pods", "count_pods")
 def runs_its_completions(start: Start) -> None:
     """A Job runs pods until it has its completions, within its parallelism.
 
@@ -164,7 +164,7 @@ def does_not_block_a_worker(start: Start) -> None:
     story.expect("the number of pods of the other Job", images.count("app:2"), 1)
 
 
-@rule("Count each pod exactly once", "count_pods", "set_tracked", "manage_job")
+@rule("Count each pod exactly once", "count_pods", "set_tracked", "start_pods")
 def remembers_deleted_pods(start: Start) -> None:
     """A success still counts after its pod has been deleted.
 
@@ -196,7 +196,7 @@ def counts_a_deleted_pod_as_failed(start: Start) -> None:
     story.expect_active(2)
 
 
-@rule("Count each pod exactly once", "manage_job")
+@rule("Surplus pods", "delete_surplus", "track_again", "manage_job")
 def does_not_count_surplus_pods(start: Start) -> None:
     """A surplus pod is deleted without counting as a failure.
 
@@ -210,7 +210,7 @@ def does_not_count_surplus_pods(start: Start) -> None:
     story.expect_status(JOB, succeeded=0, failed=0)
 
 
-@rule("Three writes", "sync_job", "claim")
+@rule("Orphans and adopted pods", "sync_job", "claim")
 def counts_an_adopted_pod(start: Start) -> None:
     """An adopted pod is counted too.
 
@@ -224,7 +224,7 @@ def counts_an_adopted_pod(start: Start) -> None:
     story.expect_status(JOB, succeeded=1)
 
 
-@rule("Three writes", "count_pods")
+@rule("Three writes", "count_pods", "uncounted_uids")
 def survives_a_crash(start: Start) -> None:
     """Each pod is counted exactly once, even after a crash between two writes.
 
@@ -304,7 +304,7 @@ def completes(start: Start) -> None:
         story.expect("the status updates after 30 s", len(story.writes("jobs", since=30)), 0)
 
 
-@rule("Know when to stop", "report_job", "sync_job")
+@rule("Know when to stop", "report_job", "record_start", "has_ended", "sync_job")
 def reports_its_pods_and_times(start: Start) -> None:
     """The status has the active and ready pods, and the times of start and end.
 
@@ -343,7 +343,7 @@ def stops_at_the_backoff_limit(start: Start) -> None:
         story.expect_status(JOB, failed=limit + 1)
 
 
-@rule("Know when to stop", "exceeds_backoff_limit")
+@rule("Know when to stop", "exceeds_backoff_limit", "restarts_of")
 def counts_container_restarts(start: Start) -> None:
     """With OnFailure, a Job fails when its containers' restarts reach the limit.
 

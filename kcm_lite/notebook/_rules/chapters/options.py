@@ -65,7 +65,7 @@ def limits_the_rate(start: Start) -> None:
     expect_rate(story, qps=2, burst=6, seconds=5)
 
 
-@rule("Add the other flags", "parse_flags")
+@rule("Add the other flags", "new_parser", "parse_flags")
 def has_the_defaults_of_kubernetes(start: Start) -> None:
     """The defaults have Kubernetes' values: 20 QPS, a burst of 30, and 5 workers.
 
@@ -156,7 +156,7 @@ def has_separate_buckets(start: Start) -> None:
     story.run_for(40)  # a manager that loses its Lease exits, which ends the story
 
 
-@rule("Run with the config", "run", "new_config", "Elector")
+@rule("Add the other flags", "run", "new_config", "Elector")
 def follows_the_election_flags(start: Start) -> None:
     """The flags name the Lease, or turn the election off.
 

@@ -108,7 +108,14 @@ def follows_the_replica_count(start: Start) -> None:
         story.expect_created(5)
 
 
-@rule("Create and delete pods", "is_active", "has_finished", "is_terminating", "watch_children")
+@rule(
+    "Create and delete pods",
+    "is_active",
+    "has_finished",
+    "is_terminating",
+    "watch_children",
+    "enqueue_owner",
+)
 def replaces_inactive_pods(start: Start) -> None:
     """A pod that is terminating or has finished is replaced immediately.
 
@@ -241,7 +248,15 @@ def deletes_the_cheapest_and_newest_pod(start: Start) -> None:
         story.expect_active(*remaining)
 
 
-@rule("Adopt and release", "claim", "watch_children", "sync_replica_set")
+@rule(
+    "Adopt and release",
+    "claim",
+    "adoptable",
+    "with_owner",
+    "watch_children",
+    "enqueue_adopters",
+    "sync_replica_set",
+)
 def adopts_orphans(start: Start) -> None:
     """An orphan that matches the selector is adopted.
 
@@ -256,7 +271,7 @@ def adopts_orphans(start: Start) -> None:
     story.expect("the number of active pods", len(story.active_pods()), 1)
 
 
-@rule("Adopt and release", "selects", "has_selector")
+@rule("Selector expressions", "selects", "satisfies", "has_selector")
 def honors_match_expressions(start: Start) -> None:
     """A pod must match all labels and all expressions of the selector.
 
@@ -286,7 +301,7 @@ def honors_match_expressions(start: Start) -> None:
         story.expect("the adopted pods", adopted, expected)
 
 
-@rule("Adopt and release", "claim", "watch_children")
+@rule("Adopt and release", "claim", "without_owner", "watch_children")
 def releases_pods(start: Start) -> None:
     """A pod that stops matching is released and replaced.
 
@@ -306,7 +321,7 @@ def releases_pods(start: Start) -> None:
     story.expect_active(1, 2, 3)
 
 
-@rule("Adopt and release", "claim", "controller_of")
+@rule("Adopt and release", "claim", "adoptable", "controller_of")
 def leaves_other_pods_alone(start: Start) -> None:
     """It adopts no pod that is taken, terminating or in another namespace.
 
@@ -325,7 +340,7 @@ def leaves_other_pods_alone(start: Start) -> None:
     story.expect_created(6)
 
 
-@rule("Adopt and release", "claim")
+@rule("Adopt and release", "may_adopt", "claim")
 def checks_the_owner_before_an_adoption(start: Start) -> None:
     """An owner that exists only in a stale cache adopts nothing.
 
