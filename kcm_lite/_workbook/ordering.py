@@ -1,8 +1,8 @@
 """Order a module's statements so that its file reads from top to bottom.
 
 The lessons might define ``sync``, then ``LIMIT``, then a ``helper`` that a later version of ``sync``
-calls. The file has ``LIMIT``, ``helper`` and ``sync``: the constants come first, and each definition
-follows those that it mentions.
+calls. The file has ``LIMIT``, ``helper`` and ``sync``: the constants come first, then
+the classes, and each definition follows those that it mentions.
 
 A reader's module must still do the same when it is imported. Nothing moves past a statement that
 may run the package's code or change its objects, such as ``SUPPORTED.add("suspend")``. Between two
@@ -26,6 +26,7 @@ class _Facts:
     Attributes:
         name: The name that it defines, which is empty unless that is all that it does.
         is_assignment: Whether that name is not a function or a class.
+        is_class: Whether it is a class.
         mentions: All names that it reads, in the order of the text.
         evaluates: Those that it needs when the module is imported.
         passes: Those that are part of a call or a decorator at that time.
@@ -34,6 +35,7 @@ class _Facts:
 
     name: str
     is_assignment: bool
+    is_class: bool
     mentions: tuple[str, ...]
     evaluates: frozenset[str]
     passes: frozenset[str]
@@ -84,10 +86,17 @@ def _reordered(positions: Sequence[int], facts: Sequence[_Facts]) -> list[int]:
 def _preferred_order(positions: Sequence[int], facts: Sequence[_Facts]) -> list[int]:
     by_name = {facts[position].name: position for position in positions}
     definitions = {facts[p].name for p in positions if not facts[p].is_assignment}
-    assignments = [position for position in positions if facts[position].is_assignment]
-    constants = [
-        position for position in assignments if not facts[position].evaluates & definitions
-    ]
+    mentioned = {name for position in positions for name in facts[position].mentions}
+
+    def rank(position: int) -> int:
+        statement = facts[position]
+        if statement.is_assignment:
+            return 1 if statement.evaluates & definitions else 0
+        if statement.is_class:
+            return 2
+        # Starting from the main functions puts their steps in the order in which they run.
+        return 4 if statement.name in mentioned else 3
+
     order: list[int] = []
     visited = set()
 
@@ -99,7 +108,7 @@ def _preferred_order(positions: Sequence[int], facts: Sequence[_Facts]) -> list[
                     visit(by_name[name])
             order.append(position)
 
-    for position in [*constants, *assignments, *positions]:
+    for position in sorted(positions, key=rank):
         visit(position)
     return order
 
@@ -130,6 +139,7 @@ def _facts_of(text: str, package_names: frozenset[str]) -> _Facts:
     return _Facts(
         name="" if binds_more else _defined_name(node),
         is_assignment=not isinstance(node, Function | ast.ClassDef),
+        is_class=isinstance(node, ast.ClassDef),
         mentions=tuple(name.id for name in names),
         evaluates=frozenset(name.id for name in _names_read(at_load)),
         passes=frozenset(name.id for call in calls for name in _names_read(ast.walk(call))),

@@ -68,6 +68,7 @@ async def connect_and_run(config: Config, run: Run = run) -> None:
             log.info("Note that this manager has no garbage collector")
 
         if config.leader_elect:
+            # `run` has its own elector, with the same identity as this one.
             elector = Elector(Client(connection), config.lease)
             threads = ThreadPoolExecutor()  # `asyncio.to_thread` runs its calls here
             asyncio.get_running_loop().set_default_executor(threads)

@@ -55,16 +55,18 @@ class Connection(Protocol):
         """Send a GET request and yield each line of the response as it arrives."""
 
 
-def plural_of(kind: str) -> str:
-    """Return the name of a kind in paths, such as `pods` or `networkpolicies`."""
-    name = kind.lower()
-    if kind in PLURALS:
-        return PLURALS[kind]
-    if name.endswith(("s", "x", "z", "ch", "sh")):
-        return name + "es"
-    if name.endswith("y") and not name.endswith(("ay", "ey", "oy", "uy")):
-        return name[:-1] + "ies"
-    return name + "s"
+class APIError(Exception):
+    """The API server rejected a request. A `reason` is a word such as `NotFound`."""
+
+    def __init__(self, status: Object) -> None:
+        super().__init__(status.get("message"))
+        self.reason = status.get("reason")
+
+
+def check_name(name: str) -> None:
+    """Reject a name or namespace that is empty, or that would change a path."""
+    if name.strip() in ("", ".", "..") or re.search(r"[/%?#\0-\x1f]", name):
+        raise ValueError(f"{name!r} is not a name; use letters, digits and hyphens")
 
 
 class UnknownKindError(KeyError):
@@ -75,10 +77,16 @@ class UnknownKindError(KeyError):
         return f"the kind {self.args[0]} is unknown; add its apiVersion with {entry}"
 
 
-def check_name(name: str) -> None:
-    """Reject a name or namespace that is empty, or that would change a path."""
-    if name.strip() in ("", ".", "..") or re.search(r"[/%?#\0-\x1f]", name):
-        raise ValueError(f"{name!r} is not a name; use letters, digits and hyphens")
+def plural_of(kind: str) -> str:
+    """Return the name of a kind in paths, such as `pods` or `networkpolicies`."""
+    name = kind.lower()
+    if kind in PLURALS:
+        return PLURALS[kind]
+    if name.endswith(("s", "x", "z", "ch", "sh")):
+        return name + "es"
+    if name.endswith("y") and not name.endswith(("ay", "ey", "oy", "uy")):
+        return name[:-1] + "ies"
+    return name + "s"
 
 
 def build_path(kind: str, namespace: str, name: str) -> str:
@@ -106,18 +114,10 @@ def path_of(kind: str, key: str = "") -> str:
     Their keys look like `default/web`, `default` and the empty string. The key of a
     cluster-scoped object is its name.
     """
-    namespace, _, name = key.partition("/")
-    if kind in CLUSTER_SCOPED and not name:
-        return build_path(kind, namespace="", name=key.removesuffix("/"))
-    return build_path(kind, namespace, name)
-
-
-class APIError(Exception):
-    """The API server rejected a request. A `reason` is a word such as `NotFound`."""
-
-    def __init__(self, status: Object) -> None:
-        super().__init__(status.get("message"))
-        self.reason = status.get("reason")
+    first, _, second = key.partition("/")
+    if kind in CLUSTER_SCOPED:  # `node-1`, and we ignore any namespace before it
+        return build_path(kind, namespace="", name=second or first)
+    return build_path(kind, namespace=first, name=second)
 
 
 class Client:
@@ -164,10 +164,37 @@ class Client:
         return await self.send("PUT", self.path(obj["kind"], key_of(obj)) + suffix, obj)
 
     async def delete(self, obj: Object) -> None:
-        """Delete an object and its dependents, but never a newer one with its name."""
+        """Delete an object and all that it owns, but never a newer one with its name."""
         same_object = {"uid": obj["metadata"]["uid"]}
+        # Background: the cluster deletes the owned objects after it has answered.
         options = {"preconditions": same_object, "propagationPolicy": "Background"}
         await self.send("DELETE", self.path(obj["kind"], key_of(obj)), options)
+
+
+class RateLimitedClient(Client):
+    """Takes a token from a bucket for each request. The bucket refills at `qps`."""
+
+    def __init__(self, connection: Connection, qps: float, burst: int) -> None:
+        super().__init__(connection)
+        self.qps = qps
+        self.burst = burst
+        self.tokens = float(burst)
+        self.refilled_at = asyncio.get_running_loop().time()
+
+    async def send(self, method: str, path: str, body: Object | None = None) -> Object:
+        """Wait for a token, and then send the request."""
+        await self.wait_for_token()
+        return await super().send(method, path, body)
+
+    async def wait_for_token(self) -> None:
+        """Take a token, and sleep until it is due."""
+        now = asyncio.get_running_loop().time()
+        refill = (now - self.refilled_at) * self.qps
+        self.tokens = min(self.tokens + refill, self.burst) - 1
+        self.refilled_at = now
+
+        if self.tokens < 0:  # a debt, so later requests wait even longer
+            await asyncio.sleep(-self.tokens / self.qps)
 
 
 async def list_all(client: Client, kind: str) -> tuple[dict[str, Object], str]:
@@ -196,32 +223,6 @@ def log_failure(action: str, error: Exception) -> None:
     else:
         is_bug = not isinstance(error, APIError | OSError)
         log.warning("%s failed: %s", action, str(error) or repr(error), exc_info=is_bug)
-
-
-class RateLimitedClient(Client):
-    """Takes a token from a bucket for each request. The bucket refills at `qps`."""
-
-    def __init__(self, connection: Connection, qps: float, burst: int) -> None:
-        super().__init__(connection)
-        self.qps = qps
-        self.burst = burst
-        self.tokens = float(burst)
-        self.refilled_at = asyncio.get_running_loop().time()
-
-    async def send(self, method: str, path: str, body: Object | None = None) -> Object:
-        """Wait for a token, and then send the request."""
-        await self.wait_for_token()
-        return await super().send(method, path, body)
-
-    async def wait_for_token(self) -> None:
-        """Take a token, and sleep until it is due."""
-        now = asyncio.get_running_loop().time()
-        refill = (now - self.refilled_at) * self.qps
-        self.tokens = min(self.tokens + refill, self.burst) - 1
-        self.refilled_at = now
-
-        if self.tokens < 0:  # a debt, so later requests wait even longer
-            await asyncio.sleep(-self.tokens / self.qps)
 
 
 @contextmanager

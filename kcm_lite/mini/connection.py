@@ -31,16 +31,6 @@ WRONG_STRUCTURE = "it is invalid YAML or has the wrong structure"
 SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 
 
-async def failure_in(response: aiohttp.ClientResponse) -> Object:
-    """Return an error response in the API server's format, even if a gateway sent it."""
-    text = await response.text(errors="replace")
-    with suppress(ValueError, TypeError, KeyError):
-        if json.loads(text)["status"] == "Failure":
-            return dict(json.loads(text))
-    message = f"HTTP {response.status} for {response.url.path}: {text.strip()[:200]}"
-    return {"status": "Failure", "message": message}
-
-
 def content_type(method: str, path: str) -> str:
     """Return the media type of a request's body, which is always JSON."""
     if method != "PATCH":
@@ -87,6 +77,16 @@ def with_shared_parts(obj: Object) -> Object:
             value = {key: _shared_json(json.dumps(part)) for key, part in value.items()}
         result[_shared_string(name)] = value
     return result
+
+
+async def failure_in(response: aiohttp.ClientResponse) -> Object:
+    """Return an error response in the API server's format, even if a gateway sent it."""
+    text = await response.text(errors="replace")
+    with suppress(ValueError, TypeError, KeyError):
+        if json.loads(text)["status"] == "Failure":
+            return dict(json.loads(text))
+    message = f"HTTP {response.status} for {response.url.path}: {text.strip()[:200]}"
+    return {"status": "Failure", "message": message}
 
 
 def describe_failure(error: Exception) -> str:
@@ -158,27 +158,28 @@ def read_kubeconfig(path: Path) -> Object:
 def find_entry(kubeconfig: Object, section: str, parent: Object, field: str) -> Object:
     """Return the context, cluster or user whose name is in `parent[field]`."""
     try:
-        name = parent[field]
-        listed = kubeconfig.get(f"{section}s") or []
+        name = parent[field]  # such as kubeconfig["current-context"]
+        listed = kubeconfig.get(f"{section}s") or []  # such as its "contexts"
         entries = {entry["name"]: entry[section] for entry in listed}
-        if name in entries:
-            return dict(entries[name])
+        found = dict(entries[name]) if name in entries else None
     except KeyError as error:
         raise ValueError(f"{error} is missing; check the current context") from None
     except (TypeError, ValueError):
         raise ValueError(WRONG_STRUCTURE) from None
 
-    if not name:
+    if found is None and not name:
         raise ValueError(f"{field} is empty; set it to the name of a {section}")
-    raise ValueError(f"{field} {name!r} is missing from {section}s; add it")
+    if found is None:
+        raise ValueError(f"{field} {name!r} is missing from {section}s; add it")
+    return found
 
 
 def read_context(path: Path) -> Object:
     """Return the settings of the current context's cluster and user, merged."""
     kubeconfig = read_kubeconfig(path)
-    context = find_entry(kubeconfig, "context", kubeconfig, "current-context")
-    cluster = find_entry(kubeconfig, "cluster", context, "cluster")
-    user = find_entry(kubeconfig, "user", context, "user")
+    context = find_entry(kubeconfig, "context", kubeconfig, field="current-context")
+    cluster = find_entry(kubeconfig, "cluster", context, field="cluster")
+    user = find_entry(kubeconfig, "user", context, field="user")
 
     settings = cluster | user
     for name in ("auth-provider", "username", "as"):
@@ -203,6 +204,46 @@ def read_token(settings: Object, folder: Path) -> str:
     if settings.get("tokenFile"):
         return Path(folder, settings["tokenFile"]).read_text().strip()
     return str(settings.get("token") or "")
+
+
+def choose_proxy(settings: Object, server: str) -> str | None:
+    """Return the kubeconfig's proxy, or else warn if the environment names one."""
+    url = urllib.parse.urlsplit(server)
+    proxy = str(settings.get("proxy-url", ""))
+    if proxy.startswith(("https://", "http://")):
+        return proxy
+    if proxy:
+        # The message omits the URL, because it can have a password.
+        raise ValueError("proxy-url must be an http:// or https:// URL, and not SOCKS")
+
+    has_variable = url.scheme in urllib.request.getproxies()
+    if has_variable and not urllib.request.proxy_bypass(url.netloc):
+        log.warning("Ignoring %s_PROXY; set proxy-url instead", url.scheme.upper())
+    return None
+
+
+def new_tls_context(settings: Object, folder: Path) -> ssl.SSLContext:
+    """Load the certificate authority, and the client certificate if there is one."""
+
+    def read(name: str) -> bytes:
+        if settings.get(name):
+            return Path(folder, settings[name]).read_bytes()
+        return base64.b64decode(settings.get(f"{name}-data", ""))
+
+    authority = read("certificate-authority").decode()
+    tls = ssl.create_default_context(cadata=authority or None)
+    tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Go accepts what Python 3.13 rejects
+    tls.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # it need not be a root authority
+
+    if settings.get("insecure-skip-tls-verify") is True:
+        tls.check_hostname = False
+        tls.verify_mode = ssl.CERT_NONE
+
+    if certificate := read("client-certificate"):
+        with tempfile.TemporaryDirectory() as private:  # ssl reads keys only from files
+            Path(private, "pair").write_bytes(certificate + b"\n" + read("client-key"))
+            tls.load_cert_chain(Path(private, "pair"), password="")  # never prompt
+    return tls
 
 
 def needs_login(settings: Object) -> bool:
@@ -248,46 +289,6 @@ def authenticator(settings: Object, folder: Path) -> aiohttp.ClientMiddlewareTyp
         return await send(request)
 
     return authenticate
-
-
-def new_tls_context(settings: Object, folder: Path) -> ssl.SSLContext:
-    """Load the certificate authority, and the client certificate if there is one."""
-
-    def read(name: str) -> bytes:
-        if settings.get(name):
-            return Path(folder, settings[name]).read_bytes()
-        return base64.b64decode(settings.get(f"{name}-data", ""))
-
-    authority = read("certificate-authority").decode()
-    tls = ssl.create_default_context(cadata=authority or None)
-    tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Go accepts what Python 3.13 rejects
-    tls.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # it need not be a root authority
-
-    if settings.get("insecure-skip-tls-verify") is True:
-        tls.check_hostname = False
-        tls.verify_mode = ssl.CERT_NONE
-
-    if certificate := read("client-certificate"):
-        with tempfile.TemporaryDirectory() as private:  # ssl reads keys only from files
-            Path(private, "pair").write_bytes(certificate + b"\n" + read("client-key"))
-            tls.load_cert_chain(Path(private, "pair"), password="")  # never prompt
-    return tls
-
-
-def choose_proxy(settings: Object, server: str) -> str | None:
-    """Return the kubeconfig's proxy, or else warn if the environment names one."""
-    url = urllib.parse.urlsplit(server)
-    proxy = str(settings.get("proxy-url", ""))
-    if proxy.startswith(("https://", "http://")):
-        return proxy
-    if proxy:
-        # The message omits the URL, because it can have a password.
-        raise ValueError("proxy-url must be an http:// or https:// URL, and not SOCKS")
-
-    has_variable = url.scheme in urllib.request.getproxies()
-    if has_variable and not urllib.request.proxy_bypass(url.netloc):
-        log.warning("Ignoring %s_PROXY; set proxy-url instead", url.scheme.upper())
-    return None
 
 
 def connect(path: Path | None) -> HTTPConnection:

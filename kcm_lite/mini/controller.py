@@ -83,7 +83,7 @@ async def update_status(controller: Controller, obj: Object, **fields: Any) -> O
         return obj
     new = await controller.client.update(changed(obj, "status", **fields), "/status")
 
-    # If the API server has dropped all of our changes, no event will come.
+    # Expect only a real change. If the API server has ignored ours, no event will come.
     if new["metadata"]["resourceVersion"] != obj["metadata"]["resourceVersion"]:
         controller.expectations.expect(key_of(obj), obj, newer_than(obj))
     return new

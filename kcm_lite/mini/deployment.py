@@ -37,12 +37,41 @@ LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 REVISION = "deployment.kubernetes.io/revision"
 
 
+def revision(obj: Object) -> int:
+    """Return the revision number, which is 0 if there is none yet."""
+    return annotation(obj, REVISION)
+
+
+def creation_order(rs: Object) -> tuple[str, int]:
+    """Return a sort key. Timestamps have whole seconds, so the revision breaks ties."""
+    return rs["metadata"]["creationTimestamp"], revision(rs)
+
+
 def template_of(obj: Object) -> Object:
     """Return the pod template of a Deployment or ReplicaSet, without the hash label."""
     template = obj["spec"]["template"]
     labels = dict(template["metadata"].get("labels", {}))
     labels.pop(HASH_LABEL, None)
     return changed(template, "metadata", labels=labels)
+
+
+async def find_rollout(controller: Controller, deployment: Object) -> Rollout:
+    """Claim the Deployment's ReplicaSets, and tell the new one from the old ones."""
+    replica_sets = await claim(controller, deployment, "ReplicaSet")
+    replica_sets.sort(key=creation_order)
+
+    new = None
+    for rs in replica_sets:
+        if template_of(rs) == template_of(deployment):
+            new = rs
+    old = [rs for rs in replica_sets if rs is not new]
+    return Rollout(controller, deployment, old, new)
+
+
+def is_scaling_event(rollout: Rollout) -> bool:
+    """Return whether an active ReplicaSet was sized for another replica count."""
+    active = active_replica_sets(rollout)
+    return any(is_rescaled(rollout.deployment, rs) for rs in active)
 
 
 def template_hash(deployment: Object) -> str:
@@ -79,27 +108,11 @@ def new_replica_set(deployment: Object) -> Object:
     return {"metadata": metadata, "spec": spec}
 
 
-def revision(obj: Object) -> int:
-    """Return the revision number, which is 0 if there is none yet."""
-    return annotation(obj, REVISION)
-
-
-def creation_order(rs: Object) -> tuple[str, int]:
-    """Return a sort key. Timestamps have whole seconds, so the revision breaks ties."""
-    return rs["metadata"]["creationTimestamp"], revision(rs)
-
-
-async def find_rollout(controller: Controller, deployment: Object) -> Rollout:
-    """Claim the Deployment's ReplicaSets, and tell the new one from the old ones."""
-    replica_sets = await claim(controller, deployment, "ReplicaSet")
-    replica_sets.sort(key=creation_order)
-
-    new = None
-    for rs in replica_sets:
-        if template_of(rs) == template_of(deployment):
-            new = rs
-    old = [rs for rs in replica_sets if rs is not new]
-    return Rollout(controller, deployment, old, new)
+def with_highest_revision(new: Object, old: list[Object]) -> Object:
+    """Return a copy of the new ReplicaSet whose revision is above all old ones."""
+    highest = max(map(revision, old), default=0)
+    number = max(revision(new), highest + 1)
+    return with_annotations(new, {REVISION: str(number)})
 
 
 def with_settings_of(deployment: Object, rs: Object) -> Object:
@@ -114,13 +127,6 @@ def with_settings_of(deployment: Object, rs: Object) -> Object:
     if delay != rs["spec"].get("minReadySeconds", 0):  # the API server omits a zero
         rs = changed(rs, "spec", minReadySeconds=delay)
     return rs
-
-
-def with_highest_revision(new: Object, old: list[Object]) -> Object:
-    """Return a copy of the new ReplicaSet whose revision is above all old ones."""
-    highest = max(map(revision, old), default=0)
-    number = max(revision(new), highest + 1)
-    return with_annotations(new, {REVISION: str(number)})
 
 
 async def update_new(rollout: Rollout, new: Object) -> Object:
@@ -170,12 +176,6 @@ async def roll(rollout: Rollout) -> None:
     sizes = rolling_update(rollout.deployment, rollout.old, new)
     for rs, replicas in zip([*rollout.old, new], sizes, strict=True):
         await set_size(rollout, rs, replicas)
-
-
-def is_scaling_event(rollout: Rollout) -> bool:
-    """Return whether an active ReplicaSet was sized for another replica count."""
-    active = active_replica_sets(rollout)
-    return any(is_rescaled(rollout.deployment, rs) for rs in active)
 
 
 def may_prune(rollout: Rollout) -> bool:
@@ -228,11 +228,11 @@ def new_deployment_controller(client: Client, informers: Informers) -> Controlle
     controller = Controller(client, informers, "Deployment", sync_deployment)
     watch_children(controller, "ReplicaSet")
 
-    def enqueue_stopped(old: Object | None, new: Object | None) -> None:
-        # Recreate waits for old pods to stop, which changes no ReplicaSet.
-        is_stopped = new is None or has_finished(new)
-        if old and is_stopped:
-            rs = informers["ReplicaSet"].cache.get(owner_key(old))
+    def enqueue_stopped(before: Object | None, after: Object | None) -> None:
+        # Recreate waits for pods to stop, which changes no ReplicaSet.
+        is_stopped = after is None or has_finished(after)
+        if before and is_stopped:
+            rs = informers["ReplicaSet"].cache.get(owner_key(before))
             if rs:
                 controller.queue.add(owner_key(rs))
 

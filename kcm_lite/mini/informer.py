@@ -52,37 +52,6 @@ class Informer:
 Informers = defaultdict[str, Informer]  # by kind
 
 
-async def follow(client: Client, kind: str, informer: Informer, since: str) -> None:
-    """Apply the changes after a `resourceVersion` to the cache."""
-    while True:
-        try:
-            async with asyncio.timeout(WATCH_TIMEOUT):
-                async for event in watch(client, kind, since):
-                    obj = event["object"]
-                    deleted = event["type"] == "DELETED"
-                    informer.store(key_of(obj), None if deleted else obj)
-                    since = obj["metadata"]["resourceVersion"]
-        except TimeoutError:
-            raise TimeoutError(f"the watch timed out after {WATCH_TIMEOUT} s") from None
-        await asyncio.sleep(1)  # in case the server ends every watch immediately
-
-
-async def run_informer(client: Client, kind: str, informer: Informer) -> None:
-    """List, and then follow the changes. Start again when that ends or fails."""
-    while True:
-        try:
-            objects, since = await list_all(client, kind)
-            # A key that is only in the cache belongs to an object that was deleted.
-            for key in informer.cache | objects:
-                informer.store(key, objects.pop(key, None))
-            informer.synced.set()
-
-            await follow(client, kind, informer, since)
-        except Exception as error:
-            log_failure(f"Watching {kind}s", error)
-        await asyncio.sleep(1)
-
-
 def with_query(path: str, changes: dict[str, str]) -> str:
     """Return the path with some query parameters added or replaced."""
     base, _, query = path.partition("?")
@@ -133,3 +102,36 @@ class InformerConnection:
             else:
                 self.bookmark = ""
                 yield event
+
+
+async def follow(client: Client, kind: str, informer: Informer, since: str) -> None:
+    """Apply the changes after a `resourceVersion` to the cache."""
+    while True:
+        try:
+            async with asyncio.timeout(WATCH_TIMEOUT):
+                async for event in watch(client, kind, since):
+                    obj = event["object"]
+                    deleted = event["type"] == "DELETED"
+                    informer.store(key_of(obj), None if deleted else obj)
+                    since = obj["metadata"]["resourceVersion"]
+        except TimeoutError:
+            raise TimeoutError(f"the watch timed out after {WATCH_TIMEOUT} s") from None
+        await asyncio.sleep(1)  # in case the server ends every watch immediately
+
+
+async def run_informer(client: Client, kind: str, informer: Informer) -> None:
+    """List, and then follow the changes. Start again when that ends or fails."""
+    while True:
+        try:
+            objects, since = await list_all(client, kind)
+            # We pop each object, so that no old version stays here during the watch.
+            for key in list(informer.cache):
+                informer.store(key, objects.pop(key, None))  # None if it was deleted
+            for key in list(objects):  # the rest are new
+                informer.store(key, objects.pop(key))
+            informer.synced.set()
+
+            await follow(client, kind, informer, since)
+        except Exception as error:
+            log_failure(f"Watching {kind}s", error)
+        await asyncio.sleep(1)

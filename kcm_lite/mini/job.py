@@ -55,98 +55,19 @@ BACKOFF_CAP = 600  # the longest delay
 FINAL = {"FailureTarget": "Failed", "SuccessCriteriaMet": "Complete"}  # by verdict
 
 
-def desired_pods(job: Object, active: int) -> int:
-    """Return how many pods should be active."""
-    spec = job["spec"]
-    succeeded = job["status"].get("succeeded", 0)
-    if "completions" in spec:
-        remaining = max(spec["completions"] - succeeded, 0)
-        return int(min(spec["parallelism"], remaining))
-
-    # Without completions, one success means that no work is left for a new pod.
-    if succeeded:
-        return active
-    return int(spec["parallelism"])
-
-
-async def start_pods(controller: Controller, job: Object, count: int) -> None:
-    """Create pods that have the finalizer, so that none can disappear uncounted."""
-    pod = set_tracked(new_pod(job), tracked=True)
-    await create_pods(controller, pod, count)
-
-
-async def delete_surplus(controller: Controller, pods: list[Object]) -> None:
-    """Delete pods without counting them as failures."""
-    for pod in pods:
-        if is_tracked(pod):
-            await remove_finalizer(controller, pod)
-        await delete_pod(controller, pod)
-
-
-async def track_again(controller: Controller, active: list[Object]) -> None:
-    """Restore the finalizer of pods that were surplus, but were never deleted."""
-    for pod in active:
-        if not is_tracked(pod):
-            await controller.client.update(set_tracked(pod, tracked=True))
-
-
-def recorded_verdict(job: Object) -> Object:
-    """Return the verdict in the Job's status, which is empty if there is none."""
-    return condition(job, "FailureTarget") or condition(job, "SuccessCriteriaMet")
-
-
-def finished_at(pod: Object) -> float:
-    """Return when the pod's last container exited, or else when it was created."""
-    times = [pod["metadata"]["creationTimestamp"]]
-    for container in pod["status"].get("containerStatuses", []):
-        times.append(container["state"].get("terminated", {}).get("finishedAt"))
-    return max(parse_time(text) for text in times if text)
-
-
-def job_backoff(failures: int) -> int:
-    """Return the seconds to wait after failures: the base, doubling up to the cap."""
-    delay: int = BACKOFF_BASE * 2 ** (failures - 1)
-    return min(delay, BACKOFF_CAP)
-
-
-def retry_at(pods: list[Object]) -> float:
-    """Return the earliest time for a new pod. A success resets the backoff."""
-    failures = 0
-    earliest = 0.0
-    for pod in sorted(filter(has_finished, pods), key=finished_at):
-        if pod["status"]["phase"] == "Failed":
-            failures += 1
-            earliest = finished_at(pod) + job_backoff(failures)
-        else:
-            failures = 0
-            earliest = 0.0
-    return earliest
-
-
-async def manage_job(controller: Controller, job: Object, pods: list[Object]) -> None:
-    """Create the missing pods after the backoff, or delete those that must stop."""
-    active = sorted(filter(is_active, pods), key=deletion_rank)
-    if recorded_verdict(job):
-        await concurrently(delete_pod(controller, pod) for pod in active)
-        return
-
-    desired = desired_pods(job, len(active))
-    if len(active) < desired:
-        delay = retry_at(pods) - controller.client.now()
-        if delay > 0:
-            controller.queue.add_after(key_of(job), delay)
-        else:
-            await start_pods(controller, job, desired - len(active))
-    elif len(active) > desired:
-        surplus = len(active) - desired
-        await delete_surplus(controller, active[:surplus])
-    else:
-        await track_again(controller, active)
-
-
 def has_ended(job: Object) -> bool:
     """Return whether the Job has its final condition."""
     return bool(condition(job, "Complete") or condition(job, "Failed"))
+
+
+def unsupported_fields(job: Object) -> list[str]:
+    """Return the fields that this controller cannot honor, including future ones."""
+    fields = []
+    for name, value in job["spec"].items():
+        has_only_value = value == ONLY_VALUE.get(name)  # None for an unknown field
+        if name not in SUPPORTED and not has_only_value:
+            fields.append(f"spec.{name}")
+    return fields
 
 
 async def record_start(controller: Controller, job: Object) -> Object:
@@ -157,13 +78,9 @@ async def record_start(controller: Controller, job: Object) -> Object:
     return await update_status(controller, job, startTime=now)
 
 
-def unsupported_fields(job: Object) -> list[str]:
-    """Return the fields that this controller cannot honor, including future ones."""
-    fields = []
-    for name, value in job["spec"].items():
-        if name not in SUPPORTED and value != ONLY_VALUE.get(name):
-            fields.append(f"spec.{name}")
-    return fields
+def recorded_verdict(job: Object) -> Object:
+    """Return the verdict in the Job's status, which is empty if there is none."""
+    return condition(job, "FailureTarget") or condition(job, "SuccessCriteriaMet")
 
 
 def restarts_of(pod: Object) -> int:
@@ -239,6 +156,90 @@ async def report_job(controller: Controller, job: Object, pods: list[Object]) ->
 
     status["conditions"] = list(conditions.values())
     return await update_status(controller, job, **status)
+
+
+def desired_pods(job: Object, active: int) -> int:
+    """Return how many pods should be active."""
+    spec = job["spec"]
+    succeeded = job["status"].get("succeeded", 0)
+    if "completions" in spec:
+        remaining = max(spec["completions"] - succeeded, 0)
+        return int(min(spec["parallelism"], remaining))
+
+    # Without completions, one success means that no work is left for a new pod.
+    if succeeded:
+        return active
+    return int(spec["parallelism"])
+
+
+def finished_at(pod: Object) -> float:
+    """Return when the pod's last container exited, or else when it was created."""
+    times = [pod["metadata"]["creationTimestamp"]]
+    for container in pod["status"].get("containerStatuses", []):
+        times.append(container["state"].get("terminated", {}).get("finishedAt"))
+    return max(parse_time(text) for text in times if text)
+
+
+def job_backoff(failures: int) -> int:
+    """Return the seconds to wait after failures: the base, doubling up to the cap."""
+    delay: int = BACKOFF_BASE * 2 ** (failures - 1)
+    return min(delay, BACKOFF_CAP)
+
+
+def retry_at(pods: list[Object]) -> float:
+    """Return the earliest time for a new pod. A success resets the backoff."""
+    failures = 0
+    earliest = 0.0
+    for pod in sorted(filter(has_finished, pods), key=finished_at):
+        if pod["status"]["phase"] == "Failed":
+            failures += 1
+            earliest = finished_at(pod) + job_backoff(failures)
+        else:
+            failures = 0
+            earliest = 0.0
+    return earliest
+
+
+async def start_pods(controller: Controller, job: Object, count: int) -> None:
+    """Create pods that have the finalizer, so that none can disappear uncounted."""
+    pod = set_tracked(new_pod(job), tracked=True)
+    await create_pods(controller, pod, count)
+
+
+async def delete_surplus(controller: Controller, pods: list[Object]) -> None:
+    """Delete pods without counting them as failures."""
+    for pod in pods:
+        if is_tracked(pod):
+            await remove_finalizer(controller, pod)
+        await delete_pod(controller, pod)
+
+
+async def track_again(controller: Controller, active: list[Object]) -> None:
+    """Restore the finalizer of pods that were surplus, but were never deleted."""
+    for pod in active:
+        if not is_tracked(pod):
+            await controller.client.update(set_tracked(pod, tracked=True))
+
+
+async def manage_job(controller: Controller, job: Object, pods: list[Object]) -> None:
+    """Create the missing pods after the backoff, or delete those that must stop."""
+    active = sorted(filter(is_active, pods), key=deletion_rank)
+    if recorded_verdict(job):
+        await concurrently(delete_pod(controller, pod) for pod in active)
+        return
+
+    desired = desired_pods(job, len(active))
+    if len(active) < desired:
+        delay = retry_at(pods) - controller.client.now()
+        if delay > 0:
+            controller.queue.add_after(key_of(job), delay)
+        else:
+            await start_pods(controller, job, desired - len(active))
+    elif len(active) > desired:
+        surplus = len(active) - desired
+        await delete_surplus(controller, active[:surplus])
+    else:
+        await track_again(controller, active)
 
 
 async def sync_job(controller: Controller, key: str) -> None:

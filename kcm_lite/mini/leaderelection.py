@@ -99,6 +99,14 @@ async def renew(elector: Elector) -> None:
         log.error("Lost the Lease")
 
 
+def close_threads(threads: ThreadPoolExecutor) -> asyncio.Future[None]:
+    """Shut down the loop's thread pool. The future is done when its calls are."""
+    loop = asyncio.get_running_loop()
+    # Our requests still need a pool, because asyncio resolves host names in a thread.
+    loop.set_default_executor(ThreadPoolExecutor())
+    return loop.run_in_executor(None, threads.shutdown)
+
+
 async def clear_holder(elector: Elector) -> None:
     """Make one attempt to free the Lease, if it exists and this manager holds it."""
     with ignoring("NotFound"):
@@ -133,14 +141,6 @@ async def renew_if_held(elector: Elector) -> None:
     if lease["spec"].get("holderIdentity") == elector.identity:
         now = timestamp(elector.client.now(), "microseconds")
         await elector.client.update(changed(lease, "spec", renewTime=now))
-
-
-def close_threads(threads: ThreadPoolExecutor) -> asyncio.Future[None]:
-    """Shut down the loop's thread pool. The future is done when its calls are."""
-    loop = asyncio.get_running_loop()
-    # Our requests still need a pool, because asyncio resolves host names in a thread.
-    loop.set_default_executor(ThreadPoolExecutor())
-    return loop.run_in_executor(None, threads.shutdown)
 
 
 async def step_down(elector: Elector, threads: ThreadPoolExecutor) -> None:

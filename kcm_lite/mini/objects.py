@@ -14,11 +14,6 @@ def key_of(obj: Object) -> str:
     return f"{namespace}/{name}" if namespace else str(name)
 
 
-def changed(obj: Object, section: str, **fields: Any) -> Object:
-    """Return a copy of the object with new values in its metadata, spec or status."""
-    return obj | {section: obj.get(section, {}) | fields}
-
-
 def timestamp(seconds: float, precision: str = "seconds") -> str:
     """Format a Unix time as the API expects it, such as `2026-01-01T00:00:00Z`."""
     text = datetime.fromtimestamp(seconds, UTC).isoformat(timespec=precision)
@@ -58,6 +53,11 @@ def annotation(obj: Object, name: str) -> int:
 def parse_time(text: str) -> float:
     """Convert a timestamp to a Unix time."""
     return datetime.fromisoformat(text).timestamp()
+
+
+def changed(obj: Object, section: str, **fields: Any) -> Object:
+    """Return a copy of the object with new values in its metadata, spec or status."""
+    return obj | {section: obj.get(section, {}) | fields}
 
 
 def with_annotations(obj: Object, annotations: dict[str, str]) -> Object:

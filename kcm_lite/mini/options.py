@@ -96,10 +96,14 @@ def problems(options: dict[str, Any], known: Mapping[str, Builder]) -> Iterator[
         yield f"--leader-elect: got {options['--leader-elect']!r}; use true or false"
 
     for flag, value in options.items():
+        names_the_lease = flag.startswith("--leader-elect-resource-")
+        if names_the_lease and not VALID_NAME.fullmatch(value):
+            yield f"{flag}: got {value!r}; use lower-case letters, digits and hyphens"
+
+    # The numbers are the rate, the burst, and each controller's workers.
+    for flag, value in options.items():
         if isinstance(value, int | float) and not 0 < value <= 10_000:
             yield f"{flag}: got {value}; use a number above 0 and at most 10000"
-        if flag.startswith("--leader-elect-") and not VALID_NAME.fullmatch(value):
-            yield f"{flag}: got {value!r}; use lower-case letters, digits and hyphens"
 
 
 @dataclass(frozen=True)

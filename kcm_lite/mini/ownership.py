@@ -9,49 +9,14 @@ from .informer import Informer
 from .objects import Object, changed, controller_of, is_terminating, key_of, owner_key
 
 
-def owner_reference(owner: Object) -> Object:
-    """Return the reference that makes `owner` the controller of another object."""
-    return {
-        "apiVersion": owner["apiVersion"],
-        "kind": owner["kind"],
-        "name": owner["metadata"]["name"],
-        "uid": owner["metadata"]["uid"],
-        "controller": True,
-        "blockOwnerDeletion": True,
-    }
-
-
-def is_owned_by(child: Object, owner: Object) -> bool:
-    """Compare UIDs, because a deleted owner's name can be reused."""
-    return bool(controller_of(child).get("uid") == owner["metadata"]["uid"])
-
-
-def by_index(informer: Informer, key: str) -> list[Object]:
-    """Return the objects that the index has for an owner's key."""
-    index = informer.by_owner
-    if "/" in key:
-        return list(index.get(key, {}).values())
-
-    # The children of a cluster-scoped owner can be in any namespace.
-    found: list[Object] = []
-    for index_key, siblings in index.items():
-        _, _, owner_name = index_key.rpartition("/")
-        if owner_name == key:
-            found.extend(siblings.values())
-    return found
-
-
-def children(controller: Controller, kind: str, key: str) -> list[Object]:
-    """Return the cached objects of a kind that name the owner with this key."""
-    return by_index(controller.informers[kind], key)
-
-
 def key_to_sync(controller: Controller, child: Object) -> str:
     """Return the key of the child's owner, even if the owner is cluster-scoped."""
-    # A reference has no namespace, but only a cluster-scoped object's key is its name.
-    name: str = controller_of(child).get("name", "")
-    is_cluster_scoped = name in controller.cache
-    return name if is_cluster_scoped else owner_key(child)
+    # A reference does not say whether its owner has a namespace. An owner without one
+    # is cached under its bare name, so we try that first.
+    bare_name: str = controller_of(child).get("name", "")
+    if bare_name in controller.cache:
+        return bare_name
+    return owner_key(child)
 
 
 def enqueue_owner(controller: Controller, child: Object) -> None:
@@ -131,28 +96,52 @@ def watch_children(controller: Controller, kind: str) -> None:
     controller.informers[kind].handlers.append(handle)
 
 
+def by_index(informer: Informer, key: str) -> list[Object]:
+    """Return the objects that the index has for an owner's key."""
+    index = informer.by_owner
+    if "/" in key:
+        return list(index.get(key, {}).values())
+
+    # The children of a cluster-scoped owner can be in any namespace.
+    found: list[Object] = []
+    for index_key, siblings in index.items():
+        _, _, owner_name = index_key.rpartition("/")
+        if owner_name == key:
+            found.extend(siblings.values())
+    return found
+
+
+def children(controller: Controller, kind: str, key: str) -> list[Object]:
+    """Return the cached objects of a kind that name the owner with this key."""
+    return by_index(controller.informers[kind], key)
+
+
+def is_owned_by(child: Object, owner: Object) -> bool:
+    """Compare UIDs, because a deleted owner's name can be reused."""
+    return bool(controller_of(child).get("uid") == owner["metadata"]["uid"])
+
+
+def orphans_in(informer: Informer, namespace: str | None) -> list[Object]:
+    """Return the objects without a controller in one namespace, or else in all."""
+    # The index lists an orphan as the child of an owner whose name is empty.
+    if namespace:
+        return by_index(informer, f"{namespace}/")
+    return by_index(informer, "")
+
+
+def adoptable(controller: Controller, owner: Object, kind: str) -> list[Object]:
+    """Return the matching orphans. A cluster-scoped owner looks in all namespaces."""
+    orphans = orphans_in(controller.informers[kind], owner["metadata"].get("namespace"))
+    matching = [orphan for orphan in orphans if selects(owner, orphan)]
+    return [orphan for orphan in matching if not is_terminating(orphan)]
+
+
 def without_owner(child: Object, owner: Object) -> Object:
     """Return a copy of the child that has no reference to the owner."""
     uid = owner["metadata"]["uid"]
     references = child["metadata"].get("ownerReferences", [])
     others = [reference for reference in references if reference["uid"] != uid]
     return changed(child, "metadata", ownerReferences=others)
-
-
-def with_owner(child: Object, owner: Object) -> Object:
-    """Return a copy of the child that has the owner as its controller."""
-    # The child can already have a reference to it without `controller: true`.
-    others = without_owner(child, owner)["metadata"]["ownerReferences"]
-    return changed(child, "metadata", ownerReferences=[*others, owner_reference(owner)])
-
-
-def adoptable(controller: Controller, owner: Object, kind: str) -> list[Object]:
-    """Return the orphans within the owner's reach that match its selector."""
-    # An orphan's owner has an empty name, and a key without a slash spans namespaces.
-    namespace = owner["metadata"].get("namespace")
-    orphans = children(controller, kind, f"{namespace}/" if namespace else "")
-    matching = [orphan for orphan in orphans if selects(owner, orphan)]
-    return [orphan for orphan in matching if not is_terminating(orphan)]
 
 
 async def may_adopt(client: Client, owner: Object) -> bool:
@@ -164,6 +153,25 @@ async def may_adopt(client: Client, owner: Object) -> bool:
     live = await client.get(owner["kind"], key_of(owner))
     is_same = live["metadata"]["uid"] == owner["metadata"]["uid"]
     return is_same and not is_terminating(live)
+
+
+def owner_reference(owner: Object) -> Object:
+    """Return the reference that makes `owner` the controller of another object."""
+    return {
+        "apiVersion": owner["apiVersion"],
+        "kind": owner["kind"],
+        "name": owner["metadata"]["name"],
+        "uid": owner["metadata"]["uid"],
+        "controller": True,
+        "blockOwnerDeletion": True,  # a deletion that waits for children waits for ours
+    }
+
+
+def with_owner(child: Object, owner: Object) -> Object:
+    """Return a copy of the child that has the owner as its controller."""
+    # The child can already have a reference to it without `controller: true`.
+    others = without_owner(child, owner)["metadata"]["ownerReferences"]
+    return changed(child, "metadata", ownerReferences=[*others, owner_reference(owner)])
 
 
 async def claim(

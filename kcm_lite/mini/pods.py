@@ -35,17 +35,6 @@ def new_pod(owner: Object) -> Object:
     return {"metadata": metadata, "spec": template["spec"]}
 
 
-async def create_pod(controller: Controller, pod: Object) -> None:
-    """Create one pod, and expect its event, which can arrive before the response."""
-    key = key_to_sync(controller, pod)
-    controller.expectations.raise_creations(key)
-    try:
-        await controller.client.create("Pod", pod)
-    except Exception:
-        controller.expectations.lower_creations(key)
-        raise
-
-
 async def delete_pod(controller: Controller, pod: Object) -> None:
     """Delete one pod, and expect the cache to show that."""
     with ignoring("NotFound"):
@@ -58,6 +47,17 @@ async def concurrently(requests: Iterable[Awaitable[object]]) -> None:
     for result in await asyncio.gather(*requests, return_exceptions=True):
         if isinstance(result, BaseException):
             raise result
+
+
+async def create_pod(controller: Controller, pod: Object) -> None:
+    """Create one pod, and expect its event, which can arrive before the response."""
+    key = key_to_sync(controller, pod)
+    controller.expectations.raise_creations(key)
+    try:
+        await controller.client.create("Pod", pod)
+    except Exception:
+        controller.expectations.lower_creations(key)
+        raise
 
 
 async def create_pods(controller: Controller, pod: Object, count: int) -> None:

@@ -30,6 +30,15 @@ def count_old_pods(status: Object) -> int:
     return int(status.get("replicas", 0) - status.get("updatedReplicas", 0))
 
 
+def is_complete(deployment: Object, status: Object) -> bool:
+    """Return whether all pods are new, and all desired ones have become available."""
+    if count_old_pods(status) > 0:
+        return False
+    if condition(deployment, "Progressing").get("reason") == "NewReplicaSetAvailable":
+        return True  # a pod that fails later does not reopen the rollout
+    return bool(status["replicas"] == status["availableReplicas"] == size(deployment))
+
+
 def has_progressed(before: Object, after: Object) -> bool:
     """Compare two statuses. A change to the spec also counts as progress."""
     if after["observedGeneration"] != before.get("observedGeneration", 0):
@@ -38,15 +47,6 @@ def has_progressed(before: Object, after: Object) -> bool:
         if after[counter] > before.get(counter, 0):
             return True
     return count_old_pods(after) < count_old_pods(before)
-
-
-def is_complete(deployment: Object, status: Object) -> bool:
-    """Return whether all pods are new, and all desired ones have become available."""
-    if count_old_pods(status) > 0:
-        return False
-    if condition(deployment, "Progressing").get("reason") == "NewReplicaSetAvailable":
-        return True  # a pod that fails later does not reopen the rollout
-    return bool(status["replicas"] == status["availableReplicas"] == size(deployment))
 
 
 def progress_deadline(deployment: Object, last_progress: str) -> float:

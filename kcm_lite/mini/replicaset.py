@@ -17,18 +17,6 @@ from .pods import (
 )
 
 
-async def manage_replicas(
-    controller: Controller, rs: Object, pods: list[Object]
-) -> None:
-    """Create the missing pods, or delete the surplus."""
-    missing = rs["spec"]["replicas"] - len(pods)
-    if missing > 0:
-        await create_pods(controller, new_pod(rs), missing)
-    elif missing < 0:
-        surplus = sorted(pods, key=deletion_rank)[:-missing]
-        await concurrently(delete_pod(controller, pod) for pod in surplus)
-
-
 async def report_replicas(
     controller: Controller, rs: Object, pods: list[Object]
 ) -> None:
@@ -54,6 +42,19 @@ async def report_replicas(
         "observedGeneration": rs["metadata"]["generation"],
     }
     await update_status(controller, rs, **status)
+
+
+async def manage_replicas(
+    controller: Controller, rs: Object, pods: list[Object]
+) -> None:
+    """Create the missing pods, or delete the surplus."""
+    desired = rs["spec"]["replicas"]
+    if len(pods) < desired:
+        await create_pods(controller, new_pod(rs), desired - len(pods))
+    elif len(pods) > desired:
+        count = len(pods) - desired
+        surplus = sorted(pods, key=deletion_rank)[:count]
+        await concurrently(delete_pod(controller, pod) for pod in surplus)
 
 
 async def sync_replica_set(controller: Controller, key: str) -> None:

@@ -27,24 +27,6 @@ def size(obj: Object) -> int:
     return int(obj["spec"]["replicas"])
 
 
-def with_desired_replicas(rs: Object, deployment: Object) -> Object:
-    """Return a copy of the ReplicaSet that records the Deployment's replica count."""
-    return with_annotations(rs, {DESIRED_REPLICAS: str(size(deployment))})
-
-
-def is_rescaled(deployment: Object, rs: Object) -> bool:
-    """Return whether `replicas` has changed since the ReplicaSet recorded it."""
-    recorded = rs["metadata"].get("annotations", {}).get(DESIRED_REPLICAS)
-    return recorded is not None and recorded != str(size(deployment))
-
-
-async def set_size(rollout: Rollout, rs: Object, replicas: int) -> None:
-    """Scale one ReplicaSet, and record the Deployment's count in the same write."""
-    if replicas != size(rs):
-        rs = with_desired_replicas(rs, rollout.deployment)
-        await rollout.controller.client.update(changed(rs, "spec", replicas=replicas))
-
-
 def in_pods(margin: int | str, desired: int) -> float:
     """Convert a margin such as 3 or "25%" to a number of pods."""
     if isinstance(margin, str):
@@ -124,14 +106,10 @@ def active_replica_sets(rollout: Rollout) -> list[Object]:
     return [rs for rs in all_replica_sets(rollout) if size(rs) > 0]
 
 
-async def record_desired_replicas(rollout: Rollout, rs: Object) -> None:
-    """Record the Deployment's count in a ReplicaSet that keeps its size.
-
-    Otherwise every later sync would be a scaling event too, and would never roll out.
-    """
-    if is_rescaled(rollout.deployment, rs):
-        rs = with_desired_replicas(rs, rollout.deployment)
-        await rollout.controller.client.update(rs)
+def is_rescaled(deployment: Object, rs: Object) -> bool:
+    """Return whether `replicas` has changed since the ReplicaSet recorded it."""
+    recorded = rs["metadata"].get("annotations", {}).get(DESIRED_REPLICAS)
+    return recorded is not None and recorded != str(size(deployment))
 
 
 def needs_proportional_scaling(rollout: Rollout) -> bool:
@@ -151,6 +129,28 @@ def needs_proportional_scaling(rollout: Rollout) -> bool:
     # Otherwise, it makes the sizes add up to the maximum.
     _, maximum = limits(deployment)
     return sum(size(rs) for rs in active) != maximum
+
+
+def with_desired_replicas(rs: Object, deployment: Object) -> Object:
+    """Return a copy of the ReplicaSet that records the Deployment's replica count."""
+    return with_annotations(rs, {DESIRED_REPLICAS: str(size(deployment))})
+
+
+async def set_size(rollout: Rollout, rs: Object, replicas: int) -> None:
+    """Scale one ReplicaSet, and record the Deployment's count in the same write."""
+    if replicas != size(rs):
+        rs = with_desired_replicas(rs, rollout.deployment)
+        await rollout.controller.client.update(changed(rs, "spec", replicas=replicas))
+
+
+async def record_desired_replicas(rollout: Rollout, rs: Object) -> None:
+    """Record the Deployment's count in a ReplicaSet that keeps its size.
+
+    Otherwise every later sync would be a scaling event too, and would never roll out.
+    """
+    if is_rescaled(rollout.deployment, rs):
+        rs = with_desired_replicas(rs, rollout.deployment)
+        await rollout.controller.client.update(rs)
 
 
 async def scale(rollout: Rollout) -> None:

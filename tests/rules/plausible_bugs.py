@@ -22,11 +22,11 @@ FIRST = {
     ),
     "the text False counts as ready": ('.get("status") == "True"', '.get("status") is not None'),
     "a negative annotation counts as 0": ('text.removeprefix("-").isdecimal()', "text.isdecimal()"),
-    "the surplus slice has the wrong sign": ("rank)[:-missing]", "rank)[:missing]"),
+    "the surplus slice has the wrong sign": ("rank)[:count]", "rank)[:-count]"),
     "availability waits for the last pod": ("min(waiting) - now", "max(waiting) - now"),
     "the backoff is sorted by name": ("key=finished_at", "key=key_of"),
     "a requeue gets a time for a delay": ("key_of(job), deadline - now)", "key_of(job), deadline)"),
-    "the counters are overwritten": ('job["status"].get(name, 0) + len(', "len("),
+    "the counters are overwritten": ('job["status"].get("succeeded", 0) + len(', "len("),
     "the template's labels are not copied": (
         'dict(template["metadata"].get("labels", {}))',
         'template["metadata"].get("labels", {})',
@@ -37,8 +37,8 @@ FIRST = {
         'len(old) - deployment["spec"]["revisionHistoryLimit"]',
     ),
     "Recreate waits for any old ReplicaSet": (
-        "return all(has_stopped(",
-        "return not old or any(has_stopped(",
+        "if all(has_stopped(",
+        "if not rollout.old or any(has_stopped(",
     ),
     "an Event compares with the Deployment": (
         '"up" if replicas > size(rs)',
@@ -72,8 +72,8 @@ SECOND = {
     ),
     "any owner counts as the controller": (' if ref.get("controller"))', ")"),
     "a status is written only if all fields differ": (
-        "any((status.get(name) or None)",
-        "all((status.get(name) or None)",
+        "        if stored != value:\n            return True\n    return False",
+        "        if stored == value:\n            return False\n    return True",
     ),
     "the bucket starts empty": ("self.tokens = float(burst)", "self.tokens = 0.0"),
     "a batch hides its errors": ("            raise result", "            return"),
@@ -90,14 +90,17 @@ SECOND = {
         'parse_time(status["startTime"])',
         'parse_time(job["metadata"]["creationTimestamp"])',
     ),
-    "restarts are assigned and not added": ("restarts += sum(", "restarts = sum("),
+    "restarts are assigned and not added": ("restarts += restarts_of(", "restarts = restarts_of("),
     "all finalizers are removed": ("if tracked else others", "if tracked else []"),
-    "a percentage always has two digits": ('value.removesuffix("%")', "value[:2]"),
+    "a percentage always has two digits": ('margin.removesuffix("%")', "margin[:2]"),
     "ready pods count as available": (
         'min(rs["status"].get("availableReplicas"',
         'min(rs["status"].get("readyReplicas"',
     ),
-    "the revision is the number of ReplicaSets": ("max(revision(new), highest + 1)", "len(sets)"),
+    "the revision is the number of ReplicaSets": (
+        "max(revision(new), highest + 1)",
+        "len(old) + 1",
+    ),
     "the spare pods are never used up": ("spare -= removed", "pass"),
     "an Event is always in default": (
         'owner["namespace"], "generateName"',

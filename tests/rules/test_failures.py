@@ -19,7 +19,7 @@ from tests.rules.support import check, edited, in_one_line
 
 FIRST = "startup.syncs_existing_objects"
 NO_MINIMUM = "return max(desired - unavailable, 0), ", "return 0, "
-MISSING = '    missing = rs["spec"]["replicas"] - len(pods)'
+DESIRED = '    desired = rs["spec"]["replicas"]'
 
 
 def test_a_failure_has_the_values_the_time_the_writes_a_plot_and_the_sandbox(capsys):
@@ -29,7 +29,7 @@ def test_a_failure_has_the_values_the_time_the_writes_a_plot_and_the_sandbox(cap
         "Not yet: A rolling update keeps enough pods available",
         "Case: replicas=10, maxSurge=25%, maxUnavailable=25%",
         "At 60.1 s, the number of available pods: Expected: at least 8 Actual: 0",
-        "roll_out updates the ReplicaSet of app:1: replicas 10 -> 0",
+        "set_size updates the ReplicaSet of app:1: replicas 10 -> 0",
         "See book/5_deployment.ipynb#Rolling-update",
     ):
         assert text in in_one_line(output)
@@ -66,25 +66,25 @@ def low_limits(monkeypatch):
 @pytest.mark.parametrize(
     ("old", "new", "diagnosis", "line"),
     [
-        (MISSING, '    missing = rs["oops"]', "has raised KeyError: 'oops'", 'rs["oops"]'),
+        (DESIRED, '    desired = rs["oops"]', "has raised KeyError: 'oops'", 'rs["oops"]'),
         (
-            MISSING,
-            f"    raise SystemExit(3)\n{MISSING}",
+            DESIRED,
+            f"    raise SystemExit(3)\n{DESIRED}",
             "has raised SystemExit: 3",
             "raise System",
         ),
         ("    options = parse_flags(", "    options = 1 / 0 + (", "Before the start", "1 / 0"),
         (
-            "await acquire(elector)\n    async",
-            "return 7\n    async",
+            "await acquire(elector)\n\n    async",
+            "return 7\n\n    async",
             "has exited",
             "return 7",
         ),
         ("informer.synced.set()", "pass", "tasks are waiting here", "informer.synced.wait()"),
         ("    batch = 1\n", "    batch = 0\n", "endless loop", "in create_pods"),
         (
-            MISSING,
-            f"    while True: await controller.client.get('ReplicaSet', key_of(rs))\n{MISSING}",
+            DESIRED,
+            f"    while True: await controller.client.get('ReplicaSet', key_of(rs))\n{DESIRED}",
             "does not stop: it has sent 100 requests",
             "while True",
         ),
@@ -94,7 +94,7 @@ def low_limits(monkeypatch):
             "is in a busy loop",
             "while True",
         ),
-        (MISSING, f"    __import__('time').sleep(60)\n{MISSING}", "time.sleep", ".sleep(60)"),
+        (DESIRED, f"    __import__('time').sleep(60)\n{DESIRED}", "time.sleep", ".sleep(60)"),
         (
             "await create_pods(",
             "create_pods(",

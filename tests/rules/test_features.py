@@ -49,8 +49,8 @@ MISTAKES = [
     ("events.records_each_change", '"generateName": "scaling-"', '"name": "x"', "have no Event"),
     (
         "events.records_nothing_else",
-        "    if replicas != size(rs):\n        direction",
-        "    if True:\n        direction",
+        "    if replicas != size(rs):\n        rs = with_desired",
+        "    if True:\n        rs = with_desired",
         "changes that have not happened",
     ),
     (
@@ -71,7 +71,7 @@ MISTAKES = [
     ("ttl.does_not_trust_a_stale_cache", 'if live["spec"]', 'if job["spec"]', "TTL is raised"),
     (
         "proportional.scales_up",
-        "limits(deployment)[1] if desired else 0",
+        "maximum if desired else 0",
         "desired",
         "Expected: app:1=15 to 16",
     ),
@@ -84,7 +84,12 @@ MISTAKES = [
     ("indexed.tells_each_pod_its_index", '["containers"] + ', '["containers"][:1] + ', "sidecar"),
     ("indexed.runs_each_index_once", "free[:count]", "sorted(free, key=str)[:count]", "2, 10"),
     ("indexed.runs_each_index_once", "await delete_surplus(", "print(", "parallelism drops"),
-    ("indexed.retries_a_failed_index", "failed > limit", "False", "backoffLimit is 1"),
+    (
+        "indexed.retries_a_failed_index",
+        'job["status"].get("failed", 0) > limit',
+        "False",
+        "backoffLimit is 1",
+    ),
     ("ttl.deletes_on_time", '(job, "Failed")', '(job, "FailureTarget")', "exceeds its deadline"),
     (
         "events.records_nothing_else",
@@ -95,14 +100,14 @@ MISTAKES = [
     ),
     (
         "proportional.scales_during_a_pause",
-        "limits(deployment)[1]",
-        "math.ceil(desired * 1.25)",
+        "total = maximum",
+        "total = math.ceil(desired * 1.25)",
         "maxSurge is 2",
     ),
     (
         "proportional.drops_old_pods_when_saturated",
-        "available(sets[-1]) == size(sets[-1])",
-        "size(sets[-1])",
+        "available(latest) == size(latest)",
+        "size(latest)",
         "Expected: app:1=1, app:2=1",
     ),
 ]
@@ -154,8 +159,8 @@ def with_code(cell_id, code):
 @pytest.mark.parametrize(
     ("code", "message"),
     [
-        ("plain = resize\ndef resize(): plain()", "the earlier resize does not exist here"),
-        ("def resize(rs): revision(rs)", "Put `from .deployment import revision` inside"),
+        ("plain = scale\ndef scale(): plain()", "the earlier scale does not exist here"),
+        ("def scale(rs): revision(rs)", "Put `from .deployment import revision` inside"),
         ("from .deployment import revision", "is circular. Put `from .deployment import revision`"),
         ("from .rollout import size", "Remove it"),
     ],
