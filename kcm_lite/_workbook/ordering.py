@@ -1,8 +1,8 @@
 """Order a module's statements so that its file reads from top to bottom.
 
-The lessons might define ``sync``, then ``LIMIT``, then a ``helper`` that a later version of ``sync``
-calls. The file has ``LIMIT``, ``helper`` and ``sync``: the constants come first, then
-the classes, and each definition follows those that it mentions.
+The lessons might define ``sync``, then ``LIMIT``, and then a ``helper`` that a later version of
+``sync`` calls. The file has ``LIMIT``, ``helper`` and ``sync``: the constants come first, then the
+classes, and each definition follows those that it mentions.
 
 A reader's module must still do the same when it is imported. Nothing moves past a statement that
 may run the package's code or change its objects, such as ``SUPPORTED.add("suspend")``. Between two
@@ -12,11 +12,13 @@ of those, statements also keep their order if one binds a name that the other bi
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
+REFLECTION = frozenset({"globals", "locals", "vars", "dir", "eval", "exec", "sys", "inspect"})
+"""A statement that evaluates one of these can reach any definition without naming it."""
 
 
 @dataclass(frozen=True)
@@ -24,22 +26,26 @@ class _Facts:
     """What the order needs to know about a statement.
 
     Attributes:
+        node: Its syntax tree.
         name: The name that it defines, which is empty unless that is all that it does.
-        is_assignment: Whether that name is not a function or a class.
-        is_class: Whether it is a class.
         mentions: All names that it reads, in the order of the text.
         evaluates: Those that it needs when the module is imported.
-        passes: Those that are part of a call or a decorator at that time.
-        is_subclass: Whether it is a class whose base may record it in ``__init_subclass__``.
+        in_calls: Those that are part of a call or a decorator at that time.
+        in_lookups: Those whose attributes or items it reads at that time.
+        bases: Those that a class inherits from.
     """
 
+    node: ast.stmt
     name: str
-    is_assignment: bool
-    is_class: bool
     mentions: tuple[str, ...]
     evaluates: frozenset[str]
-    passes: frozenset[str]
-    is_subclass: bool
+    in_calls: frozenset[str]
+    in_lookups: frozenset[str]
+    bases: frozenset[str]
+
+    @property
+    def is_assignment(self) -> bool:
+        return isinstance(self.node, ast.Assign | ast.AnnAssign)
 
 
 def run_at_load(node: ast.AST) -> Iterator[ast.AST]:
@@ -58,41 +64,52 @@ def reading_order(texts: tuple[str, ...], package_names: frozenset[str]) -> tupl
         texts: The statements in the order in which they run, without the imports.
         package_names: The names that the module defines, or imports from its own package.
     """
-    facts = [_facts_of(text, package_names) for text in texts]
+    facts = [_facts_of(text) for text in texts]
     order: list[int] = []
     movable: list[int] = []
+    plain_classes: set[str] = set()  # inheriting from these runs no code
     for position, statement in enumerate(facts):
-        if statement.name and not statement.passes & package_names:
-            movable.append(position)
-        else:
+        if not _is_movable(statement, package_names, plain_classes):
             order += [*_reordered(movable, facts), position]
             movable = []
+            continue
+        movable.append(position)
+        if isinstance(statement.node, ast.ClassDef) and "__init_subclass__" not in texts[position]:
+            plain_classes.add(statement.name)
     return (*order, *_reordered(movable, facts))
+
+
+def _is_movable(statement: _Facts, package_names: frozenset[str], plain: Collection[str]) -> bool:
+    may_run = statement.in_calls | statement.in_lookups | statement.bases.difference(plain)
+    if may_run & package_names or statement.evaluates & REFLECTION:
+        return False
+    return bool(statement.name)
 
 
 def _reordered(positions: Sequence[int], facts: Sequence[_Facts]) -> list[int]:
     waiting = _preferred_order(positions, facts)
+
+    def is_next(position: int) -> bool:
+        earlier = (facts[other] for other in waiting if other < position)
+        return not any(_must_keep_order(other, facts[position]) for other in earlier)
+
     order = []
     while waiting:
-        for position in waiting:
-            earlier = [facts[other] for other in waiting if other < position]
-            if not any(_must_keep_order(other, facts[position]) for other in earlier):
-                break
-        waiting.remove(position)
-        order.append(position)
+        order.append(next(filter(is_next, waiting)))
+        waiting.remove(order[-1])
     return order
 
 
 def _preferred_order(positions: Sequence[int], facts: Sequence[_Facts]) -> list[int]:
     by_name = {facts[position].name: position for position in positions}
-    definitions = {facts[p].name for p in positions if not facts[p].is_assignment}
+    definitions = {name for name in by_name if not facts[by_name[name]].is_assignment}
     mentioned = {name for position in positions for name in facts[position].mentions}
 
     def rank(position: int) -> int:
         statement = facts[position]
         if statement.is_assignment:
             return 1 if statement.evaluates & definitions else 0
-        if statement.is_class:
+        if isinstance(statement.node, ast.ClassDef):
             return 2
         # Starting from the main functions puts their steps in the order in which they run.
         return 4 if statement.name in mentioned else 3
@@ -116,39 +133,48 @@ def _preferred_order(positions: Sequence[int], facts: Sequence[_Facts]) -> list[
 def _must_keep_order(first: _Facts, second: _Facts) -> bool:
     if first.name in (second.name, *second.evaluates) or second.name in first.evaluates:
         return True
-    if first.is_subclass and (second.is_subclass or second.is_assignment) and second.evaluates:
-        return True
-    # A call into a library can change what the next one returns, as with random numbers.
-    return bool(first.is_assignment and second.is_assignment and first.passes and second.passes)
+    # A call into a library can change what another assignment gets, as with random numbers.
+    if not (first.is_assignment and second.is_assignment):
+        return False
+    both_call = first.in_calls and second.in_calls
+    return bool(both_call or first.in_calls & second.evaluates or first.evaluates & second.in_calls)
 
 
 @lru_cache(maxsize=2000)
-def _facts_of(text: str, package_names: frozenset[str]) -> _Facts:
+def _facts_of(text: str) -> _Facts:
     node = ast.parse(text).body[0]
     at_load = list(run_at_load(node))
-    calls: list[ast.AST] = [part for part in at_load if isinstance(part, ast.Call)]
+    calls: list[ast.AST] = []
+    lookups: list[ast.AST] = []
     for part in at_load:
-        if isinstance(part, Function | ast.ClassDef):
+        if isinstance(part, ast.Call):
+            calls.append(part)
+        elif isinstance(part, ast.Attribute | ast.Subscript):
+            lookups.append(part.value)
+        elif isinstance(part, Function):
             calls += part.decorator_list
-        if isinstance(part, ast.ClassDef):
-            calls += part.keywords  # a metaclass
+        elif isinstance(part, ast.ClassDef):
+            calls += [*part.decorator_list, *part.keywords]  # the keywords can name a metaclass
 
     names = sorted(_names_read(ast.walk(node)), key=lambda name: (name.lineno, name.col_offset))
-    bases = {ast.unparse(base) for base in getattr(node, "bases", ())}
     binds_more = any(isinstance(part, ast.NamedExpr) for part in at_load)
     return _Facts(
+        node,
         name="" if binds_more else _defined_name(node),
-        is_assignment=not isinstance(node, Function | ast.ClassDef),
-        is_class=isinstance(node, ast.ClassDef),
         mentions=tuple(name.id for name in names),
         evaluates=frozenset(name.id for name in _names_read(at_load)),
-        passes=frozenset(name.id for call in calls for name in _names_read(ast.walk(call))),
-        is_subclass=bool(bases & package_names),
+        in_calls=_names_in(calls),
+        in_lookups=_names_in(lookups),
+        bases=_names_in(node.bases if isinstance(node, ast.ClassDef) else []),
     )
 
 
 def _names_read(nodes: Iterable[ast.AST]) -> list[ast.Name]:
     return [node for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load)]
+
+
+def _names_in(trees: Iterable[ast.AST]) -> frozenset[str]:
+    return frozenset(name.id for tree in trees for name in _names_read(ast.walk(tree)))
 
 
 def _defined_name(node: ast.stmt) -> str:

@@ -24,7 +24,7 @@ def explain_failure(config: Config, error: Exception) -> str:
     if not config.kubeconfig:
         return f"cannot use the ServiceAccount: {error}"
 
-    # kubectl supports every way to log in, so it would not show that problem. We go by
+    # kubectl supports more ways to log in, so it may not show that problem. We go by
     # the message, because aiohttp replaces the type of a login program's error.
     is_unsupported_login = "is not supported" in str(error)
     if is_unsupported_login:
@@ -60,6 +60,14 @@ async def open_connection(config: Config, cleanup: AsyncExitStack) -> Connection
     return connection
 
 
+def step_down_at_exit(elector: Elector, cleanup: AsyncExitStack) -> None:
+    """When `cleanup` ends, wait for any calls in threads, and then free the Lease."""
+    # `asyncio.to_thread` gets a pool of ours, because we must be able to wait for it.
+    threads = ThreadPoolExecutor()
+    asyncio.get_running_loop().set_default_executor(threads)
+    cleanup.push_async_callback(step_down, elector, threads)
+
+
 async def connect_and_run(config: Config, run: Run = run) -> None:
     """Connect, run the manager, and step down however that ends."""
     async with AsyncExitStack() as cleanup:
@@ -68,11 +76,8 @@ async def connect_and_run(config: Config, run: Run = run) -> None:
             log.info("Note that this manager has no garbage collector")
 
         if config.leader_elect:
-            # `run` has its own elector, with the same identity as this one.
-            elector = Elector(Client(connection), config.lease)
-            threads = ThreadPoolExecutor()  # `asyncio.to_thread` runs its calls here
-            asyncio.get_running_loop().set_default_executor(threads)
-            cleanup.push_async_callback(step_down, elector, threads)
+            # This elector has the same identity as the one in `run`.
+            step_down_at_exit(Elector(Client(connection), config.lease), cleanup)
 
         await run(connection, config)
 

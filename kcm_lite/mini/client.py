@@ -114,10 +114,12 @@ def path_of(kind: str, key: str = "") -> str:
     Their keys look like `default/web`, `default` and the empty string. The key of a
     cluster-scoped object is its name.
     """
-    first, _, second = key.partition("/")
-    if kind in CLUSTER_SCOPED:  # `node-1`, and we ignore any namespace before it
-        return build_path(kind, namespace="", name=second or first)
-    return build_path(kind, namespace=first, name=second)
+    prefix, _, name = key.partition("/")
+    if name:  # one object, as in `default/web`
+        return build_path(kind, namespace=prefix, name=name)
+    if kind in CLUSTER_SCOPED:  # one object, as in `node-1`, or all of them
+        return build_path(kind, namespace="", name=prefix)
+    return build_path(kind, namespace=prefix, name="")  # one namespace, or all of them
 
 
 class Client:
@@ -166,7 +168,7 @@ class Client:
     async def delete(self, obj: Object) -> None:
         """Delete an object and all that it owns, but never a newer one with its name."""
         same_object = {"uid": obj["metadata"]["uid"]}
-        # Background: the cluster deletes the owned objects after it has answered.
+        # With this policy, the owned objects are deleted after the request returns.
         options = {"preconditions": same_object, "propagationPolicy": "Background"}
         await self.send("DELETE", self.path(obj["kind"], key_of(obj)), options)
 

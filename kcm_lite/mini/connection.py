@@ -12,8 +12,8 @@ import time
 import urllib.parse
 import urllib.request
 import uuid
-from collections.abc import AsyncIterator
-from contextlib import suppress
+from collections.abc import AsyncIterator, Iterator
+from contextlib import contextmanager, suppress
 from functools import lru_cache, partial
 from pathlib import Path
 
@@ -134,6 +134,7 @@ class HTTPConnection:
             async with self.session.get(url, timeout=limit) as response:
                 if response.status >= 400:
                     yield await failure_in(response)
+                    return
                 async for line in response.content:
                     yield json.loads(line, object_hook=with_shared_parts)
         except (aiohttp.ClientError, TimeoutError, json.JSONDecodeError) as error:
@@ -150,28 +151,34 @@ def read_kubeconfig(path: Path) -> Object:
         numbers = sorted({mark.line + 1 for mark in marks})
         lines = " to ".join(f"line {number}" for number in numbers)
         raise ValueError(f"it is invalid YAML; check {lines}") from None
-    except (yaml.YAMLError, TypeError, ValueError):
+    except (yaml.YAMLError, TypeError, ValueError, LookupError):
         raise ValueError(WRONG_STRUCTURE) from None
     return kubeconfig
 
 
-def find_entry(kubeconfig: Object, section: str, parent: Object, field: str) -> Object:
-    """Return the context, cluster or user whose name is in `parent[field]`."""
+@contextmanager
+def checking_structure() -> Iterator[None]:
+    """Turn the errors from reading a malformed kubeconfig into a message."""
     try:
-        name = parent[field]  # such as kubeconfig["current-context"]
-        listed = kubeconfig.get(f"{section}s") or []  # such as its "contexts"
-        entries = {entry["name"]: entry[section] for entry in listed}
-        found = dict(entries[name]) if name in entries else None
+        yield
     except KeyError as error:
         raise ValueError(f"{error} is missing; check the current context") from None
     except (TypeError, ValueError):
         raise ValueError(WRONG_STRUCTURE) from None
 
-    if found is None and not name:
+
+def find_entry(kubeconfig: Object, section: str, parent: Object, field: str) -> Object:
+    """Return the context, cluster or user whose name is in `parent[field]`."""
+    with checking_structure():
+        name = parent[field]  # such as kubeconfig["current-context"]
+        listed = kubeconfig.get(f"{section}s") or []  # such as its "contexts"
+        entries = {entry["name"]: entry[section] for entry in listed}
+        if name in entries:
+            return dict(entries[name])
+
+    if not name:
         raise ValueError(f"{field} is empty; set it to the name of a {section}")
-    if found is None:
-        raise ValueError(f"{field} {name!r} is missing from {section}s; add it")
-    return found
+    raise ValueError(f"{field} {name!r} is missing from {section}s; add it")
 
 
 def read_context(path: Path) -> Object:

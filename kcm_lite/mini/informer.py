@@ -73,21 +73,26 @@ class InformerConnection:
         self.delay = 1  # seconds between the next failure and the list after it
 
     async def back_off(self, seconds_since_list: float) -> None:
-        """Wait after a failure, and double the delay for the next one."""
+        """Wait until `delay` has passed since a failure, and double it for the next."""
         if seconds_since_list > RECOVERY_TIME:
             self.delay = 1
-        await asyncio.sleep(self.delay - 1)  # `run_informer` has waited for one second
+
+        already_waited = 1  # `run_informer` sleeps that long after each failure
+        await asyncio.sleep(self.delay - already_waited)
         self.delay = min(2 * self.delay, MAX_LIST_DELAY)
 
     async def request(self, method: str, path: str, body: Object | None) -> Object:
-        """Send a list request. Each one but the first follows a failure."""
+        """Send a list request, after a backoff unless it is the first one."""
         loop = asyncio.get_running_loop()
+
+        # `follow` resumes a watch that ends, so an informer lists again only if its
+        # list or its watch has failed.
         if self.listed_at is not None:
             WATCH_FAILURES[path] += 1
             await self.back_off(loop.time() - self.listed_at)
 
         self.listed_at = loop.time()
-        self.bookmark = ""
+        self.bookmark = ""  # the list brings a newer resourceVersion
         return await self.inner.request(method, with_query(path, self.query), body)
 
     async def stream(self, path: str) -> AsyncIterator[Object]:
@@ -124,7 +129,7 @@ async def run_informer(client: Client, kind: str, informer: Informer) -> None:
     while True:
         try:
             objects, since = await list_all(client, kind)
-            # We pop each object, so that no old version stays here during the watch.
+            # Popping empties `objects`, or it would stay in memory during the watch.
             for key in list(informer.cache):
                 informer.store(key, objects.pop(key, None))  # None if it was deleted
             for key in list(objects):  # the rest are new

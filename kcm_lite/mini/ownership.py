@@ -20,7 +20,7 @@ def key_to_sync(controller: Controller, child: Object) -> str:
 
 
 def enqueue_owner(controller: Controller, child: Object) -> None:
-    """Enqueue the child's owner, if that has the controller's kind."""
+    """Enqueue the child's owner, unless that is of a kind that we do not sync."""
     if controller_of(child).get("kind") == controller.kind:
         controller.queue.add(key_to_sync(controller, child))
 
@@ -65,7 +65,7 @@ def enqueue_adopters(controller: Controller, orphan: Object) -> None:
     """Enqueue each owner whose selector matches, unless it is in another namespace."""
     namespace = orphan["metadata"].get("namespace")
     for key, owner in controller.cache.items():
-        owner_namespace = owner["metadata"].get("namespace")
+        owner_namespace, _, _ = key.rpartition("/")  # empty if it is cluster-scoped
         if namespace and owner_namespace and namespace != owner_namespace:
             continue
         if selects(owner, orphan):
@@ -73,7 +73,7 @@ def enqueue_adopters(controller: Controller, orphan: Object) -> None:
 
 
 def observe_creation(controller: Controller, child: Object) -> None:
-    """Lower the expectations of the child's owner, if it has the controller's kind."""
+    """Lower the counter of the child's owner, if that is of the kind that we sync."""
     if controller_of(child).get("kind") == controller.kind:
         controller.expectations.lower_creations(key_to_sync(controller, child))
 
@@ -163,7 +163,7 @@ def owner_reference(owner: Object) -> Object:
         "name": owner["metadata"]["name"],
         "uid": owner["metadata"]["uid"],
         "controller": True,
-        "blockOwnerDeletion": True,  # a deletion that waits for children waits for ours
+        "blockOwnerDeletion": True,
     }
 
 

@@ -31,7 +31,7 @@ def count_old_pods(status: Object) -> int:
 
 
 def is_complete(deployment: Object, status: Object) -> bool:
-    """Return whether all pods are new, and all desired ones have become available."""
+    """Return whether all pods are new, and the rollout has finished by now."""
     if count_old_pods(status) > 0:
         return False
     if condition(deployment, "Progressing").get("reason") == "NewReplicaSetAvailable":

@@ -26,7 +26,7 @@ async def report_replicas(
     now = controller.client.now()
 
     waiting = []  # the times at which ready pods will become available
-    if delay > 0:  # otherwise we ignore the times, because a node's clock can be ahead
+    if delay > 0:  # otherwise ready is enough, even if the node's clock is ahead
         for pod in ready:
             ready_since = parse_time(condition(pod, "Ready")["lastTransitionTime"])
             if ready_since + delay > now:

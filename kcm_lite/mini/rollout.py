@@ -120,13 +120,15 @@ def needs_proportional_scaling(rollout: Rollout) -> bool:
         return False
     if any(is_rescaled(deployment, rs) for rs in active):
         return True
+    if not deployment["spec"].get("paused"):
+        return False
 
-    # During a pause, it empties the old ReplicaSets if the latest has enough pods.
+    # During a pause, Kubernetes may empty the old ReplicaSets if they are not needed.
     latest = all_replica_sets(rollout)[-1]
     if available(latest) == size(deployment):
         return True
 
-    # Otherwise, it makes the sizes add up to the maximum.
+    # Otherwise, Kubernetes makes the sizes add up to the maximum.
     _, maximum = limits(deployment)
     return sum(size(rs) for rs in active) != maximum
 
@@ -162,10 +164,10 @@ async def scale(rollout: Rollout) -> None:
     desired = size(rollout.deployment)
     replica_sets = all_replica_sets(rollout)
     active = active_replica_sets(rollout)
-    if len(active) == 1 and size(active[0]) != desired:
+    if replica_sets and not active:  # all are empty, so the latest one gets the pods
+        await set_size(rollout, replica_sets[-1], desired)
+    elif len(active) == 1 and size(active[0]) != desired:
         await set_size(rollout, active[0], desired)
-    elif active:
+    else:  # several are active, or no size has to change
         for rs in active:
             await record_desired_replicas(rollout, rs)
-    elif replica_sets:  # all are empty, so the latest one gets the pods
-        await set_size(rollout, replica_sets[-1], desired)

@@ -48,7 +48,6 @@ FIXES = {
     "slow-start": "replicaset.starts_slowly",
     "manage-replicas": "replicaset.deletes_the_least_ready_pod",
     "watch-orphans": "replicaset.adopts_orphans",
-    "check-owner": "replicaset.checks_the_owner_before_an_adoption",
     "selects": "replicaset.honors_match_expressions",
     "report-replicas": "replicaset.reports_its_pods",
     "job-waits": "job.backs_off",
@@ -56,8 +55,7 @@ FIXES = {
     "three-writes": "job.survives_a_crash",
     "release-orphans": "job.releases_the_pods_of_a_deleted_job",
     "job-stops": "job.stops_at_the_deadline",
-    "track-again": "job.does_not_count_surplus_pods",
-    "job-adopts": "job.counts_an_adopted_pod",
+    "delete-surplus": "job.does_not_count_surplus_pods",
     "job-unsupported": "job.never_ignores_a_field",
     "rolling-roll-out": "deployment.keeps_its_limits",
     "deployment-creates-last": "deployment.recreate_creates_the_replica_set_last",
@@ -121,6 +119,7 @@ BUGS = {
         "all(has_stopped(",
         "not rollout.old or any(has_stopped(",
     ),
+    "replicaset.checks_the_owner_before_an_adoption": ("await may_adopt(client, owner)", "True"),
     "job.backs_off": ('get("containerStatuses", [])', 'get("containerStatuses", [])[:1]'),
 }
 """For rules that no earlier version of the finished manager breaks."""
