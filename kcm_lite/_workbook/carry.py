@@ -3,11 +3,12 @@
 For example, a reader has changed one line of ``connect`` in chapter 2. The book has since moved
 that cell to page 7, and corrected another line. The result has the cell on page 7, with both
 changes. If both had changed the same line, it would have the reader's text, as a conflict. If the
-book had dropped the cell, the edit would be an `Obstacle`.
+book had dropped the cell, or no longer called ``connect``, the edit would be an `Obstacle`.
 """
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -17,7 +18,8 @@ from kcm_lite._workbook.directives import respelled
 from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.edits import lost_edits, rearranged_cells
 from kcm_lite._workbook.merge import lacks_changes, merge
-from kcm_lite._workbook.modules import answer_in, parse
+from kcm_lite._workbook.modules import Module, Statement, answer_in, assemble, parse
+from kcm_lite._workbook.references import Name, reachable, references
 from kcm_lite._workbook.shapes import is_same_code
 
 
@@ -86,6 +88,8 @@ def carry(
     """
     cells, conflicts = _apply(edits, start, target)
     with suppress(SyntaxError):  # loading the package reports that
+        for edition in dict.fromkeys(edit.edition for edit in edits):
+            _check_effects([edit for edit in edits if edit.edition == edition], cells, target)
         _check_replacements(edits, cells, target)
     return cells, conflicts
 
@@ -151,3 +155,74 @@ def _check_replacements(edits: Sequence[Edit], cells: Sequence[Cell], target: Ed
                 f"You have edited {old.name} in {edit.cell.filename}, but "
                 f"{new.cell.filename} replaces that definition there."
             )
+
+
+def _check_effects(edits: Sequence[Edit], cells: Sequence[Cell], target: Edition) -> None:
+    """Reject an edit that takes effect in its own edition, but not here.
+
+    The text of such an edit can merge without a conflict, and the package can pass every trial.
+    For example, the reader has replaced a function that the target no longer calls.
+
+    Args:
+        edits: The edits to one edition.
+        cells: The target's cells, with all edits.
+        target: Their edition.
+    """
+    edition = edits[0].edition
+    own = assemble(_apply(edits, edition.cells, edition)[0])
+    merged = assemble(cells)
+    before, after = _definitions(own), _definitions(merged)
+    book = _definitions(assemble(target.cells))
+
+    # A definition that nothing used in its own edition is for other programs, or for later.
+    used_before = set[Name]().union(*references(own).values())
+    uses = references(merged)
+    roots = [name for name in uses if name in book or name not in used_before]
+    in_use = reachable(roots, uses)
+
+    module_of = {cell.id: cell.module for cell in cells}
+    for edit in edits:
+        lost = []
+        for base, mine in _changed_definitions(edit):
+            final = before.get((edit.cell.module, mine.name))
+            if not final or final.cell.id != edit.cell.id:
+                continue  # a later cell replaces it in its own edition too
+            name = module_of[edit.cell.id], mine.name
+            if name not in after or name not in in_use:
+                lost.append(mine.name)
+            elif name in book and _lacks_edit(after[name], book[name], base, mine):
+                raise Obstacle(
+                    f"You have edited {mine.name} in {edit.cell.filename}, but "
+                    f"{book[name].cell.filename} replaces that definition there."
+                )
+        if lost:
+            raise Obstacle(
+                f"You have edited {', '.join(lost)} in {edit.cell.filename}, but the package "
+                "does not use that code there."
+            )
+
+
+def _definitions(modules: dict[str, Module]) -> dict[Name, Statement]:
+    return {(name, each.name): each for name, module in modules.items() for each in module.body}
+
+
+def _changed_definitions(edit: Edit) -> Iterator[tuple[str, Statement]]:
+    """Yield each definition whose code the reader has written, after the text that it had."""
+    if edit.cell.target:
+        return  # an answer takes the place of the book's version, wherever that is
+    bases = {each.name: each for each in parse(replace(edit.cell, source=edit.base))}
+    for mine in parse(edit.cell):
+        base = bases.get(mine.name)
+        if mine.name not in ("", "__doc__") and not (base and _has_same_effect(base, mine)):
+            yield base.text if base else "", mine
+
+
+def _lacks_edit(merged: Statement, book: Statement, base: str, mine: Statement) -> bool:
+    """Return whether a definition is still the book's, although that does not have the edit."""
+    if not _has_same_effect(merged, book) or _has_same_effect(mine, book):
+        return False
+    return merge(base, mine.text, book.text) != book.text
+
+
+def _has_same_effect(one: Statement, other: Statement) -> bool:
+    return ast.dump(one.node) == ast.dump(other.node)

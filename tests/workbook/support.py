@@ -1,9 +1,11 @@
 """Small stand-ins for the chapters of the first part, and their released versions."""
 
+import json
+import re
 import zipfile
 
 from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import NOTEBOOKS, Cell
+from kcm_lite._workbook.cells import NOTEBOOKS, Cell, source_of
 from kcm_lite._workbook.edits import header
 from tests.support.tools import ROOT, code, write_notebook
 from tests.support.trials import evenly_spaced
@@ -69,3 +71,11 @@ def released_source(cell_id, release="6816c2e"):
     """Return the text that the site's editor had for an exported cell in a release."""
     (cell,) = (cell for cell in edition(release).cells if cell.id == cell_id)
     return cell.source[len(header(cell)) :]
+
+
+def released_solution(cell_id, release):
+    """Return the printed solution for a feature's cell in a release, without its directive."""
+    with zipfile.ZipFile(ROOT / f"tests/data/released/first_part-{release}.zip") as archive:
+        cells = json.loads(archive.read("7_run_your_manager.ipynb"))["cells"]
+    (text,) = (source_of(cell) for cell in cells if cell["id"] == f"{cell_id}-solution")
+    return re.search(r"(?s)```python\n#\| export \S+\n(.*?)\n```", text)[1]

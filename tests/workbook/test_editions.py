@@ -23,7 +23,8 @@ from kcm_lite.notebook._chapters.folder import Folder
 from tests.support.programs import unavailable
 from tests.support.tools import code, write_notebook
 from tests.support.trials import evenly_spaced
-from tests.workbook.support import edition, exported, released_notebooks
+from tests.work.support import cell_of
+from tests.workbook.support import edition, exported, released_notebooks, released_solution
 
 RELEASES = [each.release for each in editions.released()]
 SIGNATURE = "def parse_flags("
@@ -142,6 +143,74 @@ def test_an_edit_that_would_be_lost_is_an_obstacle(edited, start, message):
         carried([edited if cell.id == edited.id else cell for cell in OLD], start)
 
 
+def function(name, body="pass"):
+    return f"def {name}():\n    {body}\n\n\n"
+
+
+CALLS = [
+    exported("steps", function("helper") + function("step", "helper()") + function("moving")),
+    exported("sync", "from .pods import step\n" + function("sync", "step()"), "job"),
+    exported("own", "# Write here.", chapter=2),
+]
+OTHER_CALLS = [
+    exported("steps", function("stride")),
+    exported(
+        "sync", "from .pods import stride\n" + function("sync", "step = stride(); step"), "job"
+    ),
+    exported("moved", function("moving")),
+    CALLS[2],
+]
+"""This edition has replaced ``step`` and its helper, and has moved a function to another cell."""
+
+
+def with_other_calls(cell_id, old, new):
+    cells = [replace(c, source=c.source.replace(old, new)) if c.id == cell_id else c for c in CALLS]
+    (edit,) = edits_in(Edition("old", CALLS), cells, CHAPTERS)
+    return carry([edit], OTHER_CALLS, Edition("new", OTHER_CALLS))[0]
+
+
+@pytest.mark.parametrize(
+    ("edit", "message"),
+    [
+        (("own", "here.", "\n" + function("step")), "step in <chapter 2, cell own>, .* not use"),
+        (("own", "here.", "\n" + function("helper", "1")), "helper in .* not use"),
+        (("steps", "helper()\n", "helper(); 1\n"), "step in <chapter 1, cell steps>, .* not use"),
+        (("steps", "helper():\n    pass", "helper():\n    1"), "helper in .* not use"),
+        # The line would merge into the function that now ends the cell.
+        (("steps", "moving():\n    pass", "moving():\n    pass\n    1"), "moving in .*cell moved>"),
+    ],
+)
+def test_an_edit_that_would_no_longer_take_effect_is_an_obstacle(edit, message):
+    with pytest.raises(Obstacle, match=message):
+        with_other_calls(*edit)
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        function("for_my_script", "mine()") + function("mine"),
+        function("mine") + function("moving", "mine()"),
+        function("stride", "1"),
+    ],
+)
+def test_code_that_is_as_useful_as_before_merges(code):
+    assert code.strip() in with_other_calls("own", "here.", f"\n{code}")[-1].source
+
+
+@pytest.mark.parametrize("feature", ["events", "proportional"])
+def test_an_answer_that_the_book_no_longer_calls_keeps_its_edition(tmp_path, download, feature):
+    path = released_notebooks(tmp_path, f"{NOTEBOOKS[6]}.ipynb", release="7955c761")
+    path /= f"{NOTEBOOKS[6]}.ipynb"
+    answer = released_solution(f"feature-{feature}", "7955c761")
+    notebook = json.loads(path.read_bytes())
+    cell_of(notebook, f"feature-{feature}")["source"].append(f"\n{answer}")
+    path.write_text(json.dumps(notebook))
+    output, files = download()
+    assert "your earlier edition" in output and f"cell feature-{feature}>, but" in output
+    assert "set_size" not in files["my_manager/rollout.py"].decode()
+    assert answer.rpartition("\n\n\n")[2] in files["my_manager/rollout.py"].decode()
+
+
 def test_the_last_release_has_its_edition():
     header = RECORD.read_text(encoding="utf-8").partition("\n")[0]
     assert header.split()[-1] == RELEASES[-1], "run: make release COMMIT=..."
@@ -249,14 +318,14 @@ def test_an_edit_follows_its_cell_into_another_chapter(tmp_path, download):
 
 def test_edits_beside_the_fix_for_adopted_pods_merge_with_it(tmp_path, download):
     released_notebooks(tmp_path, release="c1e00257")
-    lines = ["namespace = owner_key(last)", "claimed = []", "restarts = 0"]
+    lines = ["claimed = []", 'fields = ", ".join(unsupported_fields(job))']
     for line in lines:
         change(tmp_path, line, f"{line}  # Mine")
     output, files = download()
     source = (files["my_manager/ownership.py"] + files["my_manager/job.py"]).decode()
     assert "Warning" not in output
     assert source.count("# Mine") == len(lines)
-    assert "prepare(adopted)" in source and "lambda pod: set_tracked" in source
+    assert "update(prepare(" in source and "lambda pod: set_tracked" in source
 
 
 def test_a_conflict_keeps_the_readers_cell_with_a_warning(tmp_path, download):

@@ -22,7 +22,14 @@ from tests.notebook.support import read
 from tests.support.tools import ROOT
 from tests.support.trials import CHECKS, SKIPPED_CHECKS, chosen
 from tests.workbook.on_site import run
-from tests.workbook.support import BOOK, released_source, save, tried_editions
+from tests.workbook.support import (
+    BOOK,
+    edition,
+    released_solution,
+    released_source,
+    save,
+    tried_editions,
+)
 
 PLOT_OR_PLAYER = re.compile(r"^\[Plot\]|\n +\d+\.\d{3} s  ")
 WITHOUT = "This example runs without your experiment with"
@@ -263,6 +270,37 @@ def test_a_draft_that_does_not_fit_stops_its_chapter_and_downloads_its_own_editi
     assert "# Mine" in downloaded(output, "my_manager/options.py")
     assert "log_level" not in downloaded(output, "my_manager/options.py")
     assert "DURATION = 30" in downloaded(output, "my_manager/leaderelection.py")
+
+
+def run_released_answers(cell, *features):
+    """Run a cell with the printed solutions of 0.11.0, below the instructions in their cells."""
+    edits = {}
+    for cell_id in (f"feature-{feature}" for feature in features):
+        base = released_source(cell_id, "7955c761")
+        edits[cell_id] = base, f"{base}\n{released_solution(cell_id, '7955c761')}"
+    return run_old(cell, edits, "7955c761", edition("7955c761").id)
+
+
+@pytest.mark.parametrize("feature", ["events", "proportional"])
+def test_a_draft_that_would_have_no_effect_is_named_and_keeps_its_edition(
+    tmp_path, monkeypatch, feature
+):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(library, "build", bytes)
+    output = run_released_answers("job-scratch", feature)
+    assert "traceback" not in output and "merged" not in output
+    output = run_released_answers("closing-scratch", feature)
+    assert f"cell feature-{feature}>, but the package does not use" in output["traceback"]
+    assert "merged" not in output
+    output = run_released_answers("closing-download", feature)
+    assert "your earlier edition" in output["text"] and "merged" not in output
+    assert "await roll_out(" in downloaded(output, "my_manager/deployment.py")
+
+
+def test_drafts_of_features_that_still_take_effect_become_current_ones():
+    output = run_released_answers("closing-scratch", "suspend", "indexed")
+    assert list(output["merged"]) == ["feature-indexed", "feature-suspend"]
+    assert "traceback" not in output and "warning" not in output
 
 
 def test_a_draft_for_another_toolkit_keeps_its_edition():
