@@ -50,7 +50,7 @@ def marked(code, **more):
         ("mine = client\n    f(\n        1,\n        {'a': mine.$\n    return", "create"),
         ("pod = pod.copy()\n    pod.$", "items"),
         ("mine = 1\n\n    $", "mine"),
-        ("$", "roll_out"),
+        ("$", "set_size"),
         ("from .$", "objects"),
         ("from .objects import key_of, $", "timestamp"),
         ("import asyncio\n    asyncio.$", "sleep"),
@@ -86,7 +86,7 @@ def test_a_description_has_the_signature_the_docstring_and_the_place():
     assert found["signature"] == "async get(kind: str, key: str) -> Object"
     assert found["doc"] == "Read one object."
     assert (found["place"]["module"], found["place"]["name"]) == ("client", "Client.get")
-    own = ask("describe", "\ndef roll_out(): pass\nroll_out$")["place"]
+    own = ask("describe", "\ndef set_size(): pass\nset_size$")["place"]
     assert (own["cell"], own["line"]) == ("feature-events", 2)
     assert ask("describe", "ensure$", cell="reliable-scratch")["place"]["module"] == "desired"
     assert ask("describe", "workload$", cell="job-scratch")["signature"].startswith("workload(kind")
@@ -94,13 +94,13 @@ def test_a_description_has_the_signature_the_docstring_and_the_place():
 
 
 def test_mistakes_are_marked_with_a_remedy():
-    found = marked(f"{SYNC}return '名', rol_out(key), sync_job, [n for n in key], n")
-    assert list(found) == ["rol_out", "sync_job", "n"]
-    assert "Did you mean roll_out?" in found["rol_out"]
+    found = marked(f"{SYNC}return '名', st_size(key), sync_job, [n for n in key], n")
+    assert list(found) == ["st_size", "sync_job", "n"]
+    assert "Did you mean set_size?" in found["st_size"]
     assert "from .job import sync_job" in found["sync_job"]
     assert marked("x = '名' + (1") == {"(": "SyntaxError: '(' was never closed"}
     assert "on line 2" in marked("if True:")[":"], "the editor's numbers start after the header"
-    assert list(marked("await roll_out()")) == ["await roll_out()"]
+    assert list(marked("await set_size()")) == ["await set_size()"]
 
 
 @pytest.mark.parametrize(

@@ -70,21 +70,26 @@ WRONG = [
     (3, BATCH, BATCH.replace("concurrently(", "asyncio.gather(*(") + ")", "whole batch"),
     (3, "create_pod(controller, pod)", 'controller.client.create("Pod", pod)', "with `create_pod`"),
     (4, REMOVE, f"try: {REMOVE}\n    except Exception: pass", "let the error escape"),
-    (4, "list(recorded.get(name, []))", "recorded.get(name, [])", "modified a cached"),
+    (
+        4,
+        'list(recorded.get("succeeded", []))',
+        'recorded.get("succeeded", [])',
+        "modified a cached",
+    ),
     (4, RECORD, "pass", "missing from the totals"),
-    (4, f"{RECORD}\n    {REMOVE}", f"{REMOVE}\n    {RECORD}", "missing from the totals"),
+    (4, RECORD, f"{REMOVE}; {RECORD}; finished = []", "missing from the totals"),
     (4, RECORD, RECORD.removeprefix("job = "), "outdated object"),
-    (4, "not in known", "", "too many"),
-    (4, "not in known", "not in uids[name]", "too many"),
-    (4, "not any(uids.values())", "not finished", "missing from the totals"),
+    (4, "uid in known", "False", "too many"),
+    (4, "set(succeeded + failed)", "set(succeeded)", "too many"),
+    (4, 'not uids["succeeded"] and not uids["failed"]', "not finished", "missing from the totals"),
     (4, "uncountedTerminatedPods={}, ", "", "remove the UIDs"),
     (4, REMOVE, REMOVE.replace("finished", "pods"), "from no others"),
     (4, "return await", "await", "return the Job"),
     (5, "available(new)", "size(new)", "the minimum is"),
-    (5, "maximum - sum(sizes)", "maximum", "the maximum is"),
-    (5, "min(size(deployment),", "min(maximum,", "never exceed"),
-    (5, "(True, False)", "(False,)", "the minimum is"),
-    (5, "sum(sizes) + available", "sum(map(available, old)) + available", "stuck"),
+    (5, "maximum - sum(old_sizes) - size(new)", "maximum", "the maximum is"),
+    (5, "room, size(deployment))", "room, maximum)", "never exceed"),
+    (5, "size(rs) - available(rs)", "0", "the minimum is"),
+    (5, "sum(old_sizes) + available", "sum(map(available, old)) + available", "stuck"),
     (6, "> 0 and", "!= 0 and", "negative"),
     (6, " and remaining > 0", "", "beyond its deadline"),
     (6, "remaining > 0", "remaining >= 0", "over by then"),
@@ -132,7 +137,13 @@ WRONG = [
 
 @pytest.mark.parametrize(("chapter", "old", "new", "message"), WRONG)
 def test_a_wrong_answer_gets_its_diagnosis(chapter, old, new, message):
-    result = feedback(chapter, book_answer(chapter).replace(old, new))
+    code = book_answer(chapter)
+    if chapter == 4:  # a reader can write this part of count_pods too
+        (helper,) = (cell for cell in BOOK if cell.id == "uncounted-uids")
+        code = f"{helper.source[len(header(helper)) :]}\n\n\n{code}"
+        code = code.replace("uncounted_uids", "my_uids")
+    assert old in code
+    result = feedback(chapter, code.replace(old, new))
     assert not result.passed and message in result.message
 
 

@@ -80,7 +80,7 @@ def test_an_edit_is_newer_than_a_position_unless_the_control_has_moved_since():
         ("startup-widget", Edit("elector", "DURATION = 15", "DURATION = 60"), {}, r"for 6\d sec"),
         (
             "startup-backoff-plot",
-            Edit("first-retry-queue", "2.0 **", "30.0 **"),
+            Edit("first-retry-queue", "* 2.0", "* 30.0"),
             {},
             "had created no pod",
         ),
@@ -98,8 +98,8 @@ def test_a_caption_stays_true_if_an_edit_makes_the_run_longer(widget, edit, sett
 
 
 def test_a_plots_labels_have_the_readers_defaults():
-    code = QPS.draft()["parse-flags"].replace(BURST.old, 'burst", 7,')
-    figure = str(run("options-limited", **{"parse-flags": code})["figure"])
+    code = QPS._replace(cell_id="two-flags").draft()["two-flags"].replace(BURST.old, 'burst", 7,')
+    figure = str(run("options-limited", **{"two-flags": code})["figure"])
     assert "2.5 per second" in figure and "burst: 7 requests" in figure
 
 
