@@ -108,20 +108,6 @@ def build_path(kind: str, namespace: str, name: str) -> str:
     return path
 
 
-def path_of(kind: str, key: str = "") -> str:
-    """Return the path of an object, of a namespace's objects, or of all objects.
-
-    Their keys look like `default/web`, `default` and the empty string. The key of a
-    cluster-scoped object is its name.
-    """
-    prefix, _, name = key.partition("/")
-    if name:  # one object, as in `default/web`
-        return build_path(kind, namespace=prefix, name=name)
-    if kind in CLUSTER_SCOPED:  # one object, as in `node-1`, or all of them
-        return build_path(kind, namespace="", name=prefix)
-    return build_path(kind, namespace=prefix, name="")  # one namespace, or all of them
-
-
 class Client:
     """Reads and writes objects. Each method raises `APIError` if it is rejected."""
 
@@ -155,9 +141,7 @@ class Client:
 
     async def create(self, kind: str, obj: Object) -> Object:
         """Create an object, and return it as it was stored."""
-        if namespace := obj["metadata"].get("namespace", ""):
-            check_name(namespace)
-        path = path_of(kind, namespace)
+        path = build_path(kind, obj["metadata"].get("namespace", ""), name="")
         body = {"apiVersion": API_VERSIONS[kind], "kind": kind} | obj
         return await self.send("POST", path, body)
 
@@ -197,6 +181,20 @@ class RateLimitedClient(Client):
 
         if self.tokens < 0:  # a debt, so later requests wait even longer
             await asyncio.sleep(-self.tokens / self.qps)
+
+
+def path_of(kind: str, key: str = "") -> str:
+    """Return the path of an object, of a namespace's objects, or of all objects.
+
+    Their keys look like `default/web`, `default` and the empty string. The key of a
+    cluster-scoped object is its name.
+    """
+    prefix, _, name = key.partition("/")
+    if name:  # one object, as in `default/web`
+        return build_path(kind, namespace=prefix, name=name)
+    if kind in CLUSTER_SCOPED:  # one object, as in `node-1`, or all of them
+        return build_path(kind, namespace="", name=prefix)
+    return build_path(kind, namespace=prefix, name="")  # one namespace, or all of them
 
 
 async def list_all(client: Client, kind: str) -> tuple[dict[str, Object], str]:

@@ -167,15 +167,22 @@ def checking_structure() -> Iterator[None]:
         raise ValueError(WRONG_STRUCTURE) from None
 
 
+def entries_of(kubeconfig: Object, section: str) -> dict[str, Object]:
+    """Return the contexts, clusters or users by name. `section` is the singular."""
+    # For example, the list "users" has entries like {"name": "me", "user": {...}}.
+    listed = kubeconfig.get(f"{section}s") or []
+    return {entry["name"]: entry[section] for entry in listed}
+
+
 def find_entry(kubeconfig: Object, section: str, parent: Object, field: str) -> Object:
     """Return the context, cluster or user whose name is in `parent[field]`."""
     with checking_structure():
-        name = parent[field]  # such as kubeconfig["current-context"]
-        listed = kubeconfig.get(f"{section}s") or []  # such as its "contexts"
-        entries = {entry["name"]: entry[section] for entry in listed}
+        name = parent[field]
+        entries = entries_of(kubeconfig, section)
         if name in entries:
             return dict(entries[name])
 
+    # We raise these outside the block, which would replace their messages.
     if not name:
         raise ValueError(f"{field} is empty; set it to the name of a {section}")
     raise ValueError(f"{field} {name!r} is missing from {section}s; add it")

@@ -11,12 +11,13 @@ from .client import Client, Connection, list_all, log_failure, watch
 from .objects import Object, key_of, owner_key
 
 Handler = Callable[[Object | None, Object | None], None]
+MIN_LIST_DELAY = 1  # seconds before an informer lists again
 
 WATCH_TIMEOUT = 150  # seconds; well below EXPECTATIONS_TIMEOUT
 
 WATCH_FAILURES: Counter[str] = Counter()  # failed lists and watches, by the list's path
 MAX_LIST_DELAY = 30  # seconds between a failure and the next list
-RECOVERY_TIME = 120  # seconds without a failure, after which that backoff is reset
+RECOVERY_TIME = 120  # a failure more than this long after a list resets the backoff
 
 
 class Informer:
@@ -69,29 +70,33 @@ class InformerConnection:
         selector = ",".join(f"{name}={value}" for name, value in labels.items())
         self.query = {"labelSelector": selector} if labels else {}
         self.bookmark = ""  # its resourceVersion, if it was the last event
-        self.listed_at: float | None = None
-        self.delay = 1  # seconds between the next failure and the list after it
+        self.has_listed = False
+        self.listed_at = 0.0
+        self.delay = MIN_LIST_DELAY  # between the next failure and the list after it
 
-    async def back_off(self, seconds_since_list: float) -> None:
+    async def back_off(self) -> None:
         """Wait until `delay` has passed since a failure, and double it for the next."""
-        if seconds_since_list > RECOVERY_TIME:
-            self.delay = 1
+        now = asyncio.get_running_loop().time()
+        had_recovered = now > self.listed_at + RECOVERY_TIME
+        if had_recovered:
+            self.delay = MIN_LIST_DELAY
 
-        already_waited = 1  # `run_informer` sleeps that long after each failure
-        await asyncio.sleep(self.delay - already_waited)
+        already_slept = MIN_LIST_DELAY  # in `run_informer`, after the failure
+        await asyncio.sleep(self.delay - already_slept)
         self.delay = min(2 * self.delay, MAX_LIST_DELAY)
 
     async def request(self, method: str, path: str, body: Object | None) -> Object:
-        """Send a list request, after a backoff unless it is the first one."""
-        loop = asyncio.get_running_loop()
+        """Send a list request, after a backoff unless it is the first one.
 
-        # `follow` resumes a watch that ends, so an informer lists again only if its
-        # list or its watch has failed.
-        if self.listed_at is not None:
+        `follow` resumes a watch that ends, so a second list is always a retry: the
+        first one, or the watch after it, has failed.
+        """
+        if self.has_listed:
             WATCH_FAILURES[path] += 1
-            await self.back_off(loop.time() - self.listed_at)
+            await self.back_off()
 
-        self.listed_at = loop.time()
+        self.has_listed = True
+        self.listed_at = asyncio.get_running_loop().time()
         self.bookmark = ""  # the list brings a newer resourceVersion
         return await self.inner.request(method, with_query(path, self.query), body)
 
@@ -139,4 +144,4 @@ async def run_informer(client: Client, kind: str, informer: Informer) -> None:
             await follow(client, kind, informer, since)
         except Exception as error:
             log_failure(f"Watching {kind}s", error)
-        await asyncio.sleep(1)
+        await asyncio.sleep(MIN_LIST_DELAY)

@@ -64,8 +64,10 @@ def unsupported_fields(job: Object) -> list[str]:
     """Return the fields that this controller cannot honor, including future ones."""
     fields = []
     for name, value in job["spec"].items():
-        has_only_value = value == ONLY_VALUE.get(name)  # None for an unknown field
-        if name not in SUPPORTED and not has_only_value:
+        if name in SUPPORTED:
+            continue
+        allowed = ONLY_VALUE.get(name)  # an unknown field may only be null
+        if value != allowed:
             fields.append(f"spec.{name}")
     return fields
 

@@ -102,9 +102,13 @@ async def renew(elector: Elector) -> None:
 def close_threads(threads: ThreadPoolExecutor) -> asyncio.Future[None]:
     """Shut down the loop's thread pool. The future is done when its calls are."""
     loop = asyncio.get_running_loop()
+
     # Our requests still need a pool, because asyncio resolves host names in a thread.
-    loop.set_default_executor(ThreadPoolExecutor())
-    return loop.run_in_executor(None, threads.shutdown)
+    replacement = ThreadPoolExecutor()
+    loop.set_default_executor(replacement)
+
+    # `shutdown` blocks until the old pool's calls return, so it runs in the new pool.
+    return loop.run_in_executor(replacement, threads.shutdown)
 
 
 async def clear_holder(elector: Elector) -> None:

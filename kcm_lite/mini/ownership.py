@@ -123,10 +123,15 @@ def is_owned_by(child: Object, owner: Object) -> bool:
 
 def orphans_in(informer: Informer, namespace: str | None) -> list[Object]:
     """Return the objects without a controller in one namespace, or else in all."""
-    # The index lists an orphan as the child of an owner whose name is empty.
+    # An orphan's `owner_key` is `NAMESPACE/`, or is empty if it is cluster-scoped.
     if namespace:
         return by_index(informer, f"{namespace}/")
-    return by_index(informer, "")
+
+    orphans: list[Object] = []
+    for key, siblings in informer.by_owner.items():
+        if key == "" or key.endswith("/"):
+            orphans.extend(siblings.values())
+    return orphans
 
 
 def adoptable(controller: Controller, owner: Object, kind: str) -> list[Object]:

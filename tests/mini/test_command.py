@@ -95,6 +95,7 @@ def test_a_bad_flag_is_explained(fails, flag, message):
         (b"current-context: ''\ncontexts: null", "current-context is empty"),
         (b"current-context: a\ncontexts: [{name: a, context: {cluster: }}]", "cluster is empty"),
         (f"token: !!int {TOKEN}".encode(), MALFORMED),
+        (f"token: !!bool {TOKEN}".encode(), MALFORMED),
         (TOKEN.encode(), MALFORMED),
         (b"current-context: a\ncontexts: 5", MALFORMED),
         (b"current-context: a\ncontexts: [{name: a, context: text}]", MALFORMED),

@@ -134,3 +134,23 @@ def test_rounding_to_two_zeros_lets_one_pod_be_down(sandbox):
     sandbox.set_image("deployment/web", "app:2")
     sandbox.run_for(5)
     assert min(counts(sandbox, lambda pod: is_active(pod) and is_ready(pod), since=5)) == 1
+
+
+def test_a_second_undo_under_recreate_does_not_have_to_wait_for_the_old_pods(deploy):
+    sandbox = deploy(1, pods={2: {"terminationGrace": 20}}, strategy={"type": "Recreate"})
+    roll_out(sandbox, "app:2")
+    for _ in range(2):
+        sandbox.rollout.undo(WEB)
+        sandbox.run_for(5)
+    sandbox.run_for(60)
+    assert sizes(sandbox) == {"app:1": 0, "app:2": 1}
+
+
+@pytest.mark.parametrize(("surge", "warns"), [(1, False), (2, True)])
+def test_a_pause_gets_a_warning_unless_the_sizes_add_up_to_the_maximum(deploy, surge, warns):
+    sandbox = deploy(2, strategy=rolling(1, 0))
+    roll_out(sandbox, "app:broken")
+    sandbox.patch(WEB, {"spec": {"paused": True, "strategy": rolling(surge, 0)}})
+    sandbox.run_for(5)
+    assert sizes(sandbox) == {"app:1": 2, "app:broken": 1}
+    assert bool(sandbox.read_all("events")) == warns

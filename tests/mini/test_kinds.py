@@ -221,3 +221,11 @@ def test_a_field_that_the_api_server_drops_is_logged(sandbox):
     start(sandbox, "Gadget", sync)
     sandbox.run_for(5)
     assert sandbox.log[-1][2].endswith('/one/status: unknown field "status.cuont"')
+
+
+def test_a_cluster_scoped_object_is_created_despite_a_namespace(sandbox):
+    async def create(connection):
+        namespace = {"metadata": {"namespace": "default", "name": "shop"}}
+        return await Client(connection).create("Namespace", namespace)
+
+    assert key_of(sandbox.call(create)) == "shop"
