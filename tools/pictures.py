@@ -41,12 +41,12 @@ def save_editor(browser: Browser, path: Path) -> None:
         cell.get_by_text("These are your current versions").wait_for()
         page.get_by_role("button", name="Files").click()
         cell.get_by_role("textbox").press("Control+Home")
-        cell.locator(".cm-line", has_text="await client.update").first.click()
+        cell.locator(".cm-line", has_text="client.update").first.click()
         page.keyboard.press("End")
-        page.keyboard.type("\nawait client.c", delay=100)
+        page.keyboard.type("\nawait rollout.controller.client.c", delay=100)
         page.get_by_role("option", name="create").first.wait_for()
         page.wait_for_timeout(2000)  # the files follow after a pause in typing
-        page.get_by_label("Definition", exact=True).select_option(label="resize")
+        page.get_by_label("Definition", exact=True).select_option(label="set_size")
         page.screenshot(path=path)
         server.shutdown()
 
