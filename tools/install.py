@@ -10,40 +10,24 @@ import argparse
 import platform
 import subprocess
 import sys
-from pathlib import Path
 
-NEWEST = (3, 14)
-"""The newest Python for which every pin has a wheel."""
-HELD_BACK = ("numpy", "google-re2")
-"""These pins are kept old for Python 3.11 and macOS 14, so a newer Python needs later releases."""
+NEWEST = (3, 15)
+"""The newest Python for which every requirement has a wheel."""
 PIP = (sys.executable, "-m", "pip", "install", "-q", "--disable-pip-version-check")
 ADVICE = """\
 The requirements in {file} cannot be installed on Python {version}; see pip's error above.
-Python 3.11 to 3.14 is supported. Get one from https://www.python.org/downloads/, or with
+Python 3.11 to 3.15 is supported. Get one from https://www.python.org/downloads/, or with
 `uv python install 3.14`, and then run:
   make clean-all
   make book PYTHON=python3.14
 To use only the package, which supports this version, run: pip install ."""
 
 
-def for_newer_python(path: Path) -> list[str]:
-    """Return a file's own requirements, without the versions that are held back."""
-    arguments = []
-    for line in path.read_text("utf-8").splitlines():
-        requirement = line.partition("#")[0].strip()
-        name, _, version = requirement.partition("==")
-        if requirement.startswith("-e "):
-            arguments += requirement.split()
-        elif version:
-            arguments.append(name if name in HELD_BACK else requirement)
-    return arguments
-
-
 def main(file: str, *options: str) -> int:
     """Run pip, and return the exit status."""
     if sys.version_info[:2] <= NEWEST:
         return subprocess.call([*PIP, *options, "-r", file])
-    status = subprocess.call([*PIP, *options, "--only-binary=:all:", *for_newer_python(Path(file))])
+    status = subprocess.call([*PIP, *options, "--only-binary=:all:", "-r", file])
     if status:
         print(ADVICE.format(file=file, version=platform.python_version()), file=sys.stderr)
     return status

@@ -44,6 +44,12 @@ INTEL_MAC = {"argon2-cffi-bindings": "25.1.0", "cryptography": "48.0.1"}
 """The versions for an Intel Mac, where the newest ones have no wheel and so need a compiler."""
 ON_INTEL_MAC = 'sys_platform == "darwin" and platform_machine == "x86_64"'
 ELSEWHERE = 'sys_platform != "darwin" or platform_machine != "x86_64"'
+HELD_BACK = ("google-re2", "numpy")
+"""These pins are kept old for macOS 14 and Python 3.11, so Python 3.15 needs later releases."""
+LEFT_OUT = ("cel-expr-python",)
+"""These are optional, and no release has a wheel for Python 3.15."""
+NEW_PYTHON = 'python_version >= "3.15"'
+OLD_PYTHON = 'python_version < "3.15"'
 
 
 def normalized(name: str) -> str:
@@ -61,7 +67,8 @@ def listed_in(file: str) -> dict[str, str]:
     path = ROOT / file
     lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
     entries = (line.partition(" #")[0].strip() for line in lines if re.match(r"\w", line))
-    return by_name(e.removesuffix(f"; {ELSEWHERE}") for e in entries if ON_INTEL_MAC not in e)
+    usual = (entry for entry in entries if not entry.endswith((ON_INTEL_MAC, NEW_PYTHON)))
+    return by_name(e.removesuffix(f"; {ELSEWHERE}").removesuffix(f"; {OLD_PYTHON}") for e in usual)
 
 
 def resolve(requirements: Sequence[str], constraints: Sequence[str]) -> dict[str, str]:
@@ -86,6 +93,10 @@ def rewritten(text: str, pins: Mapping[str, str]) -> str:
         if name in INTEL_MAC:
             lines.append(f"{name}=={INTEL_MAC[name]}; {ON_INTEL_MAC}  # it has a wheel there")
             pin = f"{pin}; {ELSEWHERE}"
+        if name in HELD_BACK:
+            lines.append(f"{name}; {NEW_PYTHON}  # the pinned release has no wheel there")
+        if name in HELD_BACK or name in LEFT_OUT:
+            pin = f"{pin}; {OLD_PYTHON}"
         lines.append(f"{pin}  # {LIMITS[name][1]}" if name in LIMITS else pin)
     return "\n".join([*lines, ""])
 

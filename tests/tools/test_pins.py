@@ -13,6 +13,7 @@ from tools import install, pins
 
 
 def pinned(*files, **machine):
+    machine.setdefault("python_version", "3.11")
     lines = (line for file in files for line in (ROOT / file).read_text("utf-8").splitlines())
     found = (line.partition("#")[0].strip() for line in lines if not line.startswith(("#", "-")))
     used = [
@@ -31,6 +32,20 @@ def test_only_an_intel_mac_gets_the_older_versions():
     assert pinned(file, sys_platform="darwin", platform_machine="x86_64") == linux | older != linux
     text = (ROOT / file).read_text("utf-8")
     assert pins.rewritten(text, linux) == text, "to add a package, run: make pins ADD=NAME"
+
+
+def test_python_3_15_gets_the_same_pins_except_those_without_a_wheel():
+    files = "requirements.txt", "requirements-dev.txt"
+    usual, new = pinned(*files), pinned(*files, python_version="3.15")
+    assert pinned(*files, python_version="3.14") == usual
+    del usual["cel-expr-python"]
+    assert new == usual | {"google-re2": "google-re2", "numpy": "numpy"}
+
+
+@pytest.mark.parametrize("file", pins.FILES)
+def test_rewriting_a_file_keeps_its_markers(file):
+    text = (ROOT / file).read_text("utf-8")
+    assert pins.rewritten(text, pins.listed_in(file)) == text
 
 
 @pytest.mark.parametrize(
@@ -61,10 +76,9 @@ def test_a_newer_python_gets_wheels_or_else_advice(status, monkeypatch, capsys):
     commands = []
     with monkeypatch.context() as patch:
         patch.setattr(subprocess, "call", lambda command: commands.append(command) or status)
-        patch.setattr(sys, "version_info", (3, 15, 1))
+        patch.setattr(sys, "version_info", (3, 16, 0))
         assert install.main(str(ROOT / "requirements.txt")) == status
-    assert {"--only-binary=:all:", "numpy", pinned("requirements.txt")["pandas"]} <= {*commands[0]}
-    assert " -e . " in " ".join(commands[0])
+    assert commands[0][-3:] == ["--only-binary=:all:", "-r", str(ROOT / "requirements.txt")]
     assert ("make book PYTHON=python3.14" in capsys.readouterr().err) == bool(status)
 
 
