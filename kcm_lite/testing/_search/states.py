@@ -7,7 +7,6 @@ field or name, so this module learns them from two runs.
 from __future__ import annotations
 
 import json
-import os
 import re
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
@@ -86,11 +85,7 @@ class Baseline:
         generated = defaultdict[str, list[str]](list)
         for name in names[0] ^ names[1]:
             generated[name.partition("/")[0]].append(name)
-        # The random parts of a few names can start with the same characters by chance.
-        self._prefixes = {
-            kind: re.sub(r"[^-./]*$", "", os.path.commonprefix(found))  # noqa: RUF071
-            for kind, found in generated.items()
-        }
+        self._prefixes = {kind: _common_prefix(found) for kind, found in generated.items()}
         self._expected = self._states(first)
         self._generated = Generated(_values(self._expected), _values(self._states(second)))
 
@@ -234,6 +229,16 @@ class Baseline:
 
 def _kind(label: str) -> str:
     return label.partition("/")[0]
+
+
+def _common_prefix(names: Sequence[str]) -> str:
+    """Return the whole parts that the names share. Random parts can start alike by chance."""
+    prefix = ""
+    for part in re.findall(r"[^-./]*[-./]", names[0]):
+        if not all(name.startswith(prefix + part) for name in names):
+            break
+        prefix += part
+    return prefix
 
 
 def _address(obj: Object) -> str:
