@@ -137,7 +137,7 @@ class Undeclared(zipfile.ZipInfo):
     """An entry without the UTF-8 flag. cp437 gives each byte of its name a character."""
 
     def _encodeFilenameFlags(self):
-        return self.filename.encode("cp437"), self.flag_bits
+        return self.filename.encode("cp437"), self.flag_bits & ~0x800  # Python 3.15 sets it
 
 
 def class_in(encoding, names, path, with_unicode_path=False):
