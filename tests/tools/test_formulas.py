@@ -1,6 +1,9 @@
 """Formulas on the site and in the EPUB, with and without Temml."""
 
+import re
 from io import StringIO
+from urllib.parse import unquote
+from xml.etree import ElementTree
 from zipfile import ZipFile
 
 import pytest
@@ -96,3 +99,13 @@ def test_the_epub_declares_its_formulas_and_has_their_font(tmp_path, with_temml)
     with ZipFile(tmp_path / "out/book.epub") as archive:
         assert archive.read("content.opf").count(b'properties="mathml"') == 1
         assert "_static/Temml.woff2" in archive.namelist()
+
+
+def test_the_style_sheet_has_only_valid_urls(tmp_path, with_temml):
+    temml.write_styles(temml.fetch(ROOT / "_build"), tmp_path)
+    sheet = (tmp_path / temml.STYLES).read_text(encoding="utf-8")
+    urls = [url for _, url in re.findall(r"""url\((["'])(.*?)\1\)""", sheet)]
+    assert [url for url in urls if re.search(r"[\s<>{}|^]", url)] == []
+    image = next(url for url in urls if url.startswith("data:")).partition(",")[2]
+    line = ElementTree.fromstring(unquote(image)).find("{*}line")
+    assert (line.get("x2"), line.get("marker-end")) == ("100%", "url(#a)")

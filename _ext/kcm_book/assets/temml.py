@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 from typing import NamedTuple
+from urllib.parse import quote
 
 from sphinx.errors import ExtensionError
 
@@ -27,6 +29,7 @@ math {
 .tml-tageqn > :last-child { text-align: right; text-align: -webkit-right; }
 """
 """Brackets stretch only in a math font, and Temml's list lacks the usual ones of Linux."""
+DATA_URL = re.compile(r'(?<=url\(")data:[^"]*')
 
 
 class Formula(NamedTuple):
@@ -75,6 +78,8 @@ def write_styles(folder: Path, static: Path) -> None:
     notice = (folder / "LICENSE").read_text(encoding="utf-8")
     sheet = (folder / "dist/Temml-Local.css").read_text(encoding="utf-8")
     sheet = sheet.replace("direction: ltr;", "")  # an EPUB must not have this property
+    # Browsers accept an image's raw markup in a URL, but an EPUB must have valid URLs.
+    sheet = DATA_URL.sub(lambda url: quote(url[0], safe="%:/;,+="), sheet)
     static.mkdir(parents=True, exist_ok=True)
     (static / STYLES).write_text(f"/*! Temml\n{notice}*/\n{sheet}{OWN_RULES}", encoding="utf-8")
     shutil.copyfile(folder / "dist/Temml.woff2", static / "Temml.woff2")
