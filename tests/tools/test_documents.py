@@ -125,6 +125,7 @@ def test_a_plot_without_an_image_is_reported(tmp_path, monkeypatch, saved):
         ({"image/svg+xml": "<svg/>", "text/plain": "Figure"}, "image/svg+xml;base64,PHN2Zy8+"),
         ({"text/latex": "$2^n$", "text/plain": "$2^n$"}, "\n\n$2^n$"),
         ({"text/html": '<style>#a, #b {color: red;}</style><table id="b">'}, 'style="color: red;"'),
+        ({"text/html": "<b>Two</b> pods", "text/plain": "Report(2)"}, "<b>Two</b> pods"),
     ],
 )
 def test_another_librarys_output_is_shown(tmp_path, data, expected):

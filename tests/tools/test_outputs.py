@@ -99,9 +99,21 @@ def drawing():
     return display.SVG(f'<svg><clipPath id="{name}"/><g clip-path="url(#{name})"/></svg>')
 
 
+class Report:
+    def __init__(self, html):
+        self.html = html
+
+    def __repr__(self):
+        return "Two pods"
+
+    def _repr_html_(self):
+        return self.html
+
+
 @pytest.mark.parametrize(
     ("make", "kind"),
     [
+        (lambda: Report(f'<b id="{uuid.uuid4()}">Two pods</b>'), "text/html"),
         (lambda: pd.DataFrame({"pods": [1, 2]}).style.highlight_max(), "text/html"),
         (lambda: display.HTML(pd.DataFrame({"pods": [1]}).to_html()), "text/html"),
         (lambda: display.Markdown("**Two** pods"), "text/markdown"),
@@ -120,9 +132,20 @@ def test_an_ordinary_output_is_saved_and_is_the_same_in_each_run(path, capsys, m
     assert not capsys.readouterr().err
 
 
-def test_highlighted_code_is_saved_as_its_source(path):
+@pytest.mark.parametrize(
+    ("html", "is_kept"), [("<b>Two pods</b>", True), ("<script>draw()</script>", False)]
+)
+def test_an_objects_own_text_is_saved_with_its_html_unless_that_has_a_script(path, html, is_kept):
+    outputs.save(path, displayed(Report(html)))
+    data = saved(path)[0].data
+    assert data.pop("text/plain") == "Two pods"
+    assert data == ({"text/html": html} if is_kept else {})
+
+
+def test_highlighted_code_is_saved_with_its_source_and_without_latex(path):
     outputs.save(path, displayed(display.Code("replicas: 3", language="yaml")))
-    assert saved(path)[0].data == {"text/plain": "replicas: 3"}
+    data = saved(path)[0].data
+    assert (data["text/plain"], set(data)) == ("replicas: 3", {"text/html", "text/plain"})
 
 
 def test_a_warning_is_saved_without_the_process_id(path):

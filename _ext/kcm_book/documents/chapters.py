@@ -108,7 +108,7 @@ def _output(output: NotebookNode, place: str) -> str:
         return f'<div class="{kind}">\n\n{markdown.replace(CONTROLS, "Settings:")}\n\n</div>'
     if text and TABLE.search(data.get("text/html", "")):
         return f"{FENCE}{{raw}} html\n{data['text/html']}\n{FENCE}"
-    if set(data) == {"text/html"}:
+    if "text/html" in data and set(data) <= {"text/html", "text/plain"}:
         return f"{FENCE}{{raw}} html\n{_with_inline_styles(data['text/html'])}\n{FENCE}"
     if not text or text.startswith("[Plot]") or set(data) - {"text/plain"}:
         logger.warning(f"{place}: an output is not saved as text or an image. Run: make export")

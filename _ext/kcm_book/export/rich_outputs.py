@@ -44,8 +44,8 @@ def kept_form(output: Json) -> Json:
         kept["text/html"] = html
     elif kind := _markup_in(data, has_text):
         kept = {kind: data[kind], "text/plain": data[kind]}
-    elif html and not has_text and not NEEDS_BROWSER.search(html):
-        kept = {"text/html": _reproducible(html)}
+    elif html and not NEEDS_BROWSER.search(html):
+        kept = (kept if has_text else {}) | {"text/html": _reproducible(html)}
     elif "application/json" in data and not has_text:
         kept = {"text/plain": json.dumps(data["application/json"], indent=2, ensure_ascii=False)}
     return {"data": kept, "metadata": metadata}
