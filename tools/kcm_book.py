@@ -1,7 +1,8 @@
 """Let the commands in this folder import ``_ext/kcm_book``, which is not installed.
 
 Python looks for a module in the script's folder first. It finds this one, which replaces itself
-with the package, and lets every command name a damaged file instead of showing a traceback.
+with the package, and lets every command name a damaged file or a missing library instead of
+showing a traceback.
 """
 
 import importlib

@@ -23,7 +23,6 @@ from difflib import ndiff
 from pathlib import Path
 from typing import Any
 
-import coverage
 import pytest
 
 from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, read_cells
@@ -95,6 +94,8 @@ class Baseline:
     """A pytest plugin that records the lines and the duration of each test."""
 
     def __init__(self, source: Path) -> None:
+        import coverage  # --help works without it
+
         # Without `branch`, Python 3.11 can miss a line after an `await` that handled an exception.
         self.coverage = coverage.Coverage(
             data_file=None, config_file=False, include=f"{source}/*", branch=True

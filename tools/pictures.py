@@ -8,9 +8,12 @@ import threading
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from kcm_book.export.figure_images import NO_BROWSER, find_browser
-from playwright.sync_api import Browser, sync_playwright
+
+if TYPE_CHECKING:
+    from playwright.sync_api import Browser
 
 ROOT = Path(__file__).resolve().parent.parent
 PICTURES = {
@@ -54,6 +57,8 @@ def save_editor(browser: Browser, path: Path) -> None:
 def main() -> int:
     """Take a screenshot of each plot and of the editor."""
     argparse.ArgumentParser(description=__doc__).parse_args()
+    from playwright.sync_api import sync_playwright  # --help works without it
+
     if not (program := find_browser()):
         sys.exit(NO_BROWSER)
     with sync_playwright() as playwright:

@@ -1,6 +1,6 @@
-"""Name the package's generated files that are damaged, as after a merge conflict.
+"""Name the generated files that are damaged, as after a merge conflict, or a missing library.
 
-This module imports nothing from the package, because that reads one of them when it is imported.
+This module imports nothing from the package, because importing that reads a generated file.
 """
 
 from __future__ import annotations
@@ -39,11 +39,21 @@ def require_intact() -> None:
         sys.exit(message)
 
 
+def _is_for_development(module: str | None) -> bool:
+    pins = ROOT / "requirements-dev.txt"  # the copy in which a reader exports has none
+    return pins.exists() and f"\n{module}==" in pins.read_text(encoding="utf-8")
+
+
 def explain_crash(
     kind: type[BaseException], error: BaseException, traceback: TracebackType | None
 ) -> None:
     """Serve as ``sys.excepthook``. A check at startup would stop the tool that repairs a file."""
     if isinstance(error, json.JSONDecodeError | UnicodeDecodeError) and (message := damage()):
         sys.stderr.write(f"{message}\n")
+    elif isinstance(error, ModuleNotFoundError) and _is_for_development(error.name):
+        sys.stderr.write(
+            f"This command needs {error.name}, which is not installed. "
+            "Run: pip install -r requirements-dev.txt\n"
+        )
     else:
         sys.__excepthook__(kind, error, traceback)

@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import sys
+from importlib import metadata
 
 import nbformat
 import pytest
@@ -11,19 +12,56 @@ from kcm_book.export import fresh_outputs, outputs, stamp, strip
 
 from tests.notebook.support import copy_repository
 from tests.support.tools import ROOT
-from tools import export
+from tools import export, pins
 
 pytestmark = pytest.mark.slow
 
 COMMANDS = {path.stem for path in ROOT.glob("tools/*.py")} - {"__init__", "kcm_book"}
+HIDE_MODULES = """
+import sys
+
+class Finder:
+    def find_spec(name, path, target=None):
+        if name in {hidden}:
+            raise ModuleNotFoundError(f"No module named {{name}}", name=name)
+
+sys.meta_path.insert(0, Finder)
+"""
+
+
+@pytest.fixture(scope="module")
+def only_the_books_requirements(tmp_path_factory):
+    """An environment in which the development requirements cannot be imported."""
+    development = pins.listed_in("requirements-dev.txt").keys()
+    providers = metadata.packages_distributions().items()
+    hidden = {
+        module for module, names in providers if {*map(pins.normalized, names)} <= development
+    }
+    folder = tmp_path_factory.mktemp("startup")
+    (folder / "sitecustomize.py").write_text(HIDE_MODULES.format(hidden=hidden))
+    return os.environ | {"PYTHONPATH": str(folder)}
 
 
 @pytest.mark.parametrize("name", sorted(COMMANDS))
-def test_a_command_has_help(name, tmp_path):
+def test_a_command_has_help(name, tmp_path, only_the_books_requirements):
     path = ROOT / f"tools/{name}.py"
     assert "parse_args(" in path.read_text("utf-8")  # or it would do its work here
-    text = subprocess.check_output([sys.executable, path, "--help"], cwd=tmp_path, text=True)
-    assert text.startswith(f"usage: {name}.py")
+    command = [sys.executable, path, "--help"]
+    text = subprocess.check_output(command, cwd=tmp_path, env=only_the_books_requirements)
+    assert text.startswith(f"usage: {name}.py".encode())
+
+
+@pytest.mark.parametrize("name", ["new_chapter", "pins", "style"])
+def test_a_command_also_runs_as_a_module(name):
+    command = [sys.executable, "-m", f"tools.{name}", "--help"]
+    assert subprocess.check_output(command, cwd=ROOT).startswith(b"usage: ")
+
+
+def test_a_command_says_how_to_install_a_missing_library(only_the_books_requirements):
+    command = [sys.executable, ROOT / "tools/pictures.py"]
+    done = subprocess.run(command, env=only_the_books_requirements, capture_output=True, text=True)
+    assert done.returncode == 1 and "Traceback" not in done.stderr
+    assert "playwright" in done.stderr and "pip install -r requirements-dev.txt" in done.stderr
 
 
 def test_a_crash_is_not_taken_for_stale_outputs(monkeypatch):

@@ -9,7 +9,6 @@ from collections.abc import Mapping
 from typing import Any
 
 import plotly.graph_objects as go
-from playwright.sync_api import sync_playwright
 from plotly.offline import get_plotlyjs
 
 from kcm_lite.viz._plotting.jupyter import styled
@@ -49,6 +48,8 @@ def find_browser() -> str | None:
 
 def draw(figures: Mapping[str, Any], program: str) -> dict[str, str]:
     """Return each figure's image in base64, under the same key."""
+    from playwright.sync_api import sync_playwright  # the book's requirements lack it
+
     images = {}
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=program, args=["--disable-lcd-text"])
