@@ -9,6 +9,7 @@ import pytest
 from kcm_lite.api._custom import patterns
 from kcm_lite.api._custom.cel.program import Program
 from kcm_lite.cli import main
+from tests.support.extras import needs_cel
 from tests.support.manifests import crd, widget
 from tests.support.serve import collection_of, served
 
@@ -89,6 +90,7 @@ def test_a_pattern_that_go_rejects_is_invalid(pattern):
     assert patterns.syntax_error(pattern).startswith("error parsing regexp: invalid")
 
 
+@needs_cel
 @pytest.mark.parametrize(
     "rule",
     [

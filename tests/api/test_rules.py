@@ -19,6 +19,7 @@ from kcm_lite.api._custom.cel.program import Program
 from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api._kinds.warnings import warnings_for
 from kcm_lite.api._rules.untyped import checks_for, validate_stored
+from tests.support.extras import needs_cel
 from tests.support.manifests import CONTAINER, manifest
 
 
@@ -59,6 +60,7 @@ def test_the_critical_pod_warning_names_its_replacement():
     assert warning.endswith('use the "priorityClassName" field instead')
 
 
+@needs_cel
 def test_cel_finds_no_boolean_in_place_of_a_number():
     rule = "[self.indexOf(1), self.lastIndexOf(1)]"
     program = Program(rule, {"type": "array", "maxItems": 3, "items": {}})

@@ -2,10 +2,12 @@
 
 import pytest
 
+from tests.support.extras import needs_cel
 from tests.support.library import cluster_after
 from tests.support.manifests import crd
 
 
+@needs_cel
 def test_the_argument_of_is_less_than_is_type_checked():
     def widgets(argument):
         rule = {"rule": f"quantity('1').isLessThan({argument})"}

@@ -4,6 +4,7 @@ import pytest
 
 from tests.parity.custom import STRING, fields, install, try_create
 from tests.support.controlplane import control_plane as start_control_plane
+from tests.support.extras import needs_cel
 from tests.support.manifests import crd, manifest, widget, workload
 
 pytestmark = pytest.mark.slow
@@ -74,6 +75,7 @@ def test_addresses_in_built_in_kinds(both, namespace, ip):
     compare(both, namespace, objects, view=lambda response: response.status)
 
 
+@needs_cel
 def test_formats_allow_leading_zeros_but_cel_does_not(both, namespace):
     formats = {name: STRING | {"format": name} for name in ("cidr", "ipv4", "ipv6")}
     rule = {"x-kubernetes-validations": [{"rule": "isCIDR(self) || isIP(self)"}]}

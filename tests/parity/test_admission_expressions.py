@@ -6,9 +6,10 @@ from kcm_lite.api._custom import cel
 from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api._rules.untyped import validate_stored
 from tests.parity.custom import error_fields, mismatches, outcome, try_create
+from tests.support.extras import needs_cel
 from tests.support.manifests import manifest
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, needs_cel]
 
 ADMISSION = "admissionregistration.k8s.io/v1"
 RULE = {"apiGroups": ["none"], "apiVersions": ["v1"], "resources": ["x"], "operations": ["CREATE"]}

@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from tests.support.extras import needs_cel
 from tests.support.manifests import config_map, manifest
 from tests.support.serve import MERGE, collection_of
 from tests.support.webhooks import (
@@ -288,8 +289,8 @@ def test_a_custom_resource_is_pruned_and_defaulted_after_a_patch(api, hooks, ins
     assert api.request("GET", path).json()["spec"] == {}  # v1 is stored, and has no color
 
 
+@needs_cel
 def test_match_conditions(api, hooks, install, maps):
-    pytest.importorskip("cel_expr_python")
     expressions = ["request.name != 'exempt'", "oldObject == null && object.data.k.startsWith('y')"]
     conditions = [{"name": f"c{i}", "expression": text} for i, text in enumerate(expressions)]
     install(

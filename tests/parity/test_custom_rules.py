@@ -26,10 +26,11 @@ from tests.parity.custom import (
     outcome,
     try_create,
 )
+from tests.support.extras import needs_cel
 from tests.support.manifests import crd, widget
 from tests.support.serve import MERGE, collection_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, needs_cel]
 
 SHORT = STRING | {"maxLength": 64}
 AB = fields(a=INTEGER, b=INTEGER)
