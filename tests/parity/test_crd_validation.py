@@ -16,6 +16,7 @@ from tests.parity.custom import (
     outcome,
     try_create,
 )
+from tests.support.extras import needs_cel
 from tests.support.manifests import crd
 from tests.support.serve import collection_of
 
@@ -157,6 +158,7 @@ def flag(number, value=1):
     return varint(number << 3) + varint(value)
 
 
+@needs_cel
 def test_a_crd_in_protobuf_reads_back_as_written(both):
     text, a_map = field(5, b"string"), field(5, b"object")
     limit = varint(9 << 3 | 1) + struct.pack("<d", 5)

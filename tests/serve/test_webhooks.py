@@ -24,6 +24,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.testing.served import served
 from tests.parity.client import Client
+from tests.support.extras import needs_cel
 from tests.support.manifests import config_map, crd, manifest, secret
 from tests.support.serve import collection_of, served_cluster
 from tests.support.webhooks import (
@@ -185,6 +186,7 @@ def test_advancing_the_clock_waits_for_webhooks(hooks):
     assert len(hooks.calls) >= 10
 
 
+@needs_cel
 @pytest.mark.slow
 def test_strict_mode_calls_each_webhook_once_and_rejects_only_what_it_skips(hooks, tmp_path):
     crd = converted_crd("example.com", hooks.client_config("convert", convert))
