@@ -270,6 +270,8 @@ class Cluster:
         self.inert: list[Inert] = []
         self.draining: set[str] = set()
         self._warnings: set[str] = set()
+        # For each resumed workload's UID, says how its state differs from the exported one.
+        self._comparisons: dict[str, Callable[[Any], str]] = {}
         self._upgrading = False
         self._upgrade_due = -math.inf  # when the node that is being upgraded is back at the latest
         if wanted and "resourcequota-controller" not in wanted:
@@ -482,17 +484,22 @@ class Cluster:
 
     # ---- writing, as a user
 
-    def apply(self, what: _Source | Iterable[_Source], *, namespace: str = "") -> Applied:
+    def apply(
+        self, what: _Source | Iterable[_Source], *, namespace: str = "", resume: bool | None = None
+    ) -> Applied:
         """Create or update objects, as ``kubectl apply`` does.
 
-        Objects from another cluster's ``kubectl get -o yaml`` resume: ready pods stay ready, and
-        finished Jobs stay finished. Their nodes are added if a pod cannot run anywhere else.
+        The input is a snapshot if it has another cluster's pod that has not finished. A snapshot
+        resumes: ready pods stay ready, and finished Jobs stay finished. Its nodes are added if a
+        pod cannot run anywhere else. Any other input starts without its status.
 
         Args:
             what: The path of a file or a folder, YAML text, an object, a mapping, or several of
                 them. Paths are read as by ``kcm-lite simulate``. Bytes are YAML text, and None
                 is an empty document.
             namespace: The namespace of the objects that name none. Defaults to the cluster's.
+            resume: Whether the new objects that have a ``uid`` continue from their status. By
+                default, only a snapshot does.
 
         Returns:
             The stored objects of the simulated kinds. Other kinds are stored too, and are listed in
@@ -504,28 +511,37 @@ class Cluster:
             ValueError: A file or its YAML cannot be read. Nothing was applied.
             StatusError: The API server rejected an object. Earlier objects remain applied.
         """
-        from kcm_lite.sim._library.sources import read_sources, storing
+        from kcm_lite.sim._library.sources import has_uids, read_sources, store
 
+        if resume not in (None, True, False):
+            raise TypeError(f"resume is {resume!r}; pass True or False, or omit it")
         with feature_gates(self._api.enabled):
             items, notes = read_sources(self, what, namespace or self.namespace)
+        dump = None
+        if resume or has_uids(items):
+            from kcm_lite.sim._library.dumps import Dump
+
+            dump = Dump(self, items, resume)
+            items = dump.items
         prepared = [item.obj for item in items]
         reserve(self.server.registry, prepared)
         self._priority_classes.expect(prepared)
         lines, objects = [], []
-        with storing(self, items) as store:
-            for i in after_their_crds(prepared):
-                obj = prepared[i]
-                before = len(self.trace.records)
-                stored = store(items[i])
-                if items[i].is_implied:
-                    continue
-                if stored is not None:
-                    objects.append(stored)
-                if isinstance(obj, Inert) and not self._serves(obj):
-                    reason = why_unserved(obj.api_version, obj.kind) or "its CRD is missing"
-                    lines.append(f"{obj} skipped, because {reason}")
-                else:
-                    lines.append(outcome(obj, stored, self.trace.records[before:]))
+        for i in after_their_crds(prepared):
+            obj = prepared[i]
+            before = len(self.trace.records)
+            stored = dump.store(items[i]) if dump else store(self, items[i])
+            if items[i].is_implied:
+                continue
+            if stored is not None:
+                objects.append(stored)
+            if isinstance(obj, Inert) and not self._serves(obj):
+                reason = why_unserved(obj.api_version, obj.kind) or "its CRD is missing"
+                lines.append(f"{obj} skipped, because {reason}")
+            else:
+                lines.append(outcome(obj, stored, self.trace.records[before:]))
+        if dump:
+            notes += dump.finish()
         if any(item.has_exported_owner for item in items):
             notes += self._observe_as_a_whole()
         return Applied([*lines, *notes], objects)

@@ -1,12 +1,13 @@
-"""The output of ``kubectl get -o yaml`` means the same to simulate, a Cluster and a Sandbox."""
+"""What the output of ``kubectl get -o yaml`` means to simulate, a Cluster and a Sandbox."""
 
 import json
 
 import pytest
 
-from kcm_lite import workload
+from kcm_lite import Cluster, workload
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
+from kcm_lite.sim import WaitError
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.report.deployments import measure
 from kcm_lite.sim.scenario.run import run_scenario
@@ -26,13 +27,14 @@ def folder(tmp_path, monkeypatch):
 def load(request):
     clusters = []
 
-    def load(items):
+    def load(items, resume=None):
         if request.param == "simulate":
             scenario = read_input(Options((save("dump.yaml", items),), until=0.001))
             clusters.append(run_scenario(scenario).cluster)
         else:
             text = json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
-            clusters.append(new_cluster(text, request.param))
+            clusters.append(new_cluster([], request.param))
+            clusters[-1].apply(text, resume=resume)
         return clusters[-1]
 
     yield load
@@ -116,7 +118,7 @@ def test_a_finished_job_from_before_1_31_does_not_run_again(load, command, end):
     items = dump_of(job(command, backoffLimit=0), 20)
     status = items[-1]["status"]
     status["conditions"] = [c for c in status["conditions"] if c["type"] == end]
-    cluster = load(items)
+    cluster = load(items, resume=True)
     cluster.run_for(20)
     assert cluster.wait(JOB, end) == 0
     assert cluster.created("pods") == 0
@@ -125,7 +127,7 @@ def test_a_finished_job_from_before_1_31_does_not_run_again(load, command, end):
 @pytest.mark.parametrize("manager", ["full", "small"])
 def test_a_running_manager_leaves_a_finished_job_alone(manager):
     with cluster_after([], 5, manager) as cluster:
-        applied = cluster.apply(dump_of(job("true"), 20))
+        applied = cluster.apply(dump_of(job("true"), 20), resume=True)
         cluster.run_for(20)
         assert cluster.created("pods") == 0
         assert "job.batch/report created" in str(applied)
@@ -198,10 +200,223 @@ def test_pods_with_a_node_affinity_stay_ready(load):
 def test_a_job_whose_status_no_longer_fits_runs_again(caplog):
     items = dump_of(job("true", completions=3, completionMode="Indexed"))
     items[-1]["spec"]["completions"] = 2
-    assert new_cluster(items).wait(JOB) > 0
+    assert new_cluster([*items, static_pod()]).wait(JOB) > 0
     assert "starts without its status" in caplog.text
 
 
 def test_a_suspended_job_has_not_started(load):
-    cluster = load(dump_of(job("true", suspend=True), 20))
+    cluster = load(dump_of(job("true", suspend=True), 20), resume=True)
     assert "startTime" not in cluster.read(JOB)["status"]
+
+
+# ---- whether apply resumes
+
+
+@pytest.mark.parametrize("manager", ["full", "small"])
+@pytest.mark.parametrize("form", ["file", "dictionaries"])
+@pytest.mark.parametrize("kinds", [["Job"], ["Job", "Pod"]])
+def test_a_saved_job_runs_again(manager, form, kinds, caplog):
+    items = [o for o in dump_of(job("false", backoffLimit=2)) if o["kind"] in kinds]
+    cluster = new_cluster(save("job.yaml", items) if form == "file" else items, manager)
+    assert cluster.wait(JOB, "Failed") > 0
+    assert cluster.created("pods") == 3
+    assert not caplog.text
+
+
+def test_a_saved_job_with_a_new_command_can_fail():
+    saved = dump_of(job("true", backoffLimit=0), 20)[-1]
+    with pytest.raises(WaitError):
+        new_cluster(container(saved, command=["false"])).wait(JOB, "Complete")
+
+
+def test_a_job_from_a_cluster_with_the_same_seed_runs_again():
+    assert new_cluster(cluster_after(job("true"), 20).read(JOB)).wait(JOB) > 0
+
+
+@pytest.mark.parametrize("form", ["file", "dictionary"])
+def test_a_saved_pod_that_has_finished_runs_again(form):
+    pod = pod_with(restartPolicy="Never")
+    pod["spec"]["containers"][0]["command"] = ["true"]
+    (saved,) = dump_of(pod, 20)
+    assert saved["status"]["phase"] == "Succeeded"
+    cluster = new_cluster(save("pod.yaml", [saved]) if form == "file" else saved)
+    assert cluster.wait(f"pod/{saved['metadata']['name']}", "Succeeded") > 0
+
+
+def test_a_snapshot_says_that_its_job_stays_finished(caplog):
+    items = dump_of([web(), job("true")], 20)
+    cluster = Cluster()
+    assert "pass resume=False" in str(cluster.apply(items))
+    assert "stay finished (Job/report)" in caplog.text
+    assert cluster.wait(JOB) == 0
+
+
+def test_the_argument_overrides_the_rule_without_a_note(caplog):
+    items = dump_of([web(), job("true")], 20)
+    fresh, resumed = Cluster(), Cluster()
+    fresh.apply(items, resume=False)
+    resumed.apply(items[-1], resume=True)
+    assert not ready_pods(fresh)
+    assert fresh.wait(JOB) > resumed.wait(JOB) == 0
+    assert not caplog.text
+
+
+def test_the_argument_is_checked(caplog):
+    with pytest.raises(TypeError, match="resume is 'no'"):
+        Cluster().apply(web(), resume="no")
+    Cluster().apply(web(), resume=True)
+    assert "no object has a uid" in caplog.text
+
+
+def test_pods_are_foreign_although_the_cluster_has_had_their_uids():
+    source = cluster_after(web(), 20)
+    cluster = cluster_after(workload("Deployment", "api", replicas=3), 20)
+    uids = [{pod.metadata.uid for pod in each.objects(Pod)} for each in (source, cluster)]
+    assert uids[0] == uids[1]
+    cluster.apply([obj for kind in ("deploy", "rs", "pods") for obj in source.read_all(kind)])
+    assert len(ready_pods(cluster)) == 6
+
+
+def test_saved_objects_do_not_each_scan_the_trace():
+    class Records(list):
+        read = 0
+
+        def __iter__(self):
+            Records.read += len(self)
+            return super().__iter__()
+
+        def __getitem__(self, index):
+            found = super().__getitem__(index)
+            Records.read += len(found) if isinstance(index, slice) else 1
+            return found
+
+    cluster = Cluster()
+    cluster.trace.records = Records(cluster.trace.records)
+    cluster.server.registry.trace.write = cluster.trace.records.append
+    for i in map(str, range(200)):
+        meta = {"name": f"saved-{i}", "uid": i, "resourceVersion": "1"}
+        cluster.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta})
+    assert 200 <= Records.read < 2000
+
+
+# ---- the workloads keep their health
+
+
+def requiring(*terms):
+    """Return an affinity. Each term is a list of a key, an operator and its values."""
+    terms = [
+        {"matchExpressions": [{"key": k, "operator": op, "values": v} for k, op, *v in term]}
+        for term in terms
+    ]
+    rule = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}
+    return {"nodeAffinity": rule}
+
+
+@pytest.mark.parametrize(
+    "affinities",
+    [
+        [[[("pool", "Exists"), ("type", "NotIn", "virtual")]]],
+        [[[("pool", "In", "a", "b")]], [[("pool", "In", "c", "b")]], [[("pool", "Exists")]]],
+        [[[("pool", "In", "a")], [("cores", "Gt", "4")]], [[("pool", "In", "b")]]],
+    ],
+)
+def test_assumed_nodes_satisfy_the_affinities_of_their_pods(load, affinities):
+    manifests = [with_pod_spec(web(), affinity=requiring(*affinities[0]))]
+    for i, terms in enumerate(affinities):
+        agent = workload("DaemonSet", f"agent-{i}")
+        manifests.append(with_pod_spec(agent, affinity=requiring(*terms)))
+    items = dump_of(manifests, 20, node={"labels": {"pool": "b", "cores": "8"}})
+    cluster = load(items)
+    cluster.run_for(20)
+    assert ready_pods(cluster) == {o["metadata"]["name"] for o in items if o["kind"] == "Pod"}
+    cluster.set_image(WEB, "app:2")
+    assert cluster.wait(WEB) > 0
+
+
+def unready_dump(**status):
+    """Return a Deployment whose only pod is not ready, and has these fields in its status."""
+    items = dump_of(web(1), 20, profile={"neverReady": True})
+    items[0]["status"] |= status
+    return items
+
+
+def restarted(state, count):
+    last = {"terminated": {"exitCode": 1}}
+    name = web()["spec"]["template"]["spec"]["containers"][0]["name"]
+    status = {"name": name, "restartCount": count, "state": state, "lastState": last}
+    return unready_dump(containerStatuses=[status])
+
+
+def differences(report):
+    return [note for note in report.data["notes"] if "was exported with" in note]
+
+
+@pytest.mark.parametrize(
+    "state", [{"terminated": {"exitCode": 1}}, {"terminated": {"exitCode": 0}}, {"running": {}}]
+)
+def test_a_crash_loop_goes_on_from_each_of_its_phases(state):
+    report = simulate(restarted(state, 90), "--fail-on", "stuck", "--until", "100")
+    assert report.code == 1 and "crash loop" in report.err
+    assert not differences(report)
+
+
+def test_a_pod_that_has_restarted_once_recovers_with_a_note():
+    report = simulate(restarted({"running": {}}, 1), "--fail-on", "stuck")
+    assert report.code == 0
+    assert "was Running but not ready; if that lasts, use --fail-ready" in differences(report)[0]
+
+
+def unschedulable_dump(manifest):
+    manifest = container(manifest, resources={"requests": {"cpu": "2"}})
+    return dump_of(manifest, 20, node={"allocatable": {"cpu": "1"}})
+
+
+@pytest.mark.parametrize("manifest", [web(1), workload("StatefulSet", "db"), job("true")])
+def test_an_unschedulable_pod_gets_a_note_with_a_remedy(manifest):
+    items = unschedulable_dump(manifest)
+    (note,) = differences(simulate(items))
+    assert "unschedulable (0/3 nodes are available: 3 Insufficient cpu)" in note
+    assert "--node-cpu" in note
+    assert not differences(simulate(items, "--node-cpu", "1"))
+
+
+def test_the_library_says_that_a_workload_has_become_healthy(caplog):
+    cluster = new_cluster(unschedulable_dump(web(1)))
+    cluster.wait(WEB)
+    assert "Insufficient cpu" in caplog.text
+    assert "was exported with 0 of 1 pod ready" in str(cluster.explain(WEB))
+    cluster.set_image(WEB, "app:2")
+    cluster.wait(WEB)
+    assert "was exported" not in str(cluster.explain(WEB))
+
+
+def test_a_daemon_set_that_loses_its_pods_gets_a_note():
+    manifest = with_pod_spec(workload("DaemonSet", "agent"), nodeSelector={"disk": "ssd"})
+    items = dump_of(manifest, 20, node={"labels": {"disk": "ssd"}})
+    (note,) = differences(simulate(items, "--nodes", "2"))
+    assert "3 of 3 pods ready" in note and "ends with 0 of 0 pods ready" in note
+
+
+def test_a_what_if_option_neither_causes_nor_hides_a_note():
+    options = "--set-image", "app:2", "--fail-pull"
+    assert not differences(simulate(dump_of(web()), *options))
+    assert differences(simulate(unschedulable_dump(web(1)), *options))
+
+
+def test_a_terminating_pod_does_not_displace_its_replacement(load):
+    with cluster_after(web(1), 20, seed=5) as source:
+        source.delete(f"pod/{source.objects(Pod)[0].metadata.name}")
+        source.run_for(0.5)
+        items = [obj for kind in ("pods", "deploy", "rs") for obj in source.read_all(kind)]
+    (new,) = (o["metadata"] for o in items[:2] if "deletionTimestamp" not in o["metadata"])
+    cluster = load(items)
+    cluster.run_for(20)
+    assert ready_pods(cluster) == {new["name"]}
+
+
+def test_ready_pods_outlast_a_higher_min_ready_seconds(load):
+    cluster = load(dump_of(web()))
+    cluster.patch(WEB, {"spec": {"minReadySeconds": 120}})
+    cluster.run_for(10)
+    assert cluster.read(WEB)["status"]["availableReplicas"] == 3
+    assert measure(cluster.trace, "default/web").lowest == 3

@@ -13,6 +13,7 @@ from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import both_managers
 from kcm_lite.sim import BadInput, CommandError
+from kcm_lite.sim.report.deployments import courses
 from tests.support.library import (
     JOB,
     WEB,
@@ -790,3 +791,42 @@ def test_a_fault_for_leases_gets_a_note_if_the_manager_holds_none(caplog):
     assert not caplog.text
     Cluster(faults=[fault])
     assert "holds no Lease" in caplog.text
+
+
+def test_a_timeout_after_a_finished_rollout_names_the_quota():
+    cluster = cluster_after(web(), 10)
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "small"}}
+    cluster.apply(quota | {"spec": {"hard": {"pods": "2"}}})
+    cluster.delete(f"pod/{cluster.read_all('pods')[0]['metadata']['name']}")
+    with pytest.raises(WaitError, match=r"held up by: .*exceeded quota: small"):
+        cluster.wait(WEB, timeout=60)
+
+
+def test_a_very_long_explanation_is_shortened_and_has_no_negative_countdown():
+    profile = {"version": 2, "exit": {"after": 5, "code": 1}}
+    explanation = cluster_after(web(1), 700, profile=profile).explain(WEB)
+    lines = str(explanation).splitlines()
+    assert len(lines) < 50 and f"from {len(explanation.reasons)} lines" in lines[-1]
+    texts = "\n".join(text for _, text in explanation.reasons)
+    assert "deadline has passed" in texts and "expires in -" not in texts
+
+
+@pytest.mark.parametrize(("before", "after", "later"), [(0, 50, 3), (0, 150, 0), (150, 0, 3)])
+def test_a_new_min_ready_seconds_leaves_the_past_alone(before, after, later):
+    cluster = cluster_after(web(minReadySeconds=before), 100)
+    past = courses(cluster.trace, cluster.now)[0].points
+    cluster.patch(WEB, {"spec": {"minReadySeconds": after}})
+    cluster.run_for(10)
+    points = courses(cluster.trace, cluster.now)[0].points
+    assert [point for point in points if point.t < 100] == past
+    assert points[-1].available == later == cluster.object(WEB).status.available_replicas
+
+
+def test_a_suspension_that_the_manager_ignores_is_not_the_cause():
+    cluster = cluster_after(job("sleep 300"), 10, "small")
+    cluster.patch(JOB, {"spec": {"suspend": True}})
+    with pytest.raises(WaitError, match="1 pod still runs"):
+        cluster.wait(JOB)
+    assert "1 pod still runs" in str(cluster.explain(JOB))
+    cluster.run_for(300)
+    assert str(cluster.explain(JOB)).endswith("no controller has acted on that")

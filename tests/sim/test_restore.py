@@ -19,6 +19,7 @@ from kcm_lite.api.apps import (
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
+from kcm_lite.sim._analysis.results import export_notes
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim._manifests.reading import read_manifest
 from kcm_lite.sim.cluster import Cluster
@@ -206,5 +207,5 @@ def test_a_job_that_fails_goes_on_failing(tmp_path: Path) -> None:
 def test_a_deployment_without_its_pods_asks_for_them(tmp_path: Path) -> None:
     export = stuck({"neverReady": True}, {})
     export["items"] = [item for item in export["items"] if item["kind"] == "Deployment"]
-    (line,) = again(tmp_path, export).scenario.notes
-    assert line.startswith("Deployment/web had exceeded its progress deadline; to see why, export")
+    (line,) = export_notes(again(tmp_path, export))
+    assert "2 of 2 pods ready in an unfinished rollout" in line and "export its pods too" in line

@@ -152,6 +152,14 @@ def blockers_of(scene: FinalState, obj: Object) -> list[str]:
     return _replica_blockers(scene, obj, 1 if replicas is None else replicas)
 
 
+def suspension_of(final: FinalState, obj: Object) -> str:
+    """Describe a suspended workload, whose manager may ignore ``spec.suspend``."""
+    ignored = "has spec.suspend set, but no controller has acted on that"
+    if count := sum(map(is_pod_active, final.pods_of(obj))):
+        return f"{ignored}, so {counted(count)} still {'runs' if count == 1 else 'run'}"
+    return ignored if isinstance(obj, Job) and obj.status.active else "is suspended"
+
+
 def _deployment_blockers(final: FinalState, d: Deployment) -> list[str]:
     """Diagnose the new ReplicaSet, and any old pods that must terminate first."""
     sets = final.sets.get(d.metadata.uid, [])

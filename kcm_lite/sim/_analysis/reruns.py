@@ -1,4 +1,4 @@
-"""Repeat a run that has ``--apply`` with variations, so that the checks can compare the results."""
+"""Repeat a run with variations, so that the checks can compare the results."""
 
 from __future__ import annotations
 

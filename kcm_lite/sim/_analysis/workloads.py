@@ -35,6 +35,7 @@ from kcm_lite.sim._analysis.blockers import (
     blockers_of,
     describe_pods,
     start_failures,
+    suspension_of,
     unavailable_pods,
 )
 from kcm_lite.sim._analysis.changes import Ref, upgrade_time
@@ -382,7 +383,7 @@ def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOu
     elif course.gone is not None:
         state, line = "deleted", f"{subject} was deleted before it finished"
     elif job.spec.suspend:
-        state, line = "Suspended", f"{subject} is suspended"
+        state, line = "Suspended", f"{subject} {suspension_of(final, job)}"
     else:
         why = [f"in backoff after {course.waits}"] if course.waits else []
         why += blockers_of(final, job)

@@ -14,6 +14,7 @@ from kcm_lite.sim._analysis.blockers import (
     FinalState,
     blockers_of,
     describe_pods,
+    suspension_of,
     terminating_namespaces,
     unschedulable_pods,
 )
@@ -40,6 +41,11 @@ def causes(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list
     if stored(cluster, target) is None:
         return lines or ["it has been deleted"]
     lines = lines or list(_without_outcome(cluster, obj))
+    if outcome and outcome.state == "finished" and verdict_of(obj) != "complete":
+        # The outcome is that of the last rollout, and the pods have been lost since.
+        described = "\n".join(lines)
+        blockers = blockers_of(FinalState(cluster), obj)
+        lines += [f"held up by: {text}" for text in blockers if text not in described]
     if obj.metadata.deletion_timestamp is not None:
         lines += [f"held by the finalizer {finalizer}" for finalizer in obj.metadata.finalizers]
     if isinstance(obj, CronJob) and obj.spec.suspend:
@@ -81,7 +87,7 @@ def _obstacles(final: FinalState, target: Target, obj: Any) -> list[str]:
     if isinstance(obj, Pod):
         return describe_pods(final, [obj])
     if getattr(obj.spec, "suspend", False) and not has_finished(obj):
-        return ["it is suspended"]
+        return [f"it {suspension_of(final, obj)}"]
     outcome = _outcome_of(final.cluster, target, settled=False)
     if outcome is None:  # it belongs to another workload
         failures = [c.reason for c in obj.status.conditions if c.type == "Failed"]

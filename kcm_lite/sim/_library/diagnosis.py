@@ -24,10 +24,13 @@ from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.kubectl import Target
+from kcm_lite.sim.report.verdicts import verdict_of
 
 
 def warn_about_caveats(cluster: Cluster, obj: Any) -> None:
     """Warn once about each caveat of a workload or a pod."""
+    if difference := _difference_from_export(cluster, obj):
+        log_note(f"{obj.KIND}/{obj.metadata.name} {difference}")
     for caveat in caveats(cluster, obj):
         cluster._warn_once(f"{obj.KIND}/{obj.metadata.name} {caveat}")
 
@@ -50,7 +53,15 @@ def notes(cluster: Cluster, target: Target, obj: Any) -> list[str]:
     found = list(main_causes(cluster, target, obj))
     if stored(cluster, target) is not None:
         found += (f"it {caveat}" for caveat in caveats(cluster, obj))
+        if difference := _difference_from_export(cluster, obj):
+            found.append(f"it {difference}")
     return [*found, *_assumptions(cluster, target, obj)]
+
+
+def _difference_from_export(cluster: Cluster, obj: Any) -> str:
+    """Say if a resumed workload looks healthier than it was. A broken one shows its own cause."""
+    compare = cluster._comparisons.get(obj.metadata.uid)
+    return compare(obj) if compare and verdict_of(obj) == "complete" else ""
 
 
 def _assumptions(cluster: Cluster, target: Target, obj: Any) -> Iterator[str]:

@@ -6,62 +6,179 @@ The rules for each object are those of ``kcm-lite simulate``, in `adapted` and `
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, NamedTuple
+from weakref import WeakKeyDictionary
 
+from kcm_lite._notes import log_note
+from kcm_lite.api._scheduling.nodeaffinity import matches_node
 from kcm_lite.api.apps import DaemonSet, StatefulSet
 from kcm_lite.api.batch import Job
-from kcm_lite.api.core import Node, Pod
-from kcm_lite.api.errors import NotFound
-from kcm_lite.api.meta import Object, replace
-from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
+from kcm_lite.api.core import Node, Pod, PodStatus
+from kcm_lite.api.errors import Invalid, NotFound
+from kcm_lite.api.meta import Object, ObjectMeta, replace
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_ready, is_pod_terminal
+from kcm_lite.sim._analysis.exports import Exported, Remedies, exported_workloads
 from kcm_lite.sim._library.item import Item
-from kcm_lite.sim._manifests.exported import adapted, is_static, metadata_of, owners_of
+from kcm_lite.sim._library.sources import store
+from kcm_lite.sim._loader.snapshot import nodes_of_pods
+from kcm_lite.sim._manifests.exported import (
+    adapted,
+    is_static,
+    metadata_of,
+    owners_of,
+    placed_pods,
+)
 from kcm_lite.sim._manifests.reading import Key, Loaded, key_of
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.history import accepted_writes, is_owned_by, owner_uid
+from kcm_lite.sim.report._common.history import grouped, is_owned_by, owner_uid
+from kcm_lite.sim.report._common.status import has_finished
 from kcm_lite.sim.report._common.wording import counted, first_names
+from kcm_lite.sim.scenario._setup.restore import Restorer
+from kcm_lite.trace import ApiWrite
 
 _REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+_REMEDIES = Remedies(
+    nodes='export the nodes too and pass nodes=0, or pass node={"allocatable": {...}}',
+    pods="set the cluster's profile",
+)
 
 
-def prepare(cluster: Cluster, items: list[Item], *, is_file: bool) -> tuple[list[Item], list[str]]:
-    """Adapt the items that were exported, and return all items, with notes about the changes."""
-    foreign = _foreign_uids(cluster, items)
-    if is_file or _has_replaced_owner(cluster, items):
-        return _adapt(cluster, items, foreign)
+class Dump:
+    """The input of one call of `Cluster.apply`, if it has objects that were stored before.
 
-    def is_exported(item: Item) -> bool:
-        return metadata_of(item.obj).uid in foreign and not _is_plain_update(cluster, item.obj)
+    Attributes:
+        items: What to pass to `store`, in order.
+    """
 
-    if not (exported := list(filter(is_exported, items))):
-        return items, []
-    exported, notes = _adapt(cluster, exported, foreign)
-    by_key: dict[Key, list[Item]] = defaultdict(list)
-    for item in exported:
-        by_key[key_of(item.obj)].append(item)
+    def __init__(self, cluster: Cluster, items: list[Item], resume: bool | None) -> None:
+        self._cluster = cluster
+        self._is_default = resume is None
+        saved = [item.obj for item in items if metadata_of(item.obj).uid]
+        foreign = [obj for obj in saved if _is_foreign(cluster, obj)]
+        if resume is None:
+            resume = any(isinstance(obj, Pod) and not is_pod_terminal(obj) for obj in foreign)
+        if resume and not saved:
+            log_note("resume=True has no effect, because no object has a uid")
+        resumed = [obj for obj in saved if resume and not _stored_uid(cluster, obj)]
+        exported = {key_of(obj) for obj in (*foreign, *resumed)}
+        plan = _Plan(resume, exported, resumed=set(map(key_of, resumed)))
+        self.items, self._notes = _prepare(cluster, items, plan)
+        self._restorer = Restorer(cluster, [item.obj for item in self.items if item.resumes])
+        typed = [obj for obj in resumed if isinstance(obj, Object)]
+        self._exported = {key_of(each.obj): each for each in exported_workloads(typed)}
+        self._finished: list[str] = []
+
+    def store(self, item: Item) -> Object | None:
+        """Apply an item, without its status if an edit has made that invalid."""
+        if not item.resumes:
+            return store(self._cluster, item)
+        try:
+            stored = self._restorer.put(item.obj, item.location)
+        except Invalid as error:
+            reason = str(error)
+        else:
+            if isinstance(stored, Job) and has_finished(stored):
+                self._finished.append(f"Job/{stored.metadata.name}")
+            if stored and (exported := self._exported.get(key_of(item.obj))):
+                comparison = partial(_difference, exported, stored.metadata.generation)
+                self._cluster._comparisons[stored.metadata.uid] = comparison
+            return stored
+        stored = store(self._cluster, item)  # raises the error again unless the status caused it
+        log_note(f"an exported object starts without its status, because {reason}")
+        return stored
+
+    def finish(self) -> list[str]:
+        """Complete the stored objects, and return the notes about the whole input."""
+        self._restorer.finish()
+        if not (self._finished and self._is_default):
+            return self._notes
+        note = (
+            f"finished Jobs stay finished ({first_names(self._finished)}), because the input has "
+            "another cluster's unfinished pods; to run them again, pass resume=False"
+        )
+        log_note(note)  # few programs print the result of apply
+        return [*self._notes, note]
+
+
+def _difference(exported: Exported, generation: int, simulated: Any) -> str:
+    is_edited = simulated.metadata.generation != generation
+    return "" if is_edited else exported.difference(simulated, _REMEDIES)
+
+
+# ---- which objects are another cluster's
+
+
+@dataclass
+class _History:
+    """The metadata of every object that a cluster has had, by kind and UID."""
+
+    objects: dict[tuple[str, str], ObjectMeta] = field(default_factory=dict)
+    records_read: int = 0
+
+
+_HISTORIES: WeakKeyDictionary[Cluster, _History] = WeakKeyDictionary()
+
+
+def _own_objects(cluster: Cluster) -> dict[tuple[str, str], ObjectMeta]:
+    history = _HISTORIES.setdefault(cluster, _History())
+    for record in cluster.trace.records[history.records_read :]:
+        if type(record) is ApiWrite and record.code < 300 and (obj := record.new or record.old):
+            history.objects[obj.KIND, obj.metadata.uid] = obj.metadata
+    history.records_read = len(cluster.trace.records)
+    return history.objects
+
+
+def _is_foreign(cluster: Cluster, obj: Loaded) -> bool:
+    """Return whether another API server has stored an object.
+
+    A program can rename or delete what it has read, so the name and the store do not tell. Clusters
+    with one seed share their UIDs, so a UID alone does not tell either.
+    """
+    meta = metadata_of(obj)
+    if not meta.resource_version or _stored_uid(cluster, obj) == meta.uid:
+        return False
+    own = _own_objects(cluster)
+    original = own.get((key_of(obj)[1], meta.uid))
+    if original and meta.generate_name in ("", original.generate_name):
+        return False
+    owners = ((ref.name, own.get((ref.kind, ref.uid))) for ref in meta.owner_references)
+    return not any(owner and owner.name == name for name, owner in owners)
+
+
+# ---- adapting them
+
+
+class _Plan(NamedTuple):
+    """Whether the input resumes, the objects that need adapting, and those that resume."""
+
+    resume: bool
+    exported: set[Key]
+    resumed: set[Key]
+
+
+def _prepare(cluster: Cluster, items: list[Item], plan: _Plan) -> tuple[list[Item], list[str]]:
+    """Adapt the items that need it, and return all items, with notes about the changes."""
+    inline = [item for item in items if not item.is_from_export]
+    if not inline or _has_replaced_owner(cluster, inline):
+        prepared, notes = _adapt(cluster, items, plan)
+        if not plan.resume:
+            notes.append("exported objects start without their status")
+        return prepared, notes
+
+    def needs_adapting(item: Item) -> bool:
+        is_exported = bool(metadata_of(item.obj).uid) and key_of(item.obj) in plan.exported
+        return item.is_from_export or (is_exported and not _is_plain_update(cluster, item.obj))
+
+    changed, notes = _adapt(cluster, list(filter(needs_adapting, items)), plan)
     # The order stays, because an object can need an earlier one, and `Applied` lists them in it.
-    prepared = [item for item in exported if item.is_implied]
+    prepared = [item for item in changed if item.is_implied]
+    roots = (item for item in changed if not item.has_exported_owner)
+    by_key = grouped(roots, lambda item: key_of(item.obj))
     for item in items:
-        prepared += by_key.pop(key_of(item.obj), []) if is_exported(item) else [item]
-    return prepared, notes
-
-
-def _foreign_uids(cluster: Cluster, items: list[Item]) -> set[str]:
-    """Return the UIDs of the objects that another API server has stored."""
-    candidates = []
-    for item in items:
-        meta = metadata_of(item.obj)
-        if meta.uid and meta.resource_version and _stored_uid(cluster, item.obj) != meta.uid:
-            candidates.append((key_of(item.obj)[1], meta))
-    if not candidates:
-        return set()
-    # A program can rename or delete what it has read. Clusters with one seed share their UIDs.
-    own = {(obj.KIND, obj.metadata.uid) for _, obj in accepted_writes(cluster.trace)}
-    foreign = set()
-    for kind, meta in candidates:
-        has_own_owner = any((ref.kind, ref.uid) in own for ref in meta.owner_references)
-        if (kind, meta.uid) not in own and not has_own_owner:
-            foreign.add(meta.uid)
-    return foreign
+        prepared += by_key.pop(key_of(item.obj), []) if needs_adapting(item) else [item]
+    return [*prepared, *(item for item in changed if item.has_exported_owner)], notes
 
 
 def _has_replaced_owner(cluster: Cluster, items: list[Item]) -> bool:
@@ -93,19 +210,20 @@ def _stored_uid(cluster: Cluster, obj: Loaded) -> str:
     return stored.metadata.uid if stored else ""
 
 
-def _adapt(cluster: Cluster, items: list[Item], foreign: set[str]) -> tuple[list[Item], list[str]]:
-    # An item from a file has already been adapted, and has lost its UID.
-    exported = {key_of(i.obj) for i in items if i.resumes or metadata_of(i.obj).uid in foreign}
-
-    def is_resumed(obj: Loaded) -> bool:
-        return key_of(obj) in exported and not _stored_uid(cluster, obj)
-
+def _adapt(cluster: Cluster, items: list[Item], plan: _Plan) -> tuple[list[Item], list[str]]:
+    resume, exported, resumed = plan
     # Unless they resume, these would replace their pods, whose revision hashes differ from ours.
     sets = (item.obj for item in items if isinstance(item.obj, StatefulSet | DaemonSet))
     managed = (obj for obj in sets if f"{obj.KIND.lower()}-controller" in cluster._controllers)
-    owners = {obj.metadata.uid for obj in managed if obj.metadata.uid and not is_resumed(obj)}
+    owners = {obj.metadata.uid for obj in managed if key_of(obj) not in resumed} - {""}
     kept = [i.obj for i in items if not (isinstance(i.obj, Pod) and owner_uid(i.obj) in owners)]
-    pods = [o for o in kept if isinstance(o, Pod) and is_resumed(o) and not is_pod_terminal(o)]
+    uids = {metadata_of(obj).uid for obj in kept} - {""}
+    for i, obj in enumerate(kept):
+        if isinstance(obj, Pod) and not resume and owner_uid(obj) not in uids:
+            # No controller would replace a finished pod that `adapted` skips.
+            meta = replace(obj.metadata, deletion_timestamp=None)
+            kept[i] = replace(obj, metadata=meta, status=PodStatus())
+    pods = [pod for pod in placed_pods(kept) if key_of(pod) in resumed and is_pod_active(pod)]
     nodes = {*cluster.machines.by_name, *(o.metadata.name for o in kept if isinstance(o, Node))}
     substitutes, added = _choose_nodes(cluster, pods, nodes)
     for i, obj in enumerate(kept):
@@ -118,20 +236,18 @@ def _adapt(cluster: Cluster, items: list[Item], foreign: set[str]) -> tuple[list
         notes.append(f"added the nodes of the exported pods: {first_names(names)}")
     if skipped := len(items) - len(kept):
         notes.append(f"skipped {counted(skipped, 'exported pod')}, which controllers recreate")
-    if unready := [pod.metadata.name for pod in pods if pod.metadata.uid and not is_pod_ready(pod)]:
+    if unready := [pod.metadata.name for pod in pods if not is_pod_ready(pod)]:
         notes.append(
             f"pods that were not ready start again: {first_names(unready)}; "
             "to make them fail, set the cluster's profile"
         )
-    if not exported:
-        notes.append("exported objects start without their status")
     locations = {key_of(item.obj): item.location for item in items if not item.is_implied}
     prepared = [
         Item(
             obj,
             location=locations.get(key_of(obj), ""),
             has_exported_owner=bool(owners_of(obj)),
-            resumes=is_resumed(obj),
+            resumes=key_of(obj) in resumed,
             is_implied=key_of(obj) not in locations,
         )
         for obj in objects
@@ -152,8 +268,6 @@ def _choose_nodes(
             by_node[pod.spec.node_name].append(pod)
     if all(_can_be_scheduled(cluster, pod) for group in by_node.values() for pod in group):
         return {}, []
-    from kcm_lite.sim._loader.snapshot import nodes_of_pods  # most dumps need no loader
-
     used = {pod.spec.node_name for pod in pods}
     free = [name for name in cluster.machines.by_name if name not in used]
     substitutes = {}
@@ -183,7 +297,7 @@ def _can_be_scheduled(cluster: Cluster, pod: Pod) -> bool:
 
 def _can_move(cluster: Cluster, pod: Pod, node: str) -> bool:
     labels = cluster.machines.by_name[node].labels
-    return not is_static(pod) and pod.spec.node_selector.items() <= labels.items()
+    return not is_static(pod) and matches_node(pod.spec, node, labels)
 
 
 def _moved(cluster: Cluster, pod: Pod, substitutes: dict[str, str]) -> Pod:

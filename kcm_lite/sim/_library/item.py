@@ -12,6 +12,7 @@ class Item(NamedTuple):
     """An object to apply, with its manifest and its place in a file, if it has them.
 
     Attributes:
+        is_from_export: Whether it was read together with a file's exported objects.
         resumes: Whether it is new here, and continues from its state in another cluster.
         is_implied: Whether it is a node that the input only refers to.
     """
@@ -19,6 +20,7 @@ class Item(NamedTuple):
     obj: Loaded
     manifest: Mapping[str, Any] | None = None
     location: str = ""
+    is_from_export: bool = False
     has_exported_owner: bool = False
     resumes: bool = False
     is_implied: bool = False

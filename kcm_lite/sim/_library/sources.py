@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Iterable, Mapping
 from io import IOBase
 from typing import TYPE_CHECKING, Any
 
-from kcm_lite._notes import log_note
 from kcm_lite.api._codec.yaml import Document, load_documents
-from kcm_lite.api.errors import Invalid, StatusError
+from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.sim._library.item import Item
 from kcm_lite.sim._manifests.reading import (
@@ -25,7 +23,6 @@ from kcm_lite.sim.kubectl import CommandError, pod_spec_of
 
 if TYPE_CHECKING:
     from kcm_lite.sim.cluster import Cluster
-    from kcm_lite.sim.scenario._setup.restore import Restorer
 
 
 def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item], list[str]]:
@@ -60,42 +57,17 @@ def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item
                 if hasattr(source, "openapi_types"):  # its to_dict has Python's names for fields
                     remedy = "pass kubernetes.client.ApiClient().sanitize_for_serialization(obj)"
                 raise TypeError(f"cannot apply a value of type {type(source).__name__}; {remedy}")
-    return _prepared(cluster, items, notes, is_file=False)
+    return items, notes
 
 
-@contextmanager
-def storing(cluster: Cluster, items: list[Item]) -> Iterator[Callable[[Item], Object | None]]:
-    """Yield a function that applies one of the items, and adds its location to an error."""
-    restorer = None
-    if resumed := [item.obj for item in items if item.resumes]:
-        from kcm_lite.sim.scenario._setup.restore import Restorer
-
-        restorer = Restorer(cluster, resumed)
-
-    def store(item: Item) -> Object | None:
-        try:
-            if restorer and item.resumes:
-                return _resume(cluster, restorer, item)
-            return cluster.put(item.obj, item.manifest)
-        except StatusError as error:
-            if item.location:
-                error.add_note(item.location)
-            raise
-
-    yield store
-    if restorer:
-        restorer.finish()
-
-
-def _resume(cluster: Cluster, restorer: Restorer, item: Item) -> Object | None:
-    """Store an exported object, without its status if an edit has made that invalid."""
+def store(cluster: Cluster, item: Item) -> Object | None:
+    """Apply an item, and add its location to an error."""
     try:
-        return restorer.put(item.obj)
-    except Invalid as error:
-        reason = str(error)
-    stored = cluster.put(item.obj)  # raises the error again unless the status was its cause
-    log_note(f"an exported object starts without its status, because {reason}")
-    return stored
+        return cluster.put(item.obj, item.manifest)
+    except StatusError as error:
+        if item.location:
+            error.add_note(item.location)
+        raise
 
 
 def _is_model(value: object) -> bool:
@@ -149,19 +121,14 @@ def _read_paths(
             raise BadInput([Problem("", text)], document)
     documents, hooks = files.without_test_hooks(documents)
     items = _decode(cluster, documents, namespace)
-    notes = [*files.skip_notes(skipped), *hooks]
-    return _prepared(cluster, items, notes, is_file=True)
+    if has_uids(items):
+        items = [item._replace(is_from_export=True) for item in items]
+    return items, [*files.skip_notes(skipped), *hooks]
 
 
-def _prepared(
-    cluster: Cluster, items: list[Item], notes: list[str], *, is_file: bool
-) -> tuple[list[Item], list[str]]:
-    if not any(isinstance(item.obj, Object) and item.obj.metadata.uid for item in items):
-        return items, notes
-    from kcm_lite.sim._library.dumps import prepare
-
-    items, changes = prepare(cluster, items, is_file=is_file)
-    return items, [*notes, *changes]
+def has_uids(items: list[Item]) -> bool:
+    """Return whether an API server has stored any of the items before."""
+    return any(isinstance(item.obj, Object) and item.obj.metadata.uid for item in items)
 
 
 def read_image(obj: Object, text: str) -> dict[str, str]:

@@ -6,25 +6,29 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from kcm_lite.api._objects.conditions import has_condition
+from kcm_lite.api._scheduling.nodeaffinity import node_demands
 from kcm_lite.api.apps import DaemonSet, Deployment
 from kcm_lite.api.batch import Job
-from kcm_lite.api.core import ContainerStateTerminated, Node, Pod
+from kcm_lite.api.core import ContainerStateTerminated, ContainerStatus, Node, Pod, PodSpec
 from kcm_lite.api.meta import Object, controller_of, object_key, replace
+from kcm_lite.api.selectors import IN, Requirement, Selector
 from kcm_lite.controllers.deployment.status import PROGRESSING
 from kcm_lite.controllers.deployment.templates import HASH_LABEL
-from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_ready, is_pod_terminal
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim._analysis.containers import (
     CRASH_LOOP,
+    LOOP_RESTARTS,
     STARTING_REASONS,
     statuses_of,
     waiting_reason,
 )
+from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.nodes.machines import node_object, own_labels
 from kcm_lite.sim.nodes.profile import Exit, Match, Override
 from kcm_lite.sim.nodes.shape import NodeShape
-from kcm_lite.sim.report._common.history import is_owned_by
+from kcm_lite.sim.report._common.history import grouped, is_owned_by
 
 
 def broken_pods(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
@@ -36,7 +40,7 @@ def broken_pods(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
         if isinstance(d, Deployment) and has_condition(d, PROGRESSING, "False")
     }
     overrides: list[Override] = []
-    lines = _missing_pod_notes(manifests, timed_out)
+    lines = []
     ready = frozenset(object_key(o) for o in manifests if isinstance(o, Pod) and is_pod_ready(o))
     for pod in manifests:
         if not isinstance(pod, Pod) or not pod.metadata.uid:
@@ -50,16 +54,6 @@ def broken_pods(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
                 "that way, unless they were ready"
             )
     return overrides, lines
-
-
-def _missing_pod_notes(objects: Iterable[Object], timed_out: set[tuple[str, str]]) -> list[str]:
-    """Return a note for each timed-out Deployment that was exported without its pods."""
-    owners = {_deployment_of(obj) for obj in objects if isinstance(obj, Pod)}
-    return [
-        f"Deployment/{name} had exceeded its progress deadline; to see why, export its pods too: "
-        "kubectl get deployments,replicasets,pods -o yaml"
-        for namespace, name in sorted(timed_out - owners)
-    ]
 
 
 def _deployment_of(pod: Pod) -> tuple[str, str]:
@@ -107,12 +101,12 @@ def _failure_of(pod: Pod, timed_out: set[tuple[str, str]]) -> tuple[Mapping[str,
     status = pod.status
     for state in statuses_of(pod):
         reason = waiting_reason(state)
-        if reason == CRASH_LOOP:
-            last = state.last_state.terminated
+        if reason == CRASH_LOOP or _is_between_backoffs(pod, state):
+            last = state.state.terminated or state.last_state.terminated
             end = _exit_like(last) if last else Exit(after=1.0, code=1)
             if state in status.init_container_statuses:
                 end = replace(end, code=end.code or 1)
-            return {"never_ready": True, "exits": {state.name: end}}, f"was in {reason}"
+            return {"never_ready": True, "exits": {state.name: end}}, f"was in {CRASH_LOOP}"
         if reason in ("ErrImagePull", "ImagePullBackOff"):
             return {"never_pull": (state.name,)}, f"was in {reason}"
         if reason not in STARTING_REASONS:
@@ -120,6 +114,20 @@ def _failure_of(pod: Pod, timed_out: set[tuple[str, str]]) -> tuple[Mapping[str,
     if status.phase == "Running" and not is_pod_ready(pod) and _deployment_of(pod) in timed_out:
         return {"never_ready": True}, "was not ready when the progress deadline expired"
     return {}, ""
+
+
+def _is_between_backoffs(pod: Pod, status: ContainerStatus) -> bool:
+    """Return whether a container in a crash loop has just exited, or has just been restarted."""
+    last = status.last_state.terminated
+    if last is None or status.ready or is_pod_ready(pod) or not is_pod_active(pod):
+        return False
+    if ended := status.state.terminated:
+        may_finish = (
+            pod.spec.restart_policy != "Always" or status in pod.status.init_container_statuses
+        )
+        return ended.exit_code != 0 or not may_finish
+    is_short = _exit_like(last).after < BACKOFF_RESET
+    return bool(status.state.running) and is_short and status.restart_count >= LOOP_RESTARTS
 
 
 def _same_template(pod: Pod) -> Match:
@@ -132,33 +140,62 @@ def _same_template(pod: Pod) -> Match:
 
 
 def nodes_of_pods(
-    objects: Iterable[Object], *, least: int, namespace: str, shape: NodeShape, _after: int = 0
+    pods: list[Pod], *, least: int, namespace: str, shape: NodeShape, _after: int = 0
 ) -> list[Node]:
     """Return a Node for each node name that the exported pods refer to.
 
     Args:
-        objects: The loaded manifests.
+        pods: The result of `placed_pods`.
         least: The minimum node count. Ignored if DaemonSet pods already identify every node.
         namespace: Used in the node labels.
         shape: The resources, labels and taints of each node.
         _after: The highest node number that is in use.
     """
-    pods = [obj for obj in objects if isinstance(obj, Pod) and obj.metadata.uid]
     names = list(dict.fromkeys(pod.spec.node_name for pod in pods if pod.spec.node_name))
     everywhere = any(is_owned_by(pod, DaemonSet) for pod in pods)
     if not names:
         return []
-    selected: dict[str, dict[str, str]] = {name: {} for name in names}
-    for pod in pods:
-        if pod.spec.node_name:  # without these labels, a DaemonSet would delete its pod
-            selected[pod.spec.node_name].update(pod.spec.node_selector)
+    specs = grouped((pod.spec for pod in pods), lambda spec: spec.node_name)
     out = []
     for number in range(1, max(len(names), 0 if everywhere else least) + 1):
         node = node_object(_after + number, scenario=namespace, now=START, shape=shape)
         meta = node.metadata
         if number <= len(names):
             name = names[number - 1]
-            labels = {**meta.labels, **own_labels(name), **selected[name]}
+            labels = _suitable_labels({**meta.labels, **own_labels(name)}, specs[name])
             meta = replace(meta, name=name, labels=labels)
         out.append(replace(node, metadata=meta))
+    return out
+
+
+def _suitable_labels(defaults: Mapping[str, str], specs: list[PodSpec]) -> dict[str, str]:
+    """Return labels that satisfy a node's pods. Without them, a DaemonSet would delete its pod."""
+    selected = {key: value for spec in specs for key, value in spec.node_selector.items()}
+    labels = {**defaults, **selected}
+    rules = [Requirement(key=key, operator=IN, values=(value,)) for key, value in selected.items()]
+    choices = (demands.terms for demands in map(node_demands, specs) if demands and demands.terms)
+    for terms in sorted(choices, key=len):  # a pod with several terms can adapt to the others
+        for term in sorted(terms, key=lambda each: not each.labels.matches(labels)):
+            combined = [*dict.fromkeys([*rules, *(term.labels.requirements or ())])]
+            if (changed := _satisfying(labels, combined)) is not None:
+                labels, rules = changed, combined
+                break
+    return labels
+
+
+def _satisfying(labels: dict[str, str], rules: list[Requirement]) -> dict[str, str] | None:
+    """Change as few labels as possible to meet all rules. Return None if those conflict."""
+    out = dict(labels)
+    for key, own in grouped(rules, lambda rule: rule.key).items():
+        selector = Selector(tuple(own))
+        if selector.matches(out):
+            continue
+        values = [value for rule in own for value in rule.values]
+        # Gt and Lt exclude their own value.
+        values += [str(int(v) + step) for v in values if v.isdecimal() for step in (1, -1)]
+        candidates = [{}, *({key: value} for value in (*values, "true"))]
+        if (label := next(filter(selector.matches, candidates), None)) is None:
+            return None
+        out.pop(key, None)
+        out |= label
     return out

@@ -7,15 +7,17 @@ was also exported, because the garbage collector would otherwise delete the obje
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any, TypeVar
 
 from kcm_lite.api._codec.serial import convert, to_wire
 from kcm_lite.api._objects.storage import BIND_COMPLETED, with_annotations
 from kcm_lite.api._rules.core.pods import MIRROR_POD
+from kcm_lite.api.apps import DaemonSet
 from kcm_lite.api.core import Namespace, Node, PersistentVolumeClaim, Pod
-from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
-from kcm_lite.reconcile.podutil import is_pod_terminal
+from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, controller_of, replace
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
 from kcm_lite.sim._manifests.reading import LIVE_UID, Inert, Key, Loaded, key_of
 
 T = TypeVar("T", bound=Object)
@@ -46,11 +48,11 @@ def adapted(objects: Iterable[Loaded], nodes: Collection[str]) -> tuple[list[Loa
     known = {key_of(o): o for o in manifests if not isinstance(o, Inert)}
     lines: list[str] = []
     fresh: list[Loaded] = []
-    ended = 0
+    skipped = Counter[str]()
     has_nodes = any(isinstance(o, Node) and o.metadata.uid for o in manifests)
     for obj in manifests:
-        if isinstance(obj, Pod) and obj.metadata.uid and is_pod_terminal(obj):
-            ended += 1
+        if isinstance(obj, Pod) and obj.metadata.uid and not is_pod_active(obj):
+            skipped["finished pod" if is_pod_terminal(obj) else "terminating pod"] += 1
             continue
         if isinstance(obj, Pod) and is_static(obj) and obj.spec.node_name not in nodes:
             node = obj.spec.node_name
@@ -64,8 +66,7 @@ def adapted(objects: Iterable[Loaded], nodes: Collection[str]) -> tuple[list[Loa
             lines.append(f"Pod/{obj.metadata.name}: its node {obj.spec.node_name} is not simulated")
             obj = replace(obj, spec=replace(obj.spec, node_name=""))
         fresh.append(_unbound(obj, lines, has_nodes=has_nodes))
-    if ended:
-        lines.append(f"skipped {ended} finished {'pod' if ended == 1 else 'pods'}")
+    lines += [f"skipped {n} {noun}{'' if n == 1 else 's'}" for noun, n in skipped.items()]
     fresh.sort(key=lambda o: (not isinstance(o, Namespace), _depth(o, known)))
     if _NO_TOPOLOGY in lines:
         lines = [*(line for line in lines if line != _NO_TOPOLOGY), _NO_TOPOLOGY]
@@ -87,6 +88,22 @@ def _unbound(obj: Loaded, lines: list[str], *, has_nodes: bool) -> Loaded:
         meta["labels"] = {k: v for k, v in labels if not k.endswith(("io/zone", "io/region"))}
         lines.append(_NO_TOPOLOGY)
     return obj._replace(raw={**obj.raw, "metadata": meta, "spec": spec})
+
+
+def placed_pods(objects: Collection[Loaded]) -> Iterator[Pod]:
+    """Yield the exported pods, each with the affinity that its node must satisfy.
+
+    A DaemonSet replaces the node affinity in its pods with the name of their node, but deletes them
+    unless that node matches its template.
+    """
+    templates = {o.metadata.uid: o.spec.template for o in objects if isinstance(o, DaemonSet)}
+    for pod in objects:
+        if not isinstance(pod, Pod) or not pod.metadata.uid:
+            continue
+        if (ref := controller_of(pod)) and ref.kind == DaemonSet.KIND:
+            affinity = templates[ref.uid].spec.affinity if ref.uid in templates else None
+            pod = replace(pod, spec=replace(pod.spec, affinity=affinity))
+        yield pod
 
 
 def is_static(pod: Pod) -> bool:

@@ -88,6 +88,11 @@ from kcm_lite.sim.report.timeline import TOLD_ANYWAY, happenings, is_furniture
 from kcm_lite.trace import ApiWrite, Decision, Delivery, QueueOp, SyncEnd, SyncStart, Trace
 
 BEHIND = re.compile(r"read version: (\d+) is not as new as written version: (\d+) .* (\S+)")
+_NEGATIVE_COUNTDOWN = re.compile(r"expires in -\S+ s$")
+
+# Programs search the text of an explanation, so only one that nobody would read is shortened.
+_MOST_PRINTED = 500
+_SHORTENED = 40
 
 Reasons = Iterator[tuple[float, str]]
 
@@ -95,6 +100,8 @@ Reasons = Iterator[tuple[float, str]]
 @dataclass(frozen=True)
 class Explanation:
     """The recorded decisions and events for an object.
+
+    If there are more than 500, the text is shortened like that of ``--explain``.
 
     Attributes:
         subject: ``Kind/name``.
@@ -109,7 +116,11 @@ class Explanation:
     home: str = ""
 
     def __str__(self) -> str:
-        return "\n".join(self._lines())
+        if len(self.reasons) <= _MOST_PRINTED:
+            return "\n".join(self._lines())
+        *lines, _ = in_short(self, _SHORTENED)  # its last line names an option of the command
+        count = len(self.reasons)
+        return "\n".join([*lines, f"  ... shortened from {count} lines, which .reasons has"])
 
     def _lines(self) -> list[str]:
         if not self.reasons:
@@ -244,7 +255,8 @@ def _workload(trace: Trace, resource: Resource, key: str) -> Reasons:
     for decision in trace.of(Decision):
         if decision.key == key and decision.controller in agents:
             whom = "" if decision.subject in (key, me) else f" {_short(decision.subject)}"
-            yield decision.t, f"{decision.what}{whom}: {decision.reason}"
+            reason = _NEGATIVE_COUNTDOWN.sub("has passed", decision.reason)
+            yield decision.t, f"{decision.what}{whom}: {reason}"
         elif decision.subject == me:
             yield decision.t, _indirect_decision(decision)
     for w, obj in accepted_writes(trace, resource=resource.name):

@@ -40,6 +40,7 @@ from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import NEWEST_RELEASE
 from kcm_lite.api._kinds.releases import RELEASE_OPTION, using
 from kcm_lite.api.core import Node
+from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
 from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.manager.checks import CHECKS
@@ -148,6 +149,7 @@ class Scenario:
     _limit: float | None = None
     # The last applied manifest of each exported object; see `restore_last_applied`.
     _last_applied: tuple[tuple[tuple[str, str, str, str], str | None], ...] = ()
+    _exported: tuple[Object, ...] = ()  # with their UIDs and status, unlike `objects`
     _warnings: tuple[str, ...] = ()  # notes that the report prints next to the outcomes
     _skipped: tuple[Skipped, ...] = ()  # the files and folders that were not read
     _checks: tuple[str, ...] = ()  # the checks of --fail-on

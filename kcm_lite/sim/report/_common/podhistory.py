@@ -35,13 +35,13 @@ Counts = tuple[float, int, int, int]
 
 
 class _PodState(msgspec.Struct):
-    """A pod that its current owner has had since the time ``owned_since``."""
+    """A pod whose owner and ``minReadySeconds`` have been the same since ``counted_since``."""
 
+    pod: Pod
     owner: str
-    owned_since: float
+    counted_since: float
     terminating: bool = False
     ready_since: float | None = None
-    was_exported_ready: bool = False  # so minReadySeconds has already passed
 
 
 class _Ownership(msgspec.Struct):
@@ -72,7 +72,7 @@ class PodHistory:
                 self._read_pod(write, obj)
                 continue
             if min_ready and isinstance(obj, REPLICA_CONTROLLERS):
-                self._min_ready[obj.metadata.uid] = obj.spec.min_ready_seconds
+                self._read_min_ready(obj.metadata.uid, obj.spec.min_ready_seconds, write.t)
             self._read_owner(write, obj)
         for state in self._pods.values():
             self._begin_availability(state, end)
@@ -95,6 +95,16 @@ class PodHistory:
             if below := self._changes_below(period.child, (*ancestors, uid)):
                 changes += _between(below, period.start, period.end)
         return changes
+
+    def _read_min_ready(self, owner: str, seconds: int, t: float) -> None:
+        """Apply an owner's ``minReadySeconds`` from time ``t``, without changing the past."""
+        if self._min_ready.get(owner, seconds) != seconds:
+            for state in self._pods.values():
+                if state.owner == owner:
+                    ready_since = state.ready_since
+                    self._end_availability(state, t)
+                    state.ready_since, state.counted_since = ready_since, t
+        self._min_ready[owner] = seconds
 
     def _read_owner(self, write: ApiWrite, obj: Object) -> None:
         uid = obj.metadata.uid
@@ -121,7 +131,7 @@ class PodHistory:
             if state is not None:
                 ready_since = state.ready_since
                 self._release(state, t)
-            state = self._pods[uid] = _PodState(owner, t, ready_since=ready_since)
+            state = self._pods[uid] = _PodState(pod, owner, t, ready_since=ready_since)
             self._changes[owner].append((t, 1, 0, 0))
         if not state.terminating and not is_pod_active(pod):
             state.terminating = True
@@ -131,8 +141,7 @@ class PodHistory:
             return
         if state.ready_since is None:
             state.ready_since = t
-        if self._min_ready.get(owner):
-            state.was_exported_ready = _was_ready_before_creation(pod)
+        state.pod = pod
 
     def _release(self, state: _PodState, t: float) -> None:
         """Stop counting a pod for its owner."""
@@ -153,10 +162,10 @@ class PodHistory:
         if since is None:
             return False
         delay = self._min_ready.get(state.owner)
-        if delay and not state.was_exported_ready:
+        if delay and not _was_ready_before_creation(state.pod):  # as an exported pod was
             # It is counted from the time of the condition, which is in whole seconds.
             since = max(since, math.floor(since + FRACTION) - FRACTION + delay)
-        since = max(since, state.owned_since)
+        since = max(since, state.counted_since)
         if since <= t:
             self._changes[state.owner].append((since, 0, 0, 1))
         return since <= t

@@ -18,7 +18,6 @@ from kcm_lite.api.apps import (
     TEMPLATE_GENERATION,
     ControllerRevision,
     DaemonSet,
-    Deployment,
     StatefulSet,
     StatefulSetStatus,
     template_generation,
@@ -35,10 +34,12 @@ from kcm_lite.reconcile.revisions import REVISION_LABEL, new_revision, template_
 from kcm_lite.sim._manifests.reading import Loaded
 from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.kubectl import CommandError
-from kcm_lite.sim.report._common.podhistory import REPLICA_CONTROLLERS
 
 PROGRAM = ("image", "command", "args", "env")
 """The container fields that reveal whether a pod was created from an older template."""
+
+# An export does not say when it was made, so its ready pods outlast any minReadySeconds.
+_READY_FOR = timedelta(days=365)
 
 _INTERIM = {"Complete": "SuccessCriteriaMet", "Failed": "FailureTarget"}
 
@@ -86,8 +87,6 @@ class Restorer:
         self._pods = [obj for obj in objects if isinstance(obj, Pod)]
         self._ready: list[Pod] = []
         self._sets: dict[tuple[str, str], StatefulSet] = {}  # by their revision's key
-        workloads = (obj for obj in objects if isinstance(obj, (Deployment, REPLICA_CONTROLLERS)))
-        self._min_ready = max((obj.spec.min_ready_seconds for obj in workloads), default=0)
         for meta in (pod.metadata for pod in self._pods):
             cluster.kubelets.admitted.add((meta.namespace or cluster.namespace, meta.name))
 
@@ -116,7 +115,7 @@ class Restorer:
         for (_, name), sts in self._sets.items():
             with suppress(AlreadyExists):  # left by a StatefulSet that has just been deleted
                 _recreate_revision(self._cluster, sts, name, self._pods)
-        since = self._cluster.clock.timestamp() - timedelta(seconds=self._min_ready)
+        since = self._cluster.clock.timestamp() - _READY_FOR
         for pod in self._ready:
             self._cluster.kubelets._skip_startup(pod, since)
 
