@@ -826,7 +826,7 @@ def test_a_suspension_that_the_manager_ignores_is_not_the_cause():
     cluster = cluster_after(job("sleep 300"), 10, "small")
     cluster.patch(JOB, {"spec": {"suspend": True}})
     with pytest.raises(WaitError, match="1 pod still runs"):
-        cluster.wait(JOB)
+        cluster.wait(JOB, timeout=10)
     assert "1 pod still runs" in str(cluster.explain(JOB))
     cluster.run_for(300)
     assert str(cluster.explain(JOB)).endswith("no controller has acted on that")
