@@ -420,3 +420,14 @@ def test_ready_pods_outlast_a_higher_min_ready_seconds(load):
     cluster.run_for(10)
     assert cluster.read(WEB)["status"]["availableReplicas"] == 3
     assert measure(cluster.trace, "default/web").lowest == 3
+
+
+def test_a_crash_loop_that_only_the_simulation_has_gets_a_note():
+    (note,) = differences(simulate(dump_of(web(1)), "--crash", "30", "--until", "170"))
+    assert "1 of 1 pod ready, but simulating that ends with a crash loop" in note
+
+
+def test_an_object_without_a_status_is_not_compared():
+    saved = dump_of(web())[3]
+    del saved["status"]
+    assert not differences(simulate([saved]))

@@ -13,13 +13,15 @@ from kcm_lite.api._objects.conditions import find_condition, is_ready
 from kcm_lite.api.apps import DaemonSet, Deployment
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import Object
+from kcm_lite.api.meta import Object, replace
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim._analysis.containers import container_problem
 from kcm_lite.sim.report._common.history import grouped, owner_uid
-from kcm_lite.sim.report._common.status import REPLICATED, has_finished, is_observed, reported_ready
+from kcm_lite.sim.report._common.status import REPLICATED, has_finished, reported_ready
 from kcm_lite.sim.report._common.wording import counted
 from kcm_lite.sim.report.verdicts import verdict_of
+
+_WORKLOADS = (*REPLICATED, Job)
 
 
 class Remedies(NamedTuple):
@@ -45,21 +47,29 @@ class Exported(NamedTuple):
     obj: Any
     pods: list[Pod]
 
-    def difference(self, simulated: Any, remedies: Remedies) -> str:
-        """Describe how the simulated object is healthier or more broken, if it is."""
+    def difference(self, simulated: Any, remedies: Remedies, *, is_looping: bool = False) -> str:
+        """Describe how the simulated object is healthier or more broken, if it is.
+
+        A crash loop must be passed in, because its pods are ready at times.
+        """
+        if isinstance(simulated, Job) and verdict_of(simulated) == "failing":
+            return ""  # the status of an unfinished Job does not tell how it ends
         before, after = _health(self.obj), _health(simulated)
+        ending = _described(simulated)
+        if is_looping and after.is_healthy:
+            after, ending = before._replace(is_healthy=False), "a crash loop"
         # A DaemonSet that no node suits is complete, because it desires no pods.
         has_lost_pods = isinstance(simulated, DaemonSet) and after.desired < before.desired
         is_same = (before.is_healthy, before.missing) == (after.is_healthy, after.missing)
         if is_same and not has_lost_pods:
             return ""
         advice = f"if the simulated nodes are the cause, {remedies.nodes}"
-        if after.missing < before.missing or after.is_healthy > before.is_healthy:
+        if is_looping and before.is_healthy:
+            advice = "check the simulator's assumptions about its command and probes"
+        elif after.missing < before.missing or after.is_healthy > before.is_healthy:
             advice = self._cause(remedies)
-        return (
-            f"was exported with {_described(self.obj)}, but the simulation of that export "
-            f"ends with {_described(simulated)}; {advice}"
-        )
+        start = _described(self.obj)
+        return f"was exported with {start}, but simulating that ends with {ending}; {advice}"
 
     def _cause(self, remedies: Remedies) -> str:
         """Say what the export knows about the failure, and how to simulate it."""
@@ -79,10 +89,10 @@ class Exported(NamedTuple):
 
 
 def exported_workloads(objects: Sequence[Object]) -> Iterator[Exported]:
-    """Yield the workloads and standalone pods that have a current status to compare with."""
+    """Yield the workloads and standalone pods that have a status to compare with."""
     saved = [obj for obj in objects if obj.metadata.uid]
     children = grouped(saved, owner_uid)
-    workloads = {obj.metadata.uid for obj in saved if isinstance(obj, (*REPLICATED, Job))}
+    workloads = {obj.metadata.uid for obj in saved if isinstance(obj, _WORKLOADS)}
     for obj in saved:
         if owner_uid(obj) in workloads:
             continue
@@ -92,9 +102,11 @@ def exported_workloads(objects: Sequence[Object]) -> Iterator[Exported]:
         if isinstance(obj, Pod):
             has_status = is_pod_active(obj) and bool(obj.status.conditions)
         else:
-            has_status = obj.metadata.uid in workloads and is_observed(obj)
+            has_status = isinstance(obj, _WORKLOADS) and obj.status != type(obj.status)()
         if has_status:
-            yield Exported(obj, [pod for pod in family if isinstance(pod, Pod)])
+            # The counts describe the pods, even if the controller has yet to observe an edit.
+            current = replace(obj, metadata=replace(obj.metadata, generation=0))
+            yield Exported(current, [pod for pod in family if isinstance(pod, Pod)])
 
 
 def _health(obj: Any) -> _Health:

@@ -156,11 +156,14 @@ def export_notes(run: Run) -> list[str]:
 
 def _differences(exported: list[Exported], cluster: Cluster) -> list[str]:
     lines = []
+    final = FinalState(cluster)
     for each in exported:
         meta = each.obj.metadata
         with suppress(NotFound):  # such as a Job that has expired
             simulated = cluster.server.get(type(each.obj), meta.namespace, meta.name)
-            if text := each.difference(simulated, _REMEDIES):
+            restarts = final.restarts.get(simulated.metadata.uid)
+            is_looping = bool(restarts and restarts.looping)
+            if text := each.difference(simulated, _REMEDIES, is_looping=is_looping):
                 where = "" if meta.namespace == cluster.namespace else f" in {meta.namespace}"
                 lines.append(f"{name_of(each.obj)}{where} {text}")
     return lines

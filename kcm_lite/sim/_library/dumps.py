@@ -22,7 +22,6 @@ from kcm_lite.reconcile.podutil import is_pod_active, is_pod_ready, is_pod_termi
 from kcm_lite.sim._analysis.exports import Exported, Remedies, exported_workloads
 from kcm_lite.sim._library.item import Item
 from kcm_lite.sim._library.sources import store
-from kcm_lite.sim._loader.snapshot import nodes_of_pods
 from kcm_lite.sim._manifests.exported import (
     adapted,
     is_static,
@@ -268,6 +267,8 @@ def _choose_nodes(
             by_node[pod.spec.node_name].append(pod)
     if all(_can_be_scheduled(cluster, pod) for group in by_node.values() for pod in group):
         return {}, []
+    from kcm_lite.sim._loader.snapshot import nodes_of_pods  # most dumps need no loader
+
     used = {pod.spec.node_name for pod in pods}
     free = [name for name in cluster.machines.by_name if name not in used]
     substitutes = {}
