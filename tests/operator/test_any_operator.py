@@ -360,17 +360,43 @@ UNTRIED = {
         "The repair of an edited child was not tried",
         (CODE, 'website["spec"].get("replicas", KEEP)', 'KEEP if "status" in website else 2'),
     ),
+    "field outside the spec": (
+        "ends_like",
+        "No edit was tried for Website data. ",
+        ("example.yaml", "\nspec:", "\ndata: a\nspec:"),
+        (CRD, "\n          spec:", "\n          data: {type: string}\n          spec:"),
+    ),
+    "no edit": (
+        "ends_like",
+        "No edit was tried for the example. ",
+        ("tests/settings.py", "NOT_EDITED = []", 'NOT_EDITED = ["spec"]'),
+    ),
     "not ready": ("settles", "blog is not ready", (CODE, 'True, "RolledOut"', 'False, "Never"')),
 }
 
 
-@pytest.mark.parametrize("case", chosen(UNTRIED, usual=["ignored field", "no child"]))
+@pytest.mark.parametrize("case", chosen(UNTRIED, usual=["ignored field", "no child", "no edit"]))
 def test_a_pass_says_what_it_has_not_shown(folder, case):
     selection, message, *edits = UNTRIED[case]
     for each in edits:
         edit(folder, *each)
     status, output = run_tests(folder, selection)
     assert status == 0 and message in output, output
+
+
+def test_many_optional_fields_neither_hide_a_bug_nor_cause_a_false_warning(folder):
+    schemas = {"tls": "{type: object, properties: {host: {type: string}}}"}
+    schemas |= {f"option{i}": "{type: string}" for i in range(14)}
+    fields = "".join(f"              {name}: {schema}\n" for name, schema in schemas.items())
+    edit(folder, CRD, "\n              pages:", f"\n{fields}              pages:")
+    edit(folder, CODE, PAGES, f'{PAGES} + website["spec"].get("tls", {{}}).get("host", "")')
+    status, output = run_tests(folder, "ends_like")
+    assert status == 0 and re.search(r"Tried 25 of \d\d edits", output), output
+    (ignored,) = re.findall("had no effect.*Either", output)
+    assert "spec.option0" in ignored and "spec.tls" not in ignored
+    edit(folder, *BUGS["ignores edits"][2])
+    status, output = run_tests(folder, "ends_like")
+    assert status == 1 and "The edit to Website.example.com/blog was `spec.pages" in output, output
 
 
 def test_the_settings_allow_a_kept_child_and_a_changing_field(folder):
