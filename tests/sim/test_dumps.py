@@ -423,7 +423,7 @@ def test_ready_pods_outlast_a_higher_min_ready_seconds(load):
 
 
 def test_a_crash_loop_that_only_the_simulation_has_gets_a_note():
-    (note,) = differences(simulate(dump_of(web(1)), "--crash", "30", "--until", "170"))
+    (note,) = differences(simulate(dump_of(web(1)), "--crash", "30", "--until", "210"))
     assert "1 of 1 pod ready, but simulating that ends with a crash loop" in note
 
 

@@ -298,7 +298,9 @@ def _can_be_scheduled(cluster: Cluster, pod: Pod) -> bool:
 
 def _can_move(cluster: Cluster, pod: Pod, node: str) -> bool:
     labels = cluster.machines.by_name[node].labels
-    return not is_static(pod) and matches_node(pod.spec, node, labels)
+    # A DaemonSet's pod names its node only so that the scheduler puts it there.
+    name = pod.spec.node_name if is_owned_by(pod, DaemonSet) else node
+    return not is_static(pod) and matches_node(pod.spec, name, labels)
 
 
 def _moved(cluster: Cluster, pod: Pod, substitutes: dict[str, str]) -> Pod:

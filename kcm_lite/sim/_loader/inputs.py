@@ -32,7 +32,7 @@ from kcm_lite.sim._loader.whatif import (
     validate_what_if,
 )
 from kcm_lite.sim._manifests.acceptances import DEFAULT_FILE, read_acceptances
-from kcm_lite.sim._manifests.exported import adapted, placed_pods
+from kcm_lite.sim._manifests.exported import adapted
 from kcm_lite.sim._manifests.files import read_files, skip_notes, without_test_hooks
 from kcm_lite.sim._manifests.kinds import custom_kinds
 from kcm_lite.sim._manifests.reading import Key, Loaded, key_of, read_documents
@@ -190,8 +190,7 @@ def read_input(options: Options) -> Scenario:
     if not scenarios and options.nodes is None:
         if not described:
             least, where = scenario.nodes, scenario.namespace
-            pods = list(placed_pods(typed))
-            named += nodes_of_pods(pods, least=least, namespace=where, shape=scenario.node)
+            named += nodes_of_pods(typed, least=least, namespace=where, shape=scenario.node)
         if described or named:
             scenario = replace(scenario, nodes=0)  # use only the nodes from the manifests
     machines = {obj.metadata.name for obj in (*described, *named)}

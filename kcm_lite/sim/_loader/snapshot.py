@@ -24,6 +24,7 @@ from kcm_lite.sim._analysis.containers import (
     waiting_reason,
 )
 from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
+from kcm_lite.sim._manifests.exported import placed_pods
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.nodes.machines import node_object, own_labels
 from kcm_lite.sim.nodes.profile import Exit, Match, Override
@@ -140,17 +141,18 @@ def _same_template(pod: Pod) -> Match:
 
 
 def nodes_of_pods(
-    pods: list[Pod], *, least: int, namespace: str, shape: NodeShape, _after: int = 0
+    objects: Iterable[Object], *, least: int, namespace: str, shape: NodeShape, _after: int = 0
 ) -> list[Node]:
     """Return a Node for each node name that the exported pods refer to.
 
     Args:
-        pods: The result of `placed_pods`.
+        objects: The loaded manifests.
         least: The minimum node count. Ignored if DaemonSet pods already identify every node.
         namespace: Used in the node labels.
         shape: The resources, labels and taints of each node.
         _after: The highest node number that is in use.
     """
+    pods = list(placed_pods(list(objects)))
     names = list(dict.fromkeys(pod.spec.node_name for pod in pods if pod.spec.node_name))
     everywhere = any(is_owned_by(pod, DaemonSet) for pod in pods)
     if not names:

@@ -100,8 +100,8 @@ def placed_pods(objects: Collection[Loaded]) -> Iterator[Pod]:
     for pod in objects:
         if not isinstance(pod, Pod) or not pod.metadata.uid:
             continue
-        if (ref := controller_of(pod)) and ref.kind == DaemonSet.KIND:
-            affinity = templates[ref.uid].spec.affinity if ref.uid in templates else None
+        if (ref := controller_of(pod)) and ref.uid in templates:
+            affinity = templates[ref.uid].spec.affinity
             pod = replace(pod, spec=replace(pod.spec, affinity=affinity))
         yield pod
 
