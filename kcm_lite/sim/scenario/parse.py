@@ -149,13 +149,13 @@ class Scenario:
     _limit: float | None = None
     # The last applied manifest of each exported object; see `restore_last_applied`.
     _last_applied: tuple[tuple[tuple[str, str, str, str], str | None], ...] = ()
-    _exported: tuple[Object, ...] = ()  # with their UIDs and status, unlike `objects`
     _warnings: tuple[str, ...] = ()  # notes that the report prints next to the outcomes
     _skipped: tuple[Skipped, ...] = ()  # the files and folders that were not read
     _checks: tuple[str, ...] = ()  # the checks of --fail-on
     _nodes_assumed: bool = False  # whether the input of an upgrade leaves the nodes to the defaults
     _accepted: tuple[Acceptance, ...] = ()  # the findings that do not fail a check
     _accept_file: str = DEFAULT_FILE  # where those are listed
+    _exported: tuple[Object, ...] = ()  # with their UIDs and status, unlike `objects`
 
     @property
     def namespace(self) -> str:
