@@ -40,6 +40,7 @@ from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import NEWEST_RELEASE
 from kcm_lite.api._kinds.releases import RELEASE_OPTION, using
 from kcm_lite.api.core import Node
+from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
 from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.manager.checks import CHECKS
@@ -154,6 +155,7 @@ class Scenario:
     _nodes_assumed: bool = False  # whether the input of an upgrade leaves the nodes to the defaults
     _accepted: tuple[Acceptance, ...] = ()  # the findings that do not fail a check
     _accept_file: str = DEFAULT_FILE  # where those are listed
+    _exported: tuple[Object, ...] = ()  # with their UIDs and status, unlike `objects`
 
     @property
     def namespace(self) -> str:
