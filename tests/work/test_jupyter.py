@@ -160,10 +160,10 @@ def test_a_corrupt_archive_is_read_correctly_or_rejected(tmp_path):
 
 
 def test_a_feature_starts_from_the_readers_code_and_changes_nothing():
-    edit = draft("scale-only", "")["code"].replace("Set the size", "I set the size")
-    cells = with_drafts(CELLS.values(), {"scale-only": edit})
+    edit = draft("desired-replicas", "")["code"].replace("!= size(rs)", "!= size(rs) + 0")
+    cells = with_drafts(CELLS.values(), {"desired-replicas": edit})
     features = [cell for cell in cells if functions_to_replace(cell)]
-    assert len(features) == 4 and "I set the size" in starter(features[0], cells)
+    assert len(features) == 4 and "size(rs) + 0" in starter(features[0], cells)
     for feature in features:
         text = starter(feature, with_drafts(cells, {feature.id: "(", "objects": "("}))
         assert len(ast.parse(text).body) == len(functions_to_replace(feature))
@@ -171,16 +171,16 @@ def test_a_feature_starts_from_the_readers_code_and_changes_nothing():
         assert (
             assemble(started)[feature.module].source() == assemble(cells)[feature.module].source()
         )
-    with pytest.raises(CellError, match=r"rollout\.py has no resize"):
-        starter(features[0], with_drafts(cells, {"scale-only": ""}))
+    with pytest.raises(CellError, match=r"rollout\.py has no set_size"):
+        starter(features[0], [cell for cell in cells if "def set_size" not in cell.source])
 
 
 def test_an_edit_that_a_feature_has_taken_over_is_not_reported_as_lost():
     book = list(CELLS.values())
-    edit = draft("scale-only", "")["code"].replace("Set the size", "I set the size")
-    cells = with_drafts(book, {"scale-only": edit})
-    for origin, expected in (cells, []), (book, ["resize"]):
-        text = starter(CELLS["feature-events"], origin).replace("count = ", "count = {} | ")
+    edit = draft("desired-replicas", "")["code"].replace("!= size(rs)", "!= size(rs) + 0")
+    cells = with_drafts(book, {"desired-replicas": edit})
+    for origin, expected in (cells, []), (book, ["set_size"]):
+        text = starter(CELLS["feature-events"], origin).replace("rs = ", "rs = {} | ")
         lost = lost_edits(book, with_drafts(cells, {"feature-events": text}))
         assert [old.name for old, _ in lost] == expected
 

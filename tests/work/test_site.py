@@ -5,14 +5,20 @@ tests/workbook/test_site.py runs the cells, and tests/browser has the controls.
 
 import json
 import random
+from contextlib import closing
 
 import pytest
 from kcm_book.pages import part_one
 
 from kcm_lite._workbook import editions, transfer
-from kcm_lite._workbook.cells import code_of
+from kcm_lite._workbook.cells import MANAGER_CHAPTERS, code_of
 from kcm_lite._workbook.edits import header
+from kcm_lite._workbook.page import Page
 from kcm_lite._workbook.recognition import recognize
+from kcm_lite.notebook import workload
+from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.sim import Sandbox
 from tests.support.trials import trials
 from tests.work.released import SAVED_WORK, STORAGE
 from tests.work.site import Site, started_site
@@ -29,7 +35,7 @@ from tests.work.support import (
     written,
 )
 from tests.work.tools import several
-from tests.workbook.support import released_notebooks, released_source
+from tests.workbook.support import released_notebooks, released_solution, released_source
 
 pytestmark = pytest.mark.slow
 each_release = pytest.mark.parametrize("edition", editions.released(), ids=lambda e: e.release)
@@ -229,6 +235,24 @@ def test_the_notebooks_of_a_release_load_and_are_saved_again(site, tmp_path, edi
         assert sorted(t for t in texts if MINE in t[1]) == sorted(transfer.texts_of(edited))
         site.clear()
         site.load(path)
+
+
+def test_an_answer_that_the_book_no_longer_calls_still_works_in_jupyter(site, tmp_path):
+    (old,) = (each for each in editions.released() if each.release == "7955c761")
+    base = released_source("feature-events", "7955c761")
+    code = f"{base}\n{released_solution('feature-events', '7955c761')}"
+    site.write("feature-events", {"code": code, "base": base, "edition": old.id})
+    site.write("slow-start", draft("slow-start"))
+    transfer.read_work(site.save(tmp_path / "work.zip")).write(tmp_path / "saved")
+    folder = Folder(tmp_path / "saved")
+    workbook = folder.for_run(Page(7, folder.read(7)), "").only(MANAGER_CHAPTERS)
+    with package.loaded(workbook.exported(len(workbook.cells) - 1)):
+        run, config = package.namespace_of("manager")["run"], package.current["new_config"]()
+        assert "MINE" in package.current
+        with closing(Sandbox().start(run, config)) as sandbox:
+            sandbox.apply(workload("Deployment", "web"))
+            sandbox.run_for(5)
+            assert "ScalingReplicaSet" in {each["reason"] for each in sandbox.read_all("events")}
 
 
 def test_drafts_that_fit_no_common_edition_are_still_saved(site, tmp_path):

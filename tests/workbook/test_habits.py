@@ -214,9 +214,10 @@ def test_a_blank_can_call_its_method(opened):
 @pytest.mark.parametrize("kind", ["JupyterLab"])
 def test_an_edit_to_a_current_notebook_is_not_taken_for_an_old_one(opened):
     page = opened(4)
-    page.run(page.edit("job-releases", "max_delay = 60", "max_delay = 30"))
+    *_, cell_id = (cell.id for cell in page.cells if "max_delay = 60" in cell.source)
+    page.run(page.edit(cell_id, "max_delay = 60", "max_delay = 30"))
     output = page.download("job")[0]
-    assert "cell job-releases> in job.py" in output and "Warning" not in output
+    assert f"cell {cell_id}> in job.py" in output and "Warning" not in output
 
     page = opened(1)
     last = [cell for cell in page.cells if cell.module][-1]
