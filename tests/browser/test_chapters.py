@@ -11,7 +11,7 @@ import pytest
 from kcm_book.page_lists import HOUSE_PAGES
 from playwright.sync_api import expect
 
-from kcm_lite._workbook import editions
+from kcm_lite._workbook import editions, transfer
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from kcm_lite._workbook.edits import replacements
 from kcm_lite.notebook import workload
@@ -21,7 +21,8 @@ from tests.support.plots import TRACES, wait_until
 from tests.support.programs import require, unavailable
 from tests.support.serveprocess import serve
 from tests.support.trials import chosen
-from tests.workbook.support import released_source
+from tests.work.support import text_of
+from tests.workbook.support import edition, released_solution, released_source
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -178,6 +179,28 @@ def test_a_draft_of_a_dropped_cell_stops_its_page_until_it_is_set_aside(reader, 
     assert reader.panel.locator("pre").inner_text().endswith("MINE = 1")
 
 
+def test_an_answer_that_the_book_no_longer_calls_is_named_kept_and_saved(reader, tmp_path):
+    base = released_source("feature-events", "7955c761")
+    code = f"{base}\n{released_solution('feature-events', '7955c761')}"
+    draft = json.dumps({"code": code, "base": base, "edition": edition("7955c761").id})
+    reader.open(7)
+    key = f"kcm-draft:{reader.folder}#feature-events"
+    reader.page.evaluate("(args) => localStorage.setItem(...args)", [key, draft])
+    reader.page.reload()
+    cell = reader.cell("feature-events")
+    assert "cell feature-events, but the package does not use that code" in cell.run()
+    project, output = download_project(reader, "closing-project", tmp_path)
+    assert "your earlier edition" in output
+    assert "record_scaling" in (project / "my_manager/rollout.py").read_text()
+    assert cell.code.input_value() == code
+
+    work = transfer.read_work(reader.save_work(tmp_path / "work.zip"))
+    assert work.readings()[6].edition == edition("7955c761")
+    assert text_of(work.notebooks[7], "feature-events").endswith(code)
+    cell.button("Reset").click()
+    assert reader.cell("closing-scratch").run("set_size.__name__") == "'set_size'\n"
+
+
 def test_a_new_draft_has_its_edition_and_can_redefine_a_function_of_the_package(reader):
     reader.open(3)
     definition = "async def create_pods(controller, pod, count): pass\n"
@@ -281,8 +304,8 @@ def test_the_package_is_visible_and_editable_on_a_phone(reader, chapter):
     reader.open(chapter)
     for blank in reader.page.locator(".kcm-blank").all():
         blank.get_by_role("button", name="Show the book's version").click()
-    if chapter == 7:
-        reader.page.get_by_text("Show the appendix").click()
+    for fold in reader.page.locator(".kcm-appendix > summary").all():
+        fold.click()
     cells = [cell for cell in read_cells() if cell.chapter == chapter]
     without_editor = {"setup", "needs-kernel", "remove-cell"}
     runnable = [cell for cell in cells if without_editor.isdisjoint(cell.tags)]
@@ -302,6 +325,40 @@ def test_the_appendix_is_folded_until_a_link_leads_into_it(reader):
     expect(reader.cell("connect").root).to_be_hidden()
     reader.page.goto(f"{reader.page.url}#cell-connect")
     expect(reader.cell("connect").root).to_be_in_viewport()
+
+
+def test_links_lead_into_the_folded_details_of_a_chapter(reader):
+    page = reader.page
+    reader.open(5)
+    fold = page.locator(".kcm-appendix")
+    folded = {cell.get_attribute("data-id") for cell in fold.locator("[data-id]").all()}
+    old, new = next(
+        (old, new)
+        for old, new in replacements(read_cells())
+        if old.cell.chapter == 5 and old.cell.id not in folded and new.cell.id in folded
+    )
+    later = reader.cell(new.cell.id)
+
+    def close():
+        fold.locator("> summary").click()
+        expect(later.root).to_be_hidden()
+
+    expect(later.root).to_be_hidden()
+    earlier = reader.edit(old.cell.id, old.text, f"{old.text}\n    return")
+    for _ in range(2):  # the second click does not change the address
+        earlier.notice.get_by_role("link", name=f"cell {new.cell.id}").click()
+        expect(later.root).to_be_in_viewport()
+        close()
+
+    heading = fold.locator("section:has(> h3)").last
+    page.goto(f"{page.url.partition('#')[0]}#{heading.get_attribute('id')}")
+    expect(heading.locator("h3")).to_be_in_viewport()
+
+    reader.edit(new.cell.id, new.text, f"{new.text}\n    return")
+    reader.open(6)
+    reader.choose("Edits").locator(f'a[href$="#cell-{new.cell.id}"]').click()
+    page.wait_for_url(f"**#cell-{new.cell.id}")
+    expect(later.root).to_be_in_viewport()
 
 
 def test_a_sweep_in_the_readers_own_cell(reader):

@@ -32,14 +32,14 @@ def test_the_first_selection_stays_and_nothing_moves(reader, width):
     page.set_viewport_size({"width": width, "height": 1200})
     reader.open(5)
     cell = reader.cell("deployment-pauses")
-    word = cell.editor.locator(".kcm-changed").get_by_text("may_roll_out", exact=True).first
+    word = cell.editor.locator(".kcm-changed").get_by_text("rollout", exact=True).first
     word.hover(position={"x": 1, "y": 5})
     editor, box = cell.editor.bounding_box(), word.bounding_box()
     page.mouse.down()
     page.mouse.move(box["x"] + box["width"], box["y"] + 5)
     page.mouse.up()
     cell.editor.locator(".cm-content:focus").wait_for()
-    assert page.evaluate(SELECTION) == "may_roll_out"
+    assert page.evaluate(SELECTION) == "rollout"
     assert cell.editor.bounding_box() == editor
     assert word.bounding_box() == pytest.approx(box, abs=1)
 

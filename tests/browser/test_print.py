@@ -28,7 +28,9 @@ def test_a_dark_page_prints_its_steps_answers_and_plots_in_the_light_theme(watch
     sheets = [letters(sheet.extract_text()) for sheet in PdfReader(BytesIO(page.pdf())).pages]
     page.locator(".xtitle").first.wait_for()
     content = page.locator(".kcm-steps button, section > details > p, .xtitle")
-    for text in content.all_text_contents():
+    folded = page.locator(".kcm-appendix :is(h3, .kcm-line:first-child)")
+    assert folded.count() or name != "3_replicaset"
+    for text in content.or_(folded).all_text_contents():
         assert letters(text) in "".join(sheets)
     printed = page.evaluate("printed")
     assert printed["theme"] == "light" and set(printed["plots"]) == {printed["text"]}

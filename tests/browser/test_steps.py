@@ -50,9 +50,10 @@ def test_chapter_1_adds_the_parts_one_by_one(reader):
 
 
 def test_an_edit_to_manage_replicas_and_its_effect_are_in_the_steps(reader):
-    line = "await create_pods(controller, new_pod(rs), 2 * missing)  # <b>twice</b>"
+    call = "await create_pods(controller, new_pod(rs), "
+    line = f"{call}2 * (desired - len(pods)))  # <b>twice</b>"
     reader.open(3)
-    reader.edit("manage-replicas", "await create_pods(controller, new_pod(rs), missing)", line)
+    reader.edit("manage-replicas", f"{call}desired - len(pods))", line)
     cell = reader.cell("replicaset-steps")
     cell.run()
     film = cell.result.locator(".kcm-film")
@@ -61,7 +62,7 @@ def test_an_edit_to_manage_replicas_and_its_effect_are_in_the_steps(reader):
     assert film.locator("b").count() == 0
     assert cell.root.locator(".kcm-film:visible").count() == 1
 
-    reader.edit("manage-replicas", "2 * missing", "1 // 0")
+    reader.edit("manage-replicas", "2 * (", "1 // 0 * (")
     assert "ZeroDivisionError" in cell.run()
     film.get_by_role("slider").press("End")
     expect(film.locator(".kcm-say")).to_contain_text("This line raises ZeroDivisionError")
@@ -79,7 +80,7 @@ def test_unchanged_lines_are_folded_until_the_reader_needs_them(reader, width):
         assert cell.root.locator(".kcm-changed.kcm-folded").count() == 0
     first.root.locator(".kcm-fold").first.click()
     assert first.root.locator(".kcm-folded").count() == 0
-    line = second.editor.locator(".kcm-line, .cm-line", has_text="def newer_than")
+    line = second.editor.locator(".kcm-line, .cm-line", has_text="def change_observed")
     line.hover()
     top = line.bounding_box()["y"]
     line.click(position={"x": 60, "y": 8})
@@ -87,8 +88,8 @@ def test_unchanged_lines_are_folded_until_the_reader_needs_them(reader, width):
     assert line.bounding_box()["y"] == pytest.approx(top, abs=1)
     reader.page.keyboard.type("§")
     before = second.code.input_value().partition("§")[0]
-    assert "def newer_than(obj".startswith(before.rpartition("\n")[2])
-    assert before.count("\n") == original.partition("def newer")[0].count("\n")
+    assert "    def change_observed(self".startswith(before.rpartition("\n")[2])
+    assert before.count("\n") == original.partition("def change_observed")[0].count("\n")
 
     second.code.press("ControlOrMeta+Home")
     fold = second.editor.locator(".kcm-fold").first.element_handle()
@@ -108,16 +109,16 @@ def test_a_chapter_ends_with_its_finished_files(reader):
 
 def test_a_diff_shows_indented_and_removed_lines(reader):
     reader.open(5)
-    cell = reader.cell("deployment-pauses")
-    indented = cell.editor.locator(".kcm-indented", has_text="await roll_out")
+    cell = reader.cell("deployment-creates-last")
+    indented = cell.editor.locator(".kcm-indented", has_text="await ensure_new")
     expect(indented).to_be_visible()
-    expect(cell.root.locator('.kcm-removed[data-text*="await roll_out"]')).to_have_count(0)
-    expect(cell.root.locator('.kcm-removed[data-text*="await stop_old_pods"]')).to_be_visible()
+    expect(cell.root.locator('.kcm-removed[data-text*="await ensure_new"]')).to_have_count(0)
+    expect(cell.root.locator('.kcm-removed[data-text*="Replace all pods"]')).to_be_visible()
     cell.open_editor()
     expect(indented).to_be_visible()
-    reader.edit("deployment-pauses", "    old = [rs for rs in sets if rs not in new]\n", "")
-    cell.root.get_by_text("Removed lines: 3").click()
-    expect(cell.root.locator(".kcm-removed-list")).to_contain_text("old = [rs for")
+    reader.edit("deployment-creates-last", "    for rs in rollout.old:\n", "")
+    cell.root.get_by_text("Removed lines: 2").click()
+    expect(cell.root.locator(".kcm-removed-list")).to_contain_text("for rs in rollout.old:")
 
 
 def test_a_rename_gets_a_warning_and_a_long_run_says_how_to_stop(reader):
