@@ -21,6 +21,7 @@ from pathlib import Path
 import yaml
 from kcm_book.export.tangle import files_of
 from kcm_book.page_lists import ROOT
+from kcm_book.pages.part_two import is_editable
 from kcm_book.releases import notebooks
 from kcm_book.releases.api import RELEASED, notebook_imports
 
@@ -72,7 +73,7 @@ def record_lists(checkout: Path) -> None:
     for page in pages:
         path = checkout / f"{page}.ipynb"
         for cell in code_of(json.loads(path.read_bytes())) if path.exists() else ():
-            if "live" in cell.tags and cell.id:
+            if cell.id and is_editable(page, cell):
                 live_cells.append(f"{page.removeprefix('book/')} {cell.id}")
             for module, names in private_imports(cell.source):
                 imports[module] = sorted({*imports.get(module, ()), *names})

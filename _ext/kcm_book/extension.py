@@ -30,6 +30,7 @@ from kcm_book.pages import (
     navigation,
     opening,
     part_one,
+    part_two,
     repository,
     search,
     selection,
@@ -98,6 +99,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_post_transform(cells.FoldCode)
     app.add_post_transform(checks.DropStoredVerdicts)
     app.add_post_transform(part_one.MarkChapter)
+    app.add_post_transform(part_two.MarkKernelCells)
     app.add_post_transform(finished_files.ShowFinishedFiles)
     app.add_post_transform(appendix.FoldAppendix)
     app.add_post_transform(cells.ExportBadge)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 from kcm_lite._workbook.cells import NOTEBOOKS, OPERATOR_CHAPTERS
@@ -27,6 +28,8 @@ WITH_OUTPUTS = [
     "book/reference/fidelity.ipynb",
 ]
 OTHERS = [page for page in HOUSE_PAGES if page not in CHAPTERS and (ROOT / page).exists()]
+LESSONS = [page for page in OTHERS if re.fullmatch(r"book/(kubernetes|guides)/.*\.ipynb", page)]
+"""The other notebooks whose examples run on the site by the first part's rule."""
 WITHOUT_OUTPUTS = [page for page in OTHERS if page.endswith(".ipynb") and page not in WITH_OUTPUTS]
 JUPYTER_NOTICE = (
     '<p class="kcm-jupyter">In JupyterLab, start with <b>Run &gt; Run All Cells</b>, '

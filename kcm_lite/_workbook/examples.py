@@ -42,8 +42,9 @@ def prerequisites(
         if (more := names.union(*(_uses(node) for _, node in needed))) == names:
             break
         names = more
-    for index, _ in needed:
-        if index in errors:
+    own = shared_names(cells[position])
+    for index, node in needed:
+        if index in errors and not defined_names(node) <= own:
             raise errors[index]
     return needed
 

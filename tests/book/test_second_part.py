@@ -34,12 +34,13 @@ def test_each_example_in_the_articles_map_leads_to_a_live_cell():
     links = re.findall(r"\(\.\./(kubernetes/\w+)\.ipynb#([\w-]+)\)", table)
     assert len(links) >= 5
     for name, anchor in links:
+        runnable = {cell.id for cell in support.runnable_examples(name)}
         section = ""
         live_sections = set()
         for cell in PAGES[name].cells:
             for heading in re.findall(r"^##+ (.*)", cell.source, re.MULTILINE):
                 section = heading.lower().replace(" ", "-")
-            if "live" in cell.metadata.get("tags", ()) and not support.is_exported(cell):
+            if cell.id in runnable:
                 live_sections.add(section)
         assert anchor in live_sections, name
 

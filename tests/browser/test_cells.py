@@ -5,8 +5,10 @@ import json
 import re
 
 import pytest
+from kcm_book.page_lists import LESSONS
 from playwright.sync_api import expect
 
+from tests.notebook.support import runnable_examples
 from tests.support.browser import moved_pages
 from tests.support.livecell import ON_DEMAND, Cell
 from tests.support.tools import ROOT
@@ -36,14 +38,14 @@ def solved(chapter, starter):
 
 def suggested_edit(chapter, experiment):
     """Return an experiment's exported cell, and the old and new text of its edit."""
-    live = tagged(chapter, "live")
+    (exported,) = tagged(chapter, "live")
     (call,) = (
         node
         for node in ast.walk(ast.parse("".join(experiment["source"])))
         if isinstance(node, ast.Call) and ast.unparse(node.func) == "compare_edit"
     )
     *_, old, new = [*call.args, *(keyword.value for keyword in call.keywords)]
-    return live[live.index(experiment) - 1], old.value, new.value
+    return exported, old.value, new.value
 
 
 @pytest.fixture
@@ -61,13 +63,18 @@ def cell(page):
 def test_a_readers_own_yaml_becomes_a_plot(watched):
     guide = "guides/use_the_python_library"
     watched.page.goto(f"{watched.origin}book/{guide}.html")
-    cell = Cell(watched.page, tagged(guide, "live")[0])
+    cell = Cell(watched.page, {"id": "library-apply"})
     cell.run(cell.code.input_value().replace("shop", "mine"))
     expect(cell.result.locator(".gtitle")).to_contain_text("mine")
     watched.check()
 
 
-WITH_LIVE_CELLS = [name for name in NOTEBOOKS if tagged(name, "live")]
+def examples(chapter):
+    ids = {cell.id for cell in runnable_examples(chapter)}
+    return [cell for cell in NOTEBOOKS[chapter] if cell["id"] in ids]
+
+
+WITH_LIVE_CELLS = [name for name in NOTEBOOKS if f"book/{name}.ipynb" in LESSONS]
 USUAL = ["kubernetes/11_job_in_depth", "kubernetes/22_cronjob"]  # the second needs time zones
 
 
@@ -75,12 +82,14 @@ USUAL = ["kubernetes/11_job_in_depth", "kubernetes/22_cronjob"]  # the second ne
 def test_every_live_cell_runs_in_the_browser(watched, chapter):
     """Solutions pass, suggested edits apply, and other cells print what the book shows."""
     watched.page.goto(f"{watched.origin}book/{chapter}.html")
-    for source in tagged(chapter, "live"):
+    for source in examples(chapter):
         cell = Cell(watched.page, source)
         if source in tagged(chapter, "exercise"):
             output = cell.run(solved(chapter, source))
             assert "Passed:" in output, output
-        elif not "".join(source["source"]).startswith("#|"):
+        else:
+            if cell.button("Run").count() == 0:
+                cell.root.locator("summary").click()
             output = cell.run()
             assert "Done" in cell.root.get_by_role("status").first.inner_text(), output
             for printed in cell.root.locator(".cell_output .stream pre").all_text_contents():
@@ -145,13 +154,48 @@ def test_an_edit_changes_the_plot_and_a_broken_edit_blocks_no_exercise(shared_ce
 
     exported.code.fill(f"{original}\ndef broken(:")
     last_line = exported.editor.locator(".cm-lineNumbers").inner_text().split()[-1]
-    assert f'"<exported cell>", line {last_line}\n' in experiment.run()
+    assert f'"<cell edf2d2f6>", line {last_line}\n' in experiment.run()
+    experiment.result.get_by_role("link").first.click()
+    expect(exported.root).to_be_in_viewport()
     assert exported.output() == "", "the plot of the previous edit is removed"
     assert "Passed:" in cell.run(solved(CHAPTER, tagged(CHAPTER, "exercise")[0]))
 
     exported.button("Reset").click()
     assert experiment.root.locator(".cell_output").is_visible()
     assert "suggested edit" in experiment.run()
+
+
+def test_an_edit_reaches_the_examples_below_until_it_is_reset(shared_cell):
+    page = shared_cell.page
+    exported = Cell(page, tagged(CHAPTER, "live")[0])
+    above, below = Cell(page, {"id": "slow-start-batches"}), Cell(page, {"id": "rs-quota-calls"})
+    widget = page.locator("#cell-slow-start-explorer")
+    label = "(cell) => getComputedStyle(cell.querySelector('.cell_output'), '::before').content"
+    expect(widget).to_contain_text("its controls work here, with the book's code")
+    assert "201 201 403\n" in below.run()
+
+    exported.code.fill(exported.code.input_value().replace("SIZE = 1", "SIZE = 5"))
+    expect(below.result).to_contain_class("kcm-before-edits")
+    assert "without your edits" in widget.evaluate(label)
+    assert above.root.evaluate(label) == "none"
+    assert "201 201 403 403 403\n" in below.run()
+    expect(below.result).not_to_contain_class("kcm-before-edits")
+
+    exported.button("Reset").click()
+    assert below.output() == "" and widget.evaluate(label) == "none"
+    assert "201 201 403\n" in below.run()
+
+
+def test_a_printed_table_scrolls_on_a_phone_and_a_sentence_wraps(shared_cell):
+    cell = shared_cell
+    size = cell.page.viewport_size
+    cell.page.set_viewport_size({"width": 380, "height": 800})
+    for text, scrolls in ("NAME   READY   ", True), ("Some words. ", False):
+        cell.run(f"print({text!r} * 6)")
+        printed = cell.result.locator("pre")
+        assert printed.evaluate("(pre) => pre.scrollWidth > pre.clientWidth") == scrolls
+        assert cell.page.evaluate("document.documentElement.scrollWidth") <= 380
+    cell.page.set_viewport_size(size)
 
 
 def test_stop_ends_an_infinite_loop(shared_cell):
@@ -239,7 +283,7 @@ def test_a_draft_survives_a_reload_and_a_reset_can_be_undone(page, cell):
 
 def test_drafts_from_the_chapters_old_addresses_are_kept(page):
     old = [name for name, new in moved_pages().items() if new == f"book/{CHAPTER}"]
-    drafts = list(zip(old, tagged(CHAPTER, "live"), strict=False))
+    drafts = list(zip(old, tagged(CHAPTER, "live") + examples(CHAPTER), strict=False))
     assert len(drafts) > 1
     save = "([key, code]) => localStorage.setItem(key, JSON.stringify({code}))"
     for name, source in drafts:

@@ -7,8 +7,17 @@ import re
 
 import pytest
 from kcm_book.export.outputs import kept_outputs
+from kcm_book.page_lists import LESSONS
+from kcm_book.pages.cells import PLOTLY
 
-from tests.notebook.support import built_cells, printed, read
+from tests.notebook.support import (
+    built_cells,
+    printed,
+    read,
+    run_as_on_site,
+    runnable_examples,
+    site_request,
+)
 
 pytestmark = pytest.mark.book
 
@@ -108,3 +117,43 @@ def test_the_experiments_match_the_text(site, page):
     cells = dict(zip(ids, built_cells(site, name), strict=True))
     for cell_id, pattern in RESULTS[page].items():
         assert re.search(pattern, shown(cells[cell_id])), cell_id
+
+
+def in_notebook(cell):
+    """Return a cell's text, and the points of each plot or else the type of each other output."""
+    text, shown = "", []
+    for output in cell.outputs:
+        data = output.get("data", {})
+        if PLOTLY in data:
+            shown.append(points_of(data[PLOTLY]))
+        elif set(data) == {"text/plain"}:
+            text += f"{data['text/plain']}\n"
+        elif data:
+            shown.append("calls" if "kcm-calls" in data.get("text/html", "") else sorted(data))
+        else:
+            text += output["text"]
+    return text, shown
+
+
+def on_site(items):
+    text = "".join(item.get("text", "") + item.get("traceback", "") for item in items)
+    shown = [item for item in items if "figure" in item or "calls" in item]
+    return text, [points_of(item["figure"]) if "figure" in item else "calls" for item in shown]
+
+
+def points_of(figure):
+    return [(trace.get("x"), trace.get("y")) for trace in figure["data"]]
+
+
+def test_each_example_with_a_button_prints_what_its_notebook_prints(site):
+    """Each is the first to run in its process, which has only the browser's libraries."""
+    expected, requests = {}, []
+    for path in LESSONS:
+        page = path.removeprefix("book/").removesuffix(".ipynb")
+        examples = runnable_examples(page)
+        built = {cell.id: cell for cell in built_cells(site, page)} if examples else {}
+        for cell in examples:
+            requests.append(site_request(page, cell.id))
+            expected[page, cell.id] = in_notebook(built[cell.id])
+    assert len(requests) > 200
+    assert dict(zip(expected, map(on_site, run_as_on_site(requests)), strict=True)) == expected

@@ -1,7 +1,11 @@
 """Read, edit and run the book's notebooks."""
 
 import ast
+import json
 import shutil
+import subprocess
+import sys
+import tempfile
 from itertools import takewhile
 from pathlib import Path
 
@@ -13,6 +17,7 @@ from kcm_book.execution.as_reader import solve_exercises as solve_exercises
 from kcm_book.execution.as_reader import tagged as tagged
 from kcm_book.page_lists import HOUSE_PAGES
 
+from kcm_lite._workbook.cells import code_of
 from kcm_lite.notebook import _export
 
 ROOT = Path(__file__).parents[2]
@@ -54,6 +59,34 @@ def built_cells(site, name):
 
 def is_exported(cell):
     return cell.source.startswith("#| export")
+
+
+def shown_cells(page):
+    """Return the code cells that the site shows."""
+    cells = code_of(json.loads((ROOT / f"book/{page}.ipynb").read_bytes()))
+    return [cell for cell in cells if "remove-cell" not in cell.tags]
+
+
+def runnable_examples(page):
+    """Return the plain cells that have a Run button on the site."""
+    from kcm_book.pages.part_two import is_editable  # it imports Sphinx
+
+    plain = [cell for cell in shown_cells(page) if not is_exported(cell)]
+    return [cell for cell in plain if is_editable(f"book/{page}", cell)]
+
+
+def site_request(page, cell_id, drafts=None):
+    """Return what a page of the second part asks its worker, to run a cell."""
+    book = [[cell.id, cell.source] for cell in shown_cells(page)]
+    return {"cell": cell_id, "book": book, "drafts": drafts or {}}
+
+
+def run_as_on_site(requests):
+    """Return the output of each request, when it is the first run after the page has loaded."""
+    command = [sys.executable, "-P", str(ROOT / "tests/support/as_on_site.py")]
+    with tempfile.TemporaryDirectory() as empty:  # the browser has none of the book's files
+        output = subprocess.check_output(command, input=json.dumps(requests), cwd=empty, text=True)
+    return json.loads(output)
 
 
 def lesson(notebook):

@@ -5,6 +5,7 @@ from functools import cache
 
 import nbformat
 import pytest
+from nbformat.v4 import new_code_cell
 
 from kcm_lite.notebook._live import SESSION
 from kcm_lite.sim.cluster import Cluster
@@ -61,6 +62,18 @@ def test_the_invited_edit_changes_the_chapter(chapter):
     pairs = zip(shipped.cells, edited.cells, strict=True)
     changed = {after.id for before, after in pairs if results(before) != results(after)}
     assert changed > {cell.id, experiment.id}
+
+
+@pytest.mark.parametrize("chapter", chosen(MAIN_CHAPTERS, usual=[MAIN_CHAPTERS[1]]))
+def test_an_example_gives_the_same_result_after_run_all(chapter):
+    notebook = read(chapter)
+    code = [cell for cell in notebook.cells if cell.cell_type == "code"]
+    examples = [cell for cell in code if not cell.source.startswith("#|")]
+    again = [new_code_cell(cell.source) for cell in examples]
+    notebook.cells += reversed(again)  # so that none can rely on the one above it
+    execute(notebook, cwd=ROOT / "book/kubernetes")
+    for first, second in zip(examples, again, strict=True):
+        assert results(second) == results(first), first.id
 
 
 WORKLOADS = """

@@ -53,7 +53,7 @@ def answer_like(name, body):
 @pytest.mark.parametrize("chapter", MAIN_CHAPTERS)
 def test_each_chapter_has_an_exercise_that_runs_on_the_site(chapter):
     cells = tagged(read(chapter), "exercise")
-    assert cells and all("live" in cell.metadata.tags for cell in cells)
+    assert cells and all("needs-kernel" not in cell.metadata.tags for cell in cells)
 
 
 def test_every_checker_has_a_stored_solution():

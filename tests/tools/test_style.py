@@ -51,6 +51,8 @@ def book():
         (first_part, JOB, '"setup"', '"other"', "tag setup"),
         (second_part, LESSON, "enable_live_cells()", "", "call enable_live_cells"),
         (second_part, LESSON, '"export_order"', '"other"', "to export_order"),
+        (second_part, LESSON, '"needs-kernel"', '"other"', "#lab: it needs pandas"),
+        (second_part, LESSON, "cluster = start_job(SLOW", "start_job(SLOW", "variable cluster"),
         (second_part, LESSON, "HeadingCollapsed", "", "collapse it"),
         (second_part, LESSON, "#| export ", "#| export other.", "go_names.toml"),
         (second_part, second_part.OVERVIEW, "22_cronjob", "other", "as _toc.yml does"),

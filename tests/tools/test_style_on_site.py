@@ -29,6 +29,8 @@ def problems(above, source):
         ("for pods in [1]: pass", "[pods for _ in 'a']", "pods from above"),
         ("pods = 1\ndef count(): return pods", "count()", "pods from above"),
         ("pods = 1\nCOUNT = pods", "COUNT", "pods from above"),
+        ("Pods = list", "class A:\n    KIND = Pods", "Pods from above"),
+        ("", "captioned(figure, 'So.')", "needs plotly"),
         ("%matplotlib inline\nimport pandas as pd", "pd.DataFrame()", "pd from above"),
     ],
 )

@@ -5,12 +5,12 @@ import re
 
 import pytest
 from kcm_book.browser.analysis import questions
-from kcm_book.pages import folding, part_one
+from kcm_book.pages import folding, part_one, part_two
 
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.edits import header, with_drafts
 from kcm_lite._workbook.modules import assemble
-from tests.support.tools import ROOT
+from tests.notebook.support import NOTEBOOKS, shown_cells, site_request
 
 TEXTS = {cell.id: cell.source[len(header(cell)) :] for cell in read_cells()}
 SYNC = "async def sync(controller, client, informers, key):\n    "
@@ -121,12 +121,13 @@ def test_valid_code_is_not_marked(code):
 def test_nothing_is_marked_in_the_books_own_cells():
     runnable = filter(part_one.is_runnable, read_cells())
     found = {cell.id: marked(TEXTS[cell.id], cell=cell.id) for cell in runnable}
-    for path in ROOT.glob("book/**/*.ipynb"):
-        for cell in json.loads(path.read_bytes())["cells"]:
-            if "live" in cell["metadata"].get("tags", ()):
-                source = "".join(cell["source"])
-                code = re.sub(folding.EXPORT, "", source)
-                found[path, cell["id"]] = marked(code, header=source[: -len(code)], drafts=None)
+    for page in NOTEBOOKS:
+        for cell in shown_cells(page):
+            if part_two.is_editable(f"book/{page}", cell):
+                code = re.sub(folding.EXPORT, "", cell.source)
+                lesson = json.dumps(site_request(page, cell.id))
+                hidden = cell.source.removesuffix(code)
+                found[page, cell.id] = marked(code, header=hidden, drafts=None, lesson=lesson)
     assert {cell: marks for cell, marks in found.items() if marks} == {}
 
 

@@ -1,4 +1,4 @@
-"""Run a cell tagged ``live`` in the reader's browser; `kcm_live_worker.mjs` imports this module."""
+"""Run a cell in the reader's browser; `kcm_live_worker.mjs` imports this module."""
 
 from __future__ import annotations
 
@@ -8,19 +8,23 @@ import io
 import json
 import linecache
 import pprint
+import re
 import sys
 import traceback
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import redirect_stderr, redirect_stdout
 from types import ModuleType
 from typing import Any
 
+from kcm_lite._workbook.cells import Cell
+from kcm_lite._workbook.modules import defined_names
 from kcm_lite.notebook import _exercises, _live, _plots
 from kcm_lite.notebook._calls import show as calls
 from kcm_lite.viz._workloads import output as workloads
 
 CELL, EXPORTED, EXPERIMENT = "<cell>", "<exported cell>", "<experiment>"
 """The file names in tracebacks."""
+CELL_NAME = re.compile(rf"{CELL}|{EXPORTED}|{EXPERIMENT}|<cell .+>")
 
 HEAD, TAIL = 16_000, 4_000
 """How many characters are shown from the start and from the end of a long output."""
@@ -79,7 +83,7 @@ class Output(io.TextIOBase):
 
 
 async def run(code: str, exported: str, send: Callable[[str], None]) -> bool:
-    """Run a cell in a fresh namespace, and return whether it finished without an exception.
+    """Run a ``live`` cell of an author's page alone, and return whether it had no exception.
 
     Args:
         code: The cell's source.
@@ -99,7 +103,7 @@ async def run(code: str, exported: str, send: Callable[[str], None]) -> bool:
                 output.write(f"{message}\n")
         await execute(code, EXPERIMENT if exported else CELL, namespace)
 
-    return await capture(work, output, _traceback)
+    return await capture(work, output, describe)
 
 
 async def capture(
@@ -172,13 +176,39 @@ async def execute(
             sys.stdout.write(f"{value!r}\n")
 
 
-def _traceback(error: BaseException) -> str:
+def define(code: ast.Module, origin: Cell, example: Cell, namespace: dict[str, Any]) -> None:
+    """Run a statement of the cell ``origin``, which a later example needs."""
+    register(origin.source, origin.filename)
+    try:
+        exec(compile(code, origin.filename, "exec", dont_inherit=True), namespace)
+    except ModuleNotFoundError:
+        # A lab imports pandas as pd. A cell with its own pd must succeed or fail by itself.
+        if _names_in(ast.parse(example.source)).isdisjoint(_names_in(code)):
+            raise
+
+
+def _names_in(tree: ast.Module) -> set[str]:
+    statements = (node for node in ast.walk(tree) if isinstance(node, ast.stmt))
+    return {name for statement in statements for name in defined_names(statement)}
+
+
+def explain_variable(name: str, above: Sequence[Cell]) -> str:
+    """Say why a name is missing, if it is a variable of one of the examples above."""
+    if any(f"\n{name} = " in f"\n{cell.source}" for cell in above):
+        return (
+            "\nIn this page, cells share their imports, functions and upper-case constants, but "
+            f"no other variables. Create `{name}` in this cell.\n"
+        )
+    return ""
+
+
+def describe(error: BaseException) -> str:
     """Format an exception, starting at the first frame of the reader's code."""
     if isinstance(error, _live.EditError):
         return str(error)
     # This note is for Jupyter. Here, no earlier edit stays in use.
     error.__notes__ = [n for n in getattr(error, "__notes__", ()) if n != _live.NOT_APPLIED]
     frames = error.__traceback__
-    while frames and frames.tb_frame.f_code.co_filename not in (CELL, EXPORTED, EXPERIMENT):
+    while frames and not CELL_NAME.fullmatch(frames.tb_frame.f_code.co_filename):
         frames = frames.tb_next
     return "".join(traceback.format_exception(type(error), error, frames))

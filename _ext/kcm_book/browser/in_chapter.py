@@ -148,8 +148,6 @@ def _run_prerequisites(
     output: in_cell.Output,
 ) -> None:
     cells = workbook.cells
-    own = (n for n in ast.walk(ast.parse(cells[position].source)) if isinstance(n, ast.stmt))
-    own_names = {name for statement in own for name in defined_names(statement)}
     chapters = {cell.chapter for cell in cells}
     originals = [cell for cell in book() if cell.chapter in chapters]
     for index, node in prerequisites(originals, cells, position, redefinable):
@@ -160,13 +158,7 @@ def _run_prerequisites(
         code = ast.Module([node], [])
         if not is_replaced:
             code = bindings.rewritten(code, workspace)
-        in_cell.register(cells[index].source, cells[index].filename)
-        try:
-            exec(compile(code, cells[index].filename, "exec", dont_inherit=True), namespace)
-        except ModuleNotFoundError:
-            # A lab imports pandas as pd. A cell with its own pd must succeed or fail by itself.
-            if own_names.isdisjoint(defined_names(node)):
-                raise
+        in_cell.define(code, cells[index], cells[position], namespace)
         if is_replaced:
             workspace.rebind(names)  # a later exported cell has taken them back
 
@@ -260,9 +252,4 @@ def _explain_missing(name: str, above: Sequence[Cell]) -> str:
                 f"\nThe book defines `{name}` in {cell.filename}, but your version of that cell "
                 "does not. Choose Reset in that cell, and repeat your edit. My manager keeps it.\n"
             )
-    if any(f"\n{name} = " in f"\n{cell.source}" for cell in above):
-        return (
-            "\nIn this page, cells share their imports, functions and upper-case constants, but "
-            f"no other variables. Create `{name}` in this cell.\n"
-        )
-    return ""
+    return in_cell.explain_variable(name, above)

@@ -54,8 +54,8 @@ def work() -> Iterator[None]:
 
 
 def cell() -> Iterator[None]:
-    """Prepare for `in_cell.run`."""
-    import_module("kcm_book.browser.in_cell")
+    """Prepare for `in_lesson.run` or `in_cell.run`."""
+    import_module("kcm_book.browser.in_lesson")
     yield
     from kcm_lite.notebook import workload
     from kcm_lite.sim import Cluster

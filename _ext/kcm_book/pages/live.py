@@ -20,8 +20,9 @@ from sphinx.util.docutils import SphinxDirective
 
 from kcm_book.assets import chapters, versions
 from kcm_book.assets.runtime import FOLDER, collect
-from kcm_book.pages import finished_files, part_one
+from kcm_book.pages import finished_files, part_one, part_two
 from kcm_book.pages.folding import EXPORT
+from kcm_lite._workbook.cells import Cell
 from kcm_lite.notebook._calls import page as calls_page
 from kcm_lite.notebook._chapters import library
 
@@ -57,12 +58,31 @@ class PasteManifest(SphinxDirective):
 def remember(app: Sphinx, doctree: nodes.document) -> None:
     """Remember whether a page has the form or a cell to run."""
     classes = {name for node in doctree.findall(nodes.container) for name in node["classes"]}
+    if any(_is_editable(app.env.docname, node) for node in _code_cells(doctree)):
+        classes.add("tag_live")
     if app.env.docname in part_one.PAGES:
         app.env.metadata[app.env.docname][PAGES] = ["chapter"]
     elif part_one.is_home(app.env):
         app.env.metadata[app.env.docname][PAGES] = ["home"]
     elif kinds := [name for name in SCRIPTS if name in classes]:
         app.env.metadata[app.env.docname][PAGES] = kinds
+
+
+def _code_cells(doctree: nodes.document) -> list[nodes.container]:
+    cells = (node for node in doctree.findall(nodes.container) if "cell" in node["classes"])
+    return [cell for cell in cells if cell.get("nb_element") == "cell_code" and _code_in(cell)]
+
+
+def _code_in(cell: nodes.container) -> nodes.literal_block | None:
+    """Return a cell's code, unless the page shows only its output."""
+    blocks = cell.findall(nodes.literal_block)
+    return next((block for block in blocks if "cell_input" in block.parent["classes"]), None)
+
+
+def _is_editable(docname: str, cell: nodes.container) -> bool:
+    source = next(cell.findall(nodes.literal_block)).astext()
+    tags = tuple(cell["cell_metadata"].get("tags", ()))
+    return part_two.is_editable(docname, Cell(0, "", source, tags))
 
 
 def prepare(app: Sphinx, env: BuildEnvironment) -> list[str]:
@@ -104,31 +124,46 @@ class ShowForm(SphinxPostTransform):
 
 
 class MarkLiveCells(SphinxPostTransform):
-    """Add the element below a live cell's code that ``kcm_cells.js`` fills with controls."""
+    """Add the element below a cell's code that ``kcm_cells.js`` fills with controls.
+
+    A lesson's other cells get a hidden one, because its examples use their definitions too.
+    """
 
     default_priority = 205  # after myst-nb folds cells, before the badge replaces the export line
     formats = ("html",)
 
     def run(self, **kwargs: object) -> None:
         """Give the element the cell's id, its export line, and the page's old addresses."""
-        cells = [c for c in self.document.findall(nodes.container) if "tag_live" in c["classes"]]
-        if not cells or self.env.docname in part_one.PAGES:
+        docname = self.env.docname
+        if "tag_live" not in self.env.metadata[docname].get(PAGES, ()):
             return
-        ids = _cell_ids(Path(self.env.doc2path(self.env.docname)))
+        ids = _cell_ids(Path(self.env.doc2path(docname)))
         moved = self.config.kcm_moved
-        folder = posixpath.dirname(self.env.docname)
-        earlier = [posixpath.relpath(o, folder) for o in moved if moved[o] == self.env.docname]
-        for cell in cells:
+        folder = posixpath.dirname(docname)
+        earlier = [posixpath.relpath(old, folder) for old in moved if moved[old] == docname]
+        for cell in _code_cells(self.document):
             cell_id = ids.get(cell["cell_index"], str(cell["cell_index"]))
             block = next(cell.findall(nodes.literal_block))
             export = EXPORT.match(block.astext())
-            html = (
-                f'<div class="kcm-live-cell" data-id="{escape(cell_id)}"'
-                f' data-earlier="{escape(json.dumps(earlier))}"'
-                f' data-header="{escape(export[0]) if export else ""}"></div>'
+            data = (
+                f'data-id="{escape(cell_id)}" data-header="{escape(export[0]) if export else ""}"'
             )
-            code = block.parent
-            code.parent.insert(code.parent.index(code) + 1, nodes.raw(text=html, format="html"))
+            classes, place = "kcm-live-cell", block.parent
+            if part_two.is_lesson(docname):
+                cell["ids"].append(f"cell-{cell_id}")
+                data += " data-lesson"
+                if not export and "tag_exercise" not in cell["classes"]:
+                    classes += " kcm-compact"
+                if cell.get("hide_mode") == "input":
+                    place = cell[0]  # outside the fold, so that the result stays visible
+            if _is_editable(docname, cell):
+                data += f' class="{classes}" data-earlier="{escape(json.dumps(earlier))}"'
+            elif part_two.is_lesson(docname):
+                data += " hidden"
+            else:
+                continue
+            html = nodes.raw(text=f"<div {data}></div>", format="html")
+            place.parent.insert(place.parent.index(place) + 1, html)
 
 
 def _cell_ids(path: Path) -> dict[int, str]:

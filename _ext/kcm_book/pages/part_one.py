@@ -103,9 +103,9 @@ class MarkChapter(SphinxPostTransform):
                 block.rawsource = cell.source[len(header(cell)) :]
                 block[:] = [nodes.Text(block.rawsource)]
                 node["classes"].append("kcm-blank" if cell.target else "kcm-exported")
-                node.insert(0, _badge(" · ".join(facts(cell, replaced))))
+                node.insert(0, badge(" · ".join(facts(cell, replaced))))
             elif "needs-kernel" in cell.tags:
-                node.insert(0, _badge(LAB if "interact" in cell.tags else NEEDS_KERNEL))
+                node.insert(0, badge(LAB if "interact" in cell.tags else NEEDS_KERNEL))
         self._add_work(PAGES.index(self.env.docname) + 1)
 
     def _add_work(self, chapter: int) -> None:
@@ -205,7 +205,8 @@ def _page_name(chapter: int) -> str:
     return f"<em>{title}</em>"
 
 
-def _badge(html: str) -> nodes.raw:
+def badge(html: str) -> nodes.raw:
+    """Return the tab above a cell."""
     return _html(f'<p class="kcm-export">{html}</p>')
 
 

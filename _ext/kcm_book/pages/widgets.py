@@ -8,7 +8,7 @@ from docutils import nodes
 from myst_nb.core.render import WIDGET_VIEW_MIMETYPE
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
-from kcm_book.pages import part_one, repository
+from kcm_book.pages import part_one, part_two, repository
 from kcm_book.progress import report
 
 VIEW = f'<script type="{WIDGET_VIEW_MIMETYPE}">'
@@ -40,7 +40,7 @@ class ExplainWidgets(SphinxPostTransform):
                 "site, so the page links to the notebook. To accept that, tag the cell "
                 "needs-kernel. For controls that work there, see Figures in _ext/README.md."
             )
-        elif self.env.docname in part_one.PAGES:
+        elif self.env.docname in part_one.PAGES or part_two.is_lesson(self.env.docname):
             return  # the cell's badge says where it runs
         links = repository.launch_links(path, self.config.kcm_repository)
         view.parent.insert(view.parent.index(view), nodes.paragraph("", NOTE, links))

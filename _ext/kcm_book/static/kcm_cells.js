@@ -1,5 +1,5 @@
 // Cells that the reader edits and runs in place, and whose drafts the browser keeps. This script
-// sets up those tagged "live", and web/chapter/ extends the class for the first part.
+// sets up those outside the first part, for which web/chapter/ extends the class.
 (() => {
   "use strict";
   const { addressOf, ask, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
@@ -7,6 +7,7 @@
   const NOT_SAVED = "This browser cannot save your edits. Choose Download the notebook, at the top, before you leave the page.";
   const OUTDATED = "The book's version of this cell has changed since you edited it. "
     + "Reset shows the new version, and you can undo that.";
+  const SHORT_KEYS = "Ctrl+Enter runs. Esc, then Tab leaves the editor.";
   const KEYS = "Ctrl+Enter or Shift+Enter runs the code. Tab indents. To leave the editor, press Esc and then Tab.";
   // Hosts may serve the same page as /book/, /book/index and /book/index.html.
   const keyOf = (page, id) =>
@@ -68,7 +69,7 @@
       this.notice = make("p", "", "kcm-notice");
       this.result = make("div", undefined, "kcm-result");
       this.result.setAttribute("aria-live", "polite");
-      const keys = Object.assign(make("p", KEYS, "kcm-keys"), { id: `kcm-keys-${id}` });
+      const keys = Object.assign(make("p", controls.matches(".kcm-compact") ? SHORT_KEYS : KEYS, "kcm-keys"), { id: `kcm-keys-${id}` });
       this.toolbar = make("div", undefined, "kcm-toolbar", "d-print-none");
       this.toolbar.append(this.runButton, this.resetButton, this.#passButton, this.#versionsButton, this.status, keys);
       controls.append(this.toolbar, this.notice, this.#versions, this.result);
@@ -244,6 +245,8 @@
       } else {
         this.result.append(make("pre", text));
       }
+      const printed = text && this.result.lastElementChild;
+      if (printed && !printed.className && window.kcmHasColumns(printed.textContent)) printed.className = "kcm-table";
     }
 
     #reveal() {
@@ -255,14 +258,85 @@
     }
   }
 
+  // The ID and the book's text of each cell of a lesson, even of those that the reader cannot edit.
+  const book = [...document.querySelectorAll("[data-lesson]")].map((mark) =>
+    [mark.dataset.id, mark.dataset.header + mark.closest(".cell").querySelector(".cell_input pre").textContent.trimEnd()]);
+
+  // A cell of the second part. It runs with the definitions and the edits above it.
+  class LessonCell extends Cell {
+    #editsOfLastRun = [];
+
+    get hint() { return this.root.querySelector(".kcm-compact") ? "" : super.hint; }
+    get isEdited() { return this.editor.value !== this.original; }
+
+    // An exercise is judged with the book's package, so a broken edit to that must not block it.
+    #uses(cell) { return cell.isEdited && !(cell.header && this.root.matches(".tag_exercise")); }
+
+    #editsAbove() {
+      return cells.slice(0, cells.indexOf(this)).filter((cell) => this.#uses(cell)).map(({ id, source }) => [id, source]);
+    }
+
+    request(id) {
+      const drafts = cells.filter((cell) => this.#uses(cell)).map((cell) => [cell.id, cell.source]);
+      return JSON.stringify({ cell: id, book, drafts: Object.fromEntries(drafts) });
+    }
+
+    message() { return { does: "cell", lesson: this.request(this.header && this.partner ? this.partner.id : this.id) }; }
+
+    startRun() {
+      this.#editsOfLastRun = this.#editsAbove();
+      LessonCell.markOutputs();
+      return super.startRun();
+    }
+
+    discardResults() {
+      super.discardResults();
+      for (const cell of cells.filter((each) => each.#editsOfLastRun.some(([id]) => id === this.id))) {
+        if (cell.running) cell.runButton.click();
+        cell.clearResult();
+      }
+    }
+
+    showDraftState() {
+      super.showDraftState();
+      LessonCell.markOutputs();
+    }
+
+    // Labels each output that lacks an edit. A widget on the site never has one, wherever it is.
+    static markOutputs() {
+      const edited = cells.filter((cell) => cell.isEdited && !cell.root.matches(".tag_exercise")).map(({ root }) => root);
+      let isBelowEdit = false;
+      for (const root of document.querySelectorAll(".cell")) {
+        isBelowEdit ||= edited.includes(root);
+        root.classList.toggle("kcm-affected", root.querySelector(".kcm-explorer") ? edited.length > 0 : isBelowEdit);
+      }
+      for (const cell of cells) {
+        cell.result.classList.toggle("kcm-before-edits", String(cell.#editsAbove()) !== String(cell.#editsOfLastRun));
+      }
+    }
+
+    show(item) {
+      if (item.notice) this.result.append(make("p", item.notice, "kcm-notice"));
+      else super.show(item);
+      if (item.notice || item.traceback) linkCells(this.result.lastElementChild);
+    }
+  }
+
+  // An ID means nothing to a reader, so the name of a cell leads to that cell.
+  function linkCells(node) {
+    const link = (name) => Object.assign(make("a", name), { href: `#cell-${name.slice("<cell ".length, -1)}` });
+    node.replaceChildren(...node.textContent.split(/(<cell [\w-]+>)/).map((part, index) => (index % 2 ? link(part) : part)));
+  }
+
   let previous;
-  for (const controls of document.querySelectorAll(".kcm-live-cell:not(.kcm-compact)")) {
+  for (const controls of document.querySelectorAll(".kcm-live-cell[data-earlier]")) {
     const { id, earlier } = controls.dataset;
-    const cell = new Cell(controls, keyOf(location.href, id));
+    const cell = new (book.length ? LessonCell : Cell)(controls, keyOf(location.href, id));
     adoptDraft(cell.key, JSON.parse(earlier).map((page) => keyOf(page, id)));
     cell.load();
     if (previous?.header && cell.root.matches(".tag_experiment")) [cell.partner, previous.partner] = [previous, cell];
-    previous = cell;
+    if (cell.header || !book.length) previous = cell; // a lesson can have examples between the two
   }
-  Object.assign(window.kcmLive, { Cell });
+  const lessonOf = (id) => (book.length ? cells.find((cell) => cell.id === id).request(id) : undefined);
+  Object.assign(window.kcmLive, { Cell, lessonOf });
 })();

@@ -23,9 +23,10 @@
   };
 
   const OUTPUT = ".cell_output, .highlight-console, .highlight-text, .highlight-none";
-  const COLUMNS = /\S {2,}\S/;
+  // A table scrolls on a phone, because wrapping would mix up its columns.
+  window.kcmHasColumns = (text) => /\S {2,}\S/.test(text);
   for (const pre of document.querySelectorAll("article div.highlight pre:not(:has(a))")) {
-    pre.classList.toggle("kcm-table", Boolean(pre.closest(OUTPUT)) && COLUMNS.test(pre.textContent));
+    pre.classList.toggle("kcm-table", Boolean(pre.closest(OUTPUT)) && window.kcmHasColumns(pre.textContent));
     window.kcmSplitLines(pre);
   }
 })();

@@ -123,7 +123,11 @@ const does = {
       python.FS.unmount(CHOSEN);
     }
   },
-  async cell(python, { id, code, exported }) {
+  async cell(python, { id, code, exported, lesson }) {
+    if (lesson) {
+      await zonesFor(python, lesson);
+      return python.pyimport("kcm_book.browser.in_lesson").run(lesson, sendTo(id));
+    }
     await zonesFor(python, exported + code);
     return python.pyimport("kcm_book.browser.in_cell").run(code, exported, sendTo(id));
   },

@@ -8,6 +8,7 @@ from fnmatch import fnmatch
 from itertools import pairwise
 
 from kcm_book.page_lists import HOUSE_PAGES
+from kcm_book.pages.part_two import is_editable
 from kcm_book.style.book import Book, read_page
 from kcm_lite._workbook.transfer import REPLACED
 
@@ -52,7 +53,9 @@ def _live_cells(book: Book, sources: dict[str, str]) -> Iterator[str]:
     for old, cell_id in map(str.split, text.splitlines()):
         if name := sources.get(book.moved.get(f"book/{old}", f"book/{old}")):
             page = book.pages.get(name) or read_page(book.root, name)
-            if not any(cell.id == cell_id and "live" in cell.tags for cell in page.code):
+            if not any(
+                cell.id == cell_id and is_editable(page.address, cell) for cell in page.code
+            ):
                 yield f"{name}: readers have drafts of {cell_id}; keep a live cell with that ID"
 
 

@@ -1,4 +1,4 @@
-"""Each cell of a chapter that has a Run button can run in the browser.
+"""Each cell of the book that has a Run button can run in the browser.
 
 There, a cell has few libraries and no IPython, and runs without the experiments above it.
 """
@@ -12,6 +12,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cache
+from types import CodeType
 
 from kcm_book.page_lists import ROOT
 from kcm_book.pages.part_one import is_runnable
@@ -29,7 +30,7 @@ ADD_TAG = "add the tag needs-kernel, so that the site only shows its output"
 
 
 def problems(cells: Sequence[Cell]) -> Iterator[tuple[Cell, str]]:
-    """Yield each problem with its cell, given the cells of all chapters."""
+    """Yield each problem with its cell, given the cells of all chapters, or of one lesson."""
     in_package: set[str] = set()
     variables: dict[tuple[int, str], Cell] = {}
     for position, cell in enumerate(cells):
@@ -50,7 +51,7 @@ def problems(cells: Sequence[Cell]) -> Iterator[tuple[Cell, str]]:
                     problem = (
                         f"it needs the variable {name} from {source.id}, but on the site, cells "
                         "share only imports, functions, classes and upper-case constants; create "
-                        f"{name} in this cell, or in a function that both cells call"
+                        f"{name} in this cell or in a function that both cells call, or {ADD_TAG}"
                     )
                     yield cell, problem
         if not tree.body:  # the site takes nothing from a cell with IPython's syntax
@@ -93,6 +94,8 @@ def _libraries(node: ast.AST) -> Iterator[str]:
             modules = [module, *(f"{module}.{alias.name}" for alias in aliases)]
         case ast.Call(ast.Name("to_pandas") | ast.Attribute(attr="to_pandas")):
             modules = ["pandas"]
+        case ast.Call(ast.Name("captioned" | "Explorer")):
+            modules = ["plotly"]
     for module in modules:
         yield from _needed_by_figures(module)
     yield from sorted({module.partition(".")[0] for module in modules} - IN_BROWSER)
@@ -128,4 +131,13 @@ def _names(tree: ast.Module) -> tuple[set[str], set[str]]:
             assigned.add(instruction.argval)
         elif instruction.opname == "LOAD_NAME" and instruction.argval not in assigned:
             expected.add(instruction.argval)
+    for body in (each for each in code.co_consts if isinstance(each, CodeType)):
+        expected |= _read_by_class(body) - assigned
     return assigned, expected | {name for name, _ in undefined_globals(code, assigned)}
+
+
+def _read_by_class(body: CodeType) -> set[str]:
+    """Return the global names that a class reads when it is created, as in an annotation."""
+    names = [(each.opname, each.argval) for each in dis.get_instructions(body)]
+    own = {name for operation, name in names if operation == "STORE_NAME"}
+    return {name for operation, name in names if operation == "LOAD_NAME"} - own

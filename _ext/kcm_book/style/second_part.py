@@ -7,8 +7,11 @@ from collections.abc import Iterator
 
 import yaml
 
+from kcm_book.browser.in_lesson import as_example
 from kcm_book.export.tangle import files_of
+from kcm_book.pages.part_two import is_lesson
 from kcm_book.reference import go_names
+from kcm_book.style import on_site
 from kcm_book.style.book import Book, Page, tree_of
 from kcm_lite._workbook.cells import Cell, code_of, source_of, tags_of
 from kcm_lite._workbook.directives import EXPORT
@@ -23,8 +26,18 @@ def check(book: Book) -> Iterator[str]:
     for page in pages:
         if any(map(_module_of, page.code)):
             yield from (f"{page.name}: {problem}" for problem in _exporting_page(page))
+    for page in book.house_pages:
+        if is_lesson(page.address):
+            yield from _examples(page)
     if OVERVIEW in book.pages and book.pages[OVERVIEW].address in book.toc:
         yield from _map(book, {page.address: page.path.stem for page in pages})
+
+
+def _examples(page: Page) -> Iterator[str]:
+    shown = [cell for cell in page.code if {"remove-cell", "remove-input"}.isdisjoint(cell.tags)]
+    examples = [as_example(cell) for cell in shown]
+    for cell, problem in on_site.problems(examples):
+        yield f"{page.name}#{cell.id}: {problem}"
 
 
 def _module_of(cell: Cell) -> str:

@@ -82,14 +82,17 @@ def in_first_part(cells: Sequence[Cell], position: int) -> Context:
     return context
 
 
-def in_second_part(header: str) -> Context:
-    """Return the context of a cell that stands alone, or whose header exports it to kcm_lite."""
+def in_second_part(header: str, visible: Sequence[Cell]) -> Context:
+    """Return the context of a cell whose header exports it to kcm_lite, or else of an example."""
     context = Context()
     if header:
         path = f"kcm_lite.{header.split()[-1]}"
         for name in vars(importlib.import_module(path)):
             binding = Binding(name, ast.Pass(), context.scope, None, imported=f"{path}.{name}")
             context.scope.names[name] = binding
+        return context
+    for cell in visible:
+        context.scope.add(filter(is_shared, statements_in(cell.source)), None)
     return context
 
 

@@ -12,6 +12,7 @@ from dataclasses import asdict
 from functools import cache
 from typing import Any
 
+from kcm_book.browser import in_lesson
 from kcm_book.browser.analysis import descriptions, listing, problems
 from kcm_book.browser.analysis.context import Context, in_first_part, in_second_part
 from kcm_book.browser.analysis.inference import Inference
@@ -35,6 +36,7 @@ def answer(question: str) -> str:
             ``cell`` is a cell's ID, and ``drafts`` has the reader's texts by ID, or is null outside
             the first part. An editor also sends its ``code`` and hidden ``header``, and the
             ``position`` at which the name to complete starts, or the name to describe ends.
+            In the second part, ``lesson`` is the cell's request for `in_lesson.run`.
     """
     asked = json.loads(question)
     with warnings.catch_warnings(action="ignore"):  # of the compiler, about unfinished code
@@ -44,7 +46,7 @@ def answer(question: str) -> str:
 def _answer(asked: dict[str, Any]) -> object:
     if asked["drafts"] is None:
         cell = Cell(0, asked["cell"], asked["header"] + asked["code"])
-        context = in_second_part(asked["header"])
+        context = in_second_part(asked["header"], _visible_cells(asked.get("lesson")))
     else:
         position = [cell.id for cell in book()].index(asked["cell"])
         if asked["asks"] == "files":
@@ -60,6 +62,14 @@ def _answer(asked: dict[str, Any]) -> object:
         return _describe(before, _scope_at(before, code, cell, context), context)
     code = f"{before}_{code[len(before) :]}"  # a dot needs a name after it
     return _complete(before, _scope_at(before, code, cell, context), context)
+
+
+def _visible_cells(request: str | None) -> list[Cell]:
+    """Return the cells whose names an example can use. On an author's page, there are none."""
+    if not request:
+        return []
+    _, cells, position = in_lesson.read(request)
+    return in_lesson.visible_from(cells, position)[:-1]
 
 
 def _scope_at(before: str, code: str, cell: Cell, context: Context) -> Scope:

@@ -39,7 +39,6 @@ export class ChapterCell extends Cell {
     /** @type {About} */
     this.about = JSON.parse(controls.dataset.about ?? "");
     this.notice.after(this.#warning);
-    this.toolbar.querySelector(".kcm-keys")?.replaceChildren("Ctrl+Enter runs. Esc, then Tab leaves the editor.");
     if (this.about.check) this.result.before(this.#verdict);
     if (this.about.before) this.editor.markChanges(this.about.before);
   }

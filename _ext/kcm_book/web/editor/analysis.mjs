@@ -29,6 +29,7 @@ export function ask(asks, state, position = 0) {
     code: state.doc.toString(),
     position: [...state.sliceDoc(0, position)].length, // Python counts code points
     drafts: page.kcmChapter ? draftsOf() : null,
+    lesson: page.kcmLive.lessonOf(id),
   });
 }
 

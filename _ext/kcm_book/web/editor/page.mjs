@@ -6,6 +6,7 @@
  * @property {{
  *   make(tag: string, text?: string, ...classes: string[]): HTMLElement,
  *   isIdle(): boolean,
+ *   lessonOf(id: string): string | undefined,
  *   load(message: object): void,
  *   query(question: object): Promise<any>,
  * }} kcmLive

@@ -1,0 +1,44 @@
+"""Say which cells outside the first part have a Run button, and where the others run."""
+
+from __future__ import annotations
+
+from docutils import nodes
+from sphinx.transforms.post_transforms import SphinxPostTransform
+
+from kcm_book.page_lists import LESSONS
+from kcm_book.pages import part_one
+from kcm_lite._workbook.cells import Cell
+from kcm_lite._workbook.directives import EXPORT
+
+WIDGET = (
+    "its controls work here, with the book's code; to edit it, use Binder or <code>make lab</code>"
+)
+
+
+def is_lesson(docname: str) -> bool:
+    """Return whether a page's examples run as those of the first part do."""
+    return f"{docname}.ipynb" in LESSONS
+
+
+def is_editable(docname: str, cell: Cell) -> bool:
+    """Return whether the reader can edit and run a cell in its page."""
+    if is_lesson(docname) and not EXPORT.match(cell.source):
+        return part_one.is_runnable(cell)
+    return "live" in cell.tags
+
+
+class MarkKernelCells(SphinxPostTransform):
+    """Give a badge to each example that has no Run button."""
+
+    default_priority = 206  # after myst-nb folds cells
+    formats = ("html",)
+
+    def run(self, **kwargs: object) -> None:
+        """Do so if the document is a lesson."""
+        if not is_lesson(self.env.docname):
+            return
+        for cell in list(self.document.findall(nodes.container)):
+            if "tag_needs-kernel" in cell["classes"]:
+                outputs = (raw.astext() for raw in cell.findall(nodes.raw))
+                is_widget = any('class="kcm-explorer"' in html for html in outputs)
+                cell.insert(0, part_one.badge(WIDGET if is_widget else part_one.NEEDS_KERNEL))
