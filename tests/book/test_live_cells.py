@@ -27,7 +27,7 @@ PACKAGE_CELL, ABOVE, BELOW, LAST = (
 EDIT = {PACKAGE_CELL: CELLS[PACKAGE_CELL].replace("SIZE = 1", "SIZE = 5")}
 
 CASES = {
-    "an edit reaches an example below": (BELOW, EDIT, "text", "201 201 403 403 403\n"),
+    "an edit reaches an example below": (BELOW, EDIT, "text", "201 201 403 403 403"),
     "the run names the edit": (BELOW, EDIT, "notice", "now uses your version of\nSLOW_START"),
     "an example above keeps the book's code": (ABOVE, EDIT, "text", "with 1 of 10 pods"),
     "and says so": (ABOVE, EDIT, "notice", f"above <cell {PACKAGE_CELL}>"),

@@ -178,7 +178,7 @@ def test_an_edit_reaches_the_examples_below_until_it_is_reset(shared_cell):
     expect(below.result).to_contain_class("kcm-before-edits")
     assert "without your edits" in widget.evaluate(label)
     assert above.root.evaluate(label) == "none"
-    assert "201 201 403 403 403\n" in below.run()
+    assert "201 201 403 403 403" in below.run()
     expect(below.result).not_to_contain_class("kcm-before-edits")
 
     exported.button("Reset").click()

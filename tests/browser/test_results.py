@@ -119,6 +119,10 @@ def test_the_experiments_match_the_text(site, page):
         assert re.search(pattern, shown(cells[cell_id])), cell_id
 
 
+PROGRESS = re.compile(r"^kcm-lite: fault \d+ of .*\n", re.MULTILINE)
+"""A search prints such lines only if the machine is slow."""
+
+
 def in_notebook(cell):
     """Return a cell's text, and the points of each plot or else the type of each other output."""
     text, shown = "", []
@@ -132,13 +136,14 @@ def in_notebook(cell):
             shown.append("calls" if "kcm-calls" in data.get("text/html", "") else sorted(data))
         else:
             text += output["text"]
-    return text, shown
+    return PROGRESS.sub("", text), shown
 
 
 def on_site(items):
     text = "".join(item.get("text", "") + item.get("traceback", "") for item in items)
     shown = [item for item in items if "figure" in item or "calls" in item]
-    return text, [points_of(item["figure"]) if "figure" in item else "calls" for item in shown]
+    shown = [points_of(item["figure"]) if "figure" in item else "calls" for item in shown]
+    return PROGRESS.sub("", text), shown
 
 
 def points_of(figure):
