@@ -307,6 +307,13 @@ def test_a_draft_of_a_changed_cell_is_kept_and_flagged(page, cell):
     assert not cell.notice.is_visible()
 
 
+def test_a_live_cell_of_an_authors_page_runs_alone(page, cell):
+    unmarked = page.request.get(page.url).text().replace(" data-lesson", "")
+    page.route(page.url, lambda route: route.fulfill(body=unmarked, content_type="text/html"))
+    page.reload()
+    assert "NameError" in cell.run("pod_quota(1)")
+
+
 def test_a_second_tab_follows_the_draft(page, cell):
     second = Cell(page.context.new_page(), tagged(CHAPTER, "exercise")[0])
     second.page.goto(page.url)

@@ -13,6 +13,7 @@ from kcm_lite.trace import ApiWrite
 from tests.notebook.support import (
     MAIN_CHAPTERS,
     NOTEBOOKS,
+    ROOT,
     execute,
     exported_cell,
     lesson,

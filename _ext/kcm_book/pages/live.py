@@ -69,14 +69,13 @@ def remember(app: Sphinx, doctree: nodes.document) -> None:
 
 
 def _code_cells(doctree: nodes.document) -> list[nodes.container]:
-    cells = (node for node in doctree.findall(nodes.container) if "cell" in node["classes"])
-    return [cell for cell in cells if cell.get("nb_element") == "cell_code" and _code_in(cell)]
+    """Return the cells whose code the page shows."""
+    cells = [n for n in doctree.findall(nodes.container) if n.get("nb_element") == "cell_code"]
+    return [cell for cell in cells if cell.next_node(_is_input)]
 
 
-def _code_in(cell: nodes.container) -> nodes.literal_block | None:
-    """Return a cell's code, unless the page shows only its output."""
-    blocks = cell.findall(nodes.literal_block)
-    return next((block for block in blocks if "cell_input" in block.parent["classes"]), None)
+def _is_input(node: nodes.Node) -> bool:
+    return isinstance(node, nodes.container) and "cell_input" in node["classes"]
 
 
 def _is_editable(docname: str, cell: nodes.container) -> bool:
@@ -145,9 +144,8 @@ class MarkLiveCells(SphinxPostTransform):
             cell_id = ids.get(cell["cell_index"], str(cell["cell_index"]))
             block = next(cell.findall(nodes.literal_block))
             export = EXPORT.match(block.astext())
-            data = (
-                f'data-id="{escape(cell_id)}" data-header="{escape(export[0]) if export else ""}"'
-            )
+            header = export[0] if export else ""
+            data = f'data-id="{escape(cell_id)}" data-header="{escape(header)}"'
             classes, place = "kcm-live-cell", block.parent
             if part_two.is_lesson(docname):
                 cell["ids"].append(f"cell-{cell_id}")

@@ -92,7 +92,7 @@ def in_second_part(header: str, visible: Sequence[Cell]) -> Context:
             context.scope.names[name] = binding
         return context
     for cell in visible:
-        context.scope.add(filter(is_shared, statements_in(cell.source)), None)
+        context.scope.add([node for node in statements_in(cell.source) if is_shared(node)], None)
     return context
 
 
