@@ -8,9 +8,12 @@ import threading
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from kcm_book.export.figure_images import NO_BROWSER, find_browser
-from playwright.sync_api import Browser, sync_playwright
+
+if TYPE_CHECKING:
+    from playwright.sync_api import Browser
 
 ROOT = Path(__file__).resolve().parent.parent
 PICTURES = {
@@ -41,12 +44,12 @@ def save_editor(browser: Browser, path: Path) -> None:
         cell.get_by_text("These are your current versions").wait_for()
         page.get_by_role("button", name="Files").click()
         cell.get_by_role("textbox").press("Control+Home")
-        cell.locator(".cm-line", has_text="await client.update").first.click()
+        cell.locator(".cm-line", has_text="client.update").first.click()
         page.keyboard.press("End")
-        page.keyboard.type("\nawait client.c", delay=100)
+        page.keyboard.type("\nawait rollout.controller.client.c", delay=100)
         page.get_by_role("option", name="create").first.wait_for()
         page.wait_for_timeout(2000)  # the files follow after a pause in typing
-        page.get_by_label("Definition", exact=True).select_option(label="resize")
+        page.get_by_label("Definition", exact=True).select_option(label="set_size")
         page.screenshot(path=path)
         server.shutdown()
 
@@ -54,6 +57,8 @@ def save_editor(browser: Browser, path: Path) -> None:
 def main() -> int:
     """Take a screenshot of each plot and of the editor."""
     argparse.ArgumentParser(description=__doc__).parse_args()
+    from playwright.sync_api import sync_playwright  # --help works without it
+
     if not (program := find_browser()):
         sys.exit(NO_BROWSER)
     with sync_playwright() as playwright:

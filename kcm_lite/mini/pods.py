@@ -24,26 +24,19 @@ def new_pod(owner: Object) -> Object:
     """Return a pod that is built from the owner's template."""
     template = owner["spec"]["template"]
     copied = ("labels", "annotations", "finalizers")
-    metadata = {k: v for k, v in template.get("metadata", {}).items() if k in copied}
+    metadata = {}
+    for name, value in template.get("metadata", {}).items():
+        if name in copied:
+            metadata[name] = value
+
     metadata["generateName"] = owner["metadata"]["name"] + "-"
     metadata["namespace"] = owner["metadata"].get("namespace", "")
     metadata["ownerReferences"] = [owner_reference(owner)]
     return {"metadata": metadata, "spec": template["spec"]}
 
 
-async def create_pod(controller: Controller, pod: Object) -> None:
-    """Create one pod."""
-    key = key_to_sync(controller, pod)
-    controller.expectations.raise_creations(key)
-    try:
-        await controller.client.create("Pod", pod)
-    except Exception:
-        controller.expectations.lower_creations(key)
-        raise
-
-
 async def delete_pod(controller: Controller, pod: Object) -> None:
-    """Delete one pod."""
+    """Delete one pod, and expect the cache to show that."""
     with ignoring("NotFound"):
         await controller.client.delete(pod)
     controller.expectations.expect(key_to_sync(controller, pod), pod, is_terminating)
@@ -54,6 +47,17 @@ async def concurrently(requests: Iterable[Awaitable[object]]) -> None:
     for result in await asyncio.gather(*requests, return_exceptions=True):
         if isinstance(result, BaseException):
             raise result
+
+
+async def create_pod(controller: Controller, pod: Object) -> None:
+    """Create one pod, and expect its event, which can arrive before the response."""
+    key = key_to_sync(controller, pod)
+    controller.expectations.raise_creations(key)
+    try:
+        await controller.client.create("Pod", pod)
+    except Exception:
+        controller.expectations.lower_creations(key)
+        raise
 
 
 async def create_pods(controller: Controller, pod: Object, count: int) -> None:

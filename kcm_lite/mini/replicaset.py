@@ -17,29 +17,23 @@ from .pods import (
 )
 
 
-async def manage_replicas(
-    controller: Controller, rs: Object, pods: list[Object]
-) -> None:
-    """Create the missing pods, or delete the surplus."""
-    missing = rs["spec"]["replicas"] - len(pods)
-    if missing > 0:
-        await create_pods(controller, new_pod(rs), missing)
-    elif missing < 0:
-        surplus = sorted(pods, key=deletion_rank)[:-missing]
-        await concurrently(delete_pod(controller, pod) for pod in surplus)
-
-
 async def report_replicas(
     controller: Controller, rs: Object, pods: list[Object]
 ) -> None:
-    """Write the status. A pod is available once it has been ready for long enough."""
-    ready = [condition(pod, "Ready") for pod in pods if is_ready(pod)]
+    """Write the status, and requeue the key for when the next pod is available."""
+    ready = [pod for pod in pods if is_ready(pod)]
     delay = rs["spec"].get("minReadySeconds", 0)
     now = controller.client.now()
-    times = [parse_time(each["lastTransitionTime"]) + delay for each in ready if delay]
-    waiting = [time for time in times if time > now]
+
+    waiting = []  # the times at which ready pods will become available
+    if delay > 0:  # otherwise ready is enough, even if the node's clock is ahead
+        for pod in ready:
+            ready_since = parse_time(condition(pod, "Ready")["lastTransitionTime"])
+            if ready_since + delay > now:
+                waiting.append(ready_since + delay)
     if waiting:
         controller.queue.add_after(key_of(rs), min(waiting) - now)
+
     status = {
         "replicas": len(pods),
         "fullyLabeledReplicas": len(pods),
@@ -50,11 +44,25 @@ async def report_replicas(
     await update_status(controller, rs, **status)
 
 
+async def manage_replicas(
+    controller: Controller, rs: Object, pods: list[Object]
+) -> None:
+    """Create the missing pods, or delete the surplus."""
+    desired = rs["spec"]["replicas"]
+    if len(pods) < desired:
+        await create_pods(controller, new_pod(rs), desired - len(pods))
+    elif len(pods) > desired:
+        count = len(pods) - desired
+        surplus = sorted(pods, key=deletion_rank)[:count]
+        await concurrently(delete_pod(controller, pod) for pod in surplus)
+
+
 async def sync_replica_set(controller: Controller, key: str) -> None:
     """Move one ReplicaSet toward its desired state."""
     rs = controller.cache.get(key)
     if rs is None or is_terminating(rs):
         return
+
     pods = [pod for pod in await claim(controller, rs, "Pod") if is_active(pod)]
     await report_replicas(controller, rs, pods)
     await manage_replicas(controller, rs, pods)

@@ -248,6 +248,7 @@ def read_input(options: Options) -> Scenario:
         _accepted=read_acceptances(options.accept) if options.apply else (),
         _accept_file=options.accept or DEFAULT_FILE,
         places=_locations(objects, manifests, plain),
+        _exported=tuple(obj for obj in typed if obj.metadata.uid),
         live=any(obj.metadata.uid for obj in typed),
     )
 
