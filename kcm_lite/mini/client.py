@@ -150,9 +150,9 @@ class Client:
         return await self.send("PUT", self.path(obj["kind"], key_of(obj)) + suffix, obj)
 
     async def delete(self, obj: Object) -> None:
-        """Delete an object and all that it owns, but never a newer one with its name."""
+        """Delete an object, but never a newer one with its name."""
         same_object = {"uid": obj["metadata"]["uid"]}
-        # With this policy, the owned objects are deleted after the request returns.
+        # With this policy, Kubernetes then deletes the objects that only it owned.
         options = {"preconditions": same_object, "propagationPolicy": "Background"}
         await self.send("DELETE", self.path(obj["kind"], key_of(obj)), options)
 
