@@ -70,7 +70,9 @@ def test_no_attribute_is_used_before_its_definition():
         nodes = list(ast.walk(ast.parse(cell.source)))
         names = {n.attr for n in nodes if isinstance(n, ast.Attribute) and type(n.ctx) in contexts}
         methods = {n.name for n in nodes if isinstance(n, ast.FunctionDef | ast.AsyncFunctionDef)}
-        return names | methods if ast.Store in contexts else names
+        classes = [node for node in nodes if isinstance(node, ast.ClassDef)]
+        fields = {n.target.id for c in classes for n in c.body if isinstance(n, ast.AnnAssign)}
+        return names | methods | fields if ast.Store in contexts else names
 
     cells = [cell for cell in EXPORTED if NOTEBOOKS[cell.chapter - 1] in IN_HOUSE_STYLE]
     defined = [attributes(cell, [ast.Store]) for cell in cells]

@@ -148,9 +148,10 @@ def test_a_second_undo_under_recreate_does_not_have_to_wait_for_the_old_pods(dep
 
 @pytest.mark.parametrize(("surge", "warns"), [(1, False), (2, True)])
 def test_a_pause_gets_a_warning_unless_the_sizes_add_up_to_the_maximum(deploy, surge, warns):
-    sandbox = deploy(2, strategy=rolling(1, 0))
+    sandbox = deploy(2, strategy={"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}})
     roll_out(sandbox, "app:broken")
-    sandbox.patch(WEB, {"spec": {"paused": True, "strategy": rolling(surge, 0)}})
+    strategy = {"rollingUpdate": {"maxSurge": surge}}
+    sandbox.patch(WEB, {"spec": {"paused": True, "strategy": strategy}})
     sandbox.run_for(5)
     assert sizes(sandbox) == {"app:1": 2, "app:broken": 1}
     assert bool(sandbox.read_all("events")) == warns

@@ -22,6 +22,8 @@ from kcm_lite.viz.film.page import Film
 from tests.support.manifests import pod_with
 from tests.support.trials import trials
 
+MISSING = "desired - len(pods)"
+
 PASSWORD = "hunter2-do-not-show"
 
 
@@ -90,10 +92,10 @@ def test_each_step_shows_the_line_that_explains_it(steps, edited):
     assert steps.line("a handler queues") == "self.queue.add(key_of(obj))"
     assert steps.line("A worker takes") == "key = await queue.get()"
     assert steps.line("now expects 1 creation") == "controller.expectations.raise_creations(key)"
-    assert steps.line("creates pod a") == "await create_pods(controller, new_pod(rs), missing)"
+    assert steps.line("creates pod a") == f"await create_pods(controller, new_pod(rs), {MISSING})"
     texts = [text for _, text, _ in steps.chips("creates pod a")]
     assert "replicaset.py: worker > sync_replica_set > manage_replicas" in texts
-    assert {"# here, missing = 2", "default/web", "a · not here yet"} <= set(texts)
+    assert {"# here, desired = 2", "default/web", "a · not here yet"} <= set(texts)
     assert steps.absent == {"bucket", "tasks"}
 
 
@@ -110,7 +112,7 @@ def test_the_same_story_differs_before_and_after_expectations(steps, edited):
 
 @pytest.mark.parametrize("factor", [1, 2])
 def test_the_cause_and_the_outcome_have_the_numbers_of_the_run(steps, edited, factor):
-    create_web(edited(5, ("new_pod(rs), missing)", f"new_pod(rs), {factor} * missing)")), lag=0.2)
+    create_web(edited(5, (MISSING, f"{factor} * ({MISSING})")), lag=0.2)
     counts = f"0 active pods, against {2 * factor} on the API server"
     waiting = [text for place, text, _ in steps.chips(f"it has {counts}") if place == "watch"]
     assert waiting == [f"pod {name} · added" for name in "abcd"[: 2 * factor]]
@@ -130,7 +132,7 @@ def test_a_stale_object_shows_its_difference_and_others_are_not_marked(steps, ed
 def test_the_code_has_no_line_that_did_not_run(steps, edited):
     create_web(edited(5), lag=0.2)
     code = "\n".join(c[3] for picture in steps.pictures for c in picture.values() if c[1] == "code")
-    assert "queue.done(key)" in code and "if missing > 0" in code
+    assert "queue.done(key)" in code and "if len(pods) < desired" in code
     assert not [text for text in ("except", "log_failure", "elif", "return\n") if text in code]
 
 
@@ -147,7 +149,7 @@ def test_renamed_classes_are_found_and_a_part_that_is_not_recognized_is_left_out
 @pytest.mark.parametrize(
     ("old", "new", "line"),
     [
-        ('rs["spec"]["replicas"] -', 'rs["spec"]["replica"] -', 'missing = rs["spec"]["replica"]'),
+        ('= rs["spec"]["replicas"]', '= rs["spec"]["replica"]', 'desired = rs["spec"]["replica"]'),
         ("if obj := new or old:", 'if obj := new["x"]:', 'if obj := new["x"]:'),
         ("self.cache = informers[kind].cache", "self.cache = {}[kind]", "self.cache = {}[kind]"),
     ],
@@ -206,7 +208,7 @@ def test_a_secrets_value_is_never_shown(steps, password):
 
 def test_html_in_code_names_and_titles_stays_data(steps, edited):
     attack = "</script><img src=x onerror=alert(1)>"
-    names = edited(3, ("new_pod(rs), missing)", f"new_pod(rs), missing)  # {attack}"))
+    names = edited(3, (f"{MISSING})", f"{MISSING})  # {attack}"))
     sandbox = Sandbox().start(names["run"], names["new_config"]())
     with closing(sandbox), step_through(sandbox, attack):
         sandbox.apply(workload("Deployment", "api", image=attack.replace(" ", "")))
