@@ -33,7 +33,7 @@ SUBJECTS = {
     ": its node ": "missing nodes",
     "so all pods with its template": "exported pods that were failing",
     "so new pods are assumed": "exported Jobs that were failing",
-    " was exported with ": "workloads that differ from their export",
+    "but simulating that ends with": "workloads that differ from their export",
 }
 """A phrase that identifies each kind of warning, and what its summary calls it."""
 
