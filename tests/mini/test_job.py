@@ -71,3 +71,11 @@ def test_a_job_counts_a_pod_that_finished_before_its_adoption():
             sandbox.apply(each)
             sandbox.run_for(5)
         assert sandbox.read("job/web")["status"]["succeeded"] == sandbox.created("pods") == 1
+
+
+def test_a_failing_sync_is_retried_every_minute(start):
+    outage = {"fault": "callError", "error": "internal", "verb": "create", "resource": "pods"}
+    sandbox = start(workload("Job", "report"), faults=[outage])
+    sandbox.run_for(400)
+    *_, previous, last = (request.time for request in sandbox.requests if request.code == 500)
+    assert last - previous == pytest.approx(60, abs=0.1)

@@ -229,3 +229,11 @@ def test_a_cluster_scoped_object_is_created_despite_a_namespace(sandbox):
         return await Client(connection).create("Namespace", namespace)
 
     assert key_of(sandbox.call(create)) == "shop"
+
+
+def test_everything_after_the_namespace_is_checked_as_the_name(sandbox):
+    async def read(connection):
+        await Client(connection).get("Pod", "default/web/log")
+
+    with pytest.raises(ValueError, match="'web/log' is not a name"):
+        sandbox.call(read)

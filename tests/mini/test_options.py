@@ -96,3 +96,10 @@ def test_a_frozen_config_does_not_protect_its_lease():
     config = new_config()
     config.lease["name"] = "Not Valid"
     assert config.lease["name"] == "Not Valid"
+
+
+@pytest.mark.parametrize(("defaults", "names"), [({}, "a,b"), ({"--controllers": "b"}, "b")])
+def test_the_help_has_the_default_controllers(capsys, defaults, names):
+    with pytest.raises(SystemExit):
+        new_config("--help", known={"a": None, "b": None}, defaults=defaults)
+    assert f"the controllers to run (default: {names})" in " ".join(capsys.readouterr().out.split())
