@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from kcm_lite.mini.client import Client
-from kcm_lite.mini.informer import Informer, InformerConnection, run_informer
+from kcm_lite.mini.informer import WATCH_FAILURES, Informer, InformerConnection, run_informer
 from tests.support.manifests import config_map, pod
 
 
@@ -151,8 +151,10 @@ def test_failures_back_off_up_to_30_seconds_until_it_has_recovered(sandbox, verb
         await run_informer(Client(InformerConnection(inner, {})), "Secret", Informer())
 
     times, failure = [], {"status": "Failure", "reason": "TooManyRequests"}
+    WATCH_FAILURES.clear()
     sandbox.start(run)
     sandbox.run_for(700)
+    assert WATCH_FAILURES["/api/v1/secrets"] in (len(times) - 1, len(times))  # one can be waiting
     delays = [round(later - earlier) for earlier, later in pairwise(times)]
     assert delays[:8] == [1, 2, 4, 8, 16, 30, 30, 30]
     assert delays[8] > 120 and delays[9:12] == [2, 4, 8]

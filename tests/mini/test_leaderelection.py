@@ -150,3 +150,26 @@ def test_a_lease_with_an_empty_spec_is_taken(sandbox):
         "manager-1",
         1,
     )
+
+
+def test_the_log_tells_the_story_of_an_election(sandbox):
+    async def lead_and_release(connection):
+        elector = Elector(Client(connection))
+        await acquire(elector)
+        await release_lease(elector)
+
+    write_lease(sandbox)
+    sandbox.start(lead_and_release).run_for(20)
+    messages = [message for _, _, message in sandbox.log]
+    assert messages == ["Standing by, because other holds the Lease", "Released the Lease"]
+
+
+def test_a_release_can_do_without_the_retry(sandbox):
+    async def release(connection):
+        client = Client(connection)
+        client.update = AsyncMock(side_effect=APIError({"reason": "Conflict"}))
+        await release_lease(Elector(client), may_retry=False)
+        return client.update.await_count
+
+    write_lease(sandbox, "user")
+    assert sandbox.call(release) == 1

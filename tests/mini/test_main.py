@@ -160,5 +160,35 @@ def test_an_unsupported_setting_is_not_ignored(monkeypatch, tmp_path, capsys, ca
     caplog.set_level("INFO", log.name)
     assert main() == 2
     problem, command, guide = capsys.readouterr().err.splitlines()
-    assert f"{setting} is not supported" in problem and "TOOLKIT.md" in guide
-    assert command.endswith("kubectl create token SERVICE_ACCOUNT")
+    remedy = "use a token or a certificate"
+    assert problem == f"error: cannot use the kubeconfig: {setting} is not supported; {remedy}"
+    assert command == "To get a token, run: kubectl create token SERVICE_ACCOUNT"
+    assert guide == 'See "Run it with a token" in TOOLKIT.md in your project.'
+
+
+def test_the_logger_has_the_name_that_programs_configure():
+    assert log is logging.getLogger("controller-manager")
+
+
+def test_a_thread_that_outlasts_the_wait_leaves_the_lease_to_expire(
+    connection, monkeypatch, caplog
+):
+    async def run(connection, config):
+        asyncio.get_running_loop().run_in_executor(None, may_finish.wait)
+
+    async def renew(elector):
+        loop = asyncio.get_running_loop()
+        later = loop.time() + leaderelection.THREADS_TIMEOUT
+        monkeypatch.setattr(loop, "time", lambda: later)
+        may_finish.set()
+        raise OSError("no route")
+
+    may_finish = threading.Event()
+    monkeypatch.setattr(leaderelection, "RETRY_PERIOD", 0)
+    monkeypatch.setattr(leaderelection, "renew_if_held", renew)
+    assert main(run=run) == 1
+    assert caplog.messages[2:] == [
+        "Waiting for a call in a thread to finish",
+        "Renewing the Lease failed: no route",
+        "A thread is still running, so the Lease is left to expire",
+    ]

@@ -1,15 +1,19 @@
 """Details of the small ReplicaSet controller. `test_chapters.py` has the chapter's rules."""
 
+import asyncio
 from contextlib import closing
+from types import SimpleNamespace
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
 from kcm_lite import Sandbox, workload
 from kcm_lite.mini.expectations import Expectations
 from kcm_lite.mini.manager import run
-from kcm_lite.mini.objects import changed
+from kcm_lite.mini.objects import changed, timestamp
 from kcm_lite.mini.options import new_config
 from kcm_lite.mini.pods import is_active
+from kcm_lite.mini.replicaset import report_replicas
 
 
 @pytest.mark.parametrize(("label", "pods"), [("note", 1), ("app", 2)])
@@ -63,3 +67,14 @@ def test_a_pod_that_its_node_has_evicted_is_replaced(sandbox):
     sandbox.call(lambda connection: connection.request("PUT", path, evicted))
     sandbox.run_for(5)
     assert sorted(p["status"]["phase"] for p in sandbox.read_all("pods")) == ["Failed", "Running"]
+
+
+@pytest.mark.parametrize(("delay", "ready_since", "available"), [(0, 60, 1), (1, 0, 0), (1, -1, 1)])
+def test_the_time_of_readiness_matters_only_with_a_delay(delay, ready_since, available):
+    client = SimpleNamespace(now=lambda: 1000, update=AsyncMock(side_effect=lambda rs, _: rs))
+    ready = {"type": "Ready", "status": "True", "lastTransitionTime": timestamp(1000 + ready_since)}
+    rs = workload("ReplicaSet", "web", minReadySeconds=delay)
+    rs = changed(rs, "metadata", generation=1, resourceVersion="1")
+    controller = SimpleNamespace(client=client, queue=Mock())
+    asyncio.run(report_replicas(controller, rs, [{"status": {"conditions": [ready]}}]))
+    assert client.update.await_args.args[0]["status"]["availableReplicas"] == available
