@@ -79,3 +79,11 @@ def test_a_failing_sync_is_retried_every_minute(start):
     sandbox.run_for(400)
     *_, previous, last = (request.time for request in sandbox.requests if request.code == 500)
     assert last - previous == pytest.approx(60, abs=0.1)
+
+
+def test_both_conditions_of_a_success_have_its_reason(start):
+    sandbox = start(workload("Job", "report", command="sleep 1"))
+    sandbox.run_for(20)
+    conditions = sandbox.read("job/report")["status"]["conditions"]
+    reasons = {each["type"]: each["reason"] for each in conditions}
+    assert reasons == dict.fromkeys(["SuccessCriteriaMet", "Complete"], "CompletionsReached")
