@@ -14,7 +14,7 @@ from functools import cached_property, lru_cache
 from itertools import groupby
 
 from kcm_lite._workbook.cells import BOOK_VERSION, Cell, CellError
-from kcm_lite._workbook.ordering import reading_order, run_at_load
+from kcm_lite._workbook.ordering import defined_name, reading_order, run_at_load
 
 LINE_LENGTH = 88
 """The first part has shorter lines than the rest of the project, so that they fit on a tablet."""
@@ -36,13 +36,9 @@ class Statement:
     def name(self) -> str:
         """The name that the statement defines, if it is a function, a class or an assignment."""
         match self.node:
-            case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
-                return self.node.name
-            case ast.Assign(targets=[ast.Name(name)]) | ast.AnnAssign(target=ast.Name(name)):
-                return name
             case ast.Expr(ast.Constant(str())) if self.node is parse(self.cell)[0].node:
                 return "__doc__"
-        return ""
+        return defined_name(self.node)
 
     @cached_property
     def uses(self) -> frozenset[str]:

@@ -160,7 +160,7 @@ def _facts_of(text: str) -> _Facts:
     binds_more = any(isinstance(part, ast.NamedExpr) for part in at_load)
     return _Facts(
         node,
-        name="" if binds_more else _defined_name(node),
+        name="" if binds_more else defined_name(node),
         mentions=tuple(name.id for name in names),
         evaluates=frozenset(name.id for name in _names_read(at_load)),
         in_calls=_names_in(calls),
@@ -177,7 +177,8 @@ def _names_in(trees: Iterable[ast.AST]) -> frozenset[str]:
     return frozenset(name.id for tree in trees for name in _names_read(ast.walk(tree)))
 
 
-def _defined_name(node: ast.stmt) -> str:
+def defined_name(node: ast.stmt) -> str:
+    """Return the name of a function, a class or a simple assignment, or else an empty string."""
     match node:
         case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
             return node.name

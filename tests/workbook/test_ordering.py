@@ -5,8 +5,10 @@ import random
 
 import pytest
 
-from kcm_lite._workbook.cells import Cell, read_cells
+from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell, read_cells
 from kcm_lite._workbook.modules import assemble
+
+MANAGER = assemble(cell for cell in read_cells() if cell.chapter <= SHIPPED_CHAPTERS)
 
 
 def module_of(*sources):
@@ -27,9 +29,9 @@ def test_constants_come_first_and_steps_precede_their_caller_in_the_order_of_its
     assert [node.name for node in body[1:]] == ["find", "report", "sync", "build"]
 
 
-@pytest.mark.parametrize("name", assemble(cell for cell in read_cells() if cell.chapter <= 7))
-def test_no_function_of_the_book_mentions_a_later_definition(name):
-    source = assemble(cell for cell in read_cells() if cell.chapter <= 7)[name].source()
+@pytest.mark.parametrize("name", MANAGER)
+def test_no_function_of_the_book_calls_a_later_definition(name):
+    source = MANAGER[name].source()
     definitions = [node for node in ast.parse(source).body if hasattr(node, "name")]
     for position, node in enumerate(definitions):
         calls = (part.func for part in ast.walk(node) if isinstance(part, ast.Call))
