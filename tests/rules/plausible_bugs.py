@@ -42,7 +42,7 @@ FIRST = {
     ),
     "an Event compares with the Deployment": (
         '"up" if replicas > size(rs)',
-        '"up" if replicas >= size(deployment)',
+        '"up" if replicas >= size(rollout.deployment)',
     ),
     "Suspended is appended": (
         '[each for each in existing if each["type"] != "Suspended"]',
