@@ -18,8 +18,10 @@ from kcm_lite._workbook.directives import respelled
 from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.edits import lost_edits, rearranged_cells
 from kcm_lite._workbook.merge import lacks_changes, merge
-from kcm_lite._workbook.modules import Module, Statement, answer_in, assemble, parse
+from kcm_lite._workbook.modules import Module, Statement, answer_in, assemble, defined_names, parse
 from kcm_lite._workbook.references import Name, reachable, references
+from kcm_lite._workbook.repeats import Edit as Texts
+from kcm_lite._workbook.repeats import is_repeated
 from kcm_lite._workbook.shapes import is_same_code
 
 
@@ -89,7 +91,9 @@ def carry(
     cells, conflicts = _apply(edits, start, target)
     with suppress(SyntaxError):  # loading the package reports that
         for edition in dict.fromkeys(edit.edition for edit in edits):
-            _check_effects([edit for edit in edits if edit.edition == edition], cells, target)
+            related = [edit for edit in edits if edit.edition == edition]
+            _check_new_names(related, cells, target)
+            _check_effects(related, cells, target)
         _check_replacements(edits, cells, target)
     return cells, conflicts
 
@@ -157,6 +161,32 @@ def _check_replacements(edits: Sequence[Edit], cells: Sequence[Cell], target: Ed
             )
 
 
+def _check_new_names(edits: Sequence[Edit], cells: Sequence[Cell], target: Edition) -> None:
+    """Reject a definition of the reader's own if the target has started to use its name."""
+    edition = edits[0].edition
+    before = _bindings(assemble(edition.cells))
+    book = _bindings(assemble(target.cells))
+    own = _definitions(assemble(_apply(edits, edition.cells, edition)[0]))
+    module_of = {cell.id: cell.module for cell in cells}
+    for (module, name), mine in own.items():
+        other = book.get((module_of.get(mine.cell.id, module), name))
+        if other and (module, name) not in before and not _has_same_effect(mine, other):
+            raise Obstacle(
+                f"You have added {name} in {mine.cell.filename}, but {other.cell.filename} has "
+                "its own code with that name there. Give yours another name."
+            )
+
+
+def _bindings(modules: dict[str, Module]) -> dict[Name, Statement]:
+    """Return the statement that defines or imports each name."""
+    return {
+        (module_name, name): statement
+        for module_name, module in modules.items()
+        for statement in [*module.all_imports, *module.body]
+        for name in defined_names(statement.node)
+    }
+
+
 def _check_effects(edits: Sequence[Edit], cells: Sequence[Cell], target: Edition) -> None:
     """Reject an edit that takes effect in its own edition, but not here.
 
@@ -174,8 +204,11 @@ def _check_effects(edits: Sequence[Edit], cells: Sequence[Cell], target: Edition
     before, after = _definitions(own), _definitions(merged)
     book = _definitions(assemble(target.cells))
 
-    # A definition that nothing used in its own edition is for other programs, or for later.
-    used_before = set[Name]().union(*references(own).values())
+    # A definition that the book's code did not use is for other programs, or for later.
+    old_uses = references(own)
+    old_book = _definitions(assemble(edition.cells))
+    used_by_book = set[Name]().union(*(old_uses.get(name, ()) for name in old_book))
+    used_before = reachable(used_by_book, old_uses)
     uses = references(merged)
     roots = [name for name in uses if name in book or name not in used_before]
     in_use = reachable(roots, uses)
@@ -191,6 +224,12 @@ def _check_effects(edits: Sequence[Edit], cells: Sequence[Cell], target: Edition
             if name not in after or name not in in_use:
                 lost.append(mine.name)
             elif name in book and _lacks_edit(after[name], book[name], base, mine):
+                # The book may have moved the edited lines into a helper in the same cell.
+                helpers = [each for each in sorted(reachable([name], uses)) if each in after]
+                helpers = [each for each in helpers if after[each].cell.id == edit.cell.id]
+                texts = (_text_of(helpers, each) for each in (book, after))
+                if is_repeated(Texts(base, mine.text), Texts(*texts)):
+                    continue
                 raise Obstacle(
                     f"You have edited {mine.name} in {edit.cell.filename}, but "
                     f"{book[name].cell.filename} replaces that definition there."
@@ -204,6 +243,10 @@ def _check_effects(edits: Sequence[Edit], cells: Sequence[Cell], target: Edition
 
 def _definitions(modules: dict[str, Module]) -> dict[Name, Statement]:
     return {(name, each.name): each for name, module in modules.items() for each in module.body}
+
+
+def _text_of(names: Sequence[Name], definitions: dict[Name, Statement]) -> str:
+    return "\n".join(definitions[name].text for name in names if name in definitions)
 
 
 def _changed_definitions(edit: Edit) -> Iterator[tuple[str, Statement]]:

@@ -11,6 +11,7 @@ from textwrap import dedent
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.merge import merge
 from kcm_lite._workbook.modules import (
+    Module,
     Statement,
     assemble,
     imported_from,
@@ -55,47 +56,67 @@ def rearranged_cells(book: Iterable[Cell], cells: Iterable[Cell]) -> list[Cell]:
     ]
 
 
-def lost_edits(book: Sequence[Cell], cells: Sequence[Cell]) -> list[tuple[Statement, Statement]]:
-    """Return the `replacements` and the answers that discard an edit."""
-    original = {cell.id: parse(cell) for cell in book if cell.module}
+class Originals:
+    """The book's definitions, which tell what the reader has changed in theirs."""
 
-    def bases(statement: Statement) -> list[Statement]:
-        return [s for s in original.get(statement.cell.id, ()) if s.name == statement.name]
+    def __init__(self, book: Iterable[Cell]) -> None:
+        self._cells = {cell.id: cell for cell in book if cell.module}
 
-    def is_edited(statement: Statement) -> bool:
-        return not any(is_same_code(base.text, statement.text) for base in bases(statement))
+    def base_of(self, statement: Statement) -> Statement | None:
+        """Return the book's version of a definition, if the book has it in that cell."""
+        cell = self._cells.get(statement.cell.id)
+        statements = parse(cell) if cell else ()
+        return next((each for each in statements if each.name == statement.name), None)
 
-    def hides_edit(owner: Statement, answer: Statement) -> bool:
+    def is_edited(self, statement: Statement) -> bool:
+        """Return whether the reader has written or changed a definition."""
+        base = self.base_of(statement)
+        return not base or not is_same_code(base.text, statement.text)
+
+    def has_edit(self, later: Statement, before: str, after: str) -> bool:
+        """Return whether a later version has the difference between two texts of an earlier one."""
+        if is_same_code(before, after) or merge(before, after, later.text) == later.text:
+            return True
+        # After *Start from my code*, the later version is a copy that the book does not have.
+        base = self.base_of(later)
+        return is_repeated(Edit(before, after), Edit(base.text if base else before, later.text))
+
+    def downloaded(self, module: Module, statement: Statement) -> Statement:
+        """Return what the package has in place of a definition: its last version, or an answer."""
+        answer = module.answers.get(statement.name)
+        if answer and (answer.name == statement.name or self.hides_edit(answer, statement)):
+            return answer
+        return [statement, *module.later_versions(statement)][-1]
+
+    def hides_edit(self, answer: Statement, owner: Statement) -> bool:
+        """Return whether an answer takes the place of a function or method that is edited."""
         text = replaced_by_answer(owner, answer)
-        if any(text in s.text for statements in original.values() for s in statements):
+        if any(text in cell.source for cell in self._cells.values()):
             return False
-        texts = (replaced_by_answer(base, answer) for base in bases(owner))
-        return not any(is_same_code(dedent(each), dedent(text)) for each in texts)
+        if not (base := self.base_of(owner)):
+            return True
+        before = dedent(replaced_by_answer(base, answer))
+        return not self.has_edit(answer, before, dedent(text))
 
-    def has_edit(later: Statement, old: Statement) -> bool:
-        for base in bases(old):
-            if merge(base.text, old.text, later.text) == later.text:
-                return True
-            # After *Start from my code*, the later version is a copy that the book does not have.
-            for later_base in bases(later) or [base]:
-                if is_repeated(Edit(base.text, old.text), Edit(later_base.text, later.text)):
-                    return True
-        return False
 
-    successors = dict(replacements(cells))
+def lost_edits(book: Sequence[Cell], cells: Sequence[Cell]) -> list[tuple[Statement, Statement]]:
+    """Return each edited definition whose edit is lost, with the version that is downloaded."""
+    originals = Originals(book)
     lost = []
-    for old, new in successors.items():
-        final = new
-        while final in successors:
-            final = successors[final]
-        if is_edited(old) and not has_edit(new, old) and not has_edit(final, old):
-            lost.append((old, new))
-    return lost + [
-        (owner, answer)
-        for module in assemble(cells).values()
-        for owner in module.body
-        if (answer := module.answers.get(owner.name)) and hides_edit(owner, answer)
-    ]
+    for module in assemble(cells).values():
+        for following, old in module.replaced.items():
+            if not originals.is_edited(old):
+                continue
+            downloaded = originals.downloaded(module, old)
+            base = originals.base_of(old) or module.replaced.get(old)
+            # If the following version has the edit, that version is the one to report.
+            later = following, downloaded
+            if not (base and any(originals.has_edit(each, base.text, old.text) for each in later)):
+                lost.append((old, downloaded))
+        for owner in module.body:
+            if (answer := module.answers.get(owner.name)) and originals.hides_edit(answer, owner):
+                lost.append((owner, answer))
+    return lost
 
 
 def reverted_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:

@@ -11,7 +11,9 @@ from collections import defaultdict
 from collections.abc import Iterable
 from difflib import SequenceMatcher
 
-from kcm_lite._workbook.cells import Cell, Json, source_of
+from kcm_lite._workbook import editions
+from kcm_lite._workbook.carry import Obstacle, carry, edits_in
+from kcm_lite._workbook.cells import Cell, CellError, Json, source_of
 from kcm_lite._workbook.recognition import Reading, shape_of
 
 
@@ -19,6 +21,28 @@ def is_edited(reading: Reading) -> bool:
     """Return whether a notebook has edits, or its exported cells were moved or deleted."""
     book = [entry.id for entry in reading.outline if entry.module]
     return [cell.id for cell in reading.code if cell.module] != book or bool(reading.edited)
+
+
+def conflict_in(readings: Iterable[Reading]) -> list[str]:
+    """Return a warning if an edit does not fit the current edition, as far as its text shows."""
+    current = editions.current()
+    edits = [
+        edit
+        for reading in readings
+        if reading.edition != current
+        for edit in edits_in(reading.edition, reading.code, [reading.chapter])
+    ]
+    try:
+        carry(edits, current.cells, current)
+    except Obstacle as obstacle:
+        return [
+            "Your work is from an earlier edition of the book, and an edit does not fit the "
+            f"current edition. {obstacle} Until you repeat that edit in the current edition or "
+            "give it up, a download has your earlier edition."
+        ]
+    except CellError:
+        pass  # a mistake in the reader's own edition, which the first run reports
+    return []
 
 
 def twins(loaded: Reading, existing: Iterable[Json]) -> dict[str, str]:

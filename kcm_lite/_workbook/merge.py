@@ -27,7 +27,7 @@ def merge(base: str, edited: str, current: str) -> str | None:
         current: The book's version.
     """
     lines = base.rstrip().split("\n")
-    both = dict.fromkeys([*_changes(lines, edited), *_changes(lines, current)])
+    both = dict.fromkeys([*changes_to(lines, edited), *changes_to(lines, current)])
     changes = sorted(both, key=lambda change: (change.start, change.end, -_indent(change)))
     if any(first.end > second.start for first, second in pairwise(changes)):
         return None
@@ -47,7 +47,8 @@ def lacks_changes(base: str, edited: str, current: str) -> bool:
     return bool((book - before) - mine or (before - book) & mine)
 
 
-def _changes(base: list[str], text: str) -> list[Change]:
+def changes_to(base: list[str], text: str) -> list[Change]:
+    """Return what turns some lines into a text."""
     lines = text.rstrip().split("\n")
     return [
         Change(start, end, tuple(lines[first:last]))

@@ -11,10 +11,11 @@ import textwrap
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
-from itertools import groupby
+from itertools import groupby, pairwise
 
+from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import BOOK_VERSION, Cell, CellError
-from kcm_lite._workbook.ordering import defined_name, reading_order, run_at_load
+from kcm_lite._workbook.ordering import defined_name, outline, reading_order, run_at_load
 
 LINE_LENGTH = 88
 """The first part has shorter lines than the rest of the project, so that they fit on a tablet."""
@@ -25,7 +26,10 @@ Import = ast.Import | ast.ImportFrom
 
 @dataclass(frozen=True, eq=False)
 class Statement:
-    """A top-level statement. Its text includes the comments above it, and starts at ``line``."""
+    """A top-level statement. Its text starts at ``line``.
+
+    That text includes the comments above it, and the docstring below a constant.
+    """
 
     cell: Cell
     node: ast.stmt
@@ -35,9 +39,8 @@ class Statement:
     @cached_property
     def name(self) -> str:
         """The name that the statement defines, if it is a function, a class or an assignment."""
-        match self.node:
-            case ast.Expr(ast.Constant(str())) if self.node is parse(self.cell)[0].node:
-                return "__doc__"
+        if _is_docstring(self.node) and self.node is parse(self.cell)[0].node:
+            return "__doc__"
         return defined_name(self.node)
 
     @cached_property
@@ -61,9 +64,14 @@ def parse(cell: Cell) -> tuple[Statement, ...]:
     flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT if cell.target else 0  # see split_blank
     compile(cell.source, cell.filename, "exec", flags, dont_inherit=True)
     lines, nodes = re.split(r"\r?\n", cell.source), ast.parse(cell.source).body
+    ends = {node: node.end_lineno or node.lineno for node in nodes}
+    for above, below in pairwise(list(nodes)):
+        if isinstance(above, ast.Assign | ast.AnnAssign) and _is_docstring(below):
+            ends[above] = ends[below]
+            nodes.remove(below)
     statements, start = [], 1  # the first line is the directive
     for node, following in zip(nodes, [*nodes[1:], None], strict=False):
-        end = (node.end_lineno or node.lineno) if following else len(lines)
+        end = ends[node] if following else len(lines)
         if following and following.lineno == end:
             where = (cell.filename, end, 1, lines[end - 1])
             raise SyntaxError("put each statement of an exported cell on its own line", where)
@@ -72,6 +80,10 @@ def parse(cell: Cell) -> tuple[Statement, ...]:
         statements.append(Statement(cell, node, "\n".join(lines[start:end]).rstrip(), start + 1))
         start = end
     return tuple(statements)
+
+
+def _is_docstring(node: ast.stmt) -> bool:
+    return isinstance(node, ast.Expr) and isinstance(getattr(node.value, "value", None), str)
 
 
 def answer_in(blank: Cell) -> Statement | None:
@@ -179,6 +191,14 @@ class Module:
                 new.append(statement)
         self.body += new
 
+    def later_versions(self, statement: Statement) -> list[Statement]:
+        """Return the definitions that have replaced one, in order."""
+        versions = [statement]
+        for new, old in self.replaced.items():
+            if old is versions[-1]:
+                versions.append(new)
+        return versions[1:]
+
     def imports(self) -> Iterator[tuple[Cell, Import]]:
         """Yield an import for each name, unless only replaced definitions have used it."""
         used = set[str]().union(*(statement.uses for statement in self.statements))
@@ -205,7 +225,18 @@ class Module:
         body = [s for s in self.body if s.name != "__doc__"]
         relative = [s for s in self.all_imports if getattr(s.node, "level", 0)]
         names = frozenset(name for s in body + relative for name in defined_names(s.node))
-        return [body[index] for index in reading_order(tuple(map(self.text_of, body)), names)]
+        own = frozenset(index for index, statement in enumerate(body) if _is_own(statement))
+        order = reading_order(tuple(map(self.text_of, body)), names, own)
+        return [body[index] for index in order]
+
+
+def _is_own(statement: Statement) -> bool:
+    """Return whether the reader has written any of a statement, except inside its functions."""
+    book = [cell for cell in editions.current().cells if cell.module == statement.cell.module]
+    if any(cell.source == statement.cell.source for cell in book):
+        return False
+    namesakes = (each for cell in book for each in parse(cell) if each.name == statement.name)
+    return all(outline(each.text) != outline(statement.text) for each in namesakes)
 
 
 def assemble(cells: Iterable[Cell]) -> dict[str, Module]:
@@ -282,24 +313,33 @@ def defined_names(node: ast.stmt) -> set[str]:
 def _line_breaks(above: Statement | None, below: Statement) -> int:
     if isinstance(below.node, Definition) or (above and isinstance(above.node, Definition)):
         return 3
-    is_adjacent = above and above.cell == below.cell and above.node.end_lineno == below.line - 1
+    line_below = above.line + above.text.count("\n") + 1 if above else 0
+    is_adjacent = above and above.cell == below.cell and line_below == below.line
     return 1 if is_adjacent else 2
 
 
 def _merge_imports(nodes: Iterable[Import]) -> list[str]:
     """Return blocks of imports in isort's order, without needing a formatter in the browser."""
-    groups: dict[tuple[int, bool, str], set[str]] = {}
-    for node in nodes:
+    # Of two imports that bind the same name, only the last has an effect in any order.
+    by_name = {_bound_by(node): node for node in nodes}
+    groups: dict[tuple[int, bool, str, str], set[str]] = {}
+    for node in by_name.values():
         name = ast.unparse(node.names[0])
+        keyword = "lazy " if getattr(node, "is_lazy", False) else ""  # since Python 3.15
         if isinstance(node, ast.Import):
-            groups[_section(name), False, name] = set()
+            groups[_section(name), False, name, keyword] = set()
         else:
             origin = "." * node.level + (node.module or "")
-            groups.setdefault((_section(origin), True, origin), set()).add(name)
+            groups.setdefault((_section(origin), True, origin, keyword), set()).add(name)
     return [
-        "\n".join(_import_statement(key[2], groups[key]) for key in keys)
+        "\n".join(key[3] + _import_statement(key[2], groups[key]) for key in keys)
         for _, keys in groupby(sorted(groups), key=lambda key: key[0])
     ]
+
+
+def _bound_by(node: Import) -> str:
+    (alias,) = node.names
+    return ast.unparse(node) if alias.name == "*" else alias.asname or alias.name
 
 
 def _section(origin: str) -> int:
@@ -313,8 +353,8 @@ def _section(origin: str) -> int:
 def _import_statement(origin: str, names: set[str]) -> str:
     if not names:
         return f"import {origin}"
-    if "*" in names:
-        return f"from {origin} import *"
+    if "*" in names and len(names) > 1:
+        return f"from {origin} import *\n{_import_statement(origin, names - {'*'})}"
     ordered = sorted(names, key=lambda name: (not name.isupper(), name[0].islower(), name.lower()))
     if len(line := f"from {origin} import {', '.join(ordered)}") <= LINE_LENGTH:
         return line

@@ -4,9 +4,13 @@ The lessons might define ``sync``, then ``LIMIT``, and then a ``helper`` that a 
 ``sync`` calls. The file has ``LIMIT``, ``helper`` and ``sync``: the constants come first, then the
 classes, and each definition follows those that it mentions.
 
-A reader's module must still do the same when it is imported. Nothing moves past a statement that
-may run the package's code or change its objects, such as ``SUPPORTED.add("suspend")``. Between two
-of those, statements also keep their order if one binds a name that the other binds or evaluates.
+A reader's module must still do the same when it is imported, so only the book's statements move,
+and nothing moves past one that the reader has written. An edit inside a function does not count,
+because importing the module does not run it.
+
+Nor does anything move past a statement of the book that may run the package's code or change its
+objects, such as ``SUPPORTED.add("suspend")``. Between two barriers, statements also keep their
+order if one binds a name that the other binds or evaluates.
 """
 
 from __future__ import annotations
@@ -56,20 +60,33 @@ def run_at_load(node: ast.AST) -> Iterator[ast.AST]:
             yield from run_at_load(child)
 
 
+@lru_cache(maxsize=2000)
+def outline(text: str) -> tuple[str, list[str]]:
+    """Return what a statement's place can affect: its code outside functions, and its comments."""
+    tree = ast.parse(text)
+    for node in ast.walk(tree):
+        if isinstance(node, Function):
+            node.body = []
+    return ast.dump(tree), [line for line in text.split("\n") if line.startswith("#")]
+
+
 @lru_cache(maxsize=500)
-def reading_order(texts: tuple[str, ...], package_names: frozenset[str]) -> tuple[int, ...]:
+def reading_order(
+    texts: tuple[str, ...], package_names: frozenset[str], own: frozenset[int]
+) -> tuple[int, ...]:
     """Return the positions of a module's statements, in the order in which to write them.
 
     Args:
         texts: The statements in the order in which they run, without the imports.
         package_names: The names that the module defines, or imports from its own package.
+        own: The positions of the reader's own statements.
     """
     facts = [_facts_of(text) for text in texts]
     order: list[int] = []
     movable: list[int] = []
     plain_classes: set[str] = set()  # inheriting from these runs no code
     for position, statement in enumerate(facts):
-        if not _is_movable(statement, package_names, plain_classes):
+        if position in own or not _is_movable(statement, package_names, plain_classes):
             order += [*_reordered(movable, facts), position]
             movable = []
             continue
@@ -133,6 +150,8 @@ def _preferred_order(positions: Sequence[int], facts: Sequence[_Facts]) -> list[
 def _must_keep_order(first: _Facts, second: _Facts) -> bool:
     if first.name in (second.name, *second.evaluates) or second.name in first.evaluates:
         return True
+    if first.bases & second.bases:  # for ``__subclasses__()``
+        return True
     # A call into a library can change what another assignment gets, as with random numbers.
     if not (first.is_assignment and second.is_assignment):
         return False
@@ -151,6 +170,8 @@ def _facts_of(text: str) -> _Facts:
             calls.append(part)
         elif isinstance(part, ast.Attribute | ast.Subscript):
             lookups.append(part.value)
+        elif isinstance(part, ast.comprehension):
+            lookups.append(part.iter)
         elif isinstance(part, Function):
             calls += part.decorator_list
         elif isinstance(part, ast.ClassDef):

@@ -154,7 +154,7 @@ def test_an_edit_changes_the_plot_and_a_broken_edit_blocks_no_exercise(shared_ce
 
     exported.code.fill(f"{original}\ndef broken(:")
     last_line = exported.editor.locator(".cm-lineNumbers").inner_text().split()[-1]
-    assert f'"<cell edf2d2f6>", line {last_line}\n' in experiment.run()
+    assert re.search(f'"the cell (in|of) [^<"]+", line {last_line}\n', experiment.run())
     experiment.result.get_by_role("link").first.click()
     expect(exported.root).to_be_in_viewport()
     assert exported.output() == "", "the plot of the previous edit is removed"

@@ -14,6 +14,7 @@ from playwright.sync_api import expect
 from kcm_lite._workbook import editions, transfer
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from kcm_lite._workbook.edits import replacements
+from kcm_lite._workbook.marks import with_docstrings_of
 from kcm_lite.notebook import workload
 from kcm_lite.notebook._chapters import library, toolkit
 from tests.support.livecell import Reader
@@ -68,7 +69,7 @@ def test_an_edit_in_chapter_3_reaches_chapter_5_and_the_download(reader, tmp_pat
 
     reader.open(7)
     wheel, output = reader.cell("closing-download").download(tmp_path)
-    assert "chapter 3, cell slow-start in pods.py" in output
+    assert "chapter 3, “Slow start” in pods.py" in output
 
     reader.choose("Edits").get_by_role("link", name="create_pods in pods.py").click()
     reader.page.wait_for_url("**/3_replicaset.html#cell-slow-start")  # it scrolls again on load
@@ -117,7 +118,9 @@ def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader,
     assert MY_SYNC in (project / "my_manager/website.py").read_text()
     assert (project / "my_manager/desired.py").read_text() == toolkit.sources()["desired"]
     assert "Warning" not in output
-    assert "chapter 3, cell slow-start" in output and "chapter 8, cell website-crd" in output
+    assert "chapter 3, “Slow start”" in output and re.search(
+        r"chapter 8, “.*” in manifests\.py", output
+    )
     assert ONE_TOO_FEW[1] in (project / "my_manager/pods.py").read_text()
     assert 'SUPPORTED.add("suspend")' in (project / "my_manager/job.py").read_text()
     assert '"apache"' in (project / "my_manager/website.py").read_text()
@@ -188,7 +191,7 @@ def test_an_answer_that_the_book_no_longer_calls_is_named_kept_and_saved(reader,
     reader.page.evaluate("(args) => localStorage.setItem(...args)", [key, draft])
     reader.page.reload()
     cell = reader.cell("feature-events")
-    assert "cell feature-events, but the package does not use that code" in cell.run()
+    assert "Events”, but the package does not use that code" in cell.run()
     project, output = download_project(reader, "closing-project", tmp_path)
     assert "your earlier edition" in output
     assert "record_scaling" in (project / "my_manager/rollout.py").read_text()
@@ -247,7 +250,7 @@ def test_a_widget_shows_errors_in_place_and_follows_its_own_edits(reader):
     move(widget, "maxSurge", "ArrowLeft")
     assert "SyntaxError" in widget.result.inner_text()
     assert widget.root.locator(".kcm-plot").is_hidden()
-    link = widget.result.get_by_role("link", name="chapter 3, cell deletion-rank")
+    link = widget.result.locator('a[href$="#cell-deletion-rank"]', has_text="chapter 3, “")
     assert link.get_attribute("href") == "3_replicaset.html#cell-deletion-rank"
 
     widget.button("Use the book's version of deletion_rank in pods.py (chapter 3)").click()
@@ -265,7 +268,7 @@ def test_a_widget_shows_errors_in_place_and_follows_its_own_edits(reader):
 
 
 def test_a_replacement_is_marked_and_a_temporary_edit_is_flagged(reader):
-    (old,) = (old for old, new in replacements(read_cells()) if new.cell.id == "slow-start")
+    ((old, new),) = (pair for pair in replacements(read_cells()) if pair[1].cell.id == "slow-start")
     reader.open(3)
     reader.show_book_version()
     cell = reader.cell("slow-start")
@@ -282,7 +285,7 @@ def test_a_replacement_is_marked_and_a_temporary_edit_is_flagged(reader):
     assert not before[0] and before[-1]
     cell.code.fill(f"import math\n\n{cell.code.input_value()}")
     assert marks() == [True, False, *before]
-    cell.code.fill(old.text)
+    cell.code.fill(with_docstrings_of(new, old))
     assert not any(marks())
 
     badge = cell.root.locator(".kcm-export")
@@ -291,11 +294,53 @@ def test_a_replacement_is_marked_and_a_temporary_edit_is_flagged(reader):
     earlier = reader.cell(old.cell.id)
     expect(earlier.root).to_be_in_viewport()
     assert "is replaced" in earlier.root.locator(".kcm-export").inner_text()
-    warning = earlier.notice.filter(has_text="create_pods lasts only until chapter 3, cell slow")
+    warning = earlier.notice.filter(has_text="version of create_pods from chapter 3, “Slow start”")
     reader.edit(old.cell.id, old.text, f"{old.text}\n\n\nLIMIT = 1")
     assert warning.count() == 0
     reader.edit(old.cell.id, old.text, f"{old.text}\n    return")
     assert warning.is_visible()
+
+
+def test_one_button_takes_an_edit_to_the_download_and_one_undoes_it(reader, tmp_path):
+    line = "    active = sorted(filter(is_active, pods), key=deletion_rank)\n"
+    reader.page.set_viewport_size({"width": 380, "height": 800})
+    reader.open(4)
+    cell = reader.edit("job-waits", line, f"{line}    print('old', active)\n")
+    last = reader.cell("track-again").code
+    original = last.input_value()
+    expect(cell.notice.get_by_role("link")).to_have_attribute("href", "#cell-track-again")
+    assert last.input_value() == original, "nothing is repeated by itself"
+
+    def press(name, word):
+        cell.button(name).click()
+        expected = (
+            original.replace(line, f"{line}    print('{word}', active)\n") if word else original
+        )
+        expect(reader.cell("track-again").editor.locator("textarea")).to_have_value(expected)
+
+    press("Repeat in later versions", "old")
+    assert reader.page.get_by_role("button", name="Repeat in later versions").count() == 0
+    press("Undo the repeat", "")
+    press("Repeat in later versions", "old")
+    reader.edit("job-waits", "'old'", "'new'")
+    press("Repeat in later versions", "new")
+
+    reader.edit(
+        "first-job-sync",
+        "start_pods(controller, job, desired - ",
+        "start_pods(controller, job, 9 - ",
+    )
+    reader.open(7)
+    download = reader.cell("closing-download")
+    wheel, output = download.download(tmp_path)
+    assert "print('new', active)" in zipfile.Path(wheel, "my_manager/job.py").read_text()
+    assert output.count("Warning") == 1
+    download.button("Repeat in later versions").click()
+    download.notice.filter(has_text="by hand").get_by_role("link").last.click()
+    note = reader.cell("track-again").root.locator(".kcm-by-hand pre")
+    expect(note).to_contain_text("+        await start_pods(controller, job, 9 - ")
+    expect(note).to_be_in_viewport()
+    assert reader.page.evaluate("document.documentElement.scrollWidth") <= 380
 
 
 @pytest.mark.parametrize("chapter", chosen(range(1, len(NOTEBOOKS) + 1), usual=[5, 7]))
@@ -332,10 +377,12 @@ def test_links_lead_into_the_folded_details_of_a_chapter(reader):
     reader.open(5)
     fold = page.locator(".kcm-appendix")
     folded = {cell.get_attribute("data-id") for cell in fold.locator("[data-id]").all()}
+    successors = dict(replacements(read_cells()))
     old, new = next(
         (old, new)
-        for old, new in replacements(read_cells())
-        if old.cell.chapter == 5 and old.cell.id not in folded and new.cell.id in folded
+        for old, new in successors.items()
+        if old.cell.chapter == 5 and old.cell.id not in folded
+        if new.cell.id in folded and new not in successors
     )
     later = reader.cell(new.cell.id)
 
@@ -346,7 +393,7 @@ def test_links_lead_into_the_folded_details_of_a_chapter(reader):
     expect(later.root).to_be_hidden()
     earlier = reader.edit(old.cell.id, old.text, f"{old.text}\n    return")
     for _ in range(2):  # the second click does not change the address
-        earlier.notice.get_by_role("link", name=f"cell {new.cell.id}").click()
+        earlier.notice.get_by_role("link").click()
         expect(later.root).to_be_in_viewport()
         close()
 

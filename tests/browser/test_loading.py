@@ -184,6 +184,15 @@ def test_only_a_run_retries_a_failed_download_and_reports_it(visit, name):
     assert f"{name}: 503" in visit.status.inner_text()
 
 
+@pytest.mark.parametrize("is_cut", chosen([False, True], usual=[True]))
+def test_a_file_that_a_proxy_has_replaced_or_cut_short_is_named(visit, site, is_cut):
+    body = (site / "_static/live" / WASM).read_bytes()[:1000] if is_cut else b"<p>Log in</p>"
+    visit.page.context.route(f"**/{WASM}", lambda route: route.fulfill(body=body))
+    visit.open()
+    visit.cell.run("6 * 7")
+    assert f"{WASM}: received {len(body)} bytes" in visit.status.inner_text()
+
+
 def test_a_page_from_the_file_system_loads_nothing(visit, site):
     visit.page.goto((site / CHAPTER).as_uri())
     visit.cell.run("6 * 7")

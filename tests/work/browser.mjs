@@ -59,7 +59,7 @@ const calls = {
     const run = new Run(work);
     for (const item of items) run.record(item);
     new Verdicts(work).remember(run.outcome(id), run.drafts);
-    return run.suspects(id, items.at(-1).traceback ?? "");
+    return run.suspects(id);
   },
   history(id) {
     const key = work.keyOf(id);

@@ -462,6 +462,13 @@ def test_only_a_possible_cause_of_an_error_is_offered(site, origin, message, sus
     assert site.run("job-scratch", error_in(origin, message)) == suspects
 
 
+def test_an_edit_that_does_not_fit_the_edition_is_offered_even_if_it_is_below(site):
+    for cell_id in "your-queue-add", "feature-events":
+        site.write(cell_id, draft(cell_id))
+    error = {"traceback": "You have edited <chapter 7, cell feature-events>, but"}
+    assert site.run("closing-stories", {"obstacle": True}, error) == ["feature-events"]
+
+
 @pytest.mark.parametrize(
     ("cell_id", "check", "name"),
     [

@@ -11,7 +11,7 @@ import pytest
 from kcm_book.export import stamp
 from kcm_book.releases.api import RECORD
 
-from kcm_lite._workbook import editions
+from kcm_lite._workbook import editions, loading, transfer
 from kcm_lite._workbook.carry import Obstacle, carry, edits_in
 from kcm_lite._workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, Cell, CellError, read_cells
 from kcm_lite._workbook.editions import Edition
@@ -190,11 +190,24 @@ def test_an_edit_that_would_no_longer_take_effect_is_an_obstacle(edit, message):
     [
         function("for_my_script", "mine()") + function("mine"),
         function("mine") + function("moving", "mine()"),
-        function("stride", "1"),
+        function("ping", "pong()") + function("pong", "ping()"),
     ],
 )
 def test_code_that_is_as_useful_as_before_merges(code):
     assert code.strip() in with_other_calls("own", "here.", f"\n{code}")[-1].source
+
+
+def test_a_name_that_is_new_on_both_sides_is_an_obstacle():
+    with pytest.raises(Obstacle, match=r"added stride in <chapter 2, cell own>, but .*cell steps>"):
+        with_other_calls("own", "here.", "\n" + function("stride", "1"))
+    assert with_other_calls("own", "here.", "\n" + function("stride")), "both have the same code"
+
+
+def test_an_edit_follows_its_line_into_a_new_helper(tmp_path, download):
+    released_notebooks(tmp_path, "2_options_to_config.ipynb", release="7955c761")
+    change(tmp_path, '"--kube-api-qps", 20.0', '"--kube-api-qps", 50.0')
+    assert opened(tmp_path, 3)[1]["parse_flags"]([], {})["--kube-api-qps"] == 50
+    assert "Warning" not in download()[0]
 
 
 @pytest.mark.parametrize("feature", ["events", "proportional"])
@@ -205,6 +218,8 @@ def test_an_answer_that_the_book_no_longer_calls_keeps_its_edition(tmp_path, dow
     notebook = json.loads(path.read_bytes())
     cell_of(notebook, f"feature-{feature}")["source"].append(f"\n{answer}")
     path.write_text(json.dumps(notebook))
+    (warning,) = loading.conflict_in(transfer.read_work(path).readings())
+    assert f"cell feature-{feature}>, but" in warning
     output, files = download()
     assert "your earlier edition" in output and f"cell feature-{feature}>, but" in output
     assert "set_size" not in files["my_manager/rollout.py"].decode()

@@ -1,6 +1,8 @@
 """Chapters in a real kernel, with the requests that JupyterLab and other clients send."""
 
+import re
 import subprocess
+from html import unescape
 
 import pytest
 from kcm_book.export import stamp
@@ -37,11 +39,25 @@ def test_an_early_example_still_gives_the_early_result(chapter):
 
 
 def test_an_edit_applies_until_its_definition_is_replaced(chapter):
-    assert "Your edit to batch lasts only until" in chapter.run(chapter.edit("naive", "1", "5"))
+    notice = chapter.run(chapter.edit("naive", "1", "5"))
+    assert "batch is not in the download, which has <chapter 1, cell better>" in notice
+    assert "by hand:\n def batch():\n-    return 1\n+    return 5" in notice
     assert [chapter.run("early"), chapter.run("late")] == ["early 5\n", "late 2\n"]
-    assert "lasts only" not in chapter.run(chapter.edit("better", "2", "7"))
+    assert "not in the download" not in chapter.run(chapter.edit("better", "2", "7"))
     chapter.run("setup-1")
     assert [chapter.run("early"), chapter.run("late")] == ["early 5\n", "late 7\n"]
+
+
+def test_one_paste_repeats_an_edit_also_after_it_has_changed(chapter):
+    for old, new in ("batch():", "batch():\n    print(1 < 2)"), ("1 < 2", "3 < 4"):
+        notice = chapter.run(chapter.edit("naive", old, new))
+        assert "the last version of batch in 1_startup.ipynb" in notice
+        chapter.run(
+            chapter.rewrite("better", unescape(re.search("(?s)<pre.*?>(.*)</pre>", notice)[1]))
+        )
+        assert chapter.run("naive") == ""
+    output, source = chapter.download("pods")
+    assert "def batch():\n    print(3 < 4)\n    return 2\n" in source and "Warning" not in output
 
 
 @pytest.mark.parametrize(

@@ -2,10 +2,13 @@
 
 import ast
 import random
+from dataclasses import replace
 
 import pytest
 
+from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell, read_cells
+from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.modules import assemble
 
 MANAGER = assemble(cell for cell in read_cells() if cell.chapter <= SHIPPED_CHAPTERS)
@@ -16,8 +19,21 @@ def module_of(*sources):
     return assemble(cells)["m"]
 
 
-def test_constants_come_first_and_steps_precede_their_caller_in_the_order_of_its_calls():
-    module = module_of(
+@pytest.fixture
+def book_module(monkeypatch):
+    """Like `module_of`, but for an author, whose cells are the current edition."""
+
+    def build(*sources):
+        module = module_of(*sources)
+        cells = [statement.cell for statement in module.statements]
+        monkeypatch.setattr(editions, "current", lambda: Edition("", cells))
+        return module
+
+    return build
+
+
+def test_constants_come_first_and_steps_precede_their_caller_in_the_order_of_its_calls(book_module):
+    module = book_module(
         "def sync(): pass",
         "def build(): return sync",
         "def report(): pass",
@@ -93,8 +109,60 @@ def imported(source):
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_the_order_does_not_change_what_a_module_does_at_import(seed):
+def test_the_order_does_not_change_what_a_module_does_at_import(book_module, seed):
     rng = random.Random(seed)
     for _ in range(100):
         text = START + "\n".join(rng.choices(STATEMENTS, k=rng.randint(2, 10)))
-        assert imported(module_of(text).source()) == imported(text), text
+        assert imported(book_module(text).source()) == imported(text), text
+
+
+def pods_with(*sources):
+    added = [Cell(6, f"mine-{n}", f"#| export mini.pods\n{text}") for n, text in enumerate(sources)]
+    return assemble([*(cell for cell in read_cells() if cell.module == "pods"), *added])["pods"]
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "ALL = []\n\n\ndef helper():\n    return 1\n\n\nLABELS = [each() for each in ALL]",
+        "class One(dict):\n    def f(self):\n        return Two\n\n\nclass Two(dict): ...",
+        'def main():\n    return LIMIT\n\n\nLIMIT = 1\n"""Its meaning."""\nOTHER = 2',
+        "# fmt: off\ndef main(): return LIMIT\n\n\nLIMIT = 1\n# fmt: on",
+    ],
+)
+def test_a_readers_statements_keep_their_place(code):
+    assert pods_with(code).source() == f"{pods_with().source()}\n\n{code}\n"
+
+
+def test_a_docstring_stays_below_a_constant_that_replaces_another():
+    source = pods_with("LIMIT = 1\nOTHER = 2", 'LIMIT = 3\n"""Its meaning."""\nTHIRD = 4').source()
+    assert 'LIMIT = 3\n"""Its meaning."""\n\nOTHER = 2' in source
+
+
+def test_an_edit_inside_a_function_does_not_rearrange_the_file():
+    def edited(text):
+        return text.replace("\n    return ", "\n    print()\n    return ")
+
+    cells = [replace(c, source=edited(c.source)) for c in read_cells() if c.module == "job"]
+    job = assemble(cell for cell in read_cells() if cell.module == "job")["job"].source()
+    assert assemble(cells)["job"].source() == edited(job) != job
+
+
+def test_the_last_import_of_a_name_is_the_one_that_counts():
+    text = "from posixpath import sep\nfrom ntpath import sep\nfrom math import *"
+    names = {}
+    exec(module_of(text, "from math import pi as half_turn").source(), names)
+    assert names["sep"] == "\\" and names["half_turn"] == names["pi"]
+
+
+def test_a_lazy_import_stays_lazy():
+    module = module_of("from .lazily import later\nfrom .lazily import now\nimport lazily")
+    for statement in module.all_imports[0], module.all_imports[2]:
+        statement.node.is_lazy = 1  # only Python 3.15 parses the keyword
+    assert module.source().split("\n") == [
+        "lazy import lazily",
+        "",
+        "from .lazily import now",
+        "lazy from .lazily import later",
+        "",
+    ]

@@ -91,6 +91,13 @@ class Drafts:
                 found[cell_id] = {"code": code, "base": base, "edition": self._current.id}
         return found
 
+    def in_current_edition(self) -> tuple[dict[str, str], set[str]]:
+        """Return the texts that fit the current edition, and the IDs of the other drafts."""
+        merged = {cell_id: draft["code"] for cell_id, draft in self.merged().items()}
+        outdated = set(self._old) - set(merged)
+        texts = {cell_id: text for cell_id, text in self._texts.items() if cell_id not in outdated}
+        return texts | merged, outdated
+
     def _merge(self, cell: Cell) -> str | None:
         text = _editable(cell)
         base, code = self._bases.get(cell.id, text), self._texts[cell.id]

@@ -15,9 +15,10 @@ from typing import Any
 
 import msgspec
 
-from kcm_book.browser import in_cell, verdicts
+from kcm_book.browser import in_cell, repeating, verdicts
 from kcm_book.browser.drafts import Drafts
 from kcm_book.browser.experiments import SiteNotices, changes_in_other_cells
+from kcm_lite._workbook.carry import Obstacle
 from kcm_lite._workbook.cells import Cell, CellError, read_cells
 from kcm_lite._workbook.edits import edited_cells, unused_definitions
 from kcm_lite._workbook.examples import prerequisites, shared_names
@@ -45,7 +46,8 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
             and ``settings`` has a widget's choices by control label. ``initial`` has the initial
             values that the page knows, for the controls that have not moved since the last edit.
             ``notebooks`` has the files of the reader's work, for a download, and ``images`` has
-            their images in Base64. With ``starter``, the cell does not run.
+            their images in Base64. With ``starter``, the cell does not run. Nor does it with
+            ``repeat``, which has the cell's texts that the reader has repeated before.
         send: Receives each item of output, as in `in_cell.run`. An item can also have ``file`` and
             ``content`` (in Base64), and a widget's figure comes with ``question`` and ``controls``.
             An item with ``steps`` has a run for the player.
@@ -54,6 +56,8 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
             An item with ``passed`` is the verdict on a blank, and ``warning`` is about an edit.
             An item with ``groups`` has the verdicts of the rules, and ``uses`` names an earlier
             example on which the run depends. ``starter`` is the text for a feature's cell.
+            ``repeated`` is the result of `repeating.repeated`, and ``lost`` is a cell whose edit a
+            download lacks. ``obstacle`` says that an edit does not fit the current edition.
     """
     asked, output = json.loads(request), in_cell.Output(send)
     drafts = Drafts(book(), asked["drafts"], asked.get("bases", {}), asked.get("editions", {}))
@@ -62,6 +66,10 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
 
     async def work(namespace: dict[str, Any]) -> None:
         nonlocal reached
+        if "repeat" in asked:
+            result = repeating.repeated(book(), drafts, asked["cells"][0], asked["repeat"])
+            output.emit(repeated=result)
+            return
         workspace = Workspace(namespace, SiteNotices())
         workbook = _workbook(drafts, book()[_position(book(), asked["cells"][0])], output)
         cells.extend(workbook.cells)
@@ -82,7 +90,12 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
             for warning in unused_definitions(book(), cells[: reached + 1]):
                 output.emit(warning=warning)
 
-    return await in_cell.capture(work, output, lambda error: _explain(error, cells[: reached + 1]))
+    def explain(error: BaseException) -> str:
+        if isinstance(error, Obstacle):
+            output.emit(obstacle=True)
+        return _explain(error, cells[: reached + 1])
+
+    return await in_cell.capture(work, output, explain)
 
 
 def _workbook(drafts: Drafts, cell: Cell, output: in_cell.Output) -> Workbook:
@@ -189,6 +202,8 @@ def _on_site(
 
     reader_notebooks = download.reader_notebooks
     download.reader_notebooks = notebooks
+    offer_repeat = download.offer_repeat
+    download.offer_repeat = lambda cell: output.emit(lost=cell.id)
     rules.record = record
     rules_renderer = rules.renderer
     rules.renderer = show_failure
@@ -200,6 +215,7 @@ def _on_site(
         yield
     finally:
         download.reader_notebooks = reader_notebooks
+        download.offer_repeat = offer_repeat
         rules.record = None
         rules.renderer = rules_renderer
         figures.renderer, steps.renderer, download.reader_workbook, download.offer = before

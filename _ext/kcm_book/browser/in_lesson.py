@@ -63,7 +63,7 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
             text += in_cell.explain_variable(error.name, book[:position])
         used = zip(cells[:position], book, strict=False)
         if edited := [mine.filename for mine, original in used if mine != original]:
-            text += f"\nYou have edited {', '.join(edited)} above.\n"
+            text += f"\nThis run used your edits to {', '.join(edited)}.\n"
         return text
 
     return await in_cell.capture(work, output, explain)

@@ -31,6 +31,7 @@ def read(paths: Iterable[str], notes: str) -> str:
     kept = json.loads(notes)
     cells: list[Json] = []
     warnings = []
+    loaded = []
     for reading in work.readings():
         warnings += reading.doubts
         if change := _rearrangement(reading):
@@ -41,6 +42,8 @@ def read(paths: Iterable[str], notes: str) -> str:
             )
         else:
             cells += _edited_cells(reading, work, kept)
+            loaded.append(reading)
+    warnings += loading.conflict_in(loaded)
     warnings += work.skipped
     return json.dumps({"cells": cells, "warnings": warnings})
 

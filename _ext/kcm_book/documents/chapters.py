@@ -24,6 +24,7 @@ from kcm_book.export.rich_outputs import IMAGES, MARKUP, SVG, TABLE
 from kcm_book.pages import folding, part_one
 from kcm_lite._workbook.cells import Cell, tags_of
 from kcm_lite._workbook.edits import header, replacements
+from kcm_lite._workbook.marks import replaced_text
 
 logger = logging.getLogger(__name__)
 
@@ -54,7 +55,7 @@ def markdown_of(path: Path, book: Sequence[Cell]) -> str:
             text = _without_last_section(cell.source) if needs_site else cell.source
             blocks.append(EXPORTED_SOLUTION.sub(LABELED_SOLUTION, text))
         elif cell.cell_type == "code":
-            blocks += _code(by_id[cell.id], replaced)
+            blocks += _code(by_id[cell.id], book, replaced)
             if WITHOUT_OUTPUT.isdisjoint(tags_of(cell)):
                 blocks += [_output(output, f"{path}, cell {cell.id}") for output in cell.outputs]
     return "\n\n".join(blocks)
@@ -65,7 +66,7 @@ def _without_last_section(text: str) -> str:
     return text[: headings[-1].start()] if headings else text
 
 
-def _code(cell: Cell, replaced: part_one.Replacements) -> Iterator[str]:
+def _code(cell: Cell, book: Sequence[Cell], replaced: part_one.Replacements) -> Iterator[str]:
     if "remove-input" in cell.tags or not cell.source.strip():
         return
     code = cell.source[len(header(cell)) :] if cell.module else cell.source
@@ -73,7 +74,7 @@ def _code(cell: Cell, replaced: part_one.Replacements) -> Iterator[str]:
     if cell.module:
         label = " · ".join(part_one.facts(cell, replaced))
         yield f'<p class="kcm-export" id="cell-{cell.id}">{label}</p>'
-        if before := part_one.replaced_text(cell, replaced):
+        if before := replaced_text(book, cell):
             options = _mark_changes(before, code)
     elif "solution" in cell.tags:
         yield '<p class="kcm-export">Solution</p>'

@@ -1,4 +1,4 @@
-"""What the *My manager* panel calls each cell, because a reader never sees a cell's ID."""
+"""What the site calls each cell, because a reader never sees a cell's ID."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import json
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from itertools import groupby
 from pathlib import Path
 
 from kcm_book.pages import checks
@@ -26,6 +27,13 @@ def names_of(cells: Sequence[Cell], book: Path) -> dict[str, str]:
         for (_, name), ids in namesakes.items()
         for number, cell_id in enumerate(ids, start=1)
     }
+
+
+def section_starts(cells: Sequence[Cell], book: Path) -> dict[str, str]:
+    """Return each section's heading, by the ID of the first of these cells that is in it."""
+    sections = dict(_sections(book))
+    groups = groupby(cells, key=lambda cell: sections[cell.id])
+    return {next(members).id: heading for heading, members in groups}
 
 
 def _name(cell: Cell, section: str) -> str:

@@ -17,6 +17,7 @@ from kcm_book.pages.cells import data_html
 from kcm_lite._workbook.cells import BOOK_VERSION, NOTEBOOKS, Cell, read_cells
 from kcm_lite._workbook.editions import edition_id
 from kcm_lite._workbook.edits import header, replacements
+from kcm_lite._workbook.marks import replaced_text
 from kcm_lite._workbook.modules import Statement
 from kcm_lite._workbook.starters import functions_to_replace
 
@@ -24,7 +25,7 @@ PAGES = tuple(f"book/{name}" for name in NOTEBOOKS)
 SCRIPTS = [
     "live/editor.js",
     "live/work.js",
-    *(f"kcm_{name}.js" for name in ("cells", "changes", "widget")),
+    *(f"kcm_{name}.js" for name in ("cells", "widget")),
     "live/chapter.js",
 ]
 NEEDS_KERNEL = "runs on Binder or with <code>make lab</code>, but not in this page"
@@ -124,6 +125,7 @@ class MarkChapter(SphinxPostTransform):
             "chapter": chapter,
             "cells": index_of(cells),
             "names": cell_names.names_of(runnable, Path(self.env.srcdir, "book")),
+            "sections": cell_names.section_starts(runnable, Path(self.env.srcdir, "book")),
         }
         self.document.append(_html(f'<div id="kcm-chapter" hidden>{data_html(index)}</div>'))
 
@@ -150,12 +152,8 @@ def _controls(cells: Sequence[Cell], cell: Cell, replaced: Replacements) -> str:
     example = next_example(cells, cell) if cell.module else None
     data: dict[str, Any] = {
         "example": example.id if example else None,
-        "before": replaced_text(cell, replaced),
-        "temporary": [
-            {"name": old.name, "text": old.text, "until": new.cell.filename}
-            for old, new in replaced
-            if old.cell == cell
-        ],
+        "before": replaced_text(cells, cell) if cell.module else "",
+        "lastVersions": {old.name: last.cell.id for old, last in _last_versions(cell, replaced)},
     }
     if checks.gives_verdict(cell):
         data["check"] = True
@@ -167,10 +165,14 @@ def _controls(cells: Sequence[Cell], cell: Cell, replaced: Replacements) -> str:
     )
 
 
-def replaced_text(cell: Cell, replaced: Replacements) -> str:
-    """Return the definitions that a cell replaces, in the order of their replacements."""
-    pairs = sorted(replaced, key=lambda pair: pair[1].line)
-    return "\n".join(old.text for old, new in pairs if new.cell == cell)
+def _last_versions(cell: Cell, replaced: Replacements) -> Iterator[tuple[Statement, Statement]]:
+    """Yield each definition of a cell that is replaced, with the version that is downloaded."""
+    successors = dict(replaced)
+    for old, last in replaced:
+        if old.cell == cell:
+            while last in successors:
+                last = successors[last]
+            yield old, last
 
 
 def facts(cell: Cell, replaced: Replacements) -> Iterator[str]:
@@ -181,20 +183,26 @@ def facts(cell: Cell, replaced: Replacements) -> Iterator[str]:
     elif BOOK_VERSION in cell.tags:
         yield "the book's version"
     earlier: dict[Cell, list[str]] = {}
-    later: dict[Cell, list[str]] = {}
     for old, new in replaced:
-        name = "the docstring" if old.name == "__doc__" else f"<code>{old.name}</code>"
         if new.cell == cell:
-            earlier.setdefault(old.cell, []).append(name)
-        elif old.cell == cell:
-            later.setdefault(new.cell, []).append(name)
+            earlier.setdefault(old.cell, []).append(_label(old))
     for other, names in earlier.items():
         where = "above" if other.chapter == cell.chapter else _page_name(other.chapter)
         yield f'replaces {", ".join(names)} from <a href="{escape(address(other))}">{where}</a>'
-    for other, names in later.items():
-        where = "below" if other.chapter == cell.chapter else f"in {_page_name(other.chapter)}"
-        verb = "is" if len(names) == 1 else "are"
-        yield f'{", ".join(names)} {verb} replaced <a href="{escape(address(other))}">{where}</a>'
+    if later := list(_last_versions(cell, replaced)):
+        # The link is for the longest definition, which is the cell's subject.
+        old, last = max(later, key=lambda pair: len(pair[0].text))
+        where = f"in {_page_name(last.cell.chapter)}"
+        if any(other.cell.chapter != last.cell.chapter for _, other in later):
+            where = "later"
+        elif last.cell.chapter == cell.chapter:
+            where = "below"
+        subject = f"{_label(old)} is" if len(later) == 1 else f"{len(later)} definitions are"
+        yield f'{subject} replaced <a href="{escape(address(last.cell))}">{where}</a>'
+
+
+def _label(definition: Statement) -> str:
+    return "the docstring" if definition.name == "__doc__" else f"<code>{definition.name}</code>"
 
 
 def _page_name(chapter: int) -> str:

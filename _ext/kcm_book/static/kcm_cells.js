@@ -3,7 +3,7 @@
 (() => {
   "use strict";
   const { addressOf, ask, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
-  const { store, cells, listVersions } = window.kcmWork;
+  const { store, cells, listVersions, changedDefinitions } = window.kcmWork;
   const NOT_SAVED = "This browser cannot save your edits. Choose Download the notebook, at the top, before you leave the page.";
   const OUTDATED = "The book's version of this cell has changed since you edited it. "
     + "Reset shows the new version, and you can undo that.";
@@ -322,9 +322,22 @@
     }
   }
 
-  // An ID means nothing to a reader, so the name of a cell leads to that cell.
+  // Returns the definitions that the reader has changed in an exported cell, or else the cell's section.
+  function nameOf(id) {
+    const cell = cells.find((each) => each.id === id);
+    const names = cell?.header ? changedDefinitions({ base: cell.original, code: cell.editor.value }) : [];
+    if (names.length) return `the cell of ${names.slice(0, 2).join(" and ")}`;
+    const section = document.querySelector(`[data-lesson][data-id="${id}"]`)?.closest("section");
+    const heading = section?.querySelector("h1, h2, h3, h4")?.textContent.replace(/#$/, "");
+    return heading ? `the cell in “${heading}”` : "this cell";
+  }
+
+  // An ID means nothing to a reader, so a link with another name takes its place.
   function linkCells(node) {
-    const link = (name) => Object.assign(make("a", name), { href: `#cell-${name.slice("<cell ".length, -1)}` });
+    const link = (name) => {
+      const id = name.slice("<cell ".length, -1);
+      return Object.assign(make("a", nameOf(id)), { href: `#cell-${id}` });
+    };
     node.replaceChildren(...node.textContent.split(/(<cell [\w-]+>)/).map((part, index) => (index % 2 ? link(part) : part)));
   }
 

@@ -41,20 +41,26 @@ function reportDownloads(sizes) {
   const total = Object.values(sizes).reduce((sum, size) => sum + size);
   let received = 0;
   let reported;
-  async function count(body) {
-    const reader = body.getReader();
-    for (let chunk; !(chunk = await reader.read()).done;) {
+  async function count(answer, expected) {
+    const reader = answer.clone().body.getReader();
+    const interrupted = () => ({ done: true }); // the size shows it
+    let size = 0;
+    for (let chunk; !(chunk = await reader.read().catch(interrupted)).done;) {
+      size += chunk.value.length;
       received += chunk.value.length;
       const percent = Math.min(100, Math.floor((100 * received) / total));
       if (percent !== reported) postMessage({ percent });
       reported = percent;
     }
+    // A proxy can answer with its own page, or cut the file short.
+    if (size !== expected) throw new Error(`${answer.url}: received ${size} bytes instead of ${expected}`);
   }
   const plainFetch = fetch;
   self.fetch = (url, options) => {
     const answer = plainFetch(url, { ...options, cache: "no-cache" });
     // Pyodide only logs it if it cannot get one of its files, and then never finishes loading.
-    if (String(url).split("/").pop() in sizes) answer.then((found) => count(checked(found).clone().body)).catch(fail);
+    const name = String(url).split("/").pop();
+    if (name in sizes) answer.then((found) => count(checked(found), sizes[name])).catch(fail);
     return answer;
   };
 }

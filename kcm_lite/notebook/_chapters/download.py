@@ -183,11 +183,15 @@ def _print_edits(workbook: Workbook) -> None:
         names.append(f"  {cell.filename} in {cell.module}.py ({change})")
     heading = "Edited cells:" if names else "No cell is edited, so this is the book's code."
     print(heading, *names, sep="\n")
-    for old, new in lost_edits(book, cells):
-        _warn(
-            f"your edit to {old.name} in {old.cell.filename} is not in the package, "
-            f"because {new.cell.filename} replaces that definition. Repeat the edit there."
-        )
+    lost = lost_edits(book, cells)
+    for edited_cell in dict.fromkeys(old.cell for old, _ in lost):
+        for old, new in lost:
+            if old.cell == edited_cell:
+                _warn(
+                    f"your edit to {old.name} in {old.cell.filename} is not in the package, "
+                    f"because {new.cell.filename} replaces that definition."
+                )
+        offer_repeat(edited_cell)
     for warning in unused_definitions(book, cells):
         _warn(warning)
     for warning in blanks.check_answers(cells, toolkit.folder_of(workbook.edition)):
@@ -269,9 +273,15 @@ def _offer_in_jupyter(path: Path) -> None:
         display(DownloadLink(path))
 
 
+def _offer_repeat_in_jupyter(cell: Cell) -> None:
+    print(_fill(f"To see how to repeat that edit, run {cell.filename} again."))
+
+
 reader_workbook: Callable[[Sequence[int], bool], Workbook] = _workbook_in_jupyter
 """Returns the reader's cells, for a download of some chapters. The static site replaces it."""
 reader_notebooks: Callable[[], dict[str, bytes]] = _notebooks_in_jupyter
 """Returns the files of the reader's folder of notebooks. The static site replaces it."""
+offer_repeat: Callable[[Cell], None] = _offer_repeat_in_jupyter
+"""Lets the reader repeat a cell's edits in later versions. The static site replaces it."""
 offer: Callable[[Path], None] = _offer_in_jupyter
 """Lets the reader save a file. The static site replaces it."""

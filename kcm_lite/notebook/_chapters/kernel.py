@@ -14,6 +14,7 @@ from __future__ import annotations
 import difflib
 import os
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -31,12 +32,13 @@ from kcm_lite._workbook.cells import (
     find_notebook,
     last_needed,
 )
-from kcm_lite._workbook.edits import lost_edits, unused_definitions
+from kcm_lite._workbook.edits import unused_definitions
+from kcm_lite._workbook.marks import with_docstrings_of
 from kcm_lite._workbook.modules import assemble, names_in, parse
 from kcm_lite._workbook.page import Page, is_same_text
 from kcm_lite._workbook.recognition import missing_lines
 from kcm_lite._workbook.workbook import Workbook, check_directives
-from kcm_lite.notebook._chapters import blanks, package
+from kcm_lite.notebook._chapters import blanks, package, pasting
 from kcm_lite.notebook._chapters.folder import Folder, locate
 from kcm_lite.notebook._chapters.hooks import Hooks, Place, Request
 from kcm_lite.notebook._chapters.notices import Notices
@@ -66,6 +68,7 @@ class Chapter:
     def __init__(self, folder: Folder, page: Page, workspace: Workspace, shell: Any) -> None:
         self.folder, self.page, self.workspace, self._shell = folder, page, workspace, shell
         self._at_start: list[Cell] = []
+        self._texts_that_ran: defaultdict[str, set[str]] = defaultdict(set)
         self._warned: set[str] = set()
         self._file: Path | None = folder.named or folder.find(page.chapter) or folder.path
         self._reached: set[str] = set()
@@ -139,6 +142,7 @@ class Chapter:
         if cell.module:
             _report_end(ended)
             self._report(cell, workbook, index)
+            self._texts_that_ran[cell.id].add(cell.source)
         else:
             for warning in blanks.failed_answers(workbook.cells[:index]):
                 print(f"Warning: {warning}")
@@ -289,10 +293,20 @@ class Chapter:
         with suppress(SyntaxError, CellError):  # a later cell is broken, and says so when it runs
             for warning in unused_definitions(workbook.book, cells[: index + 1]):
                 print(f"Warning: {warning}")
-            for old, new in lost_edits(self._at_start, cells):
-                if old.cell == cells[index]:
-                    effect = "is overridden by" if new.cell.target else "lasts only until"
-                    print(f"Your edit to {old.name} {effect} {new.cell.filename}.")
+            # A cell that the book does not have counts as edited once it changes in this kernel.
+            in_book = {each.id for each in workbook.book}
+            book = [*workbook.book, *(each for each in self._at_start if each.id not in in_book)]
+            earlier = [each.source for each in self._at_start if each.id == cell.id]
+            earlier += sorted(self._texts_that_ran[cell.id])
+            pasting.offer_paste(book, cells, cells[index], earlier, self._notebook_with)
+
+    def _notebook_with(self, cell: Cell) -> str:
+        """The folder can lack the cell's chapter, or have it in another edition."""
+        path = self.folder.find(cell.chapter)
+        is_open = cell.chapter == self.page.chapter
+        cells = self.page.cells if is_open else self.folder.read(cell.chapter).cells
+        has_cell = any((each.id, each.source) == (cell.id, cell.source) for each in cells)
+        return path.name if path and has_cell else ""
 
 
 opened: Chapter | None = None
@@ -357,8 +371,9 @@ def _print_changes(cells: list[Cell]) -> None:
     module = assemble(cells).get(cells[-1].module)
     for new in parse(cells[-1]):
         if module and (old := module.replaced.get(new)):
-            difference = difflib.ndiff(old.text.split("\n"), new.text.split("\n"))
+            before = with_docstrings_of(new, old)
+            difference = difflib.ndiff(before.split("\n"), new.text.split("\n"))
             changed = [line for line in difference if line[0] in "+-"]
             is_local = old.cell.chapter == new.cell.chapter
             origin = "above" if is_local else f"chapter {old.cell.chapter}"
-            print(f"Replaced {new.name} from {origin}:", *changed, sep="\n")
+            print(f"Replaced {new.name} from {origin}{':' if changed else '.'}", *changed, sep="\n")

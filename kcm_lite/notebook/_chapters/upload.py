@@ -58,7 +58,8 @@ def load(work: SavedWork, folder: Folder) -> str:
     """Write the chapters that have something new, and return a report."""
     lines = []
     files: dict[Path, bytes | None] = {}
-    for loaded in work.readings():
+    readings = list(work.readings())
+    for loaded in readings:
         chapter = loaded.chapter
         path = folder.find(chapter) or folder.path / transfer.file_name(chapter)
         existing = transfer.decode(path.read_bytes()) if path.exists() else None
@@ -85,6 +86,7 @@ def load(work: SavedWork, folder: Folder) -> str:
         lines.append(f"Loaded {path.name}. Edited cells: {', '.join(edited) or 'none'}")
         if left_out:
             lines.append(f"  The copy has your earlier text of: {', '.join(left_out)}")
+    lines += [f"Warning: {warning}" for warning in loading.conflict_in(readings)]
     lines += work.skipped
     copies = _replace(files, folder.path) if files else None
     lines += _add_images(folder)

@@ -6,19 +6,21 @@ import { announce, draftOf, isEdited } from "./drafts.mjs";
 import { offerBookVersions, showVerdict } from "./feedback.mjs";
 import { sectionLink, withLinks } from "./links.mjs";
 import { saveFile, showSteps, showWidget } from "./outputs.mjs";
-import { Cell, hasDefinition, verdicts, work } from "./page.mjs";
+import { Cell, verdicts, work } from "./page.mjs";
+import { drawNote, RepeatNotice } from "./repeat.mjs";
+import { warningAbout } from "./replaced.mjs";
 
 /**
  * @import { Draft } from "../work/store.mjs"
  * @typedef {object} About What part_one.py says about a cell.
  * @property {string | null} example The cell that runs after it.
  * @property {string} before The definitions that it replaces.
- * @property {{ name: string, text: string, until: string }[]} temporary Those that a later cell replaces.
+ * @property {Record<string, string>} lastVersions For each name that a later cell replaces, the last such cell.
  * @property {boolean} [check]
  */
 
-const OUTDATED = "The book's version of this cell has changed since you edited it. The next run combines both "
-  + "changes, unless they affect the same line. If this notice stays, choose Reset, and repeat your edit. My manager keeps its text.";
+const OUTDATED = "The book's version of this cell has changed since you edited it. The next run tries to combine both "
+  + "changes. If this notice stays, choose Reset, and repeat your edit. My manager keeps its text.";
 
 /** @type {Map<string, ChapterCell>} This page's cells, by ID. */
 export const cells = new Map();
@@ -31,14 +33,15 @@ export class ChapterCell extends Cell {
   /** @type {{ files: Record<string, string>, images: Record<string, string> } | undefined} */
   #notebooks;
   #verdict = element("p", "kcm-remembered");
-  #warning = element("p", "kcm-notice");
+  /** @type {Map<string, RepeatNotice>} For this cell's own edit, or for those that its download lacks. */
+  #repeats = new Map();
+  #byHand = element("div", "kcm-by-hand d-print-none");
 
   /** @param {HTMLElement} controls @param {import("../work/work.mjs").Entry} entry */
   constructor(controls, { id, kind }) {
     super(controls, work.keyOf(id), kind === "download" ? "Download" : "Run");
     /** @type {About} */
     this.about = JSON.parse(controls.dataset.about ?? "");
-    this.notice.after(this.#warning);
     if (this.about.check) this.result.before(this.#verdict);
     if (this.about.before) this.editor.markChanges(this.about.before);
   }
@@ -50,11 +53,35 @@ export class ChapterCell extends Cell {
 
   showDraftState() {
     super.showDraftState();
-    const lost = this.about.temporary.filter(({ text }) => !hasDefinition(this.editor.value, text));
-    const text = lost.map(({ name, until }) =>
-      `Your edit to ${name} lasts only until ${until} replaces it. The download has the edit only if you repeat it there.`);
-    this.#warning.replaceChildren(...(lost.length ? withLinks(text.join(" ")) : []));
     announce();
+  }
+
+  /**
+   * Shows which edits miss the download, and the lines that this cell needs by hand.
+   * @param {Map<string, Draft>} drafts Those in use.
+   * @param {ReturnType<typeof import("./repeat.mjs").notesByHand>} notes
+   */
+  showRepeats(drafts, notes) {
+    const isPackage = work.entryOf(this.id)?.kind === "package";
+    const warning = isPackage ? warningAbout(this.id, this.about.lastVersions, drafts) : "";
+    if (!this.#repeats.size && (warning || RepeatNotice.hasRecord(this.id))) this.notice.after(this.#addRepeat(this.id));
+    for (const [id, notice] of this.#repeats) {
+      if (id === this.id) notice.draw(warning);
+      else notice.draw(`This download lacks your edit in ${work.filenameOf(id)}.`, "To get the result, choose Download again.");
+    }
+
+    const own = notes.filter(({ id }) => id === this.id);
+    if (JSON.stringify(own) === (this.#byHand.dataset.notes ?? "[]")) return; // this runs at each key
+    this.#byHand.dataset.notes = JSON.stringify(own);
+    this.#byHand.replaceChildren(...own.map(drawNote));
+    this.root.prepend(this.#byHand);
+  }
+
+  /** @param {string} id */
+  #addRepeat(id) {
+    const notice = new RepeatNotice(id, () => this.message());
+    this.#repeats.set(id, notice);
+    return notice.root;
   }
 
   /** @param {object} [chosen] A widget's choices. */
@@ -85,7 +112,7 @@ export class ChapterCell extends Cell {
   }
 
   offerWayOut() {
-    const suspects = this.#run?.suspects(this.id, this.result.textContent);
+    const suspects = this.#run?.suspects(this.id);
     if (!suspects?.length) return;
     this.result.append(offerBookVersions(work, suspects, () => {
       this.runButton.focus({ preventScroll: true });
@@ -115,6 +142,11 @@ export class ChapterCell extends Cell {
   /** @param {() => void} started */
   async run(started) {
     this.#verdict.textContent = "";
+    for (const [id, notice] of this.#repeats) {
+      if (id === this.id) continue;
+      notice.root.remove();
+      this.#repeats.delete(id);
+    }
     const needsNotebooks = /download_(project|work)/.test(this.source);
     /** @type {typeof import("../work/transfer.mjs") | undefined} */
     const transfer = needsNotebooks ? await importBundle("transfer") : undefined;
@@ -148,8 +180,10 @@ export class ChapterCell extends Cell {
   /** @param {import("./page.mjs").Item} item */
   show(item) {
     this.#run?.record(item);
-    if (item.uses || item.groups) return;
+    if (item.uses || item.groups || item.obstacle) return;
     if (item.merged) this.#takeMerged(item.merged);
+    // A repeat clears the result, but its report has to stay.
+    else if (item.lost) this.result.parentElement?.append(this.#addRepeat(item.lost));
     else if (item.warning) this.result.append(element("p", "kcm-notice", ...withLinks(item.warning)));
     else if (item.section) this.result.append(element("p", "", "See ", sectionLink(item.section, item.href), "."));
     else if (item.steps) showSteps(this.result, item.steps);

@@ -11,6 +11,9 @@ export function isEdited(id) {
   return Boolean(draft && !draft.reset);
 }
 
+/** Returns the reader's text of a cell, unless the book's is in use. @param {string} id */
+export const codeInUse = (id) => (isEdited(id) ? draftOf(id)?.code : undefined);
+
 /** Returns the edited cells that affect this page. An exercise or a scratch cell affects no other. */
 export function edits(entries = work.index) {
   const inUse = work.draftsInUse();

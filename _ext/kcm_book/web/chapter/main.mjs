@@ -5,6 +5,7 @@ import { edits } from "./drafts.mjs";
 import { FeatureCell } from "./feature.mjs";
 import { link } from "./links.mjs";
 import { verdicts, work } from "./page.mjs";
+import { notesByHand } from "./repeat.mjs";
 import { WidgetCell } from "./widget.mjs";
 
 /** @import { Entry } from "../work/work.mjs" */
@@ -21,7 +22,10 @@ document.addEventListener("kcm-drafts", () => {
   const [first] = edits();
   const start = first ? work.positionOf(first.id) : Infinity;
   const remembered = verdicts.of([...cells.keys()]);
+  const drafts = work.draftsInUse();
+  const notes = notesByHand();
   for (const [id, cell] of cells) {
+    cell.showRepeats(drafts, notes);
     cell.root.classList.toggle("kcm-affected", work.positionOf(id) >= start);
     if (cell.about.check) cell.showVerdict(remembered.get(id));
     // A check and a widget say this in their own words, and the status covers the cell's own text.

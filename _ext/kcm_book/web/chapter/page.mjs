@@ -26,11 +26,10 @@
  *   ask(message: Message, handlers: { started(): void, output(item: Item): unknown }): Promise<boolean>,
  *   runner(button: HTMLElement, status: HTMLElement, run: (started: () => void) => Promise<string>): () => Promise<void>,
  *   clear(node: HTMLElement): void,
- *   hasDefinition(code: string, text: string): boolean,
  * }} kcmLive
  * @property {{ work: import("../work/work.mjs").Work, verdicts: import("../work/verdicts.mjs").Verdicts }} kcmWork
  */
 const { kcmLive, kcmWork } = /** @type {Globals} */ (/** @type {unknown} */ (window));
 
-export const { Cell, Widget, ask, clear, hasDefinition, runner } = kcmLive;
+export const { Cell, Widget, ask, clear, runner } = kcmLive;
 export const { work, verdicts } = kcmWork;

@@ -80,9 +80,9 @@ export function notesOf(work) {
  * @param {Editions} editions
  * @param {Result} result
  */
-export async function loadEdits(work, editions, { error, cells, warnings }) {
+export async function loadEdits(work, editions, { error, cells, warnings: fromPython }) {
   if (error) throw new Error(error);
-  warnings.push(...dropLargeImages(cells));
+  const warnings = [...fromPython.map((text) => work.withPlaces(text)), ...dropLargeImages(cells)];
   /** @type {Map<string, Edit & { chapter: number }>} */
   const edits = new Map();
   for (const found of cells) {

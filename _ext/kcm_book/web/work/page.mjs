@@ -2,6 +2,7 @@
 // the reader's work. The code behind those controls loads at their first use, or at the first edit.
 import { importBundle } from "../bundles.mjs";
 import { addControls } from "./controls.mjs";
+import { changedDefinitions } from "./definitions.mjs";
 import { button, element } from "./elements.mjs";
 import { prepareForOffline } from "./offline.mjs";
 import { Store } from "./store.mjs";
@@ -51,4 +52,4 @@ if (work && verdicts) {
   addControls({ work, verdicts, importBundle }, notify);
   prepareForOffline(work);
 }
-Object.assign(window, { kcmWork: { store, work, verdicts, cells, listVersions } });
+Object.assign(window, { kcmWork: { store, work, verdicts, cells, listVersions, changedDefinitions } });

@@ -25,6 +25,10 @@ export class Run {
   #uses = new Set();
   /** @type {string[] | undefined} */
   #usesOfCheck;
+  /** Whether it has stopped at an edit from an earlier edition. */
+  #hasObstacle = false;
+  /** Its messages, with the IDs of the cells that they name. */
+  #output = "";
   #work;
 
   /** @param {Work} work */
@@ -34,7 +38,9 @@ export class Run {
   }
 
   /** @param {Record<string, any>} item A piece of output. See kcm_book.browser.in_chapter. */
-  record({ uses, groups, verdict, traceback }) {
+  record({ uses, groups, verdict, traceback, obstacle, text, warning }) {
+    this.#output += text ?? warning ?? traceback ?? "";
+    if (obstacle) this.#hasObstacle = true;
     if (uses) this.#uses.add(uses);
     if (groups) this.groups = groups;
     if (verdict !== undefined) this.passed = verdict && this.passed !== false;
@@ -78,11 +84,12 @@ export class Run {
   /**
    * Returns the other edited cells that can have caused a failure, the most likely one first.
    * @param {string} cell
-   * @param {string} output
    */
-  suspects(cell, output) {
+  suspects(cell) {
     const work = this.#work;
-    const named = cellsIn(output).reverse();
+    // Such an edit also stops the cells above it, and the message names it first.
+    if (this.#hasObstacle) return cellsIn(this.#output).filter((id) => this.drafts.has(id)).slice(0, 1);
+    const named = cellsIn(this.#output).reverse();
     const earlier = [...new Set([...named, ...this.drafts.keys()])].filter((id) => {
       const entry = work.entryOf(id);
       if (!this.drafts.has(id)) return false;

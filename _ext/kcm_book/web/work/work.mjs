@@ -20,6 +20,7 @@ import { digestOf, Seen } from "./seen.mjs";
  * @property {number} chapter This page's number, which is 0 for the home page.
  * @property {[string, number, string][]} cells
  * @property {Record<string, string>} names What the reader would call each of those cells.
+ * @property {Record<string, string>} sections Each heading, by the first of those cells below it.
  * @property {Check[]} checks
  */
 
@@ -72,6 +73,19 @@ export class Work {
     const name = this.nameOf(id, draft);
     if (!chapter) return name;
     return `${name} (${chapter > NUMBERED_CHAPTERS ? this.book.titles[chapter - 1] : `chapter ${chapter}`})`;
+  }
+
+  /** Returns what Python calls a cell. @param {string} id */
+  filenameOf(id) {
+    return `<chapter ${this.entryOf(id)?.number}, cell ${id}>`;
+  }
+
+  /** Names each cell in a message from Python by its section, because no page shows an ID. @param {string} text */
+  withPlaces(text) {
+    return text.replace(/<(chapter \d+, cell ([\w-]+))>/g, (_, name, id) => {
+      const start = this.index.slice(0, this.positionOf(id) + 1).findLast((entry) => entry.id in this.book.sections);
+      return start ? `chapter ${this.entryOf(id)?.number}, “${this.book.sections[start.id]}”` : name;
+    });
   }
 
   /** A text without a cell in the book is named by its function or its first line. @param {string} id @param {Draft} [draft] */

@@ -1,0 +1,180 @@
+"""Repeat a reader's edit in the later versions of its definition. Nothing here stores a cell.
+
+For example, a reader adds a line to the second of four versions of ``manage_job``. The result has
+new texts for the cells of the third and the fourth, in which that line is merged with whatever the
+book and the reader have changed there. If the fourth has rewritten the lines around it, that cell
+gets no new text, and the result has the reader's line for them to place.
+
+The reader then rewords the line, and asks again. Merging from the book's text would add both
+wordings, so the merge starts from the earlier text of the edit that the later version has.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from difflib import ndiff, unified_diff
+
+from kcm_lite._workbook.cells import Cell
+from kcm_lite._workbook.edits import Originals
+from kcm_lite._workbook.merge import changes_to, merge
+from kcm_lite._workbook.modules import Module, Statement, assemble, parse
+from kcm_lite._workbook.ordering import Function
+
+
+@dataclass(frozen=True)
+class ByHand:
+    """An edit that only the reader can place in a later ``version``. ``lines`` is its diff."""
+
+    version: Statement
+    lines: str
+
+
+@dataclass
+class Repetition:
+    """What it takes to bring some edits to the later versions.
+
+    Attributes:
+        versions: The cells with a later version, including those that already have the edits.
+        lacking: The versions that are downloaded, and that lack an edit.
+        texts: The new text of each cell that can take all of its edits.
+        by_hand: The edits of the other cells.
+    """
+
+    versions: list[Cell] = field(default_factory=list)
+    lacking: list[Statement] = field(default_factory=list)
+    texts: dict[Cell, str] = field(default_factory=dict)
+    by_hand: list[ByHand] = field(default_factory=list)
+
+
+def repeat(
+    book: Sequence[Cell], cells: Sequence[Cell], edited: Cell, earlier: Collection[str] = ()
+) -> Repetition:
+    """Merge the edits of one cell into the later versions of its definitions.
+
+    Args:
+        book: The cells without the reader's edits.
+        cells: The reader's cells.
+        edited: One of those.
+        earlier: Texts of that cell that the reader may have repeated before.
+
+    Raises:
+        SyntaxError: A cell of the same module is invalid.
+        CellError: An answer in that module does not fit its blank.
+    """
+    originals = Originals(book)
+    module = assemble(cell for cell in cells if cell.module == edited.module).get(edited.module)
+    result = Repetition()
+    if not module or edited.target:
+        return result
+
+    merged: dict[Statement, str | None] = {}
+    edits: dict[Statement, ByHand] = {}
+    for mine in (each for each in parse(edited) if each.name):
+        # A cell of the reader's own is an edit to the version that it replaces.
+        base = originals.base_of(mine) or module.replaced.get(mine)
+        texts = [*_texts_of(mine, earlier), base.text if base else ""]
+        downloaded = originals.downloaded(module, mine)
+        for version in dict.fromkeys([*module.later_versions(mine), downloaded]):
+            if version is mine:
+                continue
+            result.versions.append(version.cell)
+            start = _start_of_merge(originals, version, texts)
+            if originals.has_edit(version, start, mine.text):
+                continue
+            merged[version] = _merged(originals, module, version, start, mine.text)
+            lines = list(unified_diff(start.split("\n"), mine.text.split("\n"), n=1, lineterm=""))
+            shown = ["…" if line.startswith("@@") else line for line in lines[3:]]  # no headers
+            edits[version] = ByHand(version, "\n".join(shown))
+            if version is downloaded:
+                result.lacking.append(version)
+
+    for cell in cells:
+        changes = {version: text for version, text in merged.items() if version.cell == cell}
+        possible = {version: text for version, text in changes.items() if text}
+        if possible != changes:
+            result.by_hand += [edits[version] for version in changes]
+        elif possible:
+            result.texts[cell] = _with_statements(cell, possible)
+    return result
+
+
+def _texts_of(definition: Statement, sources: Collection[str]) -> Iterator[str]:
+    """Yield a definition's text in other versions of its cell."""
+    for source in sources:
+        with suppress(SyntaxError):
+            statements = parse(replace(definition.cell, source=source))
+            yield from (each.text for each in statements if each.name == definition.name)
+
+
+def _start_of_merge(originals: Originals, version: Statement, texts: Sequence[str]) -> str:
+    """Return the largest earlier edit that a version has, or else the last text, the book's."""
+    *earlier, base = texts
+
+    def size(text: str) -> int:
+        return sum(line[0] in "+-" for line in ndiff(base.split("\n"), text.split("\n")))
+
+    if not originals.is_edited(version):  # the book may have made the same change
+        return base
+    repeated = (text for text in earlier if originals.has_edit(version, base, text))
+    return max(repeated, key=size, default=base)
+
+
+def _merged(
+    originals: Originals, module: Module, version: Statement, start: str, mine: str
+) -> str | None:
+    """Return a version with an edit, unless that would change an answer or rest on a guess."""
+    text = None if version.cell.target else merge(start, mine, version.text)
+    if not text or _used_too_early(text) - _used_too_early(version.text) - _used_too_early(mine):
+        return None
+    if (_local_names(mine) - _local_names(text)) & _added_names(version.text, text):
+        return None  # this version has renamed or dropped the variable
+
+    # Lines that the reader has put in the same place can be another wording of this edit.
+    base = originals.base_of(version) or module.replaced[version]
+    known = {*base.text.split("\n"), *start.split("\n")}
+    lines = version.text.split("\n")
+    for change in changes_to(lines, text):
+        neighbors = lines[max(change.start - 1, 0) : change.start + 1]
+        if change.start == change.end and not known.issuperset(neighbors):
+            return None
+    return text
+
+
+def _names_in(text: str) -> list[ast.Name]:
+    return [node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.Name)]
+
+
+def _added_names(before: str, after: str) -> set[str]:
+    """Return the names in the lines that only the second text has."""
+    old = set(before.split("\n"))
+    lines = after.split("\n")
+    return {name.id for name in _names_in(after) if lines[name.lineno - 1] not in old}
+
+
+def _local_names(text: str) -> set[str]:
+    parameters = {node.arg for node in ast.walk(ast.parse(text)) if isinstance(node, ast.arg)}
+    return parameters | {name.id for name in _names_in(text) if isinstance(name.ctx, ast.Store)}
+
+
+def _used_too_early(text: str) -> set[str]:
+    """Return the variables that a function reads in a line above their first assignment."""
+    found = set()
+    for function in ast.walk(ast.parse(text)):
+        if isinstance(function, Function):
+            parts = list(ast.walk(function))
+            names = sorted((n for n in parts if isinstance(n, ast.Name)), key=lambda n: -n.lineno)
+            assigned = {n.id: n.lineno for n in names if isinstance(n.ctx, ast.Store)}
+            assigned |= {node.arg: 0 for node in parts if isinstance(node, ast.arg)}
+            found |= {name.id for name in names if name.lineno < assigned.get(name.id, 0)}
+    return found
+
+
+def _with_statements(cell: Cell, texts: dict[Statement, str]) -> str:
+    lines = cell.source.split("\n")
+    for statement in sorted(texts, key=lambda each: each.line, reverse=True):
+        first = statement.line - 1
+        lines[first : first + statement.text.count("\n") + 1] = [texts[statement]]
+    return "\n".join(lines)

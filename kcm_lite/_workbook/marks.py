@@ -1,0 +1,55 @@
+"""The text with which an exported cell is compared, so that only its changes to code are marked."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Sequence
+
+from kcm_lite._workbook.cells import Cell
+from kcm_lite._workbook.modules import Definition, Import, Statement, assemble, defined_names, parse
+
+
+def replaced_text(cells: Sequence[Cell], cell: Cell) -> str:
+    """Return what a cell's module had before it, or an empty string if it replaces nothing.
+
+    That is the definitions that it replaces, and those of its imports that the file already had.
+    """
+    above = [each for each in cells[: cells.index(cell)] if each.module == cell.module]
+    before = assemble(above).get(cell.module)
+    if not before or cell.target:
+        return ""
+    definitions = {each.name: each for each in before.body if each.name not in ("", "__doc__")}
+    if not any(statement.name in definitions for statement in parse(cell)):
+        return ""
+    imported = {name for _, node in before.imports() for name in defined_names(node)}
+    parts = []
+    for statement in parse(cell):
+        is_imported = (
+            isinstance(statement.node, Import) and defined_names(statement.node) <= imported
+        )
+        if is_imported or statement.name == "__doc__":
+            parts.append(statement.text)
+        elif statement.name in definitions:
+            parts.append(with_docstrings_of(statement, definitions[statement.name]))
+    return "\n".join(parts)
+
+
+def with_docstrings_of(new: Statement, old: Statement) -> str:
+    """Return the text of an old definition, with the docstrings of its replacement."""
+    lines = old.text.split("\n")
+    reworded = _docstrings(new)
+    for name, place in sorted(_docstrings(old).items(), key=lambda item: -item[1].start):
+        if name in reworded:
+            lines[place] = new.text.split("\n")[reworded[name]]
+    return "\n".join(lines)
+
+
+def _docstrings(statement: Statement) -> dict[str, slice]:
+    """Return the lines that have the docstring of each function, class and method."""
+    found = {}
+    for node in ast.walk(statement.node):
+        if isinstance(node, Definition) and ast.get_docstring(node):
+            first = node.body[0].lineno - statement.line
+            last = (node.body[0].end_lineno or 0) - statement.line
+            found[node.name] = slice(first, last + 1)
+    return found
