@@ -16,7 +16,7 @@ from dataclasses import dataclass, replace
 from kcm_lite._workbook.cells import Cell, CellError
 from kcm_lite._workbook.directives import respelled
 from kcm_lite._workbook.editions import Edition
-from kcm_lite._workbook.edits import lost_edits, rearranged_cells
+from kcm_lite._workbook.edits import lost_edits, rearranged_cells, replacements
 from kcm_lite._workbook.merge import lacks_changes, merge
 from kcm_lite._workbook.modules import Module, Statement, answer_in, assemble, defined_names, parse
 from kcm_lite._workbook.references import Name, reachable, references
@@ -154,7 +154,9 @@ def _check_replacements(edits: Sequence[Edit], cells: Sequence[Cell], target: Ed
             continue  # the book's earlier text, which a conflict has kept
         related = [other for other in edits if other.edition == edit.edition]
         own = _apply(related, edit.edition.cells, edit.edition)[0]
-        if all(each.cell.id != old.cell.id for each, _ in lost_edits(edit.edition.cells, own)):
+        not_final = [each for each, _ in replacements(own) if each.name == old.name]
+        not_final += [each for each, _ in lost_edits(edit.edition.cells, own)]
+        if all(each.cell.id != old.cell.id for each in not_final):
             raise Obstacle(
                 f"You have edited {old.name} in {edit.cell.filename}, but "
                 f"{new.cell.filename} replaces that definition there."

@@ -77,9 +77,15 @@ class Originals:
         """Return whether a later version has the difference between two texts of an earlier one."""
         if is_same_code(before, after) or merge(before, after, later.text) == later.text:
             return True
+        parts = [later]
+        if not set(before.split("\n")) <= set(after.split("\n")):
+            # The book may have moved the line that the reader has changed into a helper.
+            parts += [each for each in parse(later.cell) if each.name in later.uses - {later.name}]
+        bases = [self.base_of(part) for part in parts]
         # After *Start from my code*, the later version is a copy that the book does not have.
-        base = self.base_of(later)
-        return is_repeated(Edit(before, after), Edit(base.text if base else before, later.text))
+        original = "\n".join(base.text for base in bases if base) if bases[0] else before
+        mine = "\n".join(part.text for part in parts)
+        return is_repeated(Edit(before, after), Edit(original, mine))
 
     def downloaded(self, module: Module, statement: Statement) -> Statement:
         """Return what the package has in place of a definition: its last version, or an answer."""

@@ -131,6 +131,8 @@ def _merged(
         return None
     if (_local_names(mine) - _local_names(text)) & _added_names(version.text, text):
         return None  # this version has renamed or dropped the variable
+    if (_local_names(version.text) - _local_names(text)) & {name.id for name in _names_in(text)}:
+        return None  # the reader has, and this version has another use of it
 
     # Lines that the reader has put in the same place can be another wording of this edit.
     base = originals.base_of(version) or module.replaced[version]

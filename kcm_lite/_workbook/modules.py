@@ -11,7 +11,7 @@ import textwrap
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
-from itertools import groupby, pairwise
+from itertools import groupby, pairwise, takewhile
 
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import BOOK_VERSION, Cell, CellError
@@ -75,6 +75,12 @@ def parse(cell: Cell) -> tuple[Statement, ...]:
         if following and following.lineno == end:
             where = (cell.filename, end, 1, lines[end - 1])
             raise SyntaxError("put each statement of an exported cell on its own line", where)
+        if following and not isinstance(node, Import):
+            # Comments such as "# fmt: on" belong to the statement that they touch.
+            gap = [line.strip() for line in lines[end : following.lineno - 1]]
+            comments = len(list(takewhile(lambda line: line.startswith("#"), gap)))
+            if gap[comments : comments + 1] == [""]:
+                end += comments
         while not lines[start].strip():
             start += 1
         statements.append(Statement(cell, node, "\n".join(lines[start:end]).rstrip(), start + 1))

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from difflib import SequenceMatcher
+from difflib import SequenceMatcher, get_close_matches
 from typing import NamedTuple
 
 TOKEN = re.compile(r"\w+|\S")
@@ -49,6 +49,10 @@ def _has_lines(later: Edit, change: _Change, original: str) -> bool:
     changes = _changes(later)
     for line in change.removed:
         if line in lines and not any(line in each.removed for each in changes):
+            return False
+        # A deleted line is still there if the book has only reworded it.
+        is_reworded = not change.added and line not in _lines(later.before)
+        if is_reworded and get_close_matches(line, set(lines) - set(_lines(original))):
             return False
     for line in change.added:
         is_new = line in lines and line not in _lines(original)

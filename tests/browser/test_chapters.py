@@ -294,7 +294,7 @@ def test_a_replacement_is_marked_and_a_temporary_edit_is_flagged(reader):
     earlier = reader.cell(old.cell.id)
     expect(earlier.root).to_be_in_viewport()
     assert "is replaced" in earlier.root.locator(".kcm-export").inner_text()
-    warning = earlier.notice.filter(has_text="version of create_pods from chapter 3, “Slow start”")
+    warning = earlier.notice.filter(has_text="which has the version in chapter 3, “Slow start”")
     reader.edit(old.cell.id, old.text, f"{old.text}\n\n\nLIMIT = 1")
     assert warning.count() == 0
     reader.edit(old.cell.id, old.text, f"{old.text}\n    return")
@@ -336,7 +336,7 @@ def test_one_button_takes_an_edit_to_the_download_and_one_undoes_it(reader, tmp_
     assert "print('new', active)" in zipfile.Path(wheel, "my_manager/job.py").read_text()
     assert output.count("Warning") == 1
     download.button("Repeat in later versions").click()
-    download.notice.filter(has_text="by hand").get_by_role("link").last.click()
+    download.notice.filter(has_text="by hand").get_by_role("link").first.click()
     note = reader.cell("track-again").root.locator(".kcm-by-hand pre")
     expect(note).to_contain_text("+        await start_pods(controller, job, 9 - ")
     expect(note).to_be_in_viewport()

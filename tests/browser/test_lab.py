@@ -316,7 +316,7 @@ def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
         first, second = shown(cell.outputs), shown(outputs)
         if cell.source.startswith("#| export mini.") and outputs:  # the site highlights these
             for line in second[0]["stdout"].split("\n"):
-                assert re.fullmatch(r"Replaced .*:|[+-]( .*)?", line), cell.id
+                assert re.fullmatch(r"Replaced .*[:.]|[+-]( .*)?", line), cell.id
         elif cell.source.startswith("#| answer"):  # the site has its own buttons
             assert "your package has the book's version" in second[0]["stdout"]
         elif "interact" in cell.metadata.get("tags", ()):  # the site has its own controls

@@ -23,6 +23,11 @@ from tests.work.support import (
 )
 
 
+def faults_in(report):
+    """Return a load's warnings, except that an edit of an earlier edition does not fit ours."""
+    return [each for each in report["warnings"] if "does not fit the current edition" not in each]
+
+
 class Site:
     """Has a method for each call in browser.mjs."""
 
@@ -65,7 +70,7 @@ class Site:
         before = self.state()
         self.save(path)
         self.clear()
-        assert self.load(path)["warnings"] == []
+        assert faults_in(self.load(path)) == []
         assert self.state() == before
         notebooks = transfer.read_work(path).notebooks
         for notebook in notebooks.values():
@@ -83,6 +88,7 @@ def started_site(folder):
     book = {"pages": NOTEBOOKS, "edition": editions.current().id, "cells": cells}
     runnable = [cell for cell in CELLS.values() if part_one.is_runnable(cell)]
     book |= {"titles": NOTEBOOKS, "omitted": [], "names": cell_names.names_of(runnable, FOLDER)}
+    book["sections"] = cell_names.section_starts(runnable, FOLDER)
     book["checks"] = list(checks.checks_in(runnable))
     (folder / "book.json").write_text(json.dumps(book))
     script = folder / "browser.mjs"

@@ -21,7 +21,7 @@ from kcm_lite.notebook._chapters.folder import Folder
 from kcm_lite.sim import Sandbox
 from tests.support.trials import trials
 from tests.work.released import SAVED_WORK, STORAGE
-from tests.work.site import Site, started_site
+from tests.work.site import Site, faults_in, started_site
 from tests.work.support import (
     CELLS,
     MINE,
@@ -35,10 +35,15 @@ from tests.work.support import (
     written,
 )
 from tests.work.tools import several
-from tests.workbook.support import released_notebooks, released_solution, released_source
+from tests.workbook.support import (
+    released_notebooks,
+    released_solution,
+    released_source,
+    tried_editions,
+)
 
 pytestmark = pytest.mark.slow
-each_release = pytest.mark.parametrize("edition", editions.released(), ids=lambda e: e.release)
+each_release = pytest.mark.parametrize("edition", tried_editions(), ids=lambda e: e.release)
 
 
 @pytest.fixture(scope="module")
@@ -55,7 +60,7 @@ def site(node):
 
 @pytest.mark.parametrize("path", SAVED_WORK, ids=lambda path: path.stem)
 def test_released_work_loads(site, path):
-    assert site.load(path)["warnings"] == []
+    assert faults_in(site.load(path)) == []
     drafts = site.drafts()
     assert drafts.pop("your-rolling-update")["reset"]
     assert drafts.keys() == SAVED_WORK[path].keys()
@@ -244,6 +249,8 @@ def test_an_answer_that_the_book_no_longer_calls_still_works_in_jupyter(site, tm
     site.write("feature-events", {"code": code, "base": base, "edition": old.id})
     site.write("slow-start", draft("slow-start"))
     transfer.read_work(site.save(tmp_path / "work.zip")).write(tmp_path / "saved")
+    (warning,) = site.load(tmp_path / "work.zip")["warnings"]
+    assert "Events”, but the package does not use that code" in warning
     folder = Folder(tmp_path / "saved")
     workbook = folder.for_run(Page(7, folder.read(7)), "").only(MANAGER_CHAPTERS)
     with package.loaded(workbook.exported(len(workbook.cells) - 1)):

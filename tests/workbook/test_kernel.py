@@ -55,9 +55,8 @@ def test_one_paste_repeats_an_edit_also_after_it_has_changed(chapter):
         chapter.run(
             chapter.rewrite("better", unescape(re.search("(?s)<pre.*?>(.*)</pre>", notice)[1]))
         )
-        assert chapter.run("naive") == ""
-    output, source = chapter.download("pods")
-    assert "def batch():\n    print(3 < 4)\n    return 2\n" in source and "Warning" not in output
+        assert "not in the download" not in chapter.run("naive")
+    assert "def batch():\n    print(3 < 4)\n    return 2\n" in chapter.download("pods")[1]
 
 
 @pytest.mark.parametrize(

@@ -139,6 +139,18 @@ def test_a_line_is_not_placed_where_its_variable_is_undefined(later):
     assert repeated(book, cells, "a") == (cells, ["b"])
 
 
+def test_a_variable_is_not_renamed_where_the_later_version_has_another_use_of_it():
+    book = [exported("a", FIRST), exported("b", FIRST.replace("z = 3", "z = x"))]
+    cells = with_drafts(book, {"a": FIRST.replace("x", "w")})
+    assert repeated(book, cells, "a") == (cells, ["b"])
+
+
+def test_deleting_a_line_that_the_later_version_has_reworded_needs_the_readers_hand():
+    cells = with_drafts(SMALL[:2], {"a": FIRST.replace("    y = g(20)\n", "")})
+    assert repeated(SMALL, cells, "a") == (cells, ["b"])
+    assert not lost_edits(SMALL, with_drafts(cells, {"b": SECOND.replace("y = g(20, a)", "")}))
+
+
 def test_an_answer_is_named_as_the_downloaded_version_and_is_never_changed():
     edit = TEXTS["first-count"].replace("async def count_pods", "# MINE\nasync def count_pods")
     answer = book_answer(4)

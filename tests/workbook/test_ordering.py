@@ -139,6 +139,11 @@ def test_a_docstring_stays_below_a_constant_that_replaces_another():
     assert 'LIMIT = 3\n"""Its meaning."""\n\nOTHER = 2' in source
 
 
+def test_a_closing_comment_stays_when_the_function_below_it_is_replaced():
+    block = "# fmt: off\nLIMIT  =  1\n# fmt: on"
+    assert block in pods_with(f"{block}\n\n\ndef f(): return 1", "def f(): return 2").source()
+
+
 def test_an_edit_inside_a_function_does_not_rearrange_the_file():
     def edited(text):
         return text.replace("\n    return ", "\n    print()\n    return ")

@@ -20,7 +20,8 @@ def repeated(
     Returns:
         ``versions`` has the IDs of all cells with a later version, and ``drafts`` has the new
         drafts by ID. ``byHand`` lists the other cells that lack an edit, each with the ``name`` of
-        the definition and the reader's ``lines``. ``error`` is set if the result does not load.
+        the definition, the reader's ``lines``, and whether that version ``isDownloaded``.
+        ``error`` is set if the result does not load.
 
     Raises:
         CellError: One of those cells has a draft from an earlier edition.
@@ -42,7 +43,12 @@ def repeated(
         "versions": [cell.id for cell in result.versions],
         "drafts": {each: {"code": code, "base": bases[each]} for each, code in new.items()},
         "byHand": [
-            {"id": each.version.cell.id, "name": each.version.name, "lines": each.lines}
+            {
+                "id": each.version.cell.id,
+                "name": each.version.name,
+                "lines": each.lines,
+                "isDownloaded": each.version in result.lacking,
+            }
             for each in result.by_hand
         ],
         "error": _first_error(after, new),

@@ -13,9 +13,10 @@ import { ask, runner, work } from "./page.mjs";
 /**
  * @import { Draft } from "../work/store.mjs"
  * @import { Item, Message } from "./page.mjs"
- * @typedef {{ id: string, name: string, lines: string }} ByHand
+ * @typedef {{ id: string, name: string, lines: string, isDownloaded: boolean }} ByHand
  * @typedef {object} Repeated What the last press has done.
  * @property {string[]} texts The edited cell's text at each press, newest first.
+ * @property {string[]} textsBefore Those that remain after Undo.
  * @property {string[]} versions The cells with a later version.
  * @property {number} [state] The digest of those cells and the edited one afterward.
  * @property {{ id: string, code: string, before?: Draft }[]} changes What Undo needs.
@@ -24,7 +25,7 @@ import { ask, runner, work } from "./page.mjs";
  */
 
 const MAX_TEXTS = 10;
-const NOTHING = { texts: [], versions: [], changes: [], byHand: [], error: "" };
+const NOTHING = { texts: [], textsBefore: [], versions: [], changes: [], byHand: [], error: "" };
 const NO_STORAGE = "Nothing has changed, because this browser's storage for the site is full or blocked.";
 
 /** @param {string} id */
@@ -73,7 +74,7 @@ export class RepeatNotice {
     const record = recordOf(this.#id);
     const code = codeInUse(this.#id);
     const isCurrent = record.state === stateOf([this.#id, ...record.versions]);
-    const hasChanged = record.state !== undefined && code !== undefined && code !== record.texts[0];
+    const hasChanged = record.texts.length > 0 && code !== undefined && code !== record.texts[0];
     let text = warning;
     if (isCurrent) text = `${reportOf(record)} ${nextStep}`.trim();
     else if (hasChanged) text ||= "You have changed this cell since you repeated its edit.";
@@ -117,21 +118,22 @@ export class RepeatNotice {
     const texts = [...new Set([used[this.#id], ...last.texts])].slice(0, MAX_TEXTS);
     const state = stateOf([this.#id, ...versions]);
     // A press that changes nothing must not take away the way back from the one before it.
-    work.store.set(keyOf(this.#id), { texts, versions, state, changes: changes.length ? changes : last.changes, byHand, error });
+    const forUndo = changes.length ? { changes, textsBefore: last.texts } : {};
+    work.store.set(keyOf(this.#id), { ...last, ...forUndo, texts, versions, state, byHand, error });
     announceReplacement();
     (this.#undoButton.hidden ? this.#text.querySelector("a") : this.#undoButton)?.focus({ preventScroll: true });
     return "";
   }
 
   #undo() {
-    const { texts, changes } = recordOf(this.#id);
+    const { texts, textsBefore, changes } = recordOf(this.#id);
     const editedSince = changes.filter(({ id, code }) => (codeInUse(id) ?? code) !== code);
     const undone = changes.filter((change) => !editedSince.includes(change));
     if (!work.store.replaceAll(new Map(undone.map(({ id, before }) => [work.keyOf(id), before])))) {
       this.#status.textContent = NO_STORAGE;
       return;
     }
-    work.store.set(keyOf(this.#id), { texts });
+    work.store.set(keyOf(this.#id), { texts: editedSince.length ? texts : textsBefore });
     const kept = `Undone, except in ${listOf(editedSince.map(({ id }) => id))}, which you have edited since.`;
     this.#status.replaceChildren(...(editedSince.length ? withLinks(kept) : []));
     announceReplacement();
@@ -144,7 +146,10 @@ function reportOf({ changes, byHand, error }) {
   const sentences = [];
   const repeated = changes.filter(({ id, code }) => codeInUse(id) === code).map(({ id }) => id);
   if (repeated.length) sentences.push(`Your edit is repeated in ${listOf(repeated)}.`);
-  if (byHand.length) sentences.push(`It cannot be merged into ${listOf(byHand.map(({ id }) => id))}. Follow each link, and make the change by hand.`);
+  const needed = byHand.filter(({ isDownloaded }) => isDownloaded).map(({ id }) => id);
+  const others = byHand.map(({ id }) => id).filter((id) => !needed.includes(id));
+  if (needed.length) sentences.push(`To get your edit into the download, make it by hand in ${listOf(needed)}, which shows your lines.`);
+  if (others.length) sentences.push(`It cannot be merged into ${listOf(others)}, but the download does not need it there.`);
   if (error) sentences.push("Correct this error, or undo the repeat.");
   return sentences.join(" ") || "No later version lacks your lines.";
 }

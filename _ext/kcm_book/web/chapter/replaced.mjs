@@ -21,7 +21,9 @@ function hasEdit(name, draft, later) {
   const textIn = (code) => definitionsIn(code ?? "").get(name);
   const base = textIn(draft.base) ?? "";
   const mine = lineChanges(base, textIn(draft.code) ?? "");
-  const theirs = lineChanges(textIn(later.base) ?? base, textIn(later.code) ?? "");
+  let theirs = lineChanges(textIn(later.base) ?? base, textIn(later.code) ?? "");
+  // The book may have moved the line that the reader has changed into a helper.
+  if (textIn(later.base) && Math.min(...mine.values()) < 0) theirs = lineChanges(later.base ?? "", later.code);
   return mine.size > 0 && [...mine].every(([line, count]) => (theirs.get(line) ?? 0) / count >= 1);
 }
 
@@ -41,7 +43,7 @@ export function warningAbout(id, lastVersions, drafts) {
     const versions = later.filter((cell) => cell.id === lastVersions[name] || definitionsIn(drafts.get(cell.id)?.code ?? "").has(name));
     const downloaded = versions.find(({ kind }) => kind === "blank") ?? versions.at(-1);
     if (downloaded && !hasEdit(name, draft, drafts.get(downloaded.id))) {
-      sentences.push(`The download has the later version of ${name} from ${work.filenameOf(downloaded.id)}.`);
+      sentences.push(`Your edit to ${name} is not in the download, which has the version in ${work.filenameOf(downloaded.id)}.`);
     }
   }
   return sentences.join(" ");
