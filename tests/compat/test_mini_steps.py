@@ -1,5 +1,9 @@
 """A Deployment controller that is made of the released steps still works."""
 
+from importlib import import_module
+
+import pytest
+
 from kcm_lite import Sandbox, workload
 from kcm_lite.mini import deployment as deployments
 from kcm_lite.mini.manager import run
@@ -39,3 +43,21 @@ def test_they_scale_roll_out_and_report():
         progressing = condition(sandbox.read("deployment/web"), "Progressing")
     assert sizes == {1: 0, 2: 3}
     assert progressing["reason"] == "NewReplicaSetAvailable"
+
+
+@pytest.mark.parametrize(
+    ("module", "home", "names"),
+    [
+        ("deployment", "rollout", "roll_out scale_only stop_old_pods DESIRED_REPLICAS"),
+        ("deployment", "progress", "count_replicas report_deployment"),
+        ("leaderelection", "objects", "key_of"),
+        ("manager", "controller", "Controller"),
+        ("progress", "controller", "Controller"),
+        ("rollout", "client", "Client"),
+        ("__main__", "leaderelection", "release_lease"),
+    ],
+)
+def test_a_module_still_has_the_names_that_it_used_to_import(module, home, names):
+    importer = import_module(f"kcm_lite.mini.{module}")
+    for name in names.split():
+        assert getattr(importer, name) is getattr(import_module(f"kcm_lite.mini.{home}"), name)
