@@ -38,6 +38,7 @@ def save_editor(browser: Browser, path: Path) -> None:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         page = browser.new_page(viewport={"width": 1280, "height": 560}, device_scale_factor=1.5)
         page.goto(f"http://127.0.0.1:{server.server_port}/book/7_run_your_manager.html")
+        page.get_by_text("Show the task").first.click()
         page.get_by_role("button", name="My manager").click()
         cell = page.locator("#cell-feature-events")
         cell.get_by_role("button", name="Start from my code").click()

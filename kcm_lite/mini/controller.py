@@ -70,6 +70,8 @@ def status_differs(obj: Object, fields: Object) -> bool:
     status = obj.get("status", {})
     for name, value in fields.items():
         stored = status.get(name)
+        if omits_zeros and isinstance(value, dict):
+            value = {key: each for key, each in value.items() if each != []}
         if omits_zeros and not stored and not value:
             continue
         if stored != value:

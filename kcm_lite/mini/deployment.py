@@ -5,14 +5,16 @@ import hashlib
 import json
 
 from .client import Client
-from .controller import Controller
+from .controller import Controller, update_status
 from .informer import Informers
 from .objects import (
     Object,
     annotation,
     changed,
+    condition,
     is_terminating,
     owner_key,
+    timestamp,
     with_annotations,
 )
 from .ownership import claim, owner_reference, watch_children
@@ -55,15 +57,18 @@ def template_of(obj: Object) -> Object:
     return changed(template, "metadata", labels=labels)
 
 
+def _oldest_first(rs: Object) -> tuple[str, str]:
+    """Return a sort key that never changes, so that every sync makes the same choice."""
+    return rs["metadata"]["creationTimestamp"], rs["metadata"]["name"]
+
+
 async def find_rollout(controller: Controller, deployment: Object) -> Rollout:
     """Claim the Deployment's ReplicaSets, and tell the new one from the old ones."""
     replica_sets = await claim(controller, deployment, "ReplicaSet")
     replica_sets.sort(key=creation_order)
 
-    new = None
-    for rs in replica_sets:
-        if template_of(rs) == template_of(deployment):
-            new = rs
+    matching = [rs for rs in replica_sets if template_of(rs) == template_of(deployment)]
+    new = min(matching, key=_oldest_first, default=None)
     old = [rs for rs in replica_sets if rs is not new]
     return Rollout(controller, deployment, old, new)
 
@@ -72,6 +77,23 @@ def is_scaling_event(rollout: Rollout) -> bool:
     """Return whether an active ReplicaSet was sized for another replica count."""
     active = active_replica_sets(rollout)
     return any(is_rescaled(rollout.deployment, rs) for rs in active)
+
+
+async def _reopen(rollout: Rollout) -> None:
+    """Report that a rollout is under way, if it has no old pods to show that."""
+    deployment = rollout.deployment
+    previous = condition(deployment, "Progressing")
+    was_complete = previous.get("reason") == "NewReplicaSetAvailable"
+    if not was_complete or status_counters(rollout)["replicas"] > 0:
+        return
+
+    now = timestamp(rollout.controller.client.now())
+    reopened = previous | {"reason": "ReplicaSetUpdated", "lastUpdateTime": now}
+    conditions = list(deployment["status"]["conditions"])
+    conditions[conditions.index(previous)] = reopened
+    rollout.deployment = await update_status(
+        rollout.controller, deployment, conditions=conditions
+    )
 
 
 def template_hash(deployment: Object) -> str:
@@ -145,6 +167,7 @@ async def ensure_new(rollout: Rollout) -> Object:
     """
     client = rollout.controller.client
     if rollout.new is None:
+        await _reopen(rollout)  # first, because a crash could follow the creation
         manifest = new_replica_set(rollout.deployment)
         rollout.new = await client.create("ReplicaSet", manifest)
 

@@ -32,8 +32,10 @@ def new_parser(
     command = f"python -m {__package__}" if "__main__" in sys.argv[0] else None
     parser = argparse.ArgumentParser(command, allow_abbrev=False)
 
-    meaning = "the cluster to manage (required outside a pod)"
-    parser.add_argument("--kubeconfig", metavar="FILE", help=meaning)
+    path = defaults.get("--kubeconfig")
+    note = "default: %(default)s" if path else "required outside a pod"
+    meaning = f"the cluster to manage ({note})"
+    parser.add_argument("--kubeconfig", default=path, metavar="FILE", help=meaning)
 
     names = defaults.get("--controllers", ",".join(known))
     parser.add_argument(

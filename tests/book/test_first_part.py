@@ -134,10 +134,12 @@ RESULTS = {
     "job-remembers": r"created=3 succeeded=3",
     "job-crashes": r"update pods: created=2",
     "job-survives": r"^(.*created=1 succeeded=1.*\n){4}$",
-    "job-three-writes-plot": r"UID recorded(?s:.*)no finalizer.*\n.*stops(?s:.*)has had 1,",
+    "job-three-writes-plot": r"UID recorded.*\n.*no finalizer.*\n.*stops(.*\n){3}.*has had 1,",
     "job-lost-count": r"looks counted(?s:.*)although 1 did.* creates pod b(?s:.*)had 2, .*counts 1",
     "job-limit": r"False\n.*True",
     "deployment-progress": r"True\n.*True\n.*False",
+    "job-verdict-run": r"\[\]\n(.*\['active'\], conditions \['FailureTarget'\]\n){2}$",
+    "job-final-run": r"'stopping'.*\['FailureTarget'\]\n.*pods \[\].*'FailureTarget', 'Failed'",
     "job-stuck": r"^2 pods",
     "job-unstuck": r"^0 pods",
     "job-forever": r"^failed pods: created=5 .*\nrestarts: .*\ntime: .*\n$",
@@ -157,8 +159,9 @@ RESULTS = {
     "deployment-undo": r"ReplicaSet of app:2\.",
     "deployment-ignores-pause": r"paused: +{'app:3': 12}",
     "deployment-pauses-run": r"paused: +{'app:2': 12}\nresumed: {'app:3': 12}",
-    "deployment-scale-late": r"'app:broken': 40, 'app:2': 10",
-    "deployment-scale-early": r"'app:broken': 20, 'app:2': 30",
+    "deployment-scale-late": r"size 10 +size 40\nready pods: 10",
+    "deployment-scale-early": r"size 40, sized for 40 +-\n(?s:.*)size 20, .*\nready pods: 30",
+    "deployment-stuck-plot": r"stays at 5. The healthy one waits there too",
     "deployment-scale-stuck": r"^{'app:broken': 5, 'app:1': 8}",
     "deployment-scale-unstuck": r"^{'app:3': 12}",
     "deployment-no-status": r"^(app.* 0 conditions\n){2}$",
@@ -170,10 +173,10 @@ RESULTS = {
     "expectations-fixed-plot": r"with expectations created up to 10 pods",
     "expectations-delete": r"(?s)^(?=.*pods: 1 ).*deletes pod a again.*deletes pod c",
     "expectations-double": r"ran: 1, failures counted: 2",
-    "expectations-all-fixed": r"(?s)^(?!.*drops)(?=.*skips).*pods: 2 ",
+    "expectations-all-fixed": r"(?s)^(?!.*drops)(?!.*deletes.*deletes).*pods: 2 ",
     "expectations-counted-once": r"ran: 2, failures counted: 2",
-    "expectations-stale-job": r"ran: 2",
-    "expectations-current-job": r"ran: 1",
+    "expectations-stale-job": r"^(.*\n){3}.*=1 .*=0 .*no finalizer +creates 1\n(?s:.*)ran: 2",
+    "expectations-current-job": r"^(.*\n){3}.*=1 .*=0 .*no finalizer +is skipped\n.*ran: 1",
     "expectations-timeout": r"at 301 s.* watch: 1\.",
     "expectations-gap": r"replaced at 422 s",
     "expectations-resumed": r"replaced at 12[23] s",
@@ -338,8 +341,7 @@ def test_the_shares_of_the_proportional_solution_can_differ_from_the_full_manage
 
 
 def test_the_script_for_the_two_wheels_plots_the_readers_backoff(monkeypatch):
-    (text,) = [c.source for c in read(NOTEBOOKS[6]).cells if "## Reuse only" in c.source]
-    (script,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+    script = cell_source("7_run_your_manager", "closing-script")
     shown = []
     monkeypatch.setattr("plotly.io.show", shown.append)
     edited = [replace(c, source=c.source.replace("BASE = 10", "BASE = 30")) for c in EXPORTED]
@@ -347,3 +349,20 @@ def test_the_script_for_the_two_wheels_plots_the_readers_backoff(monkeypatch):
         exec(script, {})
     labels = [label.text for label in shown[0].layout.annotations]
     assert labels == [f"{seconds} s backoff" for seconds in (30, 60, 120, 240)]
+
+
+def test_the_methods_that_the_text_lists_are_those_of_the_collapsed_class():
+    text = cell_source("6_expectations", "expectations-changes-text")
+    (listing,) = re.findall(r"```python\n(.*)\n```", text, re.DOTALL)
+    *_, book = ast.parse(cell_source("6_expectations", "expect-changes")).body
+    methods = [m for m in book.body if getattr(m, "name", "") in ("expect", "change_observed")]
+    for method in methods:
+        del method.body[0]  # its docstring
+    assert [*map(ast.unparse, ast.parse(listing).body)] == [*map(ast.unparse, methods)]
+
+
+def test_the_table_of_features_has_their_headings_and_each_is_folded():
+    text = "\n".join(c.source for c in read(NOTEBOOKS[6]).cells if c.cell_type == "markdown")
+    rows = re.findall(r"^\| \[(.*)\]\(#.*\) \| (\w+) \|", text, re.MULTILINE)
+    folded = re.findall(r"^### (.*)\n\n\*\*(\w+)\.\*\*.*\n\n<!-- fold: ", text, re.MULTILINE)
+    assert len(rows) == 5 and rows == folded

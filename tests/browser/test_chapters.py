@@ -103,6 +103,7 @@ def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader,
     reader.open(3)
     reader.edit("slow-start", *ONE_TOO_FEW)
     reader.open(7)
+    reader.unfold("feature-suspend")
     reader.edit("feature-suspend", "# Replace", 'SUPPORTED.add("suspend")  # Replace')
     reader.open(8)
     reader.edit("website-crd", "nginx:1.27", "httpd:2.4")
@@ -190,7 +191,7 @@ def test_an_answer_that_the_book_no_longer_calls_is_named_kept_and_saved(reader,
     key = f"kcm-draft:{reader.folder}#feature-events"
     reader.page.evaluate("(args) => localStorage.setItem(...args)", [key, draft])
     reader.page.reload()
-    cell = reader.cell("feature-events")
+    cell = reader.unfold("feature-events")
     assert "Events”, but the package does not use that code" in cell.run()
     project, output = download_project(reader, "closing-project", tmp_path)
     assert "your earlier edition" in output

@@ -213,7 +213,7 @@ def test_a_whole_check_is_remembered_until_its_code_changes(under_a_sub_path):
 
     reader.open(7)
     assert "follows" not in reader.cell("closing-stories").root.inner_text()
-    feature = reader.cell("feature-events")
+    feature = reader.unfold("feature-events")
     feature.code.fill("# My first attempt")
     feature.button("Start from my code").click()
     feature.button("Earlier versions").wait_for()

@@ -8,17 +8,18 @@ import argparse
 import json
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 from kcm_lite import __version__
 from tests.differential.__main__ import compare
-from tests.differential.cluster import status_is
+from tests.differential.cluster import conditions, status_is
 from tests.differential.managers import MINI
 from tests.differential.run import failure, run_both
 from tests.differential.stories.jobs import exiting, finished
 from tests.differential.story import Story, all_stories
-from tests.differential.workloads import pod_writes, ready_pods
-from tests.support.manifests import job
+from tests.differential.workloads import pod_writes, ready_pods, rolled_out
+from tests.support.manifests import deployment, job, replica_set
 
 SHARED = (
     "replica_set_replaces_a_pod",
@@ -75,11 +76,51 @@ def job_scales_down_and_times_out(cluster):
     return finished(cluster), pod_writes(cluster)
 
 
+def rollout_from_zero_stalls(cluster):
+    """A Deployment without pods gets replicas and a broken image, and exceeds its deadline."""
+    cluster.create(deployment(0))
+    rolled_out(cluster, "Deployment", "web", 0)
+    edit = deployment(3, image="unready:2", progressDeadlineSeconds=2)
+    cluster.patch("Deployment", "web", {"spec": edit["spec"]})
+    cluster.wait_for("Deployment", "web", status_is(updatedReplicas=3))
+    stalled = cluster.wait_for(
+        "Deployment", "web", lambda found: "False" in conditions(found)["Progressing"]
+    )
+    return conditions(stalled), pod_writes(cluster)
+
+
+def oldest_matching_replica_set_is_new(cluster):
+    """A Deployment adopts two ReplicaSets that have its template, and keeps the older one's pods."""
+    for name, replicas in (("older", 2), ("newer", 0)):
+        orphan = replica_set(replicas)
+        labels = {"app": "web", "pod-template-hash": name}
+        orphan["metadata"] = {"name": name, "labels": labels}
+        orphan["spec"]["selector"] = {"matchLabels": labels}
+        orphan["spec"]["template"]["metadata"] = {"labels": labels}
+        cluster.create(orphan)
+        ready_pods(cluster, 2)
+        time.sleep(1)  # a creationTimestamp has whole seconds
+    cluster.create(deployment(2))
+    rolled_out(cluster, "Deployment", "web", 2)
+    sizes = {rs["metadata"]["name"]: rs["spec"]["replicas"] for rs in cluster.list("ReplicaSet")}
+    return sizes, pod_writes(cluster)
+
+
+OWN = {
+    plain_job_completes: "job-controller",
+    work_queue_job_completes: "job-controller",
+    job_scales_down_and_times_out: "job-controller",
+    rollout_from_zero_stalls: "deployment-controller",
+    oldest_matching_replica_set_is_new: "deployment-controller",
+}
+"""The stories that only the small manager plays, each with its controller."""
+
+
 def stories():
     by_name = {story.name: story for story in all_stories()}
-    own = (plain_job_completes, work_queue_job_completes, job_scales_down_and_times_out)
     return [by_name[name] for name in SHARED] + [
-        Story(play.__name__, "mini", ("job-controller",), False, False, play) for play in own
+        Story(play.__name__, "mini", (controller,), False, False, play)
+        for play, controller in OWN.items()
     ]
 
 

@@ -2,11 +2,14 @@
 
 import pytest
 
+from kcm_lite.mini.deployment import revision
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.objects import condition
 from kcm_lite.mini.options import new_config
 from kcm_lite.mini.pods import is_active, is_ready
 from kcm_lite.notebook import workload
+from kcm_lite.sim import Sandbox
+from kcm_lite.trace import ApiWrite
 
 WEB = "deployment/web"
 
@@ -155,3 +158,114 @@ def test_a_pause_gets_a_warning_unless_the_sizes_add_up_to_the_maximum(deploy, s
     sandbox.run_for(5)
     assert sizes(sandbox) == {"app:1": 2, "app:broken": 1}
     assert bool(sandbox.read_all("events")) == warns
+
+
+def progress(sandbox):
+    return condition(sandbox.read(WEB), "Progressing")["reason"]
+
+
+@pytest.mark.parametrize("strategy", ["RollingUpdate", "Recreate"])
+@pytest.mark.parametrize(
+    ("image", "outcome"),
+    [("app:2", "NewReplicaSetAvailable"), ("app:broken", "ProgressDeadlineExceeded")],
+)
+def test_a_rollout_from_zero_replicas_is_complete_only_with_its_pods(
+    deploy, strategy, image, outcome
+):
+    spec = {"strategy": {"type": strategy}, "progressDeadlineSeconds": 30}
+    sandbox = deploy(0, **spec)
+    sandbox.apply(workload("Deployment", "web", replicas=3, image=image, **spec))
+    sandbox.run_for(2)
+    assert progress(sandbox) == "ReplicaSetUpdated"
+    sandbox.run_for(40)
+    assert progress(sandbox) == outcome
+
+
+def count_writes(sandbox, agent):
+    return sum(write.code < 300 for write in sandbox.trace.of(ApiWrite, agent=agent))
+
+
+@pytest.mark.parametrize("write", range(1, 7))
+def test_a_crash_does_not_hide_a_rollout_from_zero_replicas(deploy, write):
+    sandbox = deploy(0)
+    earlier = count_writes(sandbox, "manager-1")
+    sandbox.inject({"fault": "crashManager", "afterWrite": earlier + write})
+    sandbox.apply(workload("Deployment", "web", replicas=3, image="app:broken"))
+    sandbox.run_for(700)
+    assert count_writes(sandbox, "manager-1") == earlier + write
+    assert progress(sandbox) == "ProgressDeadlineExceeded"
+
+
+def test_scaling_up_from_zero_is_not_a_rollout(deploy):
+    sandbox = deploy(0)
+    roll_out(sandbox, "app:broken")
+    sandbox.scale(WEB, 3)
+    sandbox.run_for(700)
+    assert progress(sandbox) == "NewReplicaSetAvailable"
+
+
+def orphan(name, replicas):
+    """Return a ReplicaSet that has the template of the Deployment."""
+    rs = workload("ReplicaSet", "web", replicas=replicas)
+    labels = {"app": "web", "pod-template-hash": name}
+    rs["metadata"] |= {"name": name, "labels": labels}
+    rs["spec"]["selector"] = {"matchLabels": labels}
+    rs["spec"]["template"]["metadata"]["labels"] = labels
+    return rs
+
+
+@pytest.mark.parametrize(("first", "second", "seconds"), [("b", "a", 5), ("a", "b", 0)])
+def test_the_oldest_matching_replica_set_is_the_new_one(start, first, second, seconds):
+    """Within one second, the name decides."""
+    sandbox = start(orphan(first, 2))
+    sandbox.run_for(seconds)
+    sandbox.apply(orphan(second, 0))
+    sandbox.run_for(10)
+    sandbox.apply(workload("Deployment", "web", replicas=2))
+    sandbox.run_for(60)
+    found = {rs["metadata"]["name"]: rs["spec"]["replicas"] for rs in sandbox.read_all("rs")}
+    assert found == {first: 2, second: 0}
+    assert sandbox.created("pods") == 2
+    assert revision(sandbox.read(f"rs/{first}")) == 1
+
+
+def test_deviations_a_pause_postpones_the_revision_and_min_ready_seconds(deploy):
+    sandbox = deploy(1)
+    roll_out(sandbox, "app:2")
+    sandbox.patch(WEB, {"spec": {"paused": True, "minReadySeconds": 7}})
+    roll_out(sandbox, "app:1")
+    paused = by_image(sandbox)["app:1"]
+    sandbox.rollout.resume(WEB)
+    sandbox.run_for(5)
+    resumed = by_image(sandbox)["app:1"]
+    assert (revision(paused), paused["spec"].get("minReadySeconds")) == (1, None)
+    assert (revision(resumed), resumed["spec"].get("minReadySeconds")) == (3, 7)
+
+
+def test_deviations_an_edit_to_the_new_replica_sets_template_blocks_every_sync(deploy):
+    sandbox = deploy(1)
+    sandbox.set_image("rs/" + by_image(sandbox)["app:1"]["metadata"]["name"], {"app": "app:2"})
+    sandbox.run_for(60)
+    assert sizes(sandbox) == {"app:2": 1}
+    assert "already exists" in sandbox.log[-1][2]
+    sandbox.delete("rs/" + by_image(sandbox)["app:2"]["metadata"]["name"])
+    sandbox.run_for(60)
+    assert sizes(sandbox) == {"app:1": 1}
+
+
+@pytest.mark.parametrize(("small", "running"), [(True, {"app:1", "app:3"}), (False, {"app:1"})])
+def test_deviations_recreate_does_not_wait_for_the_pods_of_a_pruned_replica_set(small, running):
+    profile = {"readyAfter": 5, "overrides": [{"match": {"index": 1}, "terminationGrace": 30}]}
+    strategy = {"rollingUpdate": {"maxUnavailable": 1}}
+    controllers = [] if small else ["deployment", "replicaset"]
+    with Sandbox(profile=profile, controllers=controllers) as sandbox:
+        if small:
+            sandbox.start(run, new_config())
+        sandbox.apply(workload("Deployment", "web", strategy=strategy, revisionHistoryLimit=0))
+        sandbox.run_for(10)
+        roll_out(sandbox, "app:2", seconds=2)
+        sandbox.patch(WEB, {"spec": {"strategy": {"type": "Recreate", "rollingUpdate": None}}})
+        sandbox.run_for(10)
+        roll_out(sandbox, "app:3", seconds=10)
+        pods = sandbox.read_all("pods")
+    assert {pod["spec"]["containers"][0]["image"] for pod in pods} == running

@@ -3,7 +3,7 @@
 import pytest
 
 from kcm_lite import workload
-from kcm_lite.mini.controller import Controller
+from kcm_lite.mini.controller import Controller, status_differs
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.objects import condition
 from kcm_lite.mini.options import new_config
@@ -87,3 +87,17 @@ def test_both_conditions_of_a_success_have_its_reason(start):
     conditions = sandbox.read("job/report")["status"]["conditions"]
     reasons = {each["type"]: each["reason"] for each in conditions}
     assert reasons == dict.fromkeys(["SuccessCriteriaMet", "Complete"], "CompletionsReached")
+
+
+@pytest.mark.parametrize(
+    ("version", "uids", "differs"),
+    [
+        ("batch/v1", {"succeeded": ["a"], "failed": []}, False),
+        ("batch/v1", {"succeeded": ["a"], "failed": ["b"]}, True),
+        ("batch/v1", {"succeeded": [], "failed": []}, True),
+        ("example.com/v1", {"succeeded": ["a"], "failed": []}, True),  # it keeps empty lists
+    ],
+)
+def test_an_empty_list_of_uids_is_the_same_as_an_omitted_one(version, uids, differs):
+    job = {"apiVersion": version, "status": {"uncountedTerminatedPods": {"succeeded": ["a"]}}}
+    assert status_differs(job, {"uncountedTerminatedPods": uids}) == differs

@@ -41,6 +41,15 @@ def test_a_caller_can_replace_the_defaults_but_a_flag_wins():
     assert (config.lease, config.qps, config.burst) == (lease, 1, 3)
 
 
+def test_a_caller_can_give_the_kubeconfig_a_default(capsys):
+    defaults = {"--kubeconfig": "100%.yaml"}
+    assert new_config(defaults=defaults).kubeconfig == "100%.yaml"
+    assert new_config("--kubeconfig=other", defaults=defaults).kubeconfig == "other"
+    with pytest.raises(SystemExit):
+        new_config("--help", defaults=defaults)
+    assert "(default: 100%.yaml)" in " ".join(capsys.readouterr().out.split())
+
+
 def test_repeated_controllers_flags_add_up_and_replace_the_default():
     flags = "--controllers=replicaset", "--controllers=deployment"
     defaults = {"--controllers": "job"}

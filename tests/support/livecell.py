@@ -128,6 +128,14 @@ class Reader:
     def show_book_version(self):
         self.page.get_by_role("button", name="Show the book's version").click()
 
+    def unfold(self, cell_id):
+        """Open the folded section that has a cell, if there is one, and return the cell."""
+        cell = self.cell(cell_id)
+        closed = self.page.locator(".kcm-appendix:not([open])").filter(has=cell.root)
+        if closed.count():
+            closed.locator("> summary").click()
+        return cell
+
     def edit(self, cell_id, old, new):
         cell = self.cell(cell_id)
         if cell.root.is_hidden():

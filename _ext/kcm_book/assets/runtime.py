@@ -64,7 +64,7 @@ RARE_IN_PACKAGE = re.compile(
     )""",
     re.VERBOSE,
 )
-"""Matches the paths of modules that the first part does not import."""
+"""Matches the paths of modules that the first part imports only for ``plot``, if at all."""
 RARE_IN_STDLIB = re.compile(
     r"""encodings/(cp(?!437)|iso|koi|mac) | (
         _pydatetime | _pyio | _pyrepl | bdb | configparser | ctypes | doctest | ftplib
