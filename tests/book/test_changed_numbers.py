@@ -21,6 +21,12 @@ CHANGES = [
         r"^  4 s: .*\[\]\n 15 s: .*'FailureTarget'\]\n 45 s: .*'Failed'\]",
     ),
     (
+        "job-final-run",
+        "job-verdict-run",
+        ("sleep 1000", "sleep 5"),
+        r"^(.*pods \['Succeeded'\].*'Complete'\]\n){3}$",
+    ),
+    (
         "deployment-scale-early",
         "deployment-scale-late",
         (RESCALE, 'replicas=4, image="app:7"'),

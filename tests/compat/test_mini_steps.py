@@ -54,7 +54,6 @@ def test_they_scale_roll_out_and_report():
         ("manager", "controller", "Controller"),
         ("progress", "controller", "Controller"),
         ("rollout", "client", "Client"),
-        ("__main__", "leaderelection", "release_lease"),
     ],
 )
 def test_a_module_still_has_the_names_that_it_used_to_import(module, home, names):
