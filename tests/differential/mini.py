@@ -90,7 +90,7 @@ def rollout_from_zero_stalls(cluster):
 
 
 def oldest_matching_replica_set_is_new(cluster):
-    """A Deployment adopts two ReplicaSets that have its template, and keeps the older one's pods."""
+    """A Deployment adopts two ReplicaSets with its template, and keeps the older one's pods."""
     for name, replicas in (("older", 2), ("newer", 0)):
         orphan = replica_set(replicas)
         labels = {"app": "web", "pod-template-hash": name}
