@@ -1,6 +1,7 @@
 """What the output of ``kubectl get -o yaml`` means to simulate, a Cluster and a Sandbox."""
 
 import json
+import re
 
 import pytest
 
@@ -13,7 +14,7 @@ from kcm_lite.sim.report.deployments import measure
 from kcm_lite.sim.scenario.run import run_scenario
 from tests.support.library import JOB, WEB, cluster_after, job, new_cluster, web, with_pod_spec
 from tests.support.manifests import pod_with
-from tests.support.simulate import container, save, simulate
+from tests.support.simulate import container, save, simulate, simulate_scenario
 
 CRON_JOB = {"apiVersion": "batch/v1", "kind": "CronJob", "name": "nightly", "uid": "2"}
 
@@ -220,7 +221,7 @@ def test_a_saved_job_runs_again(manager, form, kinds, caplog):
     cluster = new_cluster(save("job.yaml", items) if form == "file" else items, manager)
     assert cluster.wait(JOB, "Failed") > 0
     assert cluster.created("pods") == 3
-    assert not caplog.text
+    assert len(caplog.records) == caplog.text.count("pass resume=True") == kinds.count("Pod")
 
 
 def test_a_saved_job_with_a_new_command_can_fail():
@@ -431,3 +432,225 @@ def test_an_object_without_a_status_is_not_compared():
     saved = dump_of(web())[3]
     del saved["status"]
     assert not differences(simulate([saved]))
+
+
+# ---- a dump gets its cluster's verdict
+
+
+def only(items, *kinds):
+    return [item for item in items if item["kind"] in kinds]
+
+
+def waiting_dump(reason, replicas=1):
+    """Return a Deployment that has rolled out, and whose first pod has failed since."""
+    items = dump_of(web(replicas), 20)
+    items[0]["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
+    items[0]["status"]["containerStatuses"][0]["state"] = {"waiting": {"reason": reason}}
+    for owner in items[replicas:]:
+        owner["status"] |= {"readyReplicas": replicas - 1, "availableReplicas": replicas - 1}
+    digest = items[0]["metadata"]["labels"]["pod-template-hash"]
+    return json.loads(json.dumps(items).replace(digest, "real"))
+
+
+def stuck(items, *options):
+    return simulate(items, "--fail-on", "stuck", *options)
+
+
+@pytest.mark.parametrize("reason", ["CrashLoopBackOff", "ImagePullBackOff"])
+@pytest.mark.parametrize("kinds", [["Pod"], ["Pod", "Deployment"]])
+def test_a_pod_without_its_owner_stays_broken(reason, kinds):
+    items = only(waiting_dump(reason), *kinds)
+    report = stuck(items, "--until", "30")
+    assert report.code == 1 and "standalone pod" in report.err
+    assert not report.object("Pod", items[0]["metadata"]["name"])["status"]["containerStatuses"][0][
+        "ready"
+    ]
+
+
+def test_a_new_image_cures_a_pod_whose_replica_set_is_missing():
+    items = only(waiting_dump("ImagePullBackOff"), "Pod", "Deployment")
+    assert stuck(items, "--set-image", "app:2").code == 0
+
+
+def test_a_ready_retry_of_a_job_does_not_fail():
+    fails_once = {"overrides": [{"match": {"index": 1}, "exit": {"after": 1, "code": 1}}]}
+    report = stuck(dump_of(job("sleep 60", backoffLimit=1), 30, profile=fails_once))
+    status = report.object("Job", "report")["status"]
+    assert (report.code, status["succeeded"], status["failed"]) == (0, 1, 1)
+
+
+@pytest.mark.parametrize(
+    ("reason", "finding"),
+    [("CrashLoopBackOff", "crash loop"), ("ImagePullBackOff", "has not recovered")],
+)
+def test_a_finished_rollout_has_no_deadline(reason, finding):
+    report = stuck(waiting_dump(reason, 3), "--until", "700")
+    assert report.code == 1 and finding in report.err
+    assert report.verdict("Deployment/web")["state"] == "finished"
+    assert "ProgressDeadlineExceeded" not in report.out
+
+
+@pytest.mark.parametrize("manager", ["full", "small"])
+def test_a_finished_rollout_has_no_deadline_in_the_library(manager):
+    items = waiting_dump("CrashLoopBackOff", 3)
+    broken = {"match": {"name": items[0]["metadata"]["name"]}, "neverReady": True}
+    with cluster_after(items, 700, manager, profile={"overrides": [broken]}) as cluster:
+        status = cluster.read(WEB)["status"]
+    assert status["readyReplicas"] == 2
+    assert "NewReplicaSetAvailable" in [condition["reason"] for condition in status["conditions"]]
+
+
+@pytest.mark.parametrize("option", ["--fail=100%", "--duration=5", "--exit-code=1"])
+def test_an_option_says_that_its_job_has_finished(option):
+    items = dump_of(job("true", backoffLimit=0), 20)
+    assert "to run it again, remove its status" in simulate(items, option).out
+    del items[-1]["status"]
+    again = simulate(items, option)
+    assert again.verdict("Job/report")["pods"] == 1 and "had finished" not in again.out
+
+
+@pytest.mark.parametrize(
+    "manifest",
+    [
+        web(1),
+        *(workload(kind, "db") for kind in ("StatefulSet", "DaemonSet", "ReplicaSet")),
+        job(),
+        pod_with(),
+    ],
+    ids=lambda manifest: manifest["kind"],
+)
+@pytest.mark.parametrize("state", ["unready", "unschedulable"])
+def test_every_option_that_a_note_advises_is_accepted(manifest, state):
+    options = {"profile": {"neverReady": True}}
+    if state == "unschedulable":
+        options = {"node": {"allocatable": {"pods": "0"}}}
+    items = [*dump_of(manifest, 20, **options), workload("Deployment", "other")]
+    (note,) = differences(simulate(items))
+    assert follow(note, items)
+
+
+def follow(note, items):
+    """Try each option or setting that a note advises, and return how many there were."""
+    values = {"--fail-ready": "100%", "--fail": "100%", "--crash": "1", "--node-label": "a=b"}
+    target = re.findall(r"--target \S+", note)
+    advised = [flag for flag in re.findall(r"--[\w-]+", note) if flag != "--target"]
+    for flag in advised:
+        options = flag, values.get(flag, "1"), *" ".join(target).split()
+        report = simulate(items, *options, "--until", "1")
+        assert report.code == 0, report.err
+    if setting := re.search(r"set (\w+) in the kubelet section", note):
+        value = {"neverReady": True, "exit": {"after": 1, "code": 1}}[setting[1]]
+        assert simulate_scenario(*items, kubelet={setting[1]: value}).code == 0
+    return len(advised) + bool(setting)
+
+
+def test_a_running_job_says_that_its_success_is_assumed():
+    items = dump_of(job(), 20)
+    (note,) = (note for note in simulate(items).data["notes"] if "assumed to succeed" in note)
+    assert follow(note, items)
+    assert "assumed to succeed" not in simulate(dump_of(job("sleep 60"), 20)).out
+
+
+def test_a_scenario_gets_no_advice_about_what_if_options():
+    (note,) = differences(simulate_scenario(*unready_dump()))
+    assert "--" not in note and follow(note, unready_dump())
+
+
+def test_a_paused_deployment_asks_for_its_replica_sets():
+    (paused,) = only(dump_of(web(), 20), "Deployment")
+    paused["spec"]["paused"] = True
+    (note,) = differences(simulate([paused]))
+    assert "creates no ReplicaSet" in note and "node" not in note
+
+
+@pytest.mark.parametrize(
+    ("change", "cause"),
+    [
+        ({"spec": {"taints": [{"key": "a", "effect": "NoExecute"}]}}, "has the taint a:NoExecute"),
+        ({"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}, "is not ready"),
+    ],
+)
+def test_a_pod_that_its_node_evicts_gets_a_note(change, cause, caplog):
+    with cluster_after(pod_with(), 20, seed=5, nodes=1) as source:
+        items = [source.read("pod/p"), source.read("node/node-1") | change]
+    note = f"Pod/p is due for eviction, because its node node-1 {cause}"
+    assert note in simulate(items).data["notes"]
+    new_cluster(items, nodes=0)
+    assert note in caplog.text
+    items[0]["spec"]["tolerations"] = [{"operator": "Exists"}]
+    assert "due for eviction" not in simulate(items).out
+
+
+def test_the_times_of_a_ready_pod_are_in_a_possible_order(load):
+    (pod,) = load(dump_of(web(1), 20)).objects(Pod)
+    passed = {condition.type: condition.last_transition_time for condition in pod.status.conditions}
+    times = [
+        pod.metadata.creation_timestamp,
+        passed["PodScheduled"],
+        pod.status.start_time,
+        passed["Initialized"],
+        pod.status.container_statuses[0].state.running.started_at,
+        passed["Ready"],
+    ]
+    assert times == sorted(times)
+
+
+def test_a_ready_pod_that_has_just_crashed_gets_a_note():
+    items = dump_of(web(1), 18, profile={"version": 2, "exit": {"after": 10, "code": 1}})
+    assert "after 1 restart" in stuck(items).out
+
+
+# ---- a check does not pass on what the simulation has healed
+
+
+def overdue_dump():
+    return only(
+        dump_of(web(progressDeadlineSeconds=10), 30, profile={"neverReady": True}), "Deployment"
+    )
+
+
+@pytest.mark.parametrize("manifest", [web(1), workload("DaemonSet", "db"), job("true")])
+@pytest.mark.parametrize("kinds", [["Deployment", "ReplicaSet", "DaemonSet", "Job"], []])
+def test_an_unschedulable_pod_fails_the_check(manifest, kinds):
+    report = stuck(only(unschedulable_dump(manifest), "Pod", *kinds))
+    assert report.code == 1 and ("Insufficient cpu" in report.err or not kinds)
+
+
+@pytest.mark.parametrize(
+    ("options", "code"),
+    [
+        ([], 1),
+        (["--target", "deployment/other", "--set-image", "app:2"], 1),
+        (["--target", "deployment/web", "--scale", "5"], 1),
+        (["--do", "drain, node: 1"], 1),
+        (["--target", "deployment/web", "--set-image", "app:2"], 0),
+        (["--target", "deployment/web", "--scale", "1"], 0),
+        (["--do", "addNode"], 0),
+    ],
+)
+def test_a_missed_deadline_fails_the_check_unless_a_change_could_cure_it(options, code):
+    report = stuck([*overdue_dump(), workload("Deployment", "other")], *options)
+    assert report.code == code
+    assert ("does not reproduce: ProgressDeadlineExceeded" in report.err) == bool(code)
+
+
+def test_an_upgrade_does_not_answer_for_a_workload_that_was_stuck():
+    assert stuck(overdue_dump(), "--apply", save("new.yaml", [job("true")])).code == 0
+
+
+def test_a_pod_that_may_be_about_to_start_is_not_stuck():
+    assert stuck(unready_dump()).code == 0
+    preempting = unschedulable_dump(web(1))
+    preempting[0]["status"]["nominatedNodeName"] = "real-1"
+    assert stuck(preempting).code == 0
+    queued = dump_of(
+        job("sleep 60", parallelism=2), 20, nodes=1, node={"allocatable": {"pods": "1"}}
+    )
+    assert stuck(queued).code == stuck(only(queued, "Pod")).code == 0
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet"])
+def test_a_template_that_was_edited_in_the_dump_could_be_the_cure(kind):
+    items = unschedulable_dump(workload(kind, "db"))
+    edited = [container(o, image="app:2") if o["kind"] == kind else o for o in items]
+    assert (stuck(items).code, stuck(edited).code) == (1, 0)

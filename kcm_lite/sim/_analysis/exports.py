@@ -10,18 +10,40 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from kcm_lite.api._objects.conditions import find_condition, is_ready
-from kcm_lite.api.apps import DaemonSet, Deployment
+from kcm_lite.api._scheduling.taints import tolerated
+from kcm_lite.apiserver.admission import NOT_READY
+from kcm_lite.api.apps import (
+    REPLICA_FAILURE,
+    DaemonSet,
+    Deployment,
+    ReplicaSet,
+    StatefulSet,
+    template_generation,
+)
 from kcm_lite.api.batch import Job
-from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.core import Node, Pod, Taint
+from kcm_lite.api.meta import Object, controller_of, replace
+from kcm_lite.controllers.daemonset.placement import GENERATION_LABEL
+from kcm_lite.controllers.deployment.status import PROGRESSING
+from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim._analysis.containers import container_problem
-from kcm_lite.sim.report._common.history import grouped, owner_uid
-from kcm_lite.sim.report._common.status import REPLICATED, has_finished, reported_ready
-from kcm_lite.sim.report._common.wording import counted
+from kcm_lite.reconcile.revisions import REVISION_LABEL
+from kcm_lite.sim._analysis.containers import (
+    STARTING_REASONS,
+    container_problem,
+    statuses_of,
+    waiting_reason,
+)
+from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
+from kcm_lite.sim.report._common.history import grouped, is_owned_by, owner_uid
+from kcm_lite.sim.report._common.status import REPLICATED, has_finished, is_observed, reported_ready
+from kcm_lite.sim.report._common.wording import counted, format_taint
 from kcm_lite.sim.report.verdicts import verdict_of
 
 _WORKLOADS = (*REPLICATED, Job)
+_STUCK_CONDITIONS = ((PROGRESSING, "False"), (REPLICA_FAILURE, "True"))
+_PROVISIONING = "unbound immediate PersistentVolumeClaims"
+_EXPORT_ALL = "export its pods too, with their owners: kubectl get all -o yaml"
 
 
 class Remedies(NamedTuple):
@@ -42,10 +64,17 @@ class _Health(NamedTuple):
 
 
 class Exported(NamedTuple):
-    """An exported workload or standalone pod, with the pods that were exported for it."""
+    """An exported workload or standalone pod, with the pods that were exported for it.
+
+    Attributes:
+        why_stuck: What shows that it was stuck, and not merely starting, if anything does.
+        node: The exported node of a standalone pod.
+    """
 
     obj: Any
     pods: list[Pod]
+    why_stuck: str
+    node: Node | None
 
     def difference(self, simulated: Any, remedies: Remedies, *, is_looping: bool = False) -> str:
         """Describe how the simulated object is healthier or more broken, if it is.
@@ -62,10 +91,12 @@ class Exported(NamedTuple):
         has_lost_pods = isinstance(simulated, DaemonSet) and after.desired < before.desired
         is_same = (before.is_healthy, before.missing) == (after.is_healthy, after.missing)
         if is_same and not has_lost_pods:
-            return ""
+            return self._recovery() if after.is_healthy and not has_finished(self.obj) else ""
         advice = f"if the simulated nodes are the cause, {remedies.nodes}"
         if is_looping and before.is_healthy:
             advice = "check the simulator's assumptions about its command and probes"
+        elif isinstance(simulated, Deployment) and simulated.spec.paused and not after.ready:
+            advice = f"a paused Deployment creates no ReplicaSet, so {_EXPORT_ALL}"
         elif after.missing < before.missing or after.is_healthy > before.is_healthy:
             advice = self._cause(remedies)
         start = _described(self.obj)
@@ -75,17 +106,57 @@ class Exported(NamedTuple):
         """Say what the export knows about the failure, and how to simulate it."""
         unready = [pod for pod in self.pods if is_pod_active(pod) and not is_ready(pod)]
         for pod in unready:
-            scheduled = find_condition(pod.status.conditions, "PodScheduled")
-            if scheduled and scheduled.status == "False":
-                why = (scheduled.message or scheduled.reason).partition(". ")[0]
-                cause = f"Pod/{pod.metadata.name} was unschedulable ({why.rstrip('.')})"
+            if cause := _unschedulable(pod):
                 return f"{cause}; to simulate that, {remedies.nodes}"
         if unready:
             state = container_problem(unready[0]) or f"{unready[0].status.phase} but not ready"
             return f"Pod/{unready[0].metadata.name} was {state}; if that lasts, {remedies.pods}"
         if not self.pods:
-            return "to see why, export its pods too: kubectl get all -o yaml"
+            return f"to see why, {_EXPORT_ALL}"
         return "no exported pod shows why, so look at its Events, and export any quotas too"
+
+    def eviction(self) -> str:
+        """Say if a standalone pod's node is going to evict it."""
+        if self.node is None:
+            return ""
+        forever = [t for t in self.obj.spec.tolerations if t.toleration_seconds is None]
+        causes = {f"has the taint {format_taint(t)}": t for t in self.node.spec.taints}
+        if self.node.status.conditions and not is_ready(self.node):
+            causes = {"is not ready": Taint(key=NOT_READY.key, effect="NoExecute"), **causes}
+        for cause, taint in causes.items():
+            if taint.effect == "NoExecute" and not tolerated(taint, forever):
+                return f"is due for eviction, because its node {self.node.metadata.name} {cause}"
+        return ""
+
+    def _recovery(self) -> str:
+        """Say if a ready pod may have been between two crashes."""
+        for pod in filter(is_ready, self.pods):
+            for status in pod.status.container_statuses:
+                last = status.last_state.terminated
+                if last is None or last.started_at is None or last.finished_at is None:
+                    continue
+                if (last.finished_at - last.started_at).total_seconds() < BACKOFF_RESET:
+                    restarts = counted(status.restart_count, "restart")
+                    return (
+                        f"was exported after {restarts} of a pod that was ready again, "
+                        "so it is assumed to have recovered"
+                    )
+        return ""
+
+
+def _unschedulable(pod: Pod) -> str:
+    scheduled = find_condition(pod.status.conditions, "PodScheduled")
+    if scheduled is None or scheduled.status != "False":
+        return ""
+    why = (scheduled.message or scheduled.reason).partition(". ")[0]
+    return f"Pod/{pod.metadata.name} was unschedulable ({why.rstrip('.')})"
+
+
+def deployment_of(pod: Pod) -> tuple[str, str]:
+    """Return the namespace and name of a pod's Deployment, judging by its ReplicaSet's name."""
+    ref = controller_of(pod)
+    name = ref.name.rpartition("-")[0] if ref and ref.kind == ReplicaSet.KIND else ""
+    return pod.metadata.namespace, name
 
 
 def exported_workloads(objects: Sequence[Object]) -> Iterator[Exported]:
@@ -93,11 +164,17 @@ def exported_workloads(objects: Sequence[Object]) -> Iterator[Exported]:
     saved = [obj for obj in objects if obj.metadata.uid]
     children = grouped(saved, owner_uid)
     workloads = {obj.metadata.uid for obj in saved if isinstance(obj, _WORKLOADS)}
+    nodes = {obj.metadata.name: obj for obj in saved if isinstance(obj, Node)}
     for obj in saved:
         if owner_uid(obj) in workloads:
             continue
         family = [obj, *children.get(obj.metadata.uid, ())]
+        is_edited = isinstance(obj, _WORKLOADS) and not is_observed(obj)
+        new = None
         if isinstance(obj, Deployment):
+            sets = [rs for rs in family if isinstance(rs, ReplicaSet)]
+            new = find_new_replica_set(obj, sets)
+            is_edited |= bool(sets) and new is None
             family += [pod for rs in family[1:] for pod in children.get(rs.metadata.uid, ())]
         if isinstance(obj, Pod):
             has_status = is_pod_active(obj) and bool(obj.status.conditions)
@@ -106,7 +183,48 @@ def exported_workloads(objects: Sequence[Object]) -> Iterator[Exported]:
         if has_status:
             # The counts describe the pods, even if the controller has yet to observe an edit.
             current = replace(obj, metadata=replace(obj.metadata, generation=0))
-            yield Exported(current, [pod for pod in family if isinstance(pod, Pod)])
+            pods = [pod for pod in family if isinstance(pod, Pod)]
+            node = nodes.get(obj.spec.node_name) if isinstance(obj, Pod) else None
+            # A rollout may be about to cure the pods of an earlier template.
+            updated = [pod for pod in pods if _is_updated(pod, new or obj)]
+            siblings = children[owner_uid(obj)] if owner_uid(obj) else ()
+            peers = [*pods, *(pod for pod in siblings if isinstance(pod, Pod))]
+            why = "" if is_edited else _why_stuck(obj, updated, peers)
+            yield Exported(current, pods, why, node)
+
+
+def _why_stuck(obj: Any, pods: list[Pod], peers: list[Pod]) -> str:
+    if has_finished(obj) or getattr(obj.spec, "paused", False):
+        return ""
+    for condition in obj.status.conditions:
+        if (condition.type, condition.status) in _STUCK_CONDITIONS:
+            return f"{condition.reason}: {condition.message}"
+    for pod in filter(is_pod_active, pods):
+        if any(waiting_reason(status) not in STARTING_REASONS for status in statuses_of(pod)):
+            return f"Pod/{pod.metadata.name} was in {container_problem(pod)}"
+        cause = _unschedulable(pod)
+        is_waiting = pod.status.nominated_node_name or _PROVISIONING in cause
+        if cause and not is_waiting and not any(map(_will_make_room, peers)):
+            return cause
+    return ""
+
+
+def _will_make_room(pod: Pod) -> bool:
+    is_running_job = is_owned_by(pod, Job) and pod.spec.node_name and is_pod_active(pod)
+    return bool(pod.metadata.deletion_timestamp or is_running_job)
+
+
+def _is_updated(pod: Pod, owner: Object) -> bool:
+    """Return whether a pod has its owner's template, whose images the user may have edited."""
+    labels = pod.metadata.labels
+    if isinstance(owner, StatefulSet):
+        has_revision = labels.get(REVISION_LABEL) == owner.status.update_revision
+    elif isinstance(owner, DaemonSet):
+        has_revision = labels.get(GENERATION_LABEL) == str(template_generation(owner))
+    else:
+        return owner.metadata.uid in (owner_uid(pod), pod.metadata.uid)
+    images = {container.image for container in pod.spec.containers}
+    return has_revision and all(c.image in images for c in owner.spec.template.spec.containers)
 
 
 def _health(obj: Any) -> _Health:

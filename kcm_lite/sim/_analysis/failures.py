@@ -25,6 +25,7 @@ from kcm_lite.sim._analysis.changes import (
 from kcm_lite.sim._analysis.findings import OLD_TOO, Finding, Found, ref_of_key, ref_to
 from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.reruns import RESTART
+from kcm_lite.sim._analysis.resumed import with_exported_state
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
@@ -44,7 +45,7 @@ def failures_of(run: Run, found: Sequence[WorkloadOutcome]) -> list[Finding]:
     since = upgrade_time(cluster) or 0.0
     return [
         *_stuck_hooks(run),
-        *_stuck(run, found),
+        *with_exported_state(run, [*_stuck(run, found)]),
         *_rejections(run),
         *_service_outages(cluster, since),
         *filter(None, (_unavailable(outcome, since, cluster.now) for outcome in found)),
@@ -125,6 +126,8 @@ def _problem(outcome: WorkloadOutcome) -> str:
         return outcome.line if named else f"{outcome.line.rstrip('.')}; {outcome.reason}"
     if "shortage" in data and data["shortage"]["to"] is None and course is not None:
         return "" if course.gone else f"{outcome.label} has not recovered all of its pods"
+    if outcome.state == "finished" and data.get("heldUpBy"):
+        return f"{outcome.label} has not recovered all of its pods: {outcome.reason}"
     if data.get("heldUpBy") and outcome.subject.startswith("CronJob/"):
         return f"{outcome.label} has a Job that cannot start"
     if "failing" in data:

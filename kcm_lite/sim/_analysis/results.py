@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from contextlib import suppress
 from typing import Any
-from weakref import WeakKeyDictionary
 
 from kcm_lite.api._codec.redaction import redact
 from kcm_lite.api._codec.serial import encode
 from kcm_lite.api._custom.definition import skipped_checks
 from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api.core import Namespace, Node
-from kcm_lite.api.errors import NotFound
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.sim._analysis.adoptions import adoption_lines
 from kcm_lite.sim._analysis.assumptions import (
@@ -33,9 +30,8 @@ from kcm_lite.sim._analysis.blockers import (
 )
 from kcm_lite.sim._analysis.changes import changes_of, unfinished_installation
 from kcm_lite.sim._analysis.checks import check, findings_of, is_upgrade
-from kcm_lite.sim._analysis.exports import Exported, Remedies, exported_workloads
 from kcm_lite.sim._analysis.outages import service_outages
-from kcm_lite.sim._analysis.reruns import rerun
+from kcm_lite.sim._analysis.resumed import export_notes
 from kcm_lite.sim._analysis.services import service_warnings
 from kcm_lite.sim._analysis.unchecked import check_notes
 from kcm_lite.sim._analysis.volumes import attachment_lines
@@ -49,7 +45,7 @@ from kcm_lite.sim.input.releases import api_note
 from kcm_lite.sim.report._common.history import noted
 from kcm_lite.sim.report._common.wording import MAX_NAMES, counted, omitted
 from kcm_lite.sim.report.tables import Table
-from kcm_lite.sim.report.timeline import Line, around, name_of, timeline
+from kcm_lite.sim.report.timeline import Line, around, timeline
 from kcm_lite.sim.scenario._actions.running import Invalid
 from kcm_lite.sim.scenario._evidence.notes import assertion_notes
 from kcm_lite.sim.scenario.expect import Outcome
@@ -72,12 +68,6 @@ FINAL_STATE_KINDS = (
 
 MAX_LINES = 40
 """Maximum number of table rows or timeline lines to print before truncating."""
-
-_REMEDIES = Remedies(
-    nodes="export the nodes too, or use --node-cpu, --node-memory or --node-label",
-    pods="use --fail-ready or --crash",
-)
-_EXPORT_NOTES: WeakKeyDictionary[Cluster, list[str]] = WeakKeyDictionary()
 
 
 def diagnostics(cluster: Cluster, found: Iterable[WorkloadOutcome]) -> list[str]:
@@ -140,33 +130,6 @@ def notes(run: Run, *, brief: bool = False) -> list[Sequence[str]]:
     out.append(evidence_notes(run))
     out.append(list(check_notes(run)))
     return [paragraph for paragraph in out if paragraph]
-
-
-def export_notes(run: Run) -> list[str]:
-    """Return a note for each workload that does not keep the health that it was exported with."""
-    scenario, cluster = run.scenario, run.cluster
-    exported = list(exported_workloads(scenario._exported))
-    if not exported or not (scenario.actions or scenario.faults):
-        return _differences(exported, cluster)
-    if cluster not in _EXPORT_NOTES:  # the user's changes are meant to make a difference
-        with rerun(run, (), faults=(), expect=()) as unchanged:
-            _EXPORT_NOTES[cluster] = _differences(exported, unchanged.cluster)
-    return _EXPORT_NOTES[cluster]
-
-
-def _differences(exported: list[Exported], cluster: Cluster) -> list[str]:
-    lines = []
-    final = FinalState(cluster)
-    for each in exported:
-        meta = each.obj.metadata
-        with suppress(NotFound):  # such as a Job that has expired
-            simulated = cluster.server.get(type(each.obj), meta.namespace, meta.name)
-            restarts = final.restarts.get(simulated.metadata.uid)
-            is_looping = bool(restarts and restarts.looping)
-            if text := each.difference(simulated, _REMEDIES, is_looping=is_looping):
-                where = "" if meta.namespace == cluster.namespace else f" in {meta.namespace}"
-                lines.append(f"{name_of(each.obj)}{where} {text}")
-    return lines
 
 
 def evidence_notes(run: Run) -> list[str]:

@@ -27,7 +27,7 @@ from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.controllers.cronjob.jobs import finished_condition
 from kcm_lite.controllers.cronjob.schedule import format_schedule
 from kcm_lite.controllers.deployment.limits import wanted
-from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
+from kcm_lite.controllers.deployment.status import DONE, PROGRESSING, find_condition
 from kcm_lite.controllers.horizontalpodautoscaler.status import ABLE_TO_SCALE, SCALING_ACTIVE
 from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT
 from kcm_lite.sim._analysis.blockers import (
@@ -332,6 +332,10 @@ def _deployment_outcome(final: FinalState, rollout: _Rollout, settled: bool) -> 
         "unfinished": rollout.progress + (f": {first}" if first else ""),
         "deleted": "was deleted",
     }
+    times = rollout.times
+    if state == "finished" and course.finished is None:
+        summaries[state] = "had finished its rollout when it was exported"
+        times = _times(course.changed, course.changed, course.changed)
     line = f"{name_of(d)} {summaries[state]}"
     facts = [f"held up by: {text}" for text in why if bare(text) not in bare(line)]
     if course.gone is not None:
@@ -341,7 +345,7 @@ def _deployment_outcome(final: FinalState, rollout: _Rollout, settled: bool) -> 
         # Pods without a node are explained by the scheduler's diagnostics.
         placed = [pod for pod in unavailable_pods(final, d) if pod.spec.node_name]
         facts += [f"still unavailable: {text}" for text in describe_pods(final, placed)]
-    data = _common_json(d, state, condition) | rollout.times
+    data = _common_json(d, state, condition) | times
     data |= {"notAvailable": [p.metadata.name for p in pods], "heldUpBy": why, **rollout.numbers}
     reason = why[0] if why else first
     return WorkloadOutcome(name_of(d), state, line, tuple(facts), data, reason, course)
@@ -359,6 +363,10 @@ def _rollout_state(course: Course, settled: bool) -> tuple[str, Condition | None
             return "stuck", find_condition(d.status, name)
     if d.spec.paused:
         return "paused", None
+    progress = find_condition(d.status, PROGRESSING)
+    is_updated = d.status.updated_replicas == d.status.replicas == wanted(d)
+    if course.is_first and is_updated and progress and progress.reason == DONE:
+        return "finished", None  # in the cluster that it was exported from
     return ("stuck" if settled else "unfinished"), None
 
 

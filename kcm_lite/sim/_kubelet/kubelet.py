@@ -37,6 +37,7 @@ from kcm_lite.sim._kubelet.nodefit import depends_on_other_pods, misfit, port_co
 from kcm_lite.sim._kubelet.podevents import PodEvents
 from kcm_lite.sim._kubelet.podstatus import (
     HOST_IPS,
+    OWN_CONDITIONS,
     PodState,
     creating_status,
     finished_status,
@@ -389,13 +390,19 @@ class Kubelets:
         if state.bound:
             self._run("start", state, self.clock.time())
 
-    def _start_ready(self, state: PodState, due: float) -> None:
+    def _start_ready(self, state: PodState, due: float, since: datetime) -> None:
         if state.runtime is not None:  # `_skip_startup` has already started it
             return
+        # The next status keeps these times, so that no stage follows the pod's readiness.
+        passed = (
+            Condition(type=t, status="True", last_transition_time=since) for t in OWN_CONDITIONS
+        )
+        status = replace(state.pod.status, start_time=since, conditions=tuple(passed))
+        state.pod = replace(state.pod, status=status)
         state.runtime = PodRuntime(state.pod, state.behaviour, self._environment)
-        state.runtime.skip_startup()
+        state.runtime.skip_startup(since)
         state.ready = True
-        state.ready_since = state._exported_ready
+        state.ready_since = since
         self._sync(state, due)
 
     def _start(self, state: PodState, due: float) -> None:
@@ -403,7 +410,7 @@ class Kubelets:
         if state.done:
             return
         if state._exported_ready:
-            self._start_ready(state, due)
+            self._start_ready(state, due, state._exported_ready)
             return
         plan = self._start_plan
         if plan is None or not plan.is_for(spec, behaviour):

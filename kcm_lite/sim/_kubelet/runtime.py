@@ -347,9 +347,8 @@ class PodRuntime:
             if run.pending.get(PodRuntime._become_ready, inf) < now:
                 del run.pending[PodRuntime._become_ready]
 
-    def skip_startup(self) -> None:
-        """Take over a pod that has run its init containers and passed its probes elsewhere."""
-        stamp = self.env.clock.timestamp()
+    def skip_startup(self, stamp: datetime) -> None:
+        """Take over a pod that ran its init containers and passed its probes at ``stamp``."""
         self.mounted = True
         self._launched = len(self.runs)
         for run in self.runs:

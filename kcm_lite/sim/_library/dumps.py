@@ -68,6 +68,10 @@ class Dump:
         typed = [obj for obj in resumed if isinstance(obj, Object)]
         self._exported = {key_of(each.obj): each for each in exported_workloads(typed)}
         self._finished: list[str] = []
+        owners = {owner_uid(obj) for obj in saved if isinstance(obj, Pod)}
+        jobs = (obj for obj in saved if isinstance(obj, Job) and obj.metadata.uid in owners)
+        new = (job for job in jobs if has_finished(job) and not _stored_uid(cluster, job))
+        self._rerun = [] if resume else [f"Job/{job.metadata.name}" for job in new]
 
     def store(self, item: Item) -> Object | None:
         """Apply an item, without its status if an edit has made that invalid."""
@@ -83,6 +87,8 @@ class Dump:
             if stored and (exported := self._exported.get(key_of(item.obj))):
                 comparison = partial(_difference, exported, stored.metadata.generation)
                 self._cluster._comparisons[stored.metadata.uid] = comparison
+                if eviction := exported.eviction():
+                    log_note(f"Pod/{stored.metadata.name} {eviction}")
             return stored
         stored = store(self._cluster, item)  # raises the error again unless the status caused it
         log_note(f"an exported object starts without its status, because {reason}")
@@ -91,12 +97,17 @@ class Dump:
     def finish(self) -> list[str]:
         """Complete the stored objects, and return the notes about the whole input."""
         self._restorer.finish()
-        if not (self._finished and self._is_default):
+        if not ((self._finished or self._rerun) and self._is_default):
             return self._notes
         note = (
             f"finished Jobs stay finished ({first_names(self._finished)}), because the input has "
             "another cluster's unfinished pods; to run them again, pass resume=False"
         )
+        if self._rerun:
+            note = (
+                f"finished Jobs run again ({first_names(self._rerun)}), because the input has no "
+                "unfinished pod of another cluster; to keep them finished, pass resume=True"
+            )
         log_note(note)  # few programs print the result of apply
         return [*self._notes, note]
 

@@ -198,6 +198,7 @@ def read_input(options: Options) -> Scenario:
     objects, lines = adapted([*named, *manifests], nodes)
     upgrade = None
     previous = dict(last_applied(manifests, plain))
+    scenario = replace(scenario, live=any(obj.metadata.uid for obj in typed))
     if not scenarios:
         fixed_end = options.until is not None
         upgrade = read_upgrade(paths, files, manifests, scenario, namespace) if paths else None
@@ -249,7 +250,6 @@ def read_input(options: Options) -> Scenario:
         _accept_file=options.accept or DEFAULT_FILE,
         places=_locations(objects, manifests, plain),
         _exported=tuple(obj for obj in typed if obj.metadata.uid),
-        live=any(obj.metadata.uid for obj in typed),
     )
 
 

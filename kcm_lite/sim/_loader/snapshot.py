@@ -8,7 +8,7 @@ from typing import Any
 from kcm_lite.api._objects.conditions import has_condition
 from kcm_lite.api._scheduling.nodeaffinity import node_demands
 from kcm_lite.api.apps import DaemonSet, Deployment
-from kcm_lite.api.batch import Job
+from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import ContainerStateTerminated, ContainerStatus, Node, Pod, PodSpec
 from kcm_lite.api.meta import Object, controller_of, object_key, replace
 from kcm_lite.api.selectors import IN, Requirement, Selector
@@ -23,6 +23,7 @@ from kcm_lite.sim._analysis.containers import (
     statuses_of,
     waiting_reason,
 )
+from kcm_lite.sim._analysis.exports import deployment_of
 from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
 from kcm_lite.sim._manifests.exported import placed_pods
 from kcm_lite.sim.input.durations import START
@@ -43,30 +44,38 @@ def broken_pods(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
     overrides: list[Override] = []
     lines = []
     ready = frozenset(object_key(o) for o in manifests if isinstance(o, Pod) and is_pod_ready(o))
+    known = {(o.KIND, o.metadata.namespace, o.metadata.name) for o in manifests}
     for pod in manifests:
         if not isinstance(pod, Pod) or not pod.metadata.uid:
             continue
         changes, why = _failure_of(pod, timed_out)
-        override = Override(match=replace(_same_template(pod), _except=ready), changes=changes)
-        if changes and override not in overrides:
+        if not changes:
+            continue
+        meta, ref = pod.metadata, controller_of(pod)
+        match = replace(_same_template(pod), _except=ready)
+        override = Override(match=match, changes=changes)
+        is_alone = ref is None or (ref.kind, meta.namespace, ref.name) not in known
+        if is_alone and is_pod_active(pod):
+            # The pod loses the reference to a missing owner, so only its name identifies it.
+            overrides.append(replace(override, match=replace(match, owner=None, name=meta.name)))
+            lines.append(f"Pod/{meta.name} {why}, so it is simulated that way")
+        if override not in overrides:
             overrides.append(override)
-            lines.append(
-                f"Pod/{pod.metadata.name} {why}, so all pods with its template are simulated "
-                "that way, unless they were ready"
-            )
+            if not is_alone:
+                lines.append(
+                    f"Pod/{meta.name} {why}, so all pods with its template are simulated "
+                    "that way, unless they were ready"
+                )
     return overrides, lines
-
-
-def _deployment_of(pod: Pod) -> tuple[str, str]:
-    """Return the namespace and name of a pod's Deployment, judging by its ReplicaSet's name."""
-    ref = controller_of(pod)
-    return pod.metadata.namespace, ref.name.rpartition("-")[0] if ref else ""
 
 
 def failing_jobs(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
     """Return overrides and notes for exported Jobs whose finished pods have all failed."""
+    manifests = list(objects)
+    unfinished = {object_key(o) for o in manifests if isinstance(o, Job) and not is_job_finished(o)}
+    ready = frozenset(object_key(o) for o in manifests if isinstance(o, Pod) and is_pod_ready(o))
     ended: dict[tuple[str, str], list[Pod]] = {}
-    for pod in objects:
+    for pod in manifests:
         if not isinstance(pod, Pod) or not pod.metadata.uid or not is_pod_terminal(pod):
             continue
         if (ref := controller_of(pod)) is not None and ref.kind == Job.KIND:
@@ -77,14 +86,16 @@ def failing_jobs(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:
         runs = [state for state in states if state is not None]
         if not runs or any(pod.status.phase != "Failed" for pod in pods):
             continue
+        if f"{namespace}/{name}" not in unfinished:
+            continue
         last = max(runs, key=lambda state: state.exit_code)
         end = replace(_exit_like(last), code=last.exit_code or 1)
-        match = Match(owner=f"{Job.KIND}/{name}", namespace=namespace)
+        match = Match(owner=f"{Job.KIND}/{name}", namespace=namespace, _except=ready)
         overrides.append(Override(match=match, changes={"exit": end, "restarts": -1}))
         count = "its pod has" if len(pods) == 1 else f"all {len(pods)} of its pods have"
         lines.append(
             f"Job/{name}: {count} failed with exit code {end.code}, so new pods are assumed "
-            "to fail too"
+            "to fail too, but not a pod that was ready"
         )
     return overrides, lines
 
@@ -112,7 +123,7 @@ def _failure_of(pod: Pod, timed_out: set[tuple[str, str]]) -> tuple[Mapping[str,
             return {"never_pull": (state.name,)}, f"was in {reason}"
         if reason not in STARTING_REASONS:
             return {"never_start": True}, f"was in {reason}"
-    if status.phase == "Running" and not is_pod_ready(pod) and _deployment_of(pod) in timed_out:
+    if status.phase == "Running" and not is_pod_ready(pod) and deployment_of(pod) in timed_out:
         return {"never_ready": True}, "was not ready when the progress deadline expired"
     return {}, ""
 

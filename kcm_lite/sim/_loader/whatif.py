@@ -18,7 +18,7 @@ from typing import Any
 from kcm_lite.api._codec.yaml import ManifestError, load_documents
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
-from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.core import Pod, PodTemplateSpec, ReplicationController
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.sim._analysis.workloads import next_runs
@@ -213,6 +213,12 @@ def apply_what_if(
             if not problems:
                 steps += _steps(target, questions, problems)
                 overrides += [] if upgrade else _overrides(target, questions)
+        if scenario.live and isinstance(target, Job) and is_job_finished(target):
+            unused = ", ".join(flag(name) for name in names if name != "do")
+            notes.append(
+                f"{name_of(target, scenario.namespace)} had finished when it was exported, so "
+                f"{unused} cannot affect it; to run it again, remove its status"
+            )
         described = [target] if target else []
         if upgrade:
             workloads = (obj for obj in upgrade.objects if isinstance(obj, Workload))

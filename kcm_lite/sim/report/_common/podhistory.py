@@ -11,6 +11,7 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
+from datetime import datetime
 from itertools import groupby
 from operator import itemgetter
 
@@ -20,7 +21,7 @@ from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import DaemonSet, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object
-from kcm_lite.reconcile.podutil import is_pod_active, pod_ready_condition
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
 from kcm_lite.trace import ApiWrite, Trace
@@ -65,6 +66,7 @@ class PodHistory:
         self._pods: dict[str, _PodState] = {}
         self._changes: dict[str, list[Counts]] = defaultdict(list)  # of the directly owned pods
         self._min_ready: dict[str, int] = {}
+        self._created: dict[str, datetime | None] = {}  # of the owners in _min_ready
         self._ownership: dict[str, _Ownership] = {}  # the current one, by child
         self._children: dict[str, list[_Ownership]] = defaultdict(list)
         for write, obj in accepted_writes(trace):
@@ -73,6 +75,7 @@ class PodHistory:
                 continue
             if min_ready and isinstance(obj, REPLICA_CONTROLLERS):
                 self._read_min_ready(obj.metadata.uid, obj.spec.min_ready_seconds, write.t)
+                self._created[obj.metadata.uid] = obj.metadata.creation_timestamp
             self._read_owner(write, obj)
         for state in self._pods.values():
             self._begin_availability(state, end)
@@ -162,20 +165,15 @@ class PodHistory:
         if since is None:
             return False
         delay = self._min_ready.get(state.owner)
-        if delay and not _was_ready_before_creation(state.pod):  # as an exported pod was
+        created = self._created.get(state.owner)
+        # A pod that is older than its owner, such as an exported one, may have waited already.
+        if delay and not (created and is_pod_available(state.pod, delay, created)):
             # It is counted from the time of the condition, which is in whole seconds.
             since = max(since, math.floor(since + FRACTION) - FRACTION + delay)
         since = max(since, state.counted_since)
         if since <= t:
             self._changes[state.owner].append((since, 0, 0, 1))
         return since <= t
-
-
-def _was_ready_before_creation(pod: Pod) -> bool:
-    condition = pod_ready_condition(pod)
-    since = condition.last_transition_time if condition else None
-    created = pod.metadata.creation_timestamp
-    return since is not None and created is not None and since < created
 
 
 def _owner_of(obj: Object) -> str:

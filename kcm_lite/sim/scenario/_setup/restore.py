@@ -13,11 +13,13 @@ from itertools import chain, repeat
 
 from kcm_lite.api._codec.serial import convert, to_wire
 from kcm_lite.api._kinds.defaults import default_pod_template
-from kcm_lite.api._objects.conditions import has_condition
+from kcm_lite.api._objects.conditions import find_condition, has_condition
 from kcm_lite.api.apps import (
     TEMPLATE_GENERATION,
     ControllerRevision,
     DaemonSet,
+    Deployment,
+    DeploymentStatus,
     StatefulSet,
     StatefulSetStatus,
     template_generation,
@@ -25,9 +27,13 @@ from kcm_lite.api.apps import (
 from kcm_lite.api.batch import Job, JobStatus, is_job_finished
 from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.errors import AlreadyExists, StatusError
-from kcm_lite.api.meta import Condition, Object, replace
+from kcm_lite.api.meta import Condition, Object, object_key, replace
+from kcm_lite.api.request import Request
+from kcm_lite.apiserver.registry import record
+from kcm_lite.apiserver.store import commit
 from kcm_lite.apiserver.transport import Latency
 from kcm_lite.controllers.daemonset.placement import GENERATION_LABEL
+from kcm_lite.controllers.deployment.status import DONE, PROGRESSING
 from kcm_lite.controllers.statefulset.history import HASH_LABEL
 from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.reconcile.revisions import REVISION_LABEL, new_revision, template_data, template_of
@@ -108,6 +114,8 @@ class Restorer:
             self._sets[stored.metadata.namespace, obj.status.update_revision] = stored
             status = StatefulSetStatus(current_revision=obj.status.current_revision)
             return _write_status(cluster, replace(stored, status=status))
+        if isinstance(obj, Deployment) and isinstance(stored, Deployment):
+            return _with_finished_rollout(cluster, obj, stored)
         return stored
 
     def finish(self) -> None:
@@ -117,11 +125,32 @@ class Restorer:
                 _recreate_revision(self._cluster, sts, name, self._pods)
         since = self._cluster.clock.timestamp() - _READY_FOR
         for pod in self._ready:
+            _backdate(self._cluster, pod, since)
             self._cluster.kubelets._skip_startup(pod, since)
 
 
 def _write_status(cluster: Cluster, obj: Object) -> Object:
     return cluster.server.update(obj, subresource="status", agent=CLUSTER)
+
+
+def _backdate(cluster: Cluster, pod: Pod, created: datetime) -> None:
+    """Change a pod's creation time in the store, because no request can set that field."""
+    store, meta = cluster.server.store, pod.metadata
+    old = cluster.server.get(Pod, meta.namespace, meta.name)
+    new = replace(old, metadata=replace(old.metadata, creation_timestamp=created))
+    stored = commit(store, store.tables[Pod], object_key(pod), old, new)
+    request = Request(verb="update", type=Pod, namespace=meta.namespace, agent=CLUSTER)
+    record(cluster.server.registry, request, meta.name, old, stored)
+
+
+def _with_finished_rollout(cluster: Cluster, exported: Deployment, stored: Deployment) -> Object:
+    """Restore the condition that ends a rollout, after which the progress deadline is off."""
+    condition = find_condition(exported.status.conditions, PROGRESSING)
+    if condition is None or condition.reason != DONE:
+        return stored
+    now = cluster.clock.timestamp()
+    condition = replace(condition, last_update_time=now, last_transition_time=now)
+    return _write_status(cluster, replace(stored, status=DeploymentStatus(conditions=(condition,))))
 
 
 def _restored_status(job: Job, now: datetime) -> JobStatus:

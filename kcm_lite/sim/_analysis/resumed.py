@@ -1,0 +1,144 @@
+"""Compare a run of ``simulate`` with the dump that it resumes, for the notes and ``--fail-on``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.apps import Deployment
+from kcm_lite.api.batch import Job
+from kcm_lite.api.core import Node, Pod
+from kcm_lite.api.errors import NotFound
+from kcm_lite.sim._analysis.blockers import FinalState
+from kcm_lite.sim._analysis.changes import upgrade_time
+from kcm_lite.sim._analysis.exports import Exported, Remedies, deployment_of, exported_workloads
+from kcm_lite.sim._analysis.findings import Finding, ref_to
+from kcm_lite.sim._analysis.reruns import rerun
+from kcm_lite.sim._kubelet.containers import command_verdict
+from kcm_lite.sim._manifests.kinds import resource_named
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.report._common.status import REPLICATED, has_finished
+from kcm_lite.sim.report.timeline import name_of
+from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.scenario.parse import VERSION
+from kcm_lite.sim.scenario.run import Run
+
+_EXPORT_NOTES: WeakKeyDictionary[Cluster, list[str]] = WeakKeyDictionary()
+
+_OWN_CURES = ("setImage", "restart", "undo", "scale")
+"""The actions that can cure only the workload that they name."""
+
+_CURES = ("apply", "create", "patch", "delete", "addNode", "labelNode", "taintNode", "cordonNode")
+"""The actions that can cure any workload, by changing a node or a quota for example."""
+
+
+def export_notes(run: Run) -> list[str]:
+    """Return a note for each workload that does not keep the health that it was exported with."""
+    scenario, cluster = run.scenario, run.cluster
+    exported = list(exported_workloads(scenario._exported))
+    if not exported or not (scenario.actions or scenario.faults):
+        return list(_differences(exported, run, cluster))
+    if cluster not in _EXPORT_NOTES:  # the user's changes are meant to make a difference
+        with rerun(run, (), faults=(), expect=()) as unchanged:
+            _EXPORT_NOTES[cluster] = list(_differences(exported, run, unchanged.cluster))
+    return _EXPORT_NOTES[cluster]
+
+
+def _differences(exported: list[Exported], run: Run, cluster: Cluster) -> Iterator[str]:
+    final = FinalState(cluster)
+    has_nodes = any(isinstance(obj, Node) for obj in run.scenario._exported)
+    for each in exported:
+        meta = each.obj.metadata
+        text = each.eviction()
+        with suppress(NotFound):  # such as a Job that has expired
+            simulated = cluster.server.get(type(each.obj), meta.namespace, meta.name)
+            restarts = final.restarts.get(simulated.metadata.uid)
+            is_looping = bool(restarts and restarts.looping)
+            remedies = _remedies(run, simulated, has_nodes=has_nodes)
+            text = text or each.difference(simulated, remedies, is_looping=is_looping)
+            text = text or _assumed_success(run, each.obj, simulated)
+        if text:
+            yield f"{_label(run, each.obj)} {text}"
+
+
+def _assumed_success(run: Run, exported: Any, simulated: Any) -> str:
+    """Say if a Job has completed, although neither its status nor its command tells how it ends."""
+    if not isinstance(exported, Job) or has_finished(exported) or not has_finished(simulated):
+        return ""
+    spec = exported.spec.template.spec
+    is_known = all(command_verdict(container, spec, VERSION) for container in spec.containers)
+    if is_known or verdict_of(simulated) != "complete":
+        return ""
+    advice = _advice(run, simulated, "--fail", "exit")
+    return f"was exported before it finished, and is assumed to succeed; if its pods fail, {advice}"
+
+
+def _label(run: Run, obj: Any) -> str:
+    namespace = obj.metadata.namespace
+    return name_of(obj) + ("" if namespace == run.cluster.namespace else f" in {namespace}")
+
+
+def _remedies(run: Run, obj: Any, *, has_nodes: bool) -> Remedies:
+    nodes = "export the nodes too, or use --node-cpu, --node-memory or --node-label"
+    if has_nodes:
+        nodes = "export the other pods on those nodes too: kubectl get all -A -o yaml"
+    options = "--fail-ready or --crash" if isinstance(obj, REPLICATED) else ""
+    return Remedies(nodes, _advice(run, obj, options, "neverReady"))
+
+
+def _advice(run: Run, obj: Any, options: str, setting: str) -> str:
+    """Advise what-if options if they can target the object, and otherwise a kubelet setting."""
+    meta = obj.metadata
+    advice = f"set {setting} in the kubelet section of a scenario"
+    if options and not meta.owner_references and run.scenario.id == "default":
+        where = "" if meta.namespace == run.cluster.namespace else f"{meta.namespace}/"
+        advice = f"use {options} with --target {obj.KIND.lower()}/{where}{meta.name}"
+    return advice if upgrade_time(run.cluster) is None else f"{advice}, in a run without --apply"
+
+
+def with_exported_state(run: Run, stuck: list[Finding]) -> list[Finding]:
+    """Correct the findings of the check ``stuck`` by what the dump says about its cluster.
+
+    An upgrade needs no correction, because it answers only for the objects that it changes.
+    """
+    saved = run.scenario._exported
+    if not saved or upgrade_time(run.cluster) is not None:
+        return stuck
+    # Without its ReplicaSet, a pod outlasts the rollout that would replace it in a real cluster.
+    changed = {ref_to(o)[1:] for o in saved if isinstance(o, Deployment) and _may_be_cured(run, o)}
+    replaced = {ref_to(o) for o in saved if isinstance(o, Pod) and deployment_of(o) in changed}
+    findings = [finding for finding in stuck if finding.ref not in replaced]
+    judged = replaced | {finding.ref for finding in stuck}
+    for each in exported_workloads(saved):
+        if ref_to(each.obj) in judged or _may_be_cured(run, each.obj):
+            continue
+        if why := each.why_stuck:
+            text = f"was exported as stuck, which the simulation does not reproduce: {why}"
+            findings.append(Finding("stuck", ref_to(each.obj), f"{_label(run, each.obj)} {text}"))
+    return findings
+
+
+def _may_be_cured(run: Run, obj: Any) -> bool:
+    """Return whether the run has performed an action that could cure an exported object."""
+    for step in run.scenario.actions:
+        if step.at > run.cluster.now:
+            continue
+        if step.do in _CURES:
+            return True
+        if step.do in _OWN_CURES and _names(run, step.args, obj) and not _scales_up(step.args, obj):
+            return True
+    return False
+
+
+def _names(run: Run, args: Mapping[str, Any], obj: Any) -> bool:
+    kind, namespace, name = ref_to(obj)
+    if args["name"] != name or (args.get("namespace") or namespace) != namespace:
+        return False
+    return resource_named(args["kind"], run.cluster.server.kinds).kind == kind
+
+
+def _scales_up(args: Mapping[str, Any], obj: Any) -> bool:
+    return "replicas" in args and args["replicas"] >= (value_at(obj, "spec.replicas") or 1)
