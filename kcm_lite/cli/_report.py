@@ -180,7 +180,8 @@ def _upgrade_report(
     shown = [o for o in found if o.state != "Complete" or o.data["finished"] >= since]
     many = len(shown) > SUMMARIZE_ABOVE
     for outcome in () if many and style.terminal else shown:
-        healthy = common_state(outcome) == "finished" and "shortage" not in outcome.data
+        lacks_pods = "shortage" in outcome.data or outcome.data.get("heldUpBy")
+        healthy = common_state(outcome) == "finished" and not lacks_pods
         lines += [outcome.line] if healthy and len(shown) > MAX_DETAILED else outcome.lines()
     lines += summary_lines(shown, PLAIN) if many else []
     reported = "\n".join(_result_lines(run, result, True, PLAIN))

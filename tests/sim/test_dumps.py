@@ -470,6 +470,7 @@ def test_a_pod_without_its_owner_stays_broken(reason, kinds):
 def test_a_new_image_cures_a_pod_whose_replica_set_is_missing():
     items = only(waiting_dump("ImagePullBackOff"), "Pod", "Deployment")
     assert stuck(items, "--set-image", "app:2").code == 0
+    assert stuck(items, "--do", "addNode", "--until", "40").code == 1
 
 
 def test_a_ready_retry_of_a_job_does_not_fail():
@@ -484,17 +485,27 @@ def test_a_ready_retry_of_a_job_does_not_fail():
     [("CrashLoopBackOff", "crash loop"), ("ImagePullBackOff", "has not recovered")],
 )
 def test_a_finished_rollout_has_no_deadline(reason, finding):
-    report = stuck(waiting_dump(reason, 3), "--until", "700")
+    items = waiting_dump(reason, 3)
+    only(items, "Deployment")[0]["spec"]["progressDeadlineSeconds"] = 20
+    report = stuck(items, "--until", "60")
     assert report.code == 1 and finding in report.err
     assert report.verdict("Deployment/web")["state"] == "finished"
     assert "ProgressDeadlineExceeded" not in report.out
 
 
+def test_a_change_does_not_wait_forever_for_a_finished_rollout():
+    items = waiting_dump("CrashLoopBackOff", 3)
+    only(items, "Deployment")[0]["spec"]["progressDeadlineSeconds"] = 40
+    report = stuck(items, "--set-image", "app:2")
+    assert report.code == 0 and 40 <= report.verdict("Deployment/web")["started"] < 60
+
+
 @pytest.mark.parametrize("manager", ["full", "small"])
 def test_a_finished_rollout_has_no_deadline_in_the_library(manager):
     items = waiting_dump("CrashLoopBackOff", 3)
+    only(items, "Deployment")[0]["spec"]["progressDeadlineSeconds"] = 20
     broken = {"match": {"name": items[0]["metadata"]["name"]}, "neverReady": True}
-    with cluster_after(items, 700, manager, profile={"overrides": [broken]}) as cluster:
+    with cluster_after(items, 60, manager, profile={"overrides": [broken]}) as cluster:
         status = cluster.read(WEB)["status"]
     assert status["readyReplicas"] == 2
     assert "NewReplicaSetAvailable" in [condition["reason"] for condition in status["conditions"]]
@@ -560,7 +571,7 @@ def test_a_paused_deployment_asks_for_its_replica_sets():
     (paused,) = only(dump_of(web(), 20), "Deployment")
     paused["spec"]["paused"] = True
     (note,) = differences(simulate([paused]))
-    assert "creates no ReplicaSet" in note and "node" not in note
+    assert "it is paused, so export its pods too" in note and "node" not in note
 
 
 @pytest.mark.parametrize(

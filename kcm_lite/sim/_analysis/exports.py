@@ -11,7 +11,6 @@ from typing import Any, NamedTuple
 
 from kcm_lite.api._objects.conditions import find_condition, is_ready
 from kcm_lite.api._scheduling.taints import tolerated
-from kcm_lite.apiserver.admission import NOT_READY
 from kcm_lite.api.apps import (
     REPLICA_FAILURE,
     DaemonSet,
@@ -23,10 +22,11 @@ from kcm_lite.api.apps import (
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Node, Pod, Taint
 from kcm_lite.api.meta import Object, controller_of, replace
+from kcm_lite.apiserver.admission import NOT_READY
 from kcm_lite.controllers.daemonset.placement import GENERATION_LABEL
 from kcm_lite.controllers.deployment.status import PROGRESSING
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
-from kcm_lite.reconcile.podutil import is_pod_active
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim._analysis.containers import (
     STARTING_REASONS,
@@ -95,8 +95,8 @@ class Exported(NamedTuple):
         advice = f"if the simulated nodes are the cause, {remedies.nodes}"
         if is_looping and before.is_healthy:
             advice = "check the simulator's assumptions about its command and probes"
-        elif isinstance(simulated, Deployment) and simulated.spec.paused and not after.ready:
-            advice = f"a paused Deployment creates no ReplicaSet, so {_EXPORT_ALL}"
+        elif isinstance(simulated, Deployment) and simulated.spec.paused and not self.pods:
+            advice = f"it is paused, so {_EXPORT_ALL}"
         elif after.missing < before.missing or after.is_healthy > before.is_healthy:
             advice = self._cause(remedies)
         start = _described(self.obj)
@@ -187,13 +187,12 @@ def exported_workloads(objects: Sequence[Object]) -> Iterator[Exported]:
             node = nodes.get(obj.spec.node_name) if isinstance(obj, Pod) else None
             # A rollout may be about to cure the pods of an earlier template.
             updated = [pod for pod in pods if _is_updated(pod, new or obj)]
-            siblings = children[owner_uid(obj)] if owner_uid(obj) else ()
-            peers = [*pods, *(pod for pod in siblings if isinstance(pod, Pod))]
+            peers = children[owner_uid(obj)] if isinstance(obj, Pod) and owner_uid(obj) else pods
             why = "" if is_edited else _why_stuck(obj, updated, peers)
             yield Exported(current, pods, why, node)
 
 
-def _why_stuck(obj: Any, pods: list[Pod], peers: list[Pod]) -> str:
+def _why_stuck(obj: Any, pods: list[Pod], peers: Sequence[Object]) -> str:
     if has_finished(obj) or getattr(obj.spec, "paused", False):
         return ""
     for condition in obj.status.conditions:
@@ -209,9 +208,10 @@ def _why_stuck(obj: Any, pods: list[Pod], peers: list[Pod]) -> str:
     return ""
 
 
-def _will_make_room(pod: Pod) -> bool:
-    is_running_job = is_owned_by(pod, Job) and pod.spec.node_name and is_pod_active(pod)
-    return bool(pod.metadata.deletion_timestamp or is_running_job)
+def _will_make_room(pod: Object) -> bool:
+    if not isinstance(pod, Pod) or not pod.spec.node_name or is_pod_terminal(pod):
+        return False
+    return pod.metadata.deletion_timestamp is not None or is_owned_by(pod, Job)
 
 
 def _is_updated(pod: Pod, owner: Object) -> bool:

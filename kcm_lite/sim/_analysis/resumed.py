@@ -8,7 +8,6 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api.apps import Deployment
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import NotFound
@@ -20,6 +19,7 @@ from kcm_lite.sim._analysis.reruns import rerun
 from kcm_lite.sim._kubelet.containers import command_verdict
 from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.sim.report._common.status import REPLICATED, has_finished
 from kcm_lite.sim.report.timeline import name_of
 from kcm_lite.sim.report.verdicts import verdict_of
@@ -108,7 +108,7 @@ def with_exported_state(run: Run, stuck: list[Finding]) -> list[Finding]:
     if not saved or upgrade_time(run.cluster) is not None:
         return stuck
     # Without its ReplicaSet, a pod outlasts the rollout that would replace it in a real cluster.
-    changed = {ref_to(o)[1:] for o in saved if isinstance(o, Deployment) and _may_be_cured(run, o)}
+    changed = set(_with_new_templates(run.cluster))
     replaced = {ref_to(o) for o in saved if isinstance(o, Pod) and deployment_of(o) in changed}
     findings = [finding for finding in stuck if finding.ref not in replaced]
     judged = replaced | {finding.ref for finding in stuck}
@@ -119,6 +119,12 @@ def with_exported_state(run: Run, stuck: list[Finding]) -> list[Finding]:
             text = f"was exported as stuck, which the simulation does not reproduce: {why}"
             findings.append(Finding("stuck", ref_to(each.obj), f"{_label(run, each.obj)} {text}"))
     return findings
+
+
+def _with_new_templates(cluster: Cluster) -> Iterator[tuple[str, str]]:
+    for write, new in accepted_writes(cluster.trace, resource="deployments"):
+        if write.old and value_at(write.old, "spec.template") != value_at(new, "spec.template"):
+            yield write.namespace, write.name
 
 
 def _may_be_cured(run: Run, obj: Any) -> bool:

@@ -97,13 +97,14 @@ class Dump:
     def finish(self) -> list[str]:
         """Complete the stored objects, and return the notes about the whole input."""
         self._restorer.finish()
-        if not ((self._finished or self._rerun) and self._is_default):
+        if not self._is_default or not (self._finished or self._rerun):
             return self._notes
-        note = (
-            f"finished Jobs stay finished ({first_names(self._finished)}), because the input has "
-            "another cluster's unfinished pods; to run them again, pass resume=False"
-        )
-        if self._rerun:
+        if self._finished:
+            note = (
+                f"finished Jobs stay finished ({first_names(self._finished)}), because the input "
+                "has another cluster's unfinished pods; to run them again, pass resume=False"
+            )
+        else:
             note = (
                 f"finished Jobs run again ({first_names(self._rerun)}), because the input has no "
                 "unfinished pod of another cluster; to keep them finished, pass resume=True"

@@ -247,7 +247,7 @@ def _after_first_rollout(
     bound = min([*fixed, scenario.until if scenario._limit is None else math.inf])
     # An upgrade starts from a cluster at rest, but a fault is meant to hit a Job that is running.
     jobs = any(step._waits and "release" in step.args for step in steps)
-    ready = partial(_has_rolled_out, jobs=jobs)
+    ready = partial(_has_rolled_out, jobs=jobs, live=scenario.live)
     if ready(cluster):
         return scenario, done
     _run_until(cluster, ready, min(bound, scenario._limit or _OVERTIME), progress)
@@ -266,15 +266,25 @@ def _moved(step: Step, at: float) -> Step:
     return replace(step, at=at, args=args)
 
 
-def _has_rolled_out(cluster: Cluster, *, jobs: bool) -> bool:
+def _has_rolled_out(cluster: Cluster, *, jobs: bool, live: bool) -> bool:
     """Return whether every workload is complete, or has failed to become so."""
     if cluster in helm.BUSY:
         return False
     for kind in _REPLICATED:
         for obj in cluster.objects(kind, namespace=""):
+            if live and _is_past_deadline(obj, cluster.now):
+                continue
             if not is_owned_by(obj, Deployment) and verdict_of(obj) == "progressing":
                 return False
     return not jobs or _jobs_are_done(cluster, scheduled=False)
+
+
+def _is_past_deadline(obj: Object, now: float) -> bool:
+    """Return whether to stop waiting for a finished rollout, which reports no missed deadline."""
+    if not isinstance(obj, Deployment) or now <= (obj.spec.progress_deadline_seconds or 0):
+        return False
+    progress = find_condition(obj.status, PROGRESSING)
+    return progress is not None and progress.reason == DONE
 
 
 _OVERTIME = 3600.0  # seconds for a first rollout, or for the recovery from a node upgrade
