@@ -8,7 +8,7 @@ See: chapter *Deletion*; upstream ``pkg/registry/rest/delete.go``.
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 from kcm_lite.api._codec.serial import format_time
 from kcm_lite.api._kinds.strategy import STRATEGIES
@@ -64,27 +64,40 @@ def mark_or_remove(
 ) -> Object:
     """Remove the object, or mark it for deletion if it has a grace period or finalizers."""
     strategy = STRATEGIES[request.type]
-    name, key = old.metadata.name, key_of(old.metadata.namespace, old.metadata.name)
-    meta, graceful, pending = begin(reg, strategy, old, options)
-    if pending:
+    name = old.metadata.name
+    key = key_of(old.metadata.namespace, name)
+    meta, is_graceful, is_pending = begin(reg, strategy, old, options)
+    if is_pending:
         record(reg, request, name, old, old)
         return old
+
+    # Store the deletion timestamp, unless nothing can delay the removal.
     finalizers = gc_finalizers(strategy, meta.finalizers, options)
-    if finalizers and not graceful:
-        meta = mark(reg, meta)
-    new = old
-    if finalizers or graceful:
-        new = round_trip(request, replace(old, metadata=replace(meta, finalizers=finalizers)))
-        new = old if new == old else commit(reg.store, table, key, old, new)
-    if finalizers or (graceful and meta.deletion_grace_period_seconds):
-        record(reg, request, name, old, new)
-        return new
-    last = commit(reg.store, table, key, new, None)
+    if is_graceful:
+        current = _store_metadata(reg, table, request, old, meta, finalizers)
+    elif finalizers:
+        current = _store_metadata(reg, table, request, old, mark(reg, meta), finalizers)
+    else:
+        current = old
+
+    # A graceful deletion with a grace period of 0 does not wait either.
+    has_grace_period = is_graceful and meta.deletion_grace_period_seconds
+    if finalizers or has_grace_period:
+        record(reg, request, name, old, current)
+        return current
+
+    removed = commit(reg.store, table, key, current, None)
     record(reg, request, name, old, None)
-    return last
+    return removed
 
 
 # %% book/kubernetes/06_deletion.ipynb#bd9c641c
+class _Deletion(NamedTuple):
+    meta: ObjectMeta
+    is_graceful: bool = False
+    is_pending: bool = False
+
+
 def begin(
     reg: Registry, strategy: Strategy[Any], old: Object, options: DeleteOptions
 ) -> tuple[ObjectMeta, bool, bool]:
@@ -94,25 +107,32 @@ def begin(
         The updated metadata, whether the deletion is graceful, and whether the request is a
         no-op because a deletion is already in progress.
     """
-    meta, requested = old.metadata, options.grace_period_seconds
+    meta = old.metadata
+    if strategy.grace_period is None:  # this kind has no grace period
+        return _Deletion(meta)
+    requested = options.grace_period_seconds
     if requested is not None and requested < 0:
         requested = 1
-    if strategy.grace_period is None:
-        return meta, False, False
+
+    # The first request starts the grace period.
     if meta.deletion_timestamp is None:
         grace = strategy.grace_period(old, requested)
-        due = add_seconds(reg.clock.timestamp(), grace)
-        generation = meta.generation + 1 if meta.generation else 0
-        return deleting(replace(meta, generation=generation), due, grace), True, False
-    remaining = meta.deletion_grace_period_seconds
-    if not remaining:
-        return meta, False, False
-    if requested is None or requested >= remaining:
-        return meta, False, True
-    due = add_seconds(add_seconds(meta.deletion_timestamp, -remaining), requested)
-    if due < reg.clock.now():
-        due, requested = reg.clock.timestamp(), min(requested, 1)
-    return deleting(meta, due, requested), True, False
+        deadline = add_seconds(reg.clock.timestamp(), grace)
+        meta = replace(meta, generation=meta.generation + 1 if meta.generation else 0)
+        return _Deletion(deleting(meta, deadline, grace), is_graceful=True)
+
+    # A later request can only shorten it.
+    current = meta.deletion_grace_period_seconds
+    if not current:
+        return _Deletion(meta)
+    if requested is None or requested >= current:
+        return _Deletion(meta, is_pending=True)
+    started = add_seconds(meta.deletion_timestamp, -current)
+    deadline = add_seconds(started, requested)
+    if deadline < reg.clock.now():
+        deadline = reg.clock.timestamp()
+        requested = min(requested, 1)  # only an explicit 0 removes the object immediately
+    return _Deletion(deleting(meta, deadline, requested), is_graceful=True)
 
 
 # %% book/kubernetes/06_deletion.ipynb#1e08dfd6
@@ -131,8 +151,25 @@ def mark(reg: Registry, meta: ObjectMeta) -> ObjectMeta:
     return deleting(meta, due, 0)
 
 
+# %% book/kubernetes/06_deletion.ipynb#store-metadata
+def _store_metadata(
+    reg: Registry,
+    table: Table,
+    request: Request,
+    old: Object,
+    meta: ObjectMeta,
+    finalizers: tuple[str, ...],
+) -> Object:
+    """Give an object this metadata and these finalizers. Write it only if that changes it."""
+    new = round_trip(request, replace(old, metadata=replace(meta, finalizers=finalizers)))
+    if new == old:
+        return old
+    return commit(reg.store, table, key_of(meta.namespace, meta.name), old, new)
+
+
 # %% book/kubernetes/06_deletion.ipynb#335ae5fd
-ORPHAN, FOREGROUND = "orphan", "foregroundDeletion"
+ORPHAN = "orphan"
+FOREGROUND = "foregroundDeletion"
 POLICIES = {"Foreground": (FOREGROUND,), "Background": (), "Orphan": (ORPHAN,)}
 """The finalizers that implement each propagation policy."""
 
@@ -145,16 +182,19 @@ def gc_finalizers(
     The policy in the request takes precedence, followed by an existing garbage collection
     finalizer, and then by the kind's default.
     """
-    others = tuple(f for f in finalizers if f not in (ORPHAN, FOREGROUND))
-    if strategy.orphan_dependents is None:
+    existing = tuple(name for name in finalizers if name in (ORPHAN, FOREGROUND))
+    others = tuple(name for name in finalizers if name not in existing)
+    if strategy.orphan_dependents is None:  # this kind is not garbage collected
         requested: tuple[str, ...] = ()
     elif options.propagation_policy is not None:
         requested = POLICIES[options.propagation_policy]
-    elif len(others) < len(finalizers):
-        requested = (next(f for f in finalizers if f in (ORPHAN, FOREGROUND)),)
+    elif existing:
+        requested = existing[:1]
     else:
         requested = (ORPHAN,) if strategy.orphan_dependents else ()
-    return finalizers if set(others + requested) == set(finalizers) else others + requested
+    if set(others + requested) == set(finalizers):
+        return finalizers  # keep their order
+    return others + requested
 
 
 def check_options(options: DeleteOptions) -> None:

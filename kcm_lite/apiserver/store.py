@@ -82,30 +82,37 @@ def commit(store: Store, table: Table, key: str, old: Object | None, new: Object
     Returns:
         The stored object, or the last state of a removed one, with the new resource version.
     """
-    store.revision = revision = store.revision + 1
-    version = f"{revision}"
-    if (changed := store.on_change) is not None:
+    store.revision += 1
+    version = str(store.revision)
+    if store.on_change is not None:  # such as a task that pauses while the store is idle
+        callback = store.on_change
         store.on_change = None
-        changed()
-    last = old if new is None else frozen(new, old)
-    assert last is not None
-    last = replace(last, metadata=replace(last.metadata, resource_version=version))
+        callback()
+
     if new is None:
+        assert old is not None
+        obj = replace(old, metadata=replace(old.metadata, resource_version=version))
         del table.objects[key]
-        event = WatchEvent("DELETED", last, version)
+        event = WatchEvent("DELETED", obj, version)
     else:
-        table.objects[key] = last
-        event = WatchEvent("ADDED" if old is None else "MODIFIED", last, version)
+        new = frozen(new, old)  # all readers share it, so its maps and lists become read-only
+        obj = replace(new, metadata=replace(new.metadata, resource_version=version))
+        table.objects[key] = obj
+        event = WatchEvent("ADDED" if old is None else "MODIFIED", obj, version)
+
+    # A full history drops its oldest event, so no watch can resume from before that one.
     history = table.history
     if len(history) == history.maxlen:
-        table.forgotten = int(history[0][0].resource_version)
+        oldest_event, _ = history[0]
+        table.forgotten = int(oldest_event.resource_version)
     history.append((event, old))
+
     for watcher in table.watchers:
         if watcher.selective:
             send_filtered(watcher, event, old)
         else:
             watcher.sink(event)
-    return last
+    return obj
 
 
 # %% book/kubernetes/05_api_server.ipynb#85bba96e

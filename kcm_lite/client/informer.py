@@ -234,7 +234,9 @@ class SharedInformerFactory:
     def __init__(
         self, client: Client, clock: Clock, *, rng: random.Random | None = None, **options: Any
     ) -> None:
-        self.client, self.clock, self.rng = client, clock, rng or random.Random(0)
+        self.client = client
+        self.clock = clock
+        self.rng = rng or random.Random(0)
         self.options = Options(**options)
         self.informers: dict[type[Object], SharedInformer[Any]] = {}
 

@@ -182,28 +182,42 @@ async def try_acquire_or_renew(elector: LeaderElector) -> bool:
 
 
 async def _try(elector: LeaderElector) -> bool:
-    config, lock, now = elector.config, elector.config.lock, elector.clock.time()
-    wall, seconds = elector.clock.now(), int(config.lease_duration)
-    desired = LeaderElectionRecord(lock.identity, seconds, wall, wall, 0)
+    """Write this candidate into the Lease, or return False if another candidate holds it."""
+    lock = elector.config.lock
+    now = elector.clock.time()  # expiry is measured on this monotonic clock
+    timestamp = elector.clock.now()
+    desired = LeaderElectionRecord(
+        holder_identity=lock.identity,
+        lease_duration_seconds=int(elector.config.lease_duration),
+        acquire_time=timestamp,
+        renew_time=timestamp,
+    )
+
+    # A leader renews without reading the Lease first.
     if elector.is_leader and is_lease_valid(elector, now):
-        desired = _follow(desired, elector.observed_record)  # also used if the Lease is recreated
+        desired = _follow(desired, elector.observed_record)  # keeps the time of acquisition
         try:
             return await _write(elector, desired)
         except (StatusError, OSError):
             pass  # our copy may be stale, so fall back to reading the Lease
+
     try:
         found = await lock.get()
     except NotFound:
         await lock.create(desired)
         observe(elector, desired)
         return True
-    if elector.observed_raw != raw(found):
+
+    # Any change to the record restarts its expiry. Upstream compares whole seconds.
+    in_whole_seconds = raw(found)
+    if in_whole_seconds != elector.observed_raw:
         observe(elector, found)
-        elector.observed_raw = raw(found)
-    if found.holder_identity and is_lease_valid(elector, now) and not elector.is_leader:
+        elector.observed_raw = in_whole_seconds
+
+    if elector.is_leader:
+        _count_slow_renewal(elector.config)
+    elif found.holder_identity and is_lease_valid(elector, now):
         return False
-    if elector.is_leader and config.metrics is not None:
-        config.metrics.slowpath_exercised(config.name)
     return await _write(elector, _follow(desired, found))
 
 
@@ -231,6 +245,13 @@ def report_transition(elector: LeaderElector) -> None:
         elector.reported_leader = leader
         if callback is not None:
             elector.clock.call_soon(callback, leader)
+
+
+# %% book/kubernetes/02_leader_election.ipynb#count-slow-renewal
+def _count_slow_renewal(config: LeaderElectionConfig) -> None:
+    """Count in the metrics that a leader had to read the Lease in order to renew it."""
+    if config.metrics is not None:
+        config.metrics.slowpath_exercised(config.name)
 
 
 # %% book/kubernetes/02_leader_election.ipynb#d0af456a
@@ -279,7 +300,8 @@ def _stopped(config: LeaderElectionConfig) -> None:
 
 
 async def _renew_once(elector: LeaderElector) -> bool:
-    clock, period = elector.clock, elector.config.retry_period
+    clock = elector.clock
+    period = elector.config.retry_period
     try:
         async with timeout(clock, elector.config.renew_deadline):
             start = clock.time()

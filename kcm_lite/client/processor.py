@@ -158,11 +158,13 @@ class InOrder(Generic[T]):
     """The FIFO queue of v1.36, which applies events in order and applies a list atomically."""
 
     def __init__(self, indexer: Indexer[T], processor: SharedProcessor[T]) -> None:
-        self.indexer, self.processor = indexer, processor
+        self.indexer = indexer
+        self.processor = processor
 
     def apply(self, events: Sequence[WatchEvent]) -> None:
         """Apply each event to the cache, and then notify the subscribers."""
-        indexer, processor = self.indexer, self.processor
+        indexer = self.indexer
+        processor = self.processor
         audience = Audience(processor)
         for event in events:
             kind: str = event.type
@@ -176,7 +178,8 @@ class InOrder(Generic[T]):
 
     def replace(self, items: Sequence[T], resource_version: str) -> None:
         """Replace the cache, then deliver tombstones, and then updates and adds."""
-        registrations, synced = self.processor.registrations, self.processor.synced
+        registrations = self.processor.registrations
+        synced = self.processor.synced
         before = self.indexer.items
         self.indexer.replace(items, resource_version)
         for key, obj in before.items():

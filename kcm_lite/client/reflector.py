@@ -177,7 +177,8 @@ async def follow(reflector: Reflector[T], watch: Watch | None) -> None:
     """
     clock = reflector.clock
     while True:
-        started, received = clock.time(), 0
+        started = clock.time()
+        received = 0
         if watch is None:
             watch = reflector.source.watch(reflector.last_sync_resource_version)
         reflector._watch = watch

@@ -77,7 +77,8 @@ class DedupQueue(QueueState[T]):
         """Mark ``item`` dirty, and queue it unless it is already queued or being processed."""
         if self.shutting_down:
             return
-        if new := item not in self.dirty:
+        new = item not in self.dirty
+        if new:
             self.dirty.add(item)
             if item not in self.processing:
                 self.order.append(item)
@@ -331,10 +332,11 @@ def _later(queue: DelayingQueue[T], op: str, item: T, seconds: float) -> None:
     ready = now + round(seconds * SECOND)
     if ready <= now:
         queue.add(item)
-    elif ready < queue._ready_at.get(item, ready + 1):
+    elif item not in queue._ready_at or ready < queue._ready_at[item]:
         queue._ready_at[item] = ready
-        heappush(queue._heap, (ready, next(queue._number), item))
-        if queue._heap[0][2] is item:
+        heappush(queue._heap, (ready, next(queue._number), item))  # the number breaks ties
+        _, _, earliest = queue._heap[0]
+        if earliest is item:
             _set_alarm(queue)
 
 
@@ -344,19 +346,23 @@ def _set_alarm(queue: DelayingQueue[T]) -> None:
         queue._alarm.cancel()
     queue._alarm = None
     if queue._heap:
-        ready = queue._heap[0][0]
+        ready, _, _ = queue._heap[0]
         queue._alarm = queue._clock.call_at(ready / SECOND + queue.lag, _add_due, queue, ready)
 
 
 def _add_due(queue: DelayingQueue[T], due: int) -> None:
     """Add the keys that are due, and discard entries superseded by an earlier due time."""
-    heap, ready_at = queue._heap, queue._ready_at
     now = max(due, round(queue._clock.time() * SECOND))
-    while heap and (heap[0][0] <= now or ready_at.get(heap[0][2]) != heap[0][0]):
-        ready, _, item = heappop(heap)
-        if ready_at.get(item) == ready:
-            del ready_at[item]
+    while queue._heap:
+        ready, _, item = queue._heap[0]
+        if queue._ready_at.get(item) != ready:  # superseded
+            heappop(queue._heap)
+        elif ready <= now:
+            heappop(queue._heap)
+            del queue._ready_at[item]
             queue.add(item)
+        else:
+            break
     _set_alarm(queue)
 
 

@@ -51,7 +51,8 @@ def apply_to(
     """Copy the option groups into the config, so that the two share no objects."""
     for name in KubeControllerManagerConfiguration.parts():
         setattr(config.component, name, copy.deepcopy(getattr(options, name)))
-    generic, ipam = config.component.generic, config.component.node_ipam_controller
+    generic = config.component.generic
+    ipam = config.component.node_ipam_controller
     generic.controllers = [names.canonical(entry) for entry in options.generic.controllers]
     generic.leader_migration_enabled = options.leader_migration.enabled
     if options.leader_migration.enabled:
@@ -85,7 +86,8 @@ def new_config(
     """
     names = names or known_names()
     validate(options, names)
-    serving, connection = options.secure_serving, options.generic.client_connection
+    serving = options.secure_serving
+    connection = options.generic.client_connection
     pair = serving_certificate(serving, now) if serving.bind_port else None
     if pair is not None:
         check_delegation(options.authentication, options.authorization)

@@ -50,12 +50,8 @@ async def run(
     Returns while the controllers run in the background; `shut_down` stops them.
     The arguments are the same as for `build_controllers`.
     """
-    controllers = context.controllers
     built = build_controllers(context, descriptors, add_health_check)
-    if controllers.trace is not None:
-        text = f"{len(built)} controllers built, {len(context.skipped)} skipped"
-        note = Note(controllers.clock.time(), NAME, text, {**context.skipped})
-        controllers.trace.write(note)
+    _trace_built(context, built)
     start_informers(context)
     run_controllers(context, built)
 
@@ -133,6 +129,15 @@ def _skip(descriptor: ControllerDescriptor, config: Config) -> str:
     if descriptor.name == "garbage-collector-controller" and not collects:
         return "--enable-garbage-collector=false"
     return "" if descriptor.constructor else NOT_BUILT
+
+
+# %% book/kubernetes/01_startup_in_depth.ipynb#trace-built
+def _trace_built(context: ManagerContext, built: Mapping[str, Run]) -> None:
+    """Record how many controllers were built, and why the others were skipped."""
+    shared = context.controllers
+    if shared.trace is not None:
+        text = f"{len(built)} controllers built, {len(context.skipped)} skipped"
+        shared.trace.write(Note(shared.clock.time(), NAME, text, {**context.skipped}))
 
 
 # %% book/kubernetes/01_startup_in_depth.ipynb#start-informers

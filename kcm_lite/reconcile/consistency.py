@@ -59,16 +59,19 @@ class ConsistencyStore:
 
     def wrote_at(self, owner: str, uid: str, resource: str, version: str) -> None:
         """Record a write made on behalf of ``owner``, unless a newer one is recorded."""
-        record = self._writes.get(owner)
-        if record is None or record[0] != uid:
-            record = self._writes[owner] = uid, {}
-        if not is_newer(record[1].get(resource, ""), version):
-            record[1][resource] = version
+        recorded_uid, versions = self._writes.get(owner, (None, {}))
+        if recorded_uid != uid:  # the first write, or the owner has been recreated
+            versions = {}
+            self._writes[owner] = uid, versions
+        if not is_newer(versions.get(resource, ""), version):
+            versions[resource] = version
 
     def clear(self, owner: str, uid: str = "") -> None:
         """Drop the writes for ``owner``. If ``uid`` is given, it must match."""
-        if owner in self._writes and uid in ("", self._writes[owner][0]):
-            del self._writes[owner]
+        if owner in self._writes:
+            recorded_uid, _ = self._writes[owner]
+            if not uid or uid == recorded_uid:
+                del self._writes[owner]
 
     def ensure_ready(self, owner: str) -> None:
         """Check that the caches contain the writes for ``owner``, then drop those records.

@@ -34,7 +34,8 @@ def classify(controller: Object, selector: Selector, obj: Object) -> Claim:
 
     See: section *Deciding who owns a pod*; upstream ``BaseControllerRefManager.ClaimObject``.
     """
-    mine, meta = controller.metadata, obj.metadata
+    mine = controller.metadata
+    meta = obj.metadata
     owner = controller_of(obj)
     if owner is not None:
         if owner.uid != mine.uid:

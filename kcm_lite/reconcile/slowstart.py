@@ -51,7 +51,8 @@ async def slow_start_batch(
     Returns:
         The number of successful calls, and the first error, if any.
     """
-    successes, remaining = 0, count
+    successes = 0
+    remaining = count
     size = min(initial_batch_size, remaining)
     while size > 0:
         errors = await _run_batch(size, fn)

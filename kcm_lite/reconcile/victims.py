@@ -115,7 +115,7 @@ class Candidate(msgspec.Struct, frozen=True, gc=False):
 
 # %% book/kubernetes/10_scale_down.ipynb#39e352cc
 def candidates(pods: Sequence[Pod], ranks: Sequence[int], rules: VictimRules) -> list[Candidate]:
-    """Compute the sort keys of each pod.
+    """Compute the sort keys of each pod. The pod with the smallest keys is deleted first.
 
     Args:
         pods: The pods to order.
@@ -124,27 +124,36 @@ def candidates(pods: Sequence[Pod], ranks: Sequence[int], rules: VictimRules) ->
     """
     known: dict[datetime, int] = {}  # many pods have the same timestamp
 
-    def rank(t: datetime | None) -> int | None:
-        if t is None or rules.now is None or not rules.logarithmic_scale_down:
+    def age_rank(timestamp: datetime | None) -> int | None:
+        if timestamp is None or rules.now is None or not rules.logarithmic_scale_down:
             return None
-        if t not in known:
-            known[t] = logarithmic_rank(nanoseconds(rules.now - t))
-        return known[t]
+        if timestamp not in known:
+            known[timestamp] = logarithmic_rank(nanoseconds(rules.now - timestamp))
+        return known[timestamp]
 
     found = []
     for pod, related in zip(pods, ranks, strict=True):
-        meta, condition = pod.metadata, pod_ready_condition(pod)
-        ready = condition is not None and condition.status == "True"
-        since = condition.last_transition_time if condition is not None and ready else None
-        phase = PHASES.get(pod.status.phase, 0)
-        cost = deletion_cost(pod) if rules.pod_deletion_cost else 0
-        restarts, sidecars = max_container_restarts(pod)
-        head = (pod.spec.node_name != "", phase, ready, cost, -related)
-        tail = (-restarts, -sidecars if rules.sidecar_restarts else 0)
-        created = meta.creation_timestamp
-        found.append(
-            Candidate(pod, head, tail, since, rank(since), created, rank(created), meta.uid)
+        condition = pod_ready_condition(pod)
+        is_ready = condition is not None and condition.status == "True"
+        ready_since = condition.last_transition_time if condition and is_ready else None
+        restarts, sidecar_restarts = max_container_restarts(pod)
+        candidate = Candidate(
+            pod=pod,
+            head=(
+                pod.spec.node_name != "",  # unscheduled first
+                PHASES.get(pod.status.phase, 0),  # Pending, then Unknown, then Running
+                is_ready,  # unready first
+                deletion_cost(pod) if rules.pod_deletion_cost else 0,  # lowest cost first
+                -related,  # most crowded node first
+            ),
+            restarts=(-restarts, -sidecar_restarts if rules.sidecar_restarts else 0),  # most first
+            ready_since=ready_since,
+            ready_rank=age_rank(ready_since),
+            created=pod.metadata.creation_timestamp,
+            created_rank=age_rank(pod.metadata.creation_timestamp),
+            uid=pod.metadata.uid,
         )
+        found.append(candidate)
     return found
 
 

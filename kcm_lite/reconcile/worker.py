@@ -11,6 +11,8 @@ import asyncio
 from collections.abc import Awaitable, Callable, Hashable
 from typing import TypeVar
 
+import msgspec
+
 from kcm_lite.client._log import log_sync
 from kcm_lite.client.workqueue import RateLimitingQueue, ShutDown
 from kcm_lite.clock import Clock
@@ -52,26 +54,19 @@ async def process_next_work_item(
         key = await queue.get()
     except ShutDown:
         return False
-    detail = trace if trace is not None and trace.detail else None
-    if detail is not None:
-        detail.write(SyncStart(clock.time(), controller, worker, key))
+
+    report = _SyncReport(clock, trace, controller, worker, key)
+    report.start()
     try:
         await sync(key)
     except Exception as error:
-        text = str(error) or type(error).__name__
-        if detail is not None:
-            detail.write(SyncEnd(clock.time(), controller, worker, key, text))
         if is_panic(error):
-            if trace is not None:
-                trace.write(Note(clock.time(), "panic", f"{controller}, {key!r}: {error!r}"))
-            error.add_note(f"in the sync of {key!r} by {controller}")
+            report.panic(error)
             raise
-        log_sync(controller, key, error, queue.num_requeues(key))
+        report.failure(error, queue.num_requeues(key))
         queue.add_rate_limited(key)
     else:
-        log_sync(controller, key, None)
-        if detail is not None:
-            detail.write(SyncEnd(clock.time(), controller, worker, key))
+        report.success()
         queue.forget(key)
     finally:
         queue.done(key)
@@ -100,6 +95,43 @@ async def run_worker(
         queue, sync, clock=clock, trace=trace, controller=controller, worker=worker
     ):
         pass
+
+
+# %% book/kubernetes/08_work_queue.ipynb#sync-report
+class _SyncReport(msgspec.Struct):
+    """Reports one sync to the trace and the log."""
+
+    clock: Clock
+    trace: Trace | None
+    controller: str
+    worker: int
+    key: Hashable
+
+    def start(self) -> None:
+        if self.trace is not None and self.trace.detail:
+            self.trace.write(SyncStart(self.clock.time(), self.controller, self.worker, self.key))
+
+    def success(self) -> None:
+        log_sync(self.controller, self.key, None)
+        if self.trace is not None and self.trace.detail:
+            self.trace.write(SyncEnd(self.clock.time(), self.controller, self.worker, self.key))
+
+    def failure(self, error: Exception, retries: int) -> None:
+        self._trace_error(error)
+        log_sync(self.controller, self.key, error, retries)
+
+    def panic(self, error: Exception) -> None:
+        self._trace_error(error)
+        if self.trace is not None:
+            text = f"{self.controller}, {self.key!r}: {error!r}"
+            self.trace.write(Note(self.clock.time(), "panic", text))
+        error.add_note(f"in the sync of {self.key!r} by {self.controller}")
+
+    def _trace_error(self, error: Exception) -> None:
+        if self.trace is not None and self.trace.detail:
+            text = str(error) or type(error).__name__
+            end = SyncEnd(self.clock.time(), self.controller, self.worker, self.key, text)
+            self.trace.write(end)
 
 
 # %% book/kubernetes/08_work_queue.ipynb#1d01d7f9

@@ -20,7 +20,7 @@ PAGE = "kubernetes/09_replicaset_in_depth"
 CELLS = {cell.id: cell.source for cell in shown_cells(PAGE)}
 PACKAGE_CELL, ABOVE, BELOW, LAST = (
     "edf2d2f6",
-    "slow-start-batches",
+    "9dc60963",
     "rs-quota-calls",
     "rs-run-status",
 )
@@ -29,7 +29,12 @@ EDIT = {PACKAGE_CELL: CELLS[PACKAGE_CELL].replace("SIZE = 1", "SIZE = 5")}
 CASES = {
     "an edit reaches an example below": (BELOW, EDIT, "text", "201 201 403 403 403"),
     "the run names the edit": (BELOW, EDIT, "notice", "now uses your version of\nSLOW_START"),
-    "an example above keeps the book's code": (ABOVE, EDIT, "text", "with 1 of 10 pods"),
+    "an example above keeps the book's code": (
+        ABOVE,
+        EDIT | {ABOVE: CELLS["slow-start-batches"]},
+        "text",
+        "with 1 of 10 pods",
+    ),
     "and says so": (ABOVE, EDIT, "notice", f"above <cell {PACKAGE_CELL}>"),
     "a package cell's names have their edited values": (
         LAST,

@@ -38,7 +38,8 @@ def solved(chapter, starter):
 
 def suggested_edit(chapter, experiment):
     """Return an experiment's exported cell, and the old and new text of its edit."""
-    (exported,) = tagged(chapter, "live")
+    cells = NOTEBOOKS[chapter]
+    *_, exported = (c for c in cells[: cells.index(experiment)] if c in tagged(chapter, "live"))
     (call,) = (
         node
         for node in ast.walk(ast.parse("".join(experiment["source"])))
@@ -167,8 +168,9 @@ def test_an_edit_changes_the_plot_and_a_broken_edit_blocks_no_exercise(shared_ce
 
 def test_an_edit_reaches_the_examples_below_until_it_is_reset(shared_cell):
     page = shared_cell.page
-    exported = Cell(page, tagged(CHAPTER, "live")[0])
-    above, below = Cell(page, {"id": "slow-start-batches"}), Cell(page, {"id": "rs-quota-calls"})
+    exported = Cell(page, {"id": "edf2d2f6"})
+    above = Cell(page, {"id": "rs-run-handlers"})
+    below = Cell(page, {"id": "rs-quota-calls"})
     widget = page.locator("#cell-slow-start-explorer")
     label = "(cell) => getComputedStyle(cell.querySelector('.cell_output'), '::before').content"
     expect(widget).to_contain_text("its controls work here, with the book's code")
@@ -184,6 +186,15 @@ def test_an_edit_reaches_the_examples_below_until_it_is_reset(shared_cell):
     exported.button("Reset").click()
     assert below.output() == "" and widget.evaluate(label) == "none"
     assert "201 201 403\n" in below.run()
+
+
+def test_a_package_cell_is_editable_or_says_where_it_is(page):
+    hint = "to edit it, use Binder or make lab"
+    editable = page.locator(".kcm-exported:has(.kcm-editor)")
+    locked = page.locator(".kcm-exported:not(:has(.kcm-editor))")
+    expect(editable).to_have_count(len(tagged(CHAPTER, "live")))
+    expect(editable.filter(has_text=hint)).to_have_count(0)
+    assert locked.count() == locked.filter(has_text=hint).count() > 0
 
 
 def test_a_printed_table_scrolls_on_a_phone_and_a_sentence_wraps(shared_cell):

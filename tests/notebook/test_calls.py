@@ -324,7 +324,9 @@ def test_a_call_has_the_lines_of_its_parts_and_closures_across_awaits(fails):
     calls = record(cluster, lambda c: c.scale("rs/web", 7), 0.1, workers=True)
 
     ran, dimmed = code_of(calls, "manageReplicas")
-    assert {"if diff == 0:", "left -= size", "nonlocal left", ")", "return error"} <= set(ran)
+    assert {"if active < desired:", "left -= size", "nonlocal left", ")", "return error"} <= set(
+        ran
+    )
     assert "return None" in dimmed
     assert {"except (StatusError, OSError) as error:", "raise"} <= set(ran if fails else dimmed)
     assert not any("def delete_surplus" in line for line in ran + dimmed)

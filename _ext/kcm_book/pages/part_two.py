@@ -13,6 +13,7 @@ from kcm_lite._workbook.directives import EXPORT
 WIDGET = (
     "its controls work here, with the book's code; to edit it, use Binder or <code>make lab</code>"
 )
+READ_ONLY = "to edit it, use Binder or <code>make lab</code>"
 
 
 def is_lesson(docname: str) -> bool:

@@ -49,10 +49,11 @@ def by_revision(sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
     """Sort by revision, falling back to age when revisions are equal or invalid."""
 
     def compare(a: ReplicaSet, b: ReplicaSet) -> int:
-        x, y = revision(a), revision(b)
-        if x is None or y is None or x == y:
+        a_revision = revision(a)
+        b_revision = revision(b)
+        if a_revision is None or b_revision is None or a_revision == b_revision:
             return -1 if age(a) < age(b) else 1
-        return x - y
+        return a_revision - b_revision
 
     return sorted(sets, key=cmp_to_key(compare))
 

@@ -39,14 +39,18 @@ def new_rs_new_replicas(d: Deployment, sets: Iterable[ReplicaSet], new: ReplicaS
     Raises:
         ValueError: The strategy or maxSurge is invalid, which validation normally prevents.
     """
-    rolling, desired, current = d.spec.strategy.rolling_update, wanted(d), wanted(new)
+    desired = wanted(d)
     if d.spec.strategy.type == RECREATE:
         return desired
+    rolling = d.spec.strategy.rolling_update
     if not is_rolling_update(d) or rolling is None:
         raise ValueError(f"deployment type {d.spec.strategy.type} isn't supported")
-    surge = get_scaled_value_from_int_or_percent(rolling.max_surge, desired, True)
+
+    surge = get_scaled_value_from_int_or_percent(rolling.max_surge, desired, round_up=True)
     headroom = int32(desired + int32(surge)) - total(sets)
-    return current + min(headroom, desired - current) if headroom > 0 else current
+    if headroom <= 0:
+        return wanted(new)
+    return min(wanted(new) + headroom, desired)
 
 
 # %% book/kubernetes/13_deployment_in_depth.ipynb#f112e5e7
@@ -69,26 +73,33 @@ def scale_down_steps(
         ValueError: A ReplicaSet reports more available pods than desired, so its status is
             stale. The steps that were already yielded remain valid.
     """
-    counts, minimum = [wanted(rs) for rs in old], wanted(d) - max_unavailable(d)
-    budget = sum(counts) + available([new]) - minimum
-    if budget <= 0:
+    minimum = wanted(d) - max_unavailable(d)
+    remaining = [wanted(rs) for rs in old]  # the replica counts after the steps so far
+    spare = sum(remaining) + available([new]) - minimum
+    if spare <= 0:
         return
 
-    for i, rs in enumerate(old):  # pass 1: unavailable replicas
-        unhealthy = counts[i] - rs.status.available_replicas
-        if budget <= 0:
+    # Pass 1: remove unavailable replicas, but no more than are spare.
+    for index, rs in enumerate(old):
+        if spare == 0:
             break
-        if unhealthy < 0:
-            raise ValueError(f"{rs.metadata.name} has {-unhealthy} pods more than it wants")
-        if (remove := min(unhealthy, budget)) > 0:
-            budget, counts[i] = budget - remove, counts[i] - remove
-            yield i, counts[i], f"{unhealthy} of its pods are already unavailable"
-
-    spare = available([*old, new]) - minimum
-    for i in range(len(old)):  # pass 2: available replicas above the minimum
-        if (remove := min(counts[i], spare)) > 0:
-            yield i, counts[i] - remove, f"{spare} available above the minimum of {minimum}"
+        unavailable = remaining[index] - rs.status.available_replicas
+        if unavailable < 0:
+            raise ValueError(f"{rs.metadata.name} has {-unavailable} pods more than it wants")
+        remove = min(unavailable, spare)
+        if remove > 0:
             spare -= remove
+            remaining[index] -= remove
+            yield index, remaining[index], f"{unavailable} of its pods are already unavailable"
+
+    # Pass 2: remove available replicas, as long as the minimum stays available.
+    above_minimum = available([*old, new]) - minimum
+    for index, replicas in enumerate(remaining):
+        remove = min(replicas, above_minimum)
+        if remove > 0:
+            reason = f"{above_minimum} available above the minimum of {minimum}"
+            yield index, replicas - remove, reason
+            above_minimum -= remove
 
 
 # %% book/kubernetes/13_deployment_in_depth.ipynb#a84f8119

@@ -56,11 +56,13 @@ def replica_set_fraction(d: Deployment, rs: ReplicaSet) -> int:
     current = wanted(rs)
     if wanted(d) == 0:
         return -current
-    before = number_of(rs, MAX_REPLICAS) or d.status.replicas
-    if before == 0:
+    old_maximum = number_of(rs, MAX_REPLICAS) or d.status.replicas
+    if old_maximum == 0:
         return 0
-    share = int32(current * int32(wanted(d) + max_surge(d))) / before
-    return math.trunc(share - 0.5 if share < 0 else share + 0.5) - current
+    new_maximum = int32(wanted(d) + max_surge(d))
+    share = int32(current * new_maximum) / old_maximum
+    rounded = math.trunc(share - 0.5 if share < 0 else share + 0.5)  # half away from 0, as in Go
+    return rounded - current
 
 
 def replica_set_proportion(d: Deployment, rs: ReplicaSet, to_add: int, added: int) -> int:

@@ -72,6 +72,8 @@ def set_new_replica_set_annotations(
 ) -> tuple[Annotations, bool]:
     """Return the desired annotations of the new ReplicaSet, and whether they need to be written.
 
+    If a revision is not an integer, they are never written, even if the copied ones have changed.
+
     Args:
         d: The Deployment, whose annotations are copied to the ReplicaSet.
         rs: The ReplicaSet that has the Deployment's current template.
@@ -79,20 +81,26 @@ def set_new_replica_set_annotations(
         exists: Whether the ReplicaSet exists. If not, the replica count annotations are added.
         limit: The maximum length of the revision history, in characters.
     """
-    has = rs.metadata.annotations
-    copied = {k: v for k, v in d.metadata.annotations.items() if k not in NOT_COPIED}
-    out, old = {**has, **copied}, has.get(REVISION)
+    current = rs.metadata.annotations
+    copied = {key: text for key, text in d.metadata.annotations.items() if key not in NOT_COPIED}
+    desired = {**current, **copied}
+
+    previous_revision = current.get(REVISION)
     try:
-        grows = (parse_int(old) if old else 0) < parse_int(new)
+        is_higher = parse_int(new) > parse_int(previous_revision or "0")
     except ValueError:
-        return out, False  # the revision is not an integer, so leave it unchanged
-    if grows:
-        out[REVISION] = new
-        if old is not None:
-            out[REVISION_HISTORY] = with_revision(has.get(REVISION_HISTORY, ""), old, limit)
+        return desired, False
+    if is_higher:
+        desired[REVISION] = new
+        if previous_revision is not None:  # a rollback is reusing this ReplicaSet
+            history = current.get(REVISION_HISTORY, "")
+            desired[REVISION_HISTORY] = with_revision(history, previous_revision, limit)
+
     if not exists:
-        out |= replicas_annotations(d)
-    return (has, False) if out == has else (out, True)
+        desired |= replicas_annotations(d)
+    if desired == current:
+        return current, False
+    return desired, True
 
 
 # %% book/kubernetes/15_revisions_and_scaling.ipynb#199e9363

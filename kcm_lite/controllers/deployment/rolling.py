@@ -36,14 +36,21 @@ async def rollout_rolling(dc: DeploymentController, view: SyncState) -> None:
     """Take one step of a rolling update: scale up if possible, otherwise scale down."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
     assert new is not None  # guaranteed by create=True
-    if not (
-        await reconcile_new_replica_set(dc, view, new, old)
-        or await reconcile_old_replica_sets(dc, view, new, active(old))
-    ):
-        if deployment_complete(view.d, view.d.status):
-            await cleanup_deployment(dc, view.d, old)
-        elif dc.trace is not None and dc.trace.detail and (why := held_by(view.d, old, new)):
-            decide(dc, view.d, "hold", view.d, why)
+
+    scaled_up = await reconcile_new_replica_set(dc, view, new, old)
+    if scaled_up:
+        await sync_rollout_status(dc, view, new, old)
+        return
+
+    scaled_down = await reconcile_old_replica_sets(dc, view, new, active(old))
+    if scaled_down:
+        await sync_rollout_status(dc, view, new, old)
+        return
+
+    if deployment_complete(view.d, view.d.status):
+        await cleanup_deployment(dc, view.d, old)
+    else:
+        _trace_hold(dc, view.d, old, new)
     await sync_rollout_status(dc, view, new, old)
 
 
@@ -79,22 +86,37 @@ async def reconcile_old_replica_sets(
     return scaled
 
 
+# %% book/kubernetes/13_deployment_in_depth.ipynb#trace-hold
+def _trace_hold(
+    dc: DeploymentController, d: Deployment, old: Sequence[ReplicaSet], new: ReplicaSet
+) -> None:
+    """Record in the trace which limit blocks the rollout, if any does."""
+    if dc.trace is not None and dc.trace.detail and (why := held_by(d, old, new)):
+        decide(dc, d, "hold", d, why)
+
+
 # %% book/kubernetes/13_deployment_in_depth.ipynb#34675376
 async def rollout_recreate(dc: DeploymentController, view: SyncState) -> None:
     """Scale the old ReplicaSets to zero, wait for their pods to stop, then scale up the new one."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
     active_old = active(old)
     await _scale_down_old(dc, view.d, active_old)
-    if not active_old and not old_pods_running(dc, view, new, old):
-        if new is None:
-            new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
-        assert new is not None
-        await _scale_up_new(dc, view.d, new)
-        if deployment_complete(view.d, view.d.status):
-            await cleanup_deployment(dc, view.d, old)
-    elif not active_old:
+    if active_old:
+        await sync_rollout_status(dc, view, new, old)
+        return
+
+    if old_pods_running(dc, view, new, old):
         left = sum(rs.status.replicas for rs in old)
         decide(dc, view.d, "hold", view.d, f"Recreate: waiting for old pods ({left} in status)")
+        await sync_rollout_status(dc, view, new, old)
+        return
+
+    if new is None:
+        new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
+    assert new is not None
+    await _scale_up_new(dc, view.d, new)
+    if deployment_complete(view.d, view.d.status):
+        await cleanup_deployment(dc, view.d, old)
     await sync_rollout_status(dc, view, new, old)
 
 
@@ -111,7 +133,9 @@ def old_pods_running(
     dc: DeploymentController, view: SyncState, new: ReplicaSet | None, old: Sequence[ReplicaSet]
 ) -> bool:
     """Report whether an old ReplicaSet has replicas, or a cached pod that has not finished."""
-    return any(rs.status.replicas for rs in old) or any(
+    if any(rs.status.replicas for rs in old):
+        return True
+    return any(
         not is_pod_terminal(pod)
         for rs in view.sets
         if new is None or rs.metadata.uid != new.metadata.uid

@@ -70,14 +70,15 @@ async def scale(
         StatusError: A write was rejected. The next sync completes the scaling.
     """
     only = find_active_or_latest(new, old)
+    newest_first = by_creation(old)[::-1]
     if only is not None:
         if wanted(only) != wanted(d):
             await scale_replica_set(dc, d, only, wanted(d), "no other ReplicaSet is active")
     elif is_saturated(d, new):
-        for rs in active(by_creation(old)[::-1]):
+        for rs in active(newest_first):
             await scale_replica_set(dc, d, rs, 0, "the new ReplicaSet is fully available")
     elif is_rolling_update(d):
-        sets = active([*by_creation(old)[::-1], *([] if new is None else [new])])
+        sets = active(newest_first if new is None else [*newest_first, new])
         share = f"its proportional share of {wanted(d) + max_surge(d)} replicas, including surge"
         for rs, size in proportional_sizes(d, sets):
             await scale_replica_set(dc, d, rs, size, share, force=True)

@@ -110,34 +110,39 @@ def note(dc: DeploymentController, view: SyncState, status: str, reason: str, me
 async def create_new_replica_set(
     dc: DeploymentController, view: SyncState, old: Sequence[ReplicaSet], number: str
 ) -> ReplicaSet:
-    """Create the ReplicaSet for the Deployment's template.
+    """Create the ReplicaSet for the Deployment's template, with the revision ``number``.
+
+    That revision and the Progressing condition are set in ``view.d``, and written if they change.
 
     Raises:
         AlreadyExists: Another ReplicaSet has the same name. The next sync tries a different one.
         StatusError: Creating the ReplicaSet or updating the status failed.
     """
-    rs, d = new_replica_set(view.d, old), view.d
+    d = view.d
+    rs = new_replica_set(d, old)
     annotations, _ = set_new_replica_set_annotations(d, rs, number, exists=False)
     rs = replace(rs, metadata=replace(rs.metadata, annotations=annotations))
+
     try:
-        created, is_new = await dc.client.create(rs), True
-    except AlreadyExists as error:
-        created, is_new = await own_or_collide(dc, view, rs.metadata.name, error), False
+        stored = await dc.client.create(rs)
+    except AlreadyExists as error:  # an earlier sync has created it, or the hash collides
+        stored = await own_or_collide(dc, view, rs.metadata.name, error)
+        view.d = set_deployment_revision(d, number)
     except (StatusError, OSError) as error:
         await report_create_failure(dc, view, rs, error)
         raise
-    name, size = created.metadata.name, wanted(rs)
-    if is_new and size > 0:
-        record_scaling_event(dc, d, name, 0, size, _created=True)
-    if is_new:
-        text = f"new pod template; initial replica count {size}"
-        decide(dc, d, "create", created, text)
-    view.d = set_deployment_revision(d, number)
-    if is_new and has_progress_deadline(d):
-        note(dc, view, "True", NEW, f"Created new replica set {quote(name)}")
+    else:
+        name = stored.metadata.name
+        if wanted(rs) > 0:
+            record_scaling_event(dc, d, name, 0, wanted(rs), _created=True)
+        decide(dc, d, "create", stored, f"new pod template; initial replica count {wanted(rs)}")
+        view.d = set_deployment_revision(d, number)
+        if has_progress_deadline(d):
+            note(dc, view, "True", NEW, f"Created new replica set {quote(name)}")
+
     if view.d is not d:
         await dc.client.update_status(view.d)
-    return created
+    return stored
 
 
 # %% book/kubernetes/14_deployment_status.ipynb#303e906a

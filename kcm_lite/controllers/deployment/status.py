@@ -88,24 +88,26 @@ def calculate_status(
         terminating: Also count terminating pods.
     """
     sets = [*old] if new is None else [*old, new]
-    ready = available(sets)
+    available_replicas = available(sets)
     status = DeploymentStatus(
         observed_generation=d.metadata.generation,
         replicas=sum(rs.status.replicas for rs in sets),
         updated_replicas=0 if new is None else new.status.replicas,
         ready_replicas=sum(rs.status.ready_replicas for rs in sets),
-        available_replicas=ready,
-        unavailable_replicas=max(total(sets) - ready, 0),
+        available_replicas=available_replicas,
+        unavailable_replicas=max(total(sets) - available_replicas, 0),
         terminating_replicas=count_terminating(sets) if terminating else None,
         conditions=d.status.conditions,
         collision_count=d.status.collision_count,
     )
-    if ready >= wanted(d) - max_unavailable(d):
-        verdict = ("True", "MinimumReplicasAvailable", "has minimum availability")
+
+    if available_replicas >= wanted(d) - max_unavailable(d):
+        message = "Deployment has minimum availability."
+        availability = condition(now, AVAILABLE, "True", "MinimumReplicasAvailable", message)
     else:
-        verdict = ("False", "MinimumReplicasUnavailable", "does not have minimum availability")
-    value, reason, text = verdict
-    return with_condition(status, condition(now, AVAILABLE, value, reason, f"Deployment {text}."))
+        message = "Deployment does not have minimum availability."
+        availability = condition(now, AVAILABLE, "False", "MinimumReplicasUnavailable", message)
+    return with_condition(status, availability)
 
 
 # %% book/kubernetes/14_deployment_status.ipynb#4bbf7036
@@ -156,19 +158,21 @@ def estimate_progress(
     if was_done and status.replicas == status.updated_replicas:
         return status  # no rollout is under way
     subject: Deployment | ReplicaSet = d if new is None else new
-    name, second = f"{subject.KIND} {quote(subject.metadata.name)}", now.replace(microsecond=0)
+    name = f"{subject.KIND} {quote(subject.metadata.name)}"
+    timestamp = now.replace(microsecond=0)
     if deployment_complete(d, status):
         text = f"{name} has successfully progressed."
-        return with_condition(status, condition(second, PROGRESSING, "True", DONE, text))
+        return with_condition(status, condition(timestamp, PROGRESSING, "True", DONE, text))
     if deployment_progressing(d, status):
         text = f"{name} is progressing."
-        change = condition(second, PROGRESSING, "True", UPDATED, text)
+        change = condition(timestamp, PROGRESSING, "True", UPDATED, text)
         if current is not None and current.status == "True":
             change = replace(change, last_transition_time=current.last_transition_time)
+        # Replace the condition, because setting the same reason would keep its lastUpdateTime.
         return with_condition(without_condition(status, PROGRESSING), change)
     if deployment_timed_out(d, status, now):
         text = f"{name} has timed out progressing."
-        return with_condition(status, condition(second, PROGRESSING, "False", TIMED_OUT, text))
+        return with_condition(status, condition(timestamp, PROGRESSING, "False", TIMED_OUT, text))
     return status
 
 
@@ -181,7 +185,8 @@ async def sync_rollout_status(
     Raises:
         StatusError: The write was rejected.
     """
-    d, now = view.d, dc.clock.now()
+    d = view.d
+    now = dc.clock.now()
     terminating = dc.gates.terminating_replicas
     status = calculate_status(d, new, old, dc.clock.timestamp(), terminating=terminating)
     status = estimate_progress(d, status, new, now)
@@ -212,7 +217,8 @@ def requeue_stuck_deployment(
     dc: DeploymentController, d: Deployment, status: DeploymentStatus
 ) -> None:
     """Schedule a sync for just after the deadline, in case no watch event triggers one."""
-    current, deadline = find_condition(d.status, PROGRESSING), d.spec.progress_deadline_seconds
+    current = find_condition(d.status, PROGRESSING)
+    deadline = d.spec.progress_deadline_seconds
     if not has_progress_deadline(d) or deadline is None or current is None:
         return
     if deployment_complete(d, status) or current.reason == TIMED_OUT:
@@ -230,10 +236,11 @@ def record_timeout(
     dc: DeploymentController, d: Deployment, status: DeploymentStatus, now: datetime
 ) -> None:
     """Record in the trace when the progress deadline is first exceeded."""
-    before, after = (find_condition(s, PROGRESSING) for s in (d.status, status))
-    if before is None or after is None or TIMED_OUT in (before.reason, None):
+    before = find_condition(d.status, PROGRESSING)
+    after = find_condition(status, PROGRESSING)
+    if before is None or after is None:
         return
-    if after.reason == TIMED_OUT:
+    if before.reason != TIMED_OUT and after.reason == TIMED_OUT:
         elapsed = (now - (before.last_update_time or EPOCH)).total_seconds()
         limit = d.spec.progress_deadline_seconds
         decide(dc, d, "deadline", d, f"no progress for {elapsed:g} s; the deadline is {limit} s")

@@ -205,10 +205,12 @@ async def collect(gc: GarbageCollector, node: Node, latest: Object) -> None:
         await delete(gc, node, latest, "Foreground", "it has dependents and its owner is waiting")
     else:
         finalizers = latest.metadata.finalizers
-        policy = "Orphan" if "orphan" in finalizers else "Background"
-        policy = (
-            "Foreground" if "foregroundDeletion" in finalizers and policy != "Orphan" else policy
-        )
+        if "orphan" in finalizers:
+            policy = "Orphan"
+        elif "foregroundDeletion" in finalizers:
+            policy = "Foreground"
+        else:
+            policy = "Background"
         why = "its owner is waiting for it" if refs.waiting else "no owner is left"
         await delete(gc, node, latest, policy, why)
 

@@ -110,7 +110,8 @@ def add_to_owners(graph: Graph, node: Node, refs: tuple[OwnerReference, ...]) ->
         owner.dependents[node] = None
         if suspicious:
             continue
-        owner_namespace, namespace = owner.identity.namespace, node.identity.namespace
+        owner_namespace = owner.identity.namespace
+        namespace = node.identity.namespace
         if owner_namespace and owner_namespace != namespace:
             if not owner.virtual:
                 graph.invalid_namespace(node, ref)

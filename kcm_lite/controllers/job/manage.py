@@ -69,20 +69,30 @@ def wanted_active(view: SyncState) -> int:
 
 async def manage_job(jc: JobController, view: SyncState) -> Exception | None:
     """Create missing pods or delete excess pods. Return the first error."""
-    job, active = view.job, len(view.active)
-    excess = active if job.spec.suspend else max(active - wanted_active(view), 0)
-    surplus = active_pods_for_removal(job, view.active, excess)
-    if job.spec.suspend or surplus:
+    job = view.job
+    active = len(view.active)
+    if job.spec.suspend:
         note_action(jc, view, PODS_DELETED)
-        most = len(surplus) if job.spec.suspend else MAX_POD_CREATE_DELETE_PER_SYNC
-        return await delete_surplus(jc, view, surplus[:most])
-    terminating = view.terminating if only_replace_failed_pods(job) else 0
-    missing = wanted_active(view) - terminating - active
-    if terminating and wanted_active(view) > active:
-        why = f"{terminating} terminating pods will be replaced after they terminate"
+        return await delete_surplus(jc, view, active_pods_for_removal(job, view.active, active))
+
+    # Besides any pods above the desired number, this selects those with a duplicate index.
+    desired = wanted_active(view)
+    surplus = active_pods_for_removal(job, view.active, max(active - desired, 0))
+    if surplus:
+        note_action(jc, view, PODS_DELETED)
+        return await delete_surplus(jc, view, surplus[:MAX_POD_CREATE_DELETE_PER_SYNC])
+
+    missing = desired - active
+    if missing > 0 and view.terminating and only_replace_failed_pods(job):
+        missing -= view.terminating
+        why = f"{view.terminating} terminating pods will be replaced after they terminate"
         decide(jc, view.key, "hold", view.key, why)
-    note_action(jc, view, PODS_CREATED if missing > 0 else TRACKING)
-    return await create_missing(jc, view, missing) if missing > 0 else None
+    if missing > 0:
+        note_action(jc, view, PODS_CREATED)
+        return await create_missing(jc, view, missing)
+
+    note_action(jc, view, TRACKING)
+    return None
 
 
 # %% book/kubernetes/12_job_policies.ipynb#note-action

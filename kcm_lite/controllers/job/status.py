@@ -56,7 +56,8 @@ def finished_condition_for(jc: JobController, view: SyncState) -> Condition | No
 # %% book/kubernetes/11_job_in_depth.ipynb#700f7301
 def _failure(jc: JobController, view: SyncState) -> tuple[str, str]:
     """Return the reason and message of the Job's failure, or two empty strings."""
-    job, spec = view.job, view.job.spec
+    job = view.job
+    spec = view.job.spec
     if message := fail_job_message(job, view.pods):
         return "PodFailurePolicy", message
     if view.failed > (spec.backoff_limit or 0) or past_backoff_limit_on_failure(job, view.pods):
@@ -70,11 +71,11 @@ def _failure(jc: JobController, view: SyncState) -> tuple[str, str]:
         decide(jc, view.key, "deadline", view.key, text)
         jc.queue.add_after(view.key, left)
     if view.failed_indexes is not None:
-        bad, limit = total(view.failed_indexes), spec.max_failed_indexes
-        if limit is not None and bad > limit:
+        failed = total(view.failed_indexes)
+        if spec.max_failed_indexes is not None and failed > spec.max_failed_indexes:
             message = "Job has exceeded the specified maximal number of failed indexes"
             return "MaxFailedIndexesExceeded", message
-        if bad > 0 and bad + view.succeeded >= (spec.completions or 0):
+        if failed > 0 and failed + view.succeeded >= (spec.completions or 0):
             return "FailedIndexes", "Job has failed indexes"
     return "", ""
 
@@ -85,23 +86,26 @@ def add_interim_condition(jc: JobController, view: SyncState) -> None:
     end = view.end
     if end is None or end.type not in (FAILURE_TARGET, CRITERIA_MET):
         return
-    known = end.type == CRITERIA_MET and true_condition(view.status.conditions, CRITERIA_MET)
-    if not known:
+    is_recorded = end.type == CRITERIA_MET and true_condition(view.status.conditions, CRITERIA_MET)
+    if not is_recorded:
         view.status = replace(view.status, conditions=(*view.status.conditions, end))
-    type = FAILED if end.type == FAILURE_TARGET else COMPLETE
-    view.end = condition(type, "True", end.reason, end.message, jc.clock.timestamp())
+    final_type = FAILED if end.type == FAILURE_TARGET else COMPLETE
+    view.end = condition(final_type, "True", end.reason, end.message, jc.clock.timestamp())
 
 
 def enact_job_finished(jc: JobController, view: SyncState) -> bool:
     """Add Complete or Failed and return True, unless pods are still uncounted or terminating."""
-    end, status = view.end, view.status
+    end = view.end
+    status = view.status
     if end is None or status.uncounted_terminated_pods not in (None, NOTHING):
         return False
     if view.terminating > 0:
         text = f"{end.type} waits for {view.terminating} terminating pods"
         decide(jc, view.key, "wait", view.key, text)
         return False
-    status = replace(status, conditions=with_condition(status.conditions, end) or status.conditions)
+    conditions = with_condition(status.conditions, end)
+    if conditions is not None:  # None means that the status already has it
+        status = replace(status, conditions=conditions)
     if end.type == COMPLETE:
         status = replace(status, completion_time=end.last_transition_time)
     view.status = status

@@ -143,21 +143,31 @@ async def reconcile_job(jc: JobController, job: Job) -> None:
     may_act = jc.expectations.satisfied_expectations(object_key(job))
     if not may_act:
         record_wait(jc, object_key(job))
-    view = new_sync_state(jc, job, await claim_pods(jc, job))
+
+    # 1. Add up the successes and failures.
+    pods = await claim_pods(jc, job)
+    view = new_sync_state(jc, job, pods)
+
+    # 2. Must the Job stop?
     view.end = finished_condition_for(jc, view)
-    before, suspended = view.status, False
+
+    # 3. Delete or create pods. Both branches update the view's pod counts. `stop` clears view.end
+    # if pods may be left, and `manage_running_job` sets it if the Job has reached its completions.
     if view.end is not None:
         error = await stop(jc, view, may_act)
+        suspension_changed = False
     else:
-        error, suspended = await manage_running_job(jc, view, may_act)
-    status = replace(
-        view.status, active=view.active_count, ready=view.ready, terminating=view.terminating
+        error, suspension_changed = await manage_running_job(jc, view, may_act)
+
+    # 4. Write the status, even if step 3 has failed.
+    before = view.status
+    view.status = replace(
+        before, active=view.active_count, ready=view.ready, terminating=view.terminating
     )
-    counts = (status.active, status.ready, status.terminating)
-    changed = suspended or counts != (before.active, before.ready, before.terminating)
-    view.status = status
-    await track(jc, view, flush=changed)
-    if not jc.gates.pod_failure_backoff:
+    counts_changed = view.status != before
+    await track(jc, view, flush=counts_changed or suspension_changed)
+
+    if not jc.gates.pod_failure_backoff:  # in old releases, the work queue applies the backoff
         leave_to_queue(jc, view, job)
     if error is not None:
         raise error

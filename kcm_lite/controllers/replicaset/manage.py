@@ -34,19 +34,15 @@ from kcm_lite.reconcile.victims import (
 # %% book/kubernetes/09_replicaset_in_depth.ipynb#d31eb2d6
 async def manage_replicas(rsc: ReplicaSetController[W], rs: W, found: Found) -> Exception | None:
     """Create missing pods or delete surplus pods; return the first error, if any."""
-    diff = found.count(ACTIVE) - (rs.spec.replicas or 0)
-    if diff == 0:
-        return None
-    if abs(diff) > rsc.burst_replicas:
-        text = f"{abs(diff)} pods to create or delete, at most {rsc.burst_replicas} per sync"
-        decide(rsc, object_key(rs), "burst", object_key(rs), text)
-    if diff < 0:
-        return await create_missing(rsc, rs, min(-diff, rsc.burst_replicas))
-    active = found.pods
-    if active is None:
-        pods = filter_pods_by_owner(rsc.pods.indexer, rs, orphans=False)
-        active = filter_active_pods(pods)
-    return await delete_surplus(rsc, rs, active, min(diff, rsc.burst_replicas))
+    active = found.count(ACTIVE)
+    desired = rs.spec.replicas or 0
+    if active < desired:
+        missing = _limit_to_burst(rsc, rs, desired - active)
+        return await create_missing(rsc, rs, missing)
+    if active > desired:
+        surplus = _limit_to_burst(rsc, rs, active - desired)
+        return await delete_surplus(rsc, rs, _active_pods(rsc, rs, found), surplus)
+    return None
 
 
 # %% book/kubernetes/09_replicaset_in_depth.ipynb#29698f66
@@ -76,6 +72,22 @@ async def create_missing(rsc: ReplicaSetController[W], rs: W, count: int) -> Exc
     if successes < count:
         rsc.expectations.lower_expectations(key, count - successes, 0)
     return error
+
+
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#rs-manage-helpers
+def _limit_to_burst(rsc: ReplicaSetController[W], rs: W, count: int) -> int:
+    """Return how many of ``count`` pods one sync may create or delete, and trace any cut."""
+    if count > rsc.burst_replicas:
+        text = f"{count} pods to create or delete, at most {rsc.burst_replicas} per sync"
+        decide(rsc, object_key(rs), "burst", object_key(rs), text)
+    return min(count, rsc.burst_replicas)
+
+
+def _active_pods(rsc: ReplicaSetController[W], rs: W, found: Found) -> Sequence[Pod]:
+    """Return the active pods, which must be listed if ``found`` has only their counts."""
+    if found.pods is not None:
+        return found.pods
+    return filter_active_pods(filter_pods_by_owner(rsc.pods.indexer, rs, orphans=False))
 
 
 # %% book/kubernetes/09_replicaset_in_depth.ipynb#00cbb70c

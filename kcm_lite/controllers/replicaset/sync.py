@@ -72,32 +72,41 @@ async def sync_replica_set(rsc: ReplicaSetController[W], key: str) -> None:
         ConsistencyError: The caches do not contain the last sync's writes; nothing was done.
         Exception: Claiming, creating or deleting a pod failed, or the status update failed.
     """
-    stale = None if rsc.metrics is None else rsc.metrics.stale_syncs
-    ensure_ready(rsc.consistency, key, stale)
+    # 1. Fail if the caches lack the previous sync's writes.
+    _ensure_ready(rsc, key)
     rs = rsc.sets.indexer.get(key)
     if rs is None:
         rsc.consistency.clear(key)
         rsc.expectations.delete_expectations(key)
         return
-    may_act = rsc.expectations.satisfied_expectations(key)
+
+    # 2. Check the expectations, and only then find the pods.
+    satisfied = rsc.expectations.satisfied_expectations(key)
     try:
         selector = rsc.kind.selector(rs)
     except SelectorError:
         return  # a retry would not help
-    found = find_pods(rsc, rs, selector) or await claim_pods(rsc, rs, selector)
+    found = find_pods(rsc, rs, selector)
+    if found is None:
+        found = await claim_pods(rsc, rs, selector)
+
+    # 3. Create or delete pods.
     error = None
-    if not may_act:
+    if not satisfied:
         _record_wait(rsc, key)
     elif rs.metadata.deletion_timestamp is None:
         error = await manage_replicas(rsc, rs, found)
+
+    # 4. Report the pods of step 2, and any error of step 3.
     now = rsc.clock.now()
     status = calculate_status(rsc, rs, found, error, now)
     updated = await update_replica_set_status(rsc, rs, status)
-    version, resource = updated.metadata.resource_version, resource_of(rs).group_resource
-    rsc.consistency.wrote_at(key, rs.metadata.uid, resource, version)
+    _remember_write(rsc, key, rs, updated)  # for step 1 of the next sync
+
+    # 5. Raise that error, so that the worker requeues the key with backoff.
     if error is not None:
         raise error
-    plan_availability_check(rsc, updated, found, now)
+    plan_availability_check(rsc, updated, found, now)  # for minReadySeconds
 
 
 # %% book/kubernetes/09_replicaset_in_depth.ipynb#432dfe01
@@ -106,6 +115,19 @@ def _record_wait(rsc: ReplicaSetController[W], key: str) -> None:
     if counts is not None:
         text = f"not yet observed: {counts.add} creations, {counts.dele} deletions"
         decide(rsc, key, "wait", key, text)
+
+
+# %% book/kubernetes/09_replicaset_in_depth.ipynb#rs-consistency
+def _ensure_ready(rsc: ReplicaSetController[W], key: str) -> None:
+    """Raise ``ConsistencyError`` if a cache is stale, and count that in the metrics."""
+    stale_syncs = None if rsc.metrics is None else rsc.metrics.stale_syncs
+    ensure_ready(rsc.consistency, key, stale_syncs)
+
+
+def _remember_write(rsc: ReplicaSetController[W], key: str, rs: W, updated: W) -> None:
+    """Record the ``resourceVersion`` that the cache must reach before the next sync."""
+    resource = resource_of(rs).group_resource
+    rsc.consistency.wrote_at(key, rs.metadata.uid, resource, updated.metadata.resource_version)
 
 
 # %% book/kubernetes/09_replicaset_in_depth.ipynb#rs-claim
