@@ -66,27 +66,28 @@ def mark_or_remove(
     strategy = STRATEGIES[request.type]
     name = old.metadata.name
     key = key_of(old.metadata.namespace, name)
-    meta, is_graceful, is_pending = begin(reg, strategy, old, options)
-    if is_pending:
+    meta, is_graceful, is_repeated = begin(reg, strategy, old, options)
+    if is_repeated:  # the object is already terminating, and this request changes nothing
         record(reg, request, name, old, old)
         return old
 
-    # Store the deletion timestamp, unless nothing can delay the removal.
+    # Without a grace period or finalizers, there is nothing to wait for.
     finalizers = gc_finalizers(strategy, meta.finalizers, options)
-    if is_graceful:
-        current = _store_metadata(reg, table, request, old, meta, finalizers)
-    elif finalizers:
-        current = _store_metadata(reg, table, request, old, mark(reg, meta), finalizers)
-    else:
-        current = old
+    if not is_graceful and not finalizers:
+        removed = commit(reg.store, table, key, old, None)
+        record(reg, request, name, old, None)
+        return removed
 
-    # A graceful deletion with a grace period of 0 does not wait either.
-    has_grace_period = is_graceful and meta.deletion_grace_period_seconds
-    if finalizers or has_grace_period:
-        record(reg, request, name, old, current)
-        return current
+    if not is_graceful:  # otherwise, `begin` has already set the deletion timestamp
+        meta = mark(reg, meta)
+    marked = _store_metadata(reg, table, request, old, meta, finalizers)
+    must_wait = finalizers or meta.deletion_grace_period_seconds
+    if must_wait:
+        record(reg, request, name, old, marked)
+        return marked
 
-    removed = commit(reg.store, table, key, current, None)
+    # With a grace period of 0, watchers observe the deletion timestamp, and then the removal.
+    removed = commit(reg.store, table, key, marked, None)
     record(reg, request, name, old, None)
     return removed
 
@@ -94,8 +95,8 @@ def mark_or_remove(
 # %% book/kubernetes/06_deletion.ipynb#bd9c641c
 class _Deletion(NamedTuple):
     meta: ObjectMeta
-    is_graceful: bool = False
-    is_pending: bool = False
+    is_graceful: bool
+    is_repeated: bool = False
 
 
 def begin(
@@ -109,7 +110,7 @@ def begin(
     """
     meta = old.metadata
     if strategy.grace_period is None:  # this kind has no grace period
-        return _Deletion(meta)
+        return _Deletion(meta, is_graceful=False)
     requested = options.grace_period_seconds
     if requested is not None and requested < 0:
         requested = 1
@@ -123,15 +124,16 @@ def begin(
 
     # A later request can only shorten it.
     current = meta.deletion_grace_period_seconds
-    if not current:
-        return _Deletion(meta)
+    if not current:  # no grace period is left, so only finalizers are keeping the object
+        return _Deletion(meta, is_graceful=False)
     if requested is None or requested >= current:
-        return _Deletion(meta, is_pending=True)
+        return _Deletion(meta, is_graceful=False, is_repeated=True)
     started = add_seconds(meta.deletion_timestamp, -current)
     deadline = add_seconds(started, requested)
     if deadline < reg.clock.now():
         deadline = reg.clock.timestamp()
-        requested = min(requested, 1)  # only an explicit 0 removes the object immediately
+        if requested > 0:
+            requested = 1  # not 0, which would remove the object before its containers stop
     return _Deletion(deleting(meta, deadline, requested), is_graceful=True)
 
 

@@ -288,21 +288,18 @@ def updated_metadata(
     """Check an update's metadata against ``was``, and preserve the server-managed fields.
 
     Raises:
-        Conflict: The resource version or UID of ``new`` differs from the stored one.
+        Conflict: ``new`` has another resource version or, unless it is a patch, another UID.
         Invalid: The resource version is missing, and this kind requires one.
     """
     if not request.patch_type:
         check_uid(resource, was, new.uid)
-    unconditional = new.resource_version in ("", "0")
-    if (
-        unconditional
-        and request.subresource != "scale"
-        and not kind_strategy(request).unconditional_update
-    ):
-        cause = fields.invalid("metadata.resourceVersion", 0, "must be specified for an update")
-        text = f"{resource.group_resource} {quote(was.name)} is invalid: {aggregate([cause])}"
-        raise Invalid(text, causes=(cause,))
-    if not unconditional and new.resource_version != was.resource_version:
+    if new.resource_version in ("", "0"):  # an unconditional update
+        is_allowed = request.subresource == "scale" or kind_strategy(request).unconditional_update
+        if not is_allowed:
+            cause = fields.invalid("metadata.resourceVersion", 0, "must be specified for an update")
+            text = f"{resource.group_resource} {quote(was.name)} is invalid: {aggregate([cause])}"
+            raise Invalid(text, causes=(cause,))
+    elif new.resource_version != was.resource_version:
         raise conflict(resource.group_resource, was.name, MODIFIED)
     grace = new.deletion_grace_period_seconds
     return replace(

@@ -185,9 +185,9 @@ def subscribe(
 ) -> Callable[[], None]:
     """Start a watch that sends events to ``sink``, and return a function that cancels it.
 
-    Without a resource version, the watch starts with an ADDED event for each existing object.
-    With one, it replays the changes after that version. ``send_initial_events`` always sends the
-    existing objects, followed by a BOOKMARK that marks the end of the list.
+    Without a resource version, or with "0", the watch starts with an ADDED event for each existing
+    object. With any other, it replays the changes after that version. ``send_initial_events``
+    always sends the existing objects, followed by a BOOKMARK that marks the end of the list.
 
     Raises:
         Expired: ``resource_version`` is older than the retained history.
@@ -207,9 +207,9 @@ def subscribe(
     table.watchers += (watcher,)
 
     def cancel() -> None:
-        if watcher in (now := table.watchers):
-            at = now.index(watcher)
-            table.watchers = now[:at] + now[at + 1 :]
+        if watcher in table.watchers:
+            index = table.watchers.index(watcher)
+            table.watchers = table.watchers[:index] + table.watchers[index + 1 :]
 
     return cancel
 

@@ -193,7 +193,7 @@ async def _try(elector: LeaderElector) -> bool:
         renew_time=timestamp,
     )
 
-    # A leader renews without reading the Lease first.
+    # Fast path: a leader renews without reading the Lease first.
     if elector.is_leader and is_lease_valid(elector, now):
         desired = _follow(desired, elector.observed_record)  # keeps the time of acquisition
         try:
@@ -201,6 +201,7 @@ async def _try(elector: LeaderElector) -> bool:
         except (StatusError, OSError):
             pass  # our copy may be stale, so fall back to reading the Lease
 
+    # Slow path: read the Lease, or create it.
     try:
         found = await lock.get()
     except NotFound:
@@ -208,16 +209,16 @@ async def _try(elector: LeaderElector) -> bool:
         observe(elector, desired)
         return True
 
-    # Any change to the record restarts its expiry. Upstream compares whole seconds.
+    # A changed record restarts the expiry. Like upstream, compare its times in whole seconds.
     in_whole_seconds = raw(found)
     if in_whole_seconds != elector.observed_raw:
         observe(elector, found)
         elector.observed_raw = in_whole_seconds
 
-    if elector.is_leader:
-        _count_slow_renewal(elector.config)
-    elif found.holder_identity and is_lease_valid(elector, now):
+    held_by_other = found.holder_identity and not elector.is_leader
+    if held_by_other and is_lease_valid(elector, now):
         return False
+    _count_slow_renewal(elector)
     return await _write(elector, _follow(desired, found))
 
 
@@ -248,10 +249,10 @@ def report_transition(elector: LeaderElector) -> None:
 
 
 # %% book/kubernetes/02_leader_election.ipynb#count-slow-renewal
-def _count_slow_renewal(config: LeaderElectionConfig) -> None:
-    """Count in the metrics that a leader had to read the Lease in order to renew it."""
-    if config.metrics is not None:
-        config.metrics.slowpath_exercised(config.name)
+def _count_slow_renewal(elector: LeaderElector) -> None:
+    """If this is the leader, count in the metrics that it had to read the Lease to renew it."""
+    if elector.is_leader and elector.config.metrics is not None:
+        elector.config.metrics.slowpath_exercised(elector.config.name)
 
 
 # %% book/kubernetes/02_leader_election.ipynb#d0af456a

@@ -58,6 +58,7 @@ def apply_to(
     if options.leader_migration.enabled:
         path = options.leader_migration.controller_migration_config
         config.leader_migration = read_leader_migration(path)
+    # --service-cluster-ip-range can hold two ranges, one for each IP family.
     ipam.service_cidr, _, ipam.secondary_service_cidr = ipam.service_cidr.partition(",")
     config.metrics = copy.deepcopy(options.metrics)
     if pair is not None:

@@ -130,8 +130,11 @@ class FeatureGates:
     def enabled(self, name: str) -> bool:
         """Whether a gate is on; an unknown name raises ``KeyError``."""
         spec = known_gates()[name].at(self.release)
-        default = self.settings.get(ALL.get(spec.stage, ""), spec.default)
-        return self.settings.get(name, default)
+        if name in self.settings:
+            return self.settings[name]
+        if spec.stage in ALL:  # AllAlpha and AllBeta set every gate of their stage
+            return self.settings.get(ALL[spec.stage], spec.default)
+        return spec.default
 
     def since(self, release: str) -> bool:
         """Whether the emulated version is ``release`` or later. Use this for ungated changes."""

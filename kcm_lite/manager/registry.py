@@ -94,7 +94,7 @@ def disabled_by_default(descriptors: Mapping[str, ControllerDescriptor]) -> list
 def is_controller_enabled(
     name: str, off_by_default: Iterable[str], controllers: Iterable[str]
 ) -> bool:
-    """Whether a controller is enabled. The first matching ``--controllers`` entry wins.
+    """Whether a controller is enabled. The first ``--controllers`` entry that names it wins.
 
     Args:
         name: The controller's canonical name in the release being used.
@@ -103,9 +103,12 @@ def is_controller_enabled(
     """
     star = False
     for entry in controllers:
-        if entry.removeprefix("-") == name:
-            return entry == name
-        star = star or entry == "*"
+        if entry == f"-{name}":
+            return False
+        if entry == name:
+            return True
+        if entry == "*":
+            star = True
     return star and name not in off_by_default
 
 

@@ -76,12 +76,17 @@ def build_controllers(
         descriptors = new_controller_descriptors()
     off = disabled_by_default(descriptors)
     selected = context.config.component.generic.controllers
+    special = {name: each for name, each in descriptors.items() if each.special_handling}
+    ordinary = {name: each for name, each in descriptors.items() if name not in special}
+
     built: dict[str, Run] = {}
-    for name, descriptor in sorted(descriptors.items(), key=lambda d: not d[1].special_handling):
-        if not descriptor.special_handling and not is_controller_enabled(name, off, selected):
+    for name, descriptor in [*special.items(), *ordinary.items()]:
+        if name in special or is_controller_enabled(name, off, selected):
+            start = new_controller(descriptor, context)
+            if start is not None:
+                built[name] = start
+        else:
             context.skipped[name] = "disabled"
-        elif (start := new_controller(descriptor, context)) is not None:
-            built[name] = start
     for name in built:
         add_health_check(name)
     return built
@@ -100,15 +105,18 @@ def new_controller(descriptor: ControllerDescriptor, context: ManagerContext) ->
     reason = _skip(descriptor, context.config)
     if reason:
         context.skipped[descriptor.name] = reason
-    elif descriptor.constructor:
-        try:
-            start = descriptor.constructor(context.controllers)
-        except InvalidFlag as error:
-            refuse(str(error), error.flag)
-        if not isinstance(start, Idle):
-            return start
+        return None
+    if descriptor.constructor is None:
+        return None
+
+    try:
+        start = descriptor.constructor(context.controllers)
+    except InvalidFlag as error:
+        refuse(str(error), error.flag)  # raises InvalidOptions
+    if isinstance(start, Idle):
         context.skipped[descriptor.name] = start.reason
-    return None
+        return None
+    return start
 
 
 # %% book/kubernetes/01_startup_in_depth.ipynb#6f87e6b5

@@ -151,7 +151,7 @@ class UIDTrackingControllerExpectations(CreationExpectations):
         self._deletions: dict[str, dict[str, None]] = {}  # a dict keeps order, unlike a set
 
     def get_uids(self, key: str) -> list[str] | None:
-        """Return the pending deletions for ``key``, or None if none were ever expected."""
+        """Return the pending deletions for ``key``, or None if it has no record of any."""
         uids = self._deletions.get(key)
         return None if uids is None else list(uids)
 

@@ -54,6 +54,15 @@ def max_container_restarts(pod: Pod) -> tuple[int, int]:
     return regular, max(counts, default=0)
 
 
+# %% book/kubernetes/10_scale_down.ipynb#go-log2
+def _go_log2(number: int) -> float:
+    """Return the base-2 logarithm as Go's ``math.Log2`` computes it, with the same rounding."""
+    fraction, exponent = math.frexp(float(number))
+    if fraction == 0.5:  # a power of two has an exact result
+        return exponent - 1
+    return math.log(fraction) * (1 / math.log(2)) + exponent
+
+
 # %% book/kubernetes/10_scale_down.ipynb#b54a7144
 def logarithmic_rank(age_ns: int) -> int:
     """Return log2 of an age in nanoseconds, rounded down, or -1 if the age is not positive.
@@ -63,10 +72,7 @@ def logarithmic_rank(age_ns: int) -> int:
     """
     if age_ns <= 0:
         return -1
-    fraction, exponent = math.frexp(float(age_ns))  # Go's Log2, with its rounding
-    if fraction == 0.5:
-        return exponent - 1
-    return int(math.log(fraction) * (1 / math.log(2)) + exponent)
+    return int(_go_log2(age_ns))
 
 
 def nanoseconds(span: timedelta) -> int:
@@ -115,7 +121,7 @@ class Candidate(msgspec.Struct, frozen=True, gc=False):
 
 # %% book/kubernetes/10_scale_down.ipynb#39e352cc
 def candidates(pods: Sequence[Pod], ranks: Sequence[int], rules: VictimRules) -> list[Candidate]:
-    """Compute the sort keys of each pod. The pod with the smallest keys is deleted first.
+    """Compute the sort keys of each pod. `compare` applies them in order.
 
     Args:
         pods: The pods to order.
@@ -162,7 +168,7 @@ def compare(a: Candidate, b: Candidate) -> int:
     """Return a negative number to delete ``a`` first, a positive one for ``b``, or 0 for a tie."""
     if a.head != b.head:
         return -1 if a.head < b.head else 1
-    if a.ready_since != b.ready_since:  # both are ready, or neither has a timestamp
+    if a.ready_since != b.ready_since:  # only ready pods have this timestamp
         return _younger_first(a, b, a.ready_since, a.ready_rank, b.ready_since, b.ready_rank)
     if a.restarts != b.restarts:
         return -1 if a.restarts < b.restarts else 1
@@ -179,14 +185,19 @@ def _younger_first(
     b_time: datetime | None,
     b_rank: int | None,
 ) -> int:
-    """Order by timestamp: a missing one first, then the more recent rank, then the lower UID."""
+    """Put a missing timestamp first, then the lower rank, then the lower UID.
+
+    Without ranks, the later timestamp comes first.
+    """
     if a_time is None or b_time is None:
         return -1 if a_time is None else 1
     if a_rank is None or b_rank is None:
         return -1 if a_time > b_time else 1
     if a_rank != b_rank:
         return a_rank - b_rank
-    return (a.uid > b.uid) - (a.uid < b.uid)
+    if a.uid != b.uid:
+        return -1 if a.uid < b.uid else 1
+    return 0
 
 
 def order_of_victims(candidates: Iterable[Candidate]) -> list[Candidate]:

@@ -13,7 +13,6 @@ from myst_nb.sphinx_ import HideCodeCellNode
 from nbformat import NotebookNode
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
-from kcm_book.pages import part_two
 from kcm_book.pages.folding import EXPORT, summary
 from kcm_book.reference import go_names
 from kcm_lite.notebook._calls.names import GoFunction
@@ -82,8 +81,6 @@ class ExportBadge(SphinxPostTransform):
                 )
             badge = nodes.paragraph("", "", label, nodes.Text(" "), name, classes=["kcm-export"])
             add_go_links(badge, match["module"], code)
-            if part_two.is_lesson(self.env.docname) and "tag_live" not in cell["classes"]:
-                badge += nodes.raw("", f" · {part_two.READ_ONLY}", format="html")
             cell["classes"].append("kcm-exported")
             folded = next(cell.findall(HideCodeCellNode), None)
             (cell if folded is None else folded).insert(0, badge)

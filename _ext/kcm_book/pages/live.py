@@ -140,7 +140,9 @@ class MarkLiveCells(SphinxPostTransform):
         moved = self.config.kcm_moved
         folder = posixpath.dirname(docname)
         earlier = [posixpath.relpath(old, folder) for old in moved if moved[old] == docname]
-        for cell in _code_cells(self.document):
+        cells = _code_cells(self.document)
+        invitations = _invitations(cells)
+        for cell in cells:
             cell_id = ids.get(cell["cell_index"], str(cell["cell_index"]))
             block = next(cell.findall(nodes.literal_block))
             export = EXPORT.match(block.astext())
@@ -150,7 +152,7 @@ class MarkLiveCells(SphinxPostTransform):
             if part_two.is_lesson(docname):
                 cell["ids"].append(f"cell-{cell_id}")
                 data += " data-lesson"
-                if not export and "tag_exercise" not in cell["classes"]:
+                if cell not in invitations:
                     classes += " kcm-compact"
                 if cell.get("hide_mode") == "input":
                     place = cell[0]  # outside the fold, so that the result stays visible
@@ -162,6 +164,18 @@ class MarkLiveCells(SphinxPostTransform):
                 continue
             html = nodes.raw(text=f"<div {data}></div>", format="html")
             place.parent.insert(place.parent.index(place) + 1, html)
+
+
+def _invitations(cells: list[nodes.container]) -> list[nodes.container]:
+    """Return the exercises, and for each experiment the live cell whose edit it measures."""
+    found = [cell for cell in cells if "tag_exercise" in cell["classes"]]
+    live = []
+    for cell in cells:
+        if "tag_live" in cell["classes"]:
+            live.append(cell)
+        elif "tag_experiment" in cell["classes"]:
+            found += live[-1:]
+    return found
 
 
 def _cell_ids(path: Path) -> dict[int, str]:

@@ -10,10 +10,8 @@ from kcm_book.pages import part_one
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.directives import EXPORT
 
-WIDGET = (
-    "its controls work here, with the book's code; to edit it, use Binder or <code>make lab</code>"
-)
 READ_ONLY = "to edit it, use Binder or <code>make lab</code>"
+WIDGET = f"its controls work here, with the book's code; {READ_ONLY}"
 
 
 def is_lesson(docname: str) -> bool:
@@ -29,9 +27,9 @@ def is_editable(docname: str, cell: Cell) -> bool:
 
 
 class MarkKernelCells(SphinxPostTransform):
-    """Give a badge to each example that has no Run button."""
+    """Say on each cell that has no Run button where it can be edited."""
 
-    default_priority = 206  # after myst-nb folds cells
+    default_priority = 211  # after myst-nb folds cells, and `ExportBadge` marks exported ones
     formats = ("html",)
 
     def run(self, **kwargs: object) -> None:
@@ -43,3 +41,6 @@ class MarkKernelCells(SphinxPostTransform):
                 outputs = (raw.astext() for raw in cell.findall(nodes.raw))
                 is_widget = any('class="kcm-explorer"' in html for html in outputs)
                 cell.insert(0, part_one.badge(WIDGET if is_widget else part_one.NEEDS_KERNEL))
+            elif "kcm-exported" in cell["classes"] and "tag_live" not in cell["classes"]:
+                note = f'<p class="kcm-export kcm-read-only d-print-none">{READ_ONLY}</p>'
+                cell += nodes.raw(text=note, format="html")

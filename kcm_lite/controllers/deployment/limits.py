@@ -45,7 +45,6 @@ def new_rs_new_replicas(d: Deployment, sets: Iterable[ReplicaSet], new: ReplicaS
     rolling = d.spec.strategy.rolling_update
     if not is_rolling_update(d) or rolling is None:
         raise ValueError(f"deployment type {d.spec.strategy.type} isn't supported")
-
     surge = get_scaled_value_from_int_or_percent(rolling.max_surge, desired, round_up=True)
     headroom = int32(desired + int32(surge)) - total(sets)
     if headroom <= 0:
@@ -118,7 +117,9 @@ def resolve_fenceposts(
 
     surge = to_pods(max_surge, round_up=True)
     unavailable = to_pods(max_unavailable, round_up=False)
-    return surge, 1 if surge == 0 and unavailable == 0 else unavailable
+    if surge == 0 and unavailable == 0:
+        unavailable = 1
+    return surge, unavailable
 
 
 # %% book/kubernetes/13_deployment_in_depth.ipynb#59ea5c6b

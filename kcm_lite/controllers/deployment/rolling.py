@@ -36,21 +36,15 @@ async def rollout_rolling(dc: DeploymentController, view: SyncState) -> None:
     """Take one step of a rolling update: scale up if possible, otherwise scale down."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
     assert new is not None  # guaranteed by create=True
+    scaled = await reconcile_new_replica_set(dc, view, new, old)
+    if not scaled:
+        scaled = await reconcile_old_replica_sets(dc, view, new, active(old))
 
-    scaled_up = await reconcile_new_replica_set(dc, view, new, old)
-    if scaled_up:
-        await sync_rollout_status(dc, view, new, old)
-        return
-
-    scaled_down = await reconcile_old_replica_sets(dc, view, new, active(old))
-    if scaled_down:
-        await sync_rollout_status(dc, view, new, old)
-        return
-
-    if deployment_complete(view.d, view.d.status):
-        await cleanup_deployment(dc, view.d, old)
-    else:
-        _trace_hold(dc, view.d, old, new)
+    if not scaled:  # the rollout has either finished, or is waiting for pods
+        if deployment_complete(view.d, view.d.status):
+            await cleanup_deployment(dc, view.d, old)
+        else:
+            _trace_hold(dc, view.d, old, new)
     await sync_rollout_status(dc, view, new, old)
 
 

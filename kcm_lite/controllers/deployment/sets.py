@@ -140,7 +140,8 @@ async def create_new_replica_set(
         if has_progress_deadline(d):
             note(dc, view, "True", NEW, f"Created new replica set {quote(name)}")
 
-    if view.d is not d:
+    has_changed = view.d is not d  # a new revision or a `note` replaces view.d with a copy
+    if has_changed:
         await dc.client.update_status(view.d)
     return stored
 

@@ -171,14 +171,15 @@ async def attempt_to_delete(gc: GarbageCollector, node: Node) -> None:
             await process_deleting_dependents(gc, node)
         elif latest.metadata.owner_references:
             await collect(gc, node, latest)
-    except NotFound:
+    except NotFound:  # the object is gone, so treat that as its delete event
         process_delete(gc.graph, node.identity, virtual=True)
         return
-    except NamespacedOwner:
+    except NamespacedOwner:  # a cluster-scoped object cannot have one, so no retry would help
         return
     except (RestMappingError, NotServed):
         await gc.kinds.refresh(max_age=1.0)  # the server's kinds may have changed
         raise
+    # The object exists, but no watch event may ever report its deletion, so keep checking it.
     if node.virtual:
         raise NotObserved(f"{node} has not been observed via an informer yet")
 
@@ -192,12 +193,8 @@ async def collect(gc: GarbageCollector, node: Node, latest: Object) -> None:
         decide(gc, node, "absent owner", f"{ref.kind}/{ref.name} is gone")
     if refs.solid:
         if lost:
-            decide(
-                gc,
-                node,
-                "keep",
-                f"{len(refs.solid)} remaining owner(s); {len(lost)} reference(s) dropped",
-            )
+            why = f"{len(refs.solid)} remaining owner(s); {len(lost)} reference(s) dropped"
+            decide(gc, node, "keep", why)
             await patch(gc, node.identity, release_patch(lost, node.identity.uid))
     elif refs.waiting and node.dependents:
         if any(dependent.deleting_dependents for dependent in node.dependents):
@@ -290,16 +287,20 @@ async def unblock_owners(gc: GarbageCollector, node: Node) -> None:
 # %% book/kubernetes/19_garbage_collection.ipynb#1d23bdfb
 async def process_deleting_dependents(gc: GarbageCollector, node: Node) -> None:
     """Enqueue the owner's blocking dependents, or remove its finalizer if there are none."""
-    if not blocking_dependents(node):
-        await _require_complete_graph(gc, node, gc.attempt_to_delete)
     blocking = blocking_dependents(node)
-    blocked = f"blocked by {len(blocking)} of {len(node.dependents)} dependents"
-    decide(gc, node, "wait" if blocking else "finalizer", blocked)
-    if not blocking:
+    if not blocking:  # trust that only when the graph has every kind, which can add dependents
+        await _require_complete_graph(gc, node, gc.attempt_to_delete)
+        blocking = blocking_dependents(node)
+
+    reason = f"blocked by {len(blocking)} of {len(node.dependents)} dependents"
+    if blocking:
+        decide(gc, node, "wait", reason)
+        for dependent in blocking:
+            if not dependent.deleting_dependents:
+                gc.attempt_to_delete.add(dependent)
+    else:
+        decide(gc, node, "finalizer", reason)
         await remove_finalizer(gc, node.identity, "foregroundDeletion")
-    for dependent in blocking:
-        if not dependent.deleting_dependents:
-            gc.attempt_to_delete.add(dependent)
 
 
 async def attempt_to_orphan(gc: GarbageCollector, node: Node) -> None:

@@ -106,22 +106,26 @@ def add_to_owners(graph: Graph, node: Node, refs: tuple[OwnerReference, ...]) ->
             graph.nodes[ref.uid] = owner
             owner.dependents[node] = None
             graph.attempt_to_delete(owner)
-            continue
-        owner.dependents[node] = None
-        if suspicious:
-            continue
-        owner_namespace = owner.identity.namespace
-        namespace = node.identity.namespace
-        if owner_namespace and owner_namespace != namespace:
-            if not owner.virtual:
-                graph.invalid_namespace(node, ref)
-            suspicious = True
         else:
-            wrong_name = not same_coordinates(ref, owner.identity)
-            perhaps_namespaced = owner.virtual and not owner_namespace and bool(namespace)
-            suspicious = wrong_name or perhaps_namespaced
+            owner.dependents[node] = None
+            if not suspicious:  # one invalid reference is enough
+                suspicious = _looks_invalid(graph, node, ref, owner)
     if suspicious:
         graph.attempt_to_delete(node)
+
+
+def _looks_invalid(graph: Graph, node: Node, ref: OwnerReference, owner: Node) -> bool:
+    """Return whether ``ref`` may not mean ``owner``. Report an owner in another namespace."""
+    namespace = node.identity.namespace
+    owner_namespace = owner.identity.namespace
+    if owner_namespace and owner_namespace != namespace:
+        if not owner.virtual:
+            graph.invalid_namespace(node, ref)
+        return True
+    if not same_coordinates(ref, owner.identity):
+        return True
+    # A virtual owner's namespace is only a guess, so it may turn out to be in this one.
+    return owner.virtual and not owner_namespace and bool(namespace)
 
 
 def same_coordinates(ref: OwnerReference, owner: Identity) -> bool:

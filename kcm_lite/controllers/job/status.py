@@ -83,14 +83,20 @@ def _failure(jc: JobController, view: SyncState) -> tuple[str, str]:
 # %% book/kubernetes/11_job_in_depth.ipynb#c989ff99
 def add_interim_condition(jc: JobController, view: SyncState) -> None:
     """Add SuccessCriteriaMet or FailureTarget, and set ``view.end`` to Complete or Failed."""
-    end = view.end
-    if end is None or end.type not in (FAILURE_TARGET, CRITERIA_MET):
+    interim = view.end
+    if interim is None or interim.type not in (FAILURE_TARGET, CRITERIA_MET):
         return
-    is_recorded = end.type == CRITERIA_MET and true_condition(view.status.conditions, CRITERIA_MET)
-    if not is_recorded:
-        view.status = replace(view.status, conditions=(*view.status.conditions, end))
-    final_type = FAILED if end.type == FAILURE_TARGET else COMPLETE
-    view.end = condition(final_type, "True", end.reason, end.message, jc.clock.timestamp())
+
+    conditions = view.status.conditions
+    if interim.type == FAILURE_TARGET:  # always new: in later syncs, view.end is already Failed
+        conditions = (*conditions, interim)
+        final_type = FAILED
+    else:
+        if not true_condition(conditions, CRITERIA_MET):
+            conditions = (*conditions, interim)
+        final_type = COMPLETE
+    view.status = replace(view.status, conditions=conditions)
+    view.end = condition(final_type, "True", interim.reason, interim.message, jc.clock.timestamp())
 
 
 def enact_job_finished(jc: JobController, view: SyncState) -> bool:
