@@ -66,19 +66,21 @@ def mark_or_remove(
     strategy = STRATEGIES[request.type]
     name = old.metadata.name
     key = key_of(old.metadata.namespace, name)
+
+    # A deletion is graceful if `begin` has set its deadline, even with a grace period of 0.
     meta, is_graceful, is_repeated = begin(reg, strategy, old, options)
     if is_repeated:  # the object is already terminating, and this request changes nothing
         record(reg, request, name, old, old)
         return old
 
-    # Without a grace period or finalizers, there is nothing to wait for.
+    # Without a deadline or finalizers, there is nothing to wait for.
     finalizers = gc_finalizers(strategy, meta.finalizers, options)
     if not is_graceful and not finalizers:
         removed = commit(reg.store, table, key, old, None)
         record(reg, request, name, old, None)
         return removed
 
-    if not is_graceful:  # otherwise, `begin` has already set the deletion timestamp
+    if not is_graceful:  # only finalizers keep the object, and they need a deletion timestamp
         meta = mark(reg, meta)
     marked = _store_metadata(reg, table, request, old, meta, finalizers)
     must_wait = finalizers or meta.deletion_grace_period_seconds
@@ -112,23 +114,24 @@ def begin(
     if strategy.grace_period is None:  # this kind has no grace period
         return _Deletion(meta, is_graceful=False)
     requested = options.grace_period_seconds
-    if requested is not None and requested < 0:
+    if requested is not None and requested < 0:  # upstream treats a negative period as 1 s
         requested = 1
 
     # The first request starts the grace period.
     if meta.deletion_timestamp is None:
         grace = strategy.grace_period(old, requested)
         deadline = add_seconds(reg.clock.timestamp(), grace)
-        meta = replace(meta, generation=meta.generation + 1 if meta.generation else 0)
+        if meta.generation:  # not every object has one
+            meta = replace(meta, generation=meta.generation + 1)
         return _Deletion(deleting(meta, deadline, grace), is_graceful=True)
 
     # A later request can only shorten it.
-    current = meta.deletion_grace_period_seconds
-    if not current:  # no grace period is left, so only finalizers are keeping the object
+    current_grace = meta.deletion_grace_period_seconds
+    if not current_grace:  # no grace period is left, so only finalizers are keeping the object
         return _Deletion(meta, is_graceful=False)
-    if requested is None or requested >= current:
+    if requested is None or requested >= current_grace:
         return _Deletion(meta, is_graceful=False, is_repeated=True)
-    started = add_seconds(meta.deletion_timestamp, -current)
+    started = add_seconds(meta.deletion_timestamp, -current_grace)
     deadline = add_seconds(started, requested)
     if deadline < reg.clock.now():
         deadline = reg.clock.timestamp()

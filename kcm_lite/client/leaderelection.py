@@ -301,14 +301,15 @@ def _stopped(config: LeaderElectionConfig) -> None:
 
 
 async def _renew_once(elector: LeaderElector) -> bool:
+    """Retry until one renewal succeeds, or return False at the renew deadline."""
     clock = elector.clock
     period = elector.config.retry_period
     try:
         async with timeout(clock, elector.config.renew_deadline):
-            start = clock.time()
+            next_attempt = clock.time() + period
             while not await try_acquire_or_renew(elector):
-                await clock.sleep(max(0.0, start + period - clock.time()), background=True)
-                start = clock.time()
+                await clock.sleep(max(0.0, next_attempt - clock.time()), background=True)
+                next_attempt = clock.time() + period
     except TimeoutError:
         return False
     finally:

@@ -31,8 +31,8 @@ class ControllerDescriptor:
         required_feature_gates: The gates that must be enabled for the controller to be built.
         disabled_by_default: Whether the controller must be listed explicitly to run.
         cloud_provider: Whether this is a cloud provider's controller, which is never built.
-        special_handling: Whether the controller is built before all others. This applies to
-            the service account token controller.
+        special_handling: Whether the controller is built first, regardless of ``--controllers``.
+            This applies to the service account token controller.
     """
 
     name: str

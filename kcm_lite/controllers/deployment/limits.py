@@ -74,7 +74,7 @@ def scale_down_steps(
     """
     minimum = wanted(d) - max_unavailable(d)
     remaining = [wanted(rs) for rs in old]  # the replica counts after the steps so far
-    spare = sum(remaining) + available([new]) - minimum
+    spare = sum(remaining) + available([new]) - minimum  # as if every old replica were available
     if spare <= 0:
         return
 

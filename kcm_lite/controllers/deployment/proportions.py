@@ -76,8 +76,11 @@ def replica_set_proportion(d: Deployment, rs: ReplicaSet, to_add: int, added: in
     """
     if wanted(rs) == 0 or to_add == 0 or to_add == added:
         return 0
-    limit = min if to_add > 0 else max
-    return limit(replica_set_fraction(d, rs), to_add - added)
+    change = replica_set_fraction(d, rs)
+    left = to_add - added
+    if to_add > 0:
+        return min(change, left)
+    return max(change, left)  # in a scale-down, the larger number is the smaller step
 
 
 # %% book/kubernetes/15_revisions_and_scaling.ipynb#3e8d9138

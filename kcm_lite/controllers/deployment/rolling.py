@@ -39,7 +39,6 @@ async def rollout_rolling(dc: DeploymentController, view: SyncState) -> None:
     scaled = await reconcile_new_replica_set(dc, view, new, old)
     if not scaled:
         scaled = await reconcile_old_replica_sets(dc, view, new, active(old))
-
     if not scaled:  # the rollout has either finished, or is waiting for pods
         if deployment_complete(view.d, view.d.status):
             await cleanup_deployment(dc, view.d, old)
@@ -95,22 +94,16 @@ async def rollout_recreate(dc: DeploymentController, view: SyncState) -> None:
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
     active_old = active(old)
     await _scale_down_old(dc, view.d, active_old)
-    if active_old:
-        await sync_rollout_status(dc, view, new, old)
-        return
-
-    if old_pods_running(dc, view, new, old):
+    if not active_old and not old_pods_running(dc, view, new, old):
+        if new is None:
+            new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
+        assert new is not None
+        await _scale_up_new(dc, view.d, new)
+        if deployment_complete(view.d, view.d.status):
+            await cleanup_deployment(dc, view.d, old)
+    elif not active_old:
         left = sum(rs.status.replicas for rs in old)
         decide(dc, view.d, "hold", view.d, f"Recreate: waiting for old pods ({left} in status)")
-        await sync_rollout_status(dc, view, new, old)
-        return
-
-    if new is None:
-        new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
-    assert new is not None
-    await _scale_up_new(dc, view.d, new)
-    if deployment_complete(view.d, view.d.status):
-        await cleanup_deployment(dc, view.d, old)
     await sync_rollout_status(dc, view, new, old)
 
 
@@ -127,9 +120,7 @@ def old_pods_running(
     dc: DeploymentController, view: SyncState, new: ReplicaSet | None, old: Sequence[ReplicaSet]
 ) -> bool:
     """Report whether an old ReplicaSet has replicas, or a cached pod that has not finished."""
-    if any(rs.status.replicas for rs in old):
-        return True
-    return any(
+    return any(rs.status.replicas for rs in old) or any(
         not is_pod_terminal(pod)
         for rs in view.sets
         if new is None or rs.metadata.uid != new.metadata.uid

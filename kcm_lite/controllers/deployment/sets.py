@@ -138,9 +138,10 @@ async def create_new_replica_set(
         decide(dc, d, "create", stored, f"new pod template; initial replica count {wanted(rs)}")
         view.d = set_deployment_revision(d, number)
         if has_progress_deadline(d):
-            note(dc, view, "True", NEW, f"Created new replica set {quote(name)}")
+            message = f"Created new replica set {quote(name)}"
+            note(dc, view, "True", NEW, message)  # sets the Progressing condition in view.d
 
-    has_changed = view.d is not d  # a new revision or a `note` replaces view.d with a copy
+    has_changed = view.d is not d  # each change replaces view.d with a copy
     if has_changed:
         await dc.client.update_status(view.d)
     return stored

@@ -226,7 +226,7 @@ def requeue_stuck_deployment(
     since = current.last_update_time or EPOCH
     left = (since - dc.clock.now()).total_seconds() + deadline
     decide(dc, d, "requeue", d, f"no progress: the progress deadline expires in {left:g} s")
-    if left < 1:
+    if left < 1:  # it is about to pass, so retry with backoff until it has
         dc.queue.add_rate_limited(object_key(d))
     else:
         dc.queue.add_after(object_key(d), left + 1)

@@ -153,6 +153,9 @@ async def live_owner(gc: GarbageCollector, item: Identity, ref: OwnerReference) 
 async def attempt_to_delete(gc: GarbageCollector, node: Node) -> None:
     """Delete a dependent whose owners are all gone or waiting.
 
+    The same queue has two other jobs. For a virtual node, this checks that the object exists. For
+    an owner that waits for its dependents, it continues the foreground deletion.
+
     Raises:
         Exception: A retryable error occurred. The worker requeues the node with backoff.
 

@@ -124,8 +124,9 @@ def _looks_invalid(graph: Graph, node: Node, ref: OwnerReference, owner: Node) -
         return True
     if not same_coordinates(ref, owner.identity):
         return True
-    # A virtual owner's namespace is only a guess, so it may turn out to be in this one.
-    return owner.virtual and not owner_namespace and bool(namespace)
+    # A virtual owner that we assume to be cluster-scoped may really be in the node's namespace.
+    assumed_cluster_scoped = owner.virtual and owner_namespace == ""
+    return assumed_cluster_scoped and namespace != ""
 
 
 def same_coordinates(ref: OwnerReference, owner: Identity) -> bool:

@@ -39,15 +39,15 @@ class BackoffRecord:
 def next_record(
     record: BackoffRecord, succeeded: Iterable[Pod], failed: Iterable[Pod]
 ) -> BackoffRecord:
-    """Return the record, updated with newly finished pods."""
-    failures = sorted(map(finished_time, failed))
-    success = max(map(finished_time, succeeded), default=None)
-    if success is None:
-        if not failures:
-            return record
-        return BackoffRecord(record.failures + len(failures), failures[-1])
-    since = [time for time in failures if time > success]
-    return BackoffRecord(len(since), since[-1] if since else None)
+    """Return the record, updated with newly finished pods. A success resets the count."""
+    failure_times = sorted(map(finished_time, failed))
+    last_success = max(map(finished_time, succeeded), default=None)
+    if last_success is not None:  # count only the failures after it
+        record = BackoffRecord()
+        failure_times = [time for time in failure_times if time > last_success]
+    if not failure_times:
+        return record
+    return BackoffRecord(record.failures + len(failure_times), failure_times[-1])
 
 
 def remaining_time_of(record: BackoffRecord, now: datetime) -> float:

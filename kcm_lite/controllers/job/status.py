@@ -87,15 +87,13 @@ def add_interim_condition(jc: JobController, view: SyncState) -> None:
     if interim is None or interim.type not in (FAILURE_TARGET, CRITERIA_MET):
         return
 
-    conditions = view.status.conditions
-    if interim.type == FAILURE_TARGET:  # always new: in later syncs, view.end is already Failed
-        conditions = (*conditions, interim)
-        final_type = FAILED
-    else:
-        if not true_condition(conditions, CRITERIA_MET):
-            conditions = (*conditions, interim)
-        final_type = COMPLETE
-    view.status = replace(view.status, conditions=conditions)
+    # FailureTarget is always new here, because in later syncs the verdict is already Failed.
+    is_failure = interim.type == FAILURE_TARGET
+    is_new = is_failure or not true_condition(view.status.conditions, CRITERIA_MET)
+    if is_new:
+        view.status = replace(view.status, conditions=(*view.status.conditions, interim))
+
+    final_type = FAILED if is_failure else COMPLETE
     view.end = condition(final_type, "True", interim.reason, interim.message, jc.clock.timestamp())
 
 
