@@ -171,12 +171,29 @@ def _check_new_names(edits: Sequence[Edit], cells: Sequence[Cell], target: Editi
     own = _definitions(assemble(_apply(edits, edition.cells, edition)[0]))
     module_of = {cell.id: cell.module for cell in cells}
     for (module, name), mine in own.items():
-        other = book.get((module_of.get(mine.cell.id, module), name))
-        if other and (module, name) not in before and not _has_same_effect(mine, other):
+        key = module_of.get(mine.cell.id, module), name
+        other = book.get(key)
+        if not other or (module, name) in before or _has_same_effect(mine, other):
+            continue
+        if not _replaces_with_callers(mine, key, cells, target):
             raise Obstacle(
                 f"You have added {name} in {mine.cell.filename}, but {other.cell.filename} has "
                 "its own code with that name there. Give yours another name."
             )
+
+
+def _replaces_with_callers(
+    mine: Statement, name: Name, cells: Sequence[Cell], target: Edition
+) -> bool:
+    """Return whether a reader's cell replaces a helper of the book, and everything that uses it."""
+    callers = [each for each, used in references(assemble(target.cells)).items() if name in used]
+    book = _definitions(assemble(target.cells))
+    after = _definitions(assemble(cells))
+    return bool(callers) and all(
+        each in after and after[each].cell.id == mine.cell.id != book[each].cell.id
+        for each in [name, *callers]
+        if each in book
+    )
 
 
 def _bindings(modules: dict[str, Module]) -> dict[Name, Statement]:
