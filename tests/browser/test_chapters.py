@@ -294,7 +294,7 @@ def test_a_replacement_is_marked_and_a_temporary_edit_is_flagged(reader):
     badge.get_by_role("link").click()
     earlier = reader.cell(old.cell.id)
     expect(earlier.root).to_be_in_viewport()
-    assert "is replaced" in earlier.root.locator(".kcm-export").inner_text()
+    assert "3 definitions are replaced later" in earlier.root.locator(".kcm-export").inner_text()
     warning = earlier.notice.filter(has_text="which has the version in chapter 3, “Slow start”")
     reader.edit(old.cell.id, old.text, f"{old.text}\n\n\nLIMIT = 1")
     assert warning.count() == 0
