@@ -240,7 +240,7 @@ def test_an_edit_to_an_exported_cell_changes_the_plot(page, run_all):
     run_all("scratch/edit.ipynb")
     explorer = page.locator(".widget-vbox")
     wait_for_plot(explorer, [10, 0])
-    page.locator(".cm-line", has_text="return exponent - 1").click()
+    page.locator(".cm-line", has_text="return int(_go_log2(age_ns))").click()
     page.keyboard.press("End")
     page.keyboard.type(" + 20")
     page.keyboard.press("Control+Enter")
