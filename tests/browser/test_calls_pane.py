@@ -67,7 +67,7 @@ def go(tree):
 
 def test_each_call_dims_its_own_lines_and_the_pane_grows(tree):
     skipped = python(tree).locator(".kcm-calls-skipped")
-    expect(skipped.first).to_have_text("return None")
+    expect(skipped.first).to_have_text("if active > desired:")
     expect(python(tree).locator(".kcm-calls-keyword").first).to_have_text("async")
     scrolls = "(box) => box.scrollHeight > box.clientHeight"
     assert python(tree).evaluate(scrolls)
@@ -75,7 +75,7 @@ def test_each_call_dims_its_own_lines_and_the_pane_grows(tree):
     assert not python(tree).evaluate(scrolls)
 
     tree.get_by_role("treeitem").filter(has_text="7 active, 7 desired").first.click()
-    expect(skipped.first).to_contain_text("burst_replicas")
+    expect(skipped.first).to_contain_text("missing = ")
 
 
 def test_the_go_is_downloaded_on_request_and_once_for_each_file(tree, server):

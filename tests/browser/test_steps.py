@@ -113,11 +113,13 @@ def test_a_diff_shows_indented_and_removed_lines(reader):
     indented = cell.editor.locator(".kcm-indented", has_text="await ensure_new")
     expect(indented).to_be_visible()
     expect(cell.root.locator('.kcm-removed[data-text*="await ensure_new"]')).to_have_count(0)
-    expect(cell.root.locator('.kcm-removed[data-text*="Replace all pods"]')).to_be_visible()
+    expect(cell.root.locator('.kcm-removed[data-text*="Replace all pods"]')).to_have_count(0)
+    rewritten = reader.cell("deployment-scales-first").root
+    expect(rewritten.locator('.kcm-removed[data-text*="paused"]')).to_be_visible()
     cell.open_editor()
     expect(indented).to_be_visible()
     reader.edit("deployment-creates-last", "    for rs in rollout.old:\n", "")
-    cell.root.get_by_text("Removed lines: 2").click()
+    cell.root.get_by_text("Removed lines: 1").click()
     expect(cell.root.locator(".kcm-removed-list")).to_contain_text("for rs in rollout.old:")
 
 
