@@ -186,8 +186,9 @@ def _replaces_with_callers(
     mine: Statement, name: Name, cells: Sequence[Cell], target: Edition
 ) -> bool:
     """Return whether a reader's cell replaces a helper of the book, and everything that uses it."""
-    callers = [each for each, used in references(assemble(target.cells)).items() if name in used]
-    book = _definitions(assemble(target.cells))
+    modules = assemble(target.cells)
+    callers = [each for each, used in references(modules).items() if name in used]
+    book = _definitions(modules)
     after = _definitions(assemble(cells))
     return bool(callers) and all(
         each in after and after[each].cell.id == mine.cell.id != book[each].cell.id

@@ -48,7 +48,7 @@ def lacks_changes(base: str, edited: str, current: str) -> bool:
 
 
 def changes_to(base: list[str], text: str) -> list[Change]:
-    """Return what turns some lines into a text."""
+    """Return the lines that ``text`` inserts, deletes or replaces in ``base``."""
     lines = text.rstrip().split("\n")
     return [
         Change(start, end, tuple(lines[first:last]))
