@@ -7,7 +7,7 @@ import zipfile
 import nbformat
 import pytest
 
-from kcm_lite._workbook import editions, transfer
+from kcm_lite._workbook import transfer
 from kcm_lite._workbook.cells import CHAPTERS, CellError, read_cells, stamp_of
 from kcm_lite._workbook.edits import lost_edits, with_drafts
 from kcm_lite._workbook.modules import assemble
@@ -30,7 +30,7 @@ from tests.work.support import (
     zipped,
 )
 from tests.workbook.front_end import Editor, started_kernel
-from tests.workbook.support import BOOK, released_notebooks
+from tests.workbook.support import BOOK, released_notebooks, tried_editions
 
 
 @pytest.fixture
@@ -110,7 +110,7 @@ def test_a_rejected_file_changes_nothing(folder, tmp_path, message):
     assert contents(folder) == before
 
 
-@pytest.mark.parametrize("release", [each.release for each in editions.released()])
+@pytest.mark.parametrize("release", [each.release for each in tried_editions()])
 def test_of_a_releases_notebooks_only_the_edited_one_replaces_ours(folder, tmp_path, release):
     old = released_notebooks(tmp_path / "old", release=release)
     edited = chapter(3, "slow-start", folder=old)

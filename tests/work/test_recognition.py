@@ -22,7 +22,7 @@ from tests.support.trials import trials
 from tests.work.support import CELLS, MINE, add_cell, cell_of, chapter, text_of, written
 from tests.work.tools import TOOLS, nb_clean, old_format, several
 from tests.workbook.front_end import Editor, started_kernel
-from tests.workbook.support import released_notebooks
+from tests.workbook.support import released_notebooks, tried_editions
 
 BLANK = "your-three-writes"
 SOLUTION = CELLS["three-writes"].source.partition("\n")[2]
@@ -74,7 +74,7 @@ def test_a_comment_or_a_value_is_an_edit(edited):
     assert not is_same_code("x = f(0, '#')  # a", edited)
 
 
-@pytest.mark.parametrize("edition", editions.released(), ids=lambda each: each.release)
+@pytest.mark.parametrize("edition", tried_editions(), ids=lambda each: each.release)
 def test_a_release_is_recognized_without_ids_tags_and_stamp(tmp_path, edition):
     released_notebooks(tmp_path, "3_replicaset.ipynb", release=edition.release)
     notebook = chapter(3, "slow-start", folder=tmp_path)
