@@ -65,31 +65,28 @@ def mark_or_remove(
     """Remove the object, or mark it for deletion if it has a grace period or finalizers."""
     strategy = STRATEGIES[request.type]
     name = old.metadata.name
-    key = key_of(old.metadata.namespace, name)
-
-    # A deletion is graceful if `begin` has set its deadline, even with a grace period of 0.
-    meta, is_graceful, is_repeated = begin(reg, strategy, old, options)
+    meta, sets_deadline, is_repeated = begin(reg, strategy, old, options)
     if is_repeated:  # the object is already terminating, and this request changes nothing
         record(reg, request, name, old, old)
         return old
-
-    # Without a deadline or finalizers, there is nothing to wait for.
     finalizers = gc_finalizers(strategy, meta.finalizers, options)
-    if not is_graceful and not finalizers:
-        removed = commit(reg.store, table, key, old, None)
-        record(reg, request, name, old, None)
-        return removed
 
-    if not is_graceful:  # only finalizers keep the object, and they need a deletion timestamp
-        meta = mark(reg, meta)
-    marked = _store_metadata(reg, table, request, old, meta, finalizers)
-    must_wait = finalizers or meta.deletion_grace_period_seconds
-    if must_wait:
-        record(reg, request, name, old, marked)
-        return marked
+    # 1. Mark the object, if it is a pod with a new deadline, or if it has finalizers.
+    if sets_deadline:  # watchers observe that deadline even if the grace period is 0
+        stored = _store_metadata(reg, table, request, old, meta, finalizers)
+    elif finalizers:
+        stored = _store_metadata(reg, table, request, old, mark(reg, meta), finalizers)
+    else:
+        stored = old
 
-    # With a grace period of 0, watchers observe the deletion timestamp, and then the removal.
-    removed = commit(reg.store, table, key, marked, None)
+    # 2. Keep it while there is something to wait for.
+    has_time_left = sets_deadline and meta.deletion_grace_period_seconds != 0
+    if finalizers or has_time_left:
+        record(reg, request, name, old, stored)
+        return stored
+
+    # 3. Otherwise, remove it.
+    removed = commit(reg.store, table, key_of(old.metadata.namespace, name), stored, None)
     record(reg, request, name, old, None)
     return removed
 
@@ -97,47 +94,59 @@ def mark_or_remove(
 # %% book/kubernetes/06_deletion.ipynb#bd9c641c
 class _Deletion(NamedTuple):
     meta: ObjectMeta
-    is_graceful: bool
+    sets_deadline: bool
     is_repeated: bool = False
 
 
 def begin(
     reg: Registry, strategy: Strategy[Any], old: Object, options: DeleteOptions
 ) -> tuple[ObjectMeta, bool, bool]:
-    """Calculate the grace period and the deletion timestamp (``BeforeDelete``).
+    """Calculate the grace period and its deadline, the deletion timestamp (``BeforeDelete``).
 
     Returns:
-        The updated metadata, whether the deletion is graceful, and whether the request is a
-        no-op because a deletion is already in progress.
+        The metadata, whether this request has set a new deadline in it, and whether the request
+        only repeats a deletion whose grace period is still running.
     """
     meta = old.metadata
-    if strategy.grace_period is None:  # this kind has no grace period
-        return _Deletion(meta, is_graceful=False)
+    if strategy.grace_period is None:  # only pods have a grace period
+        return _Deletion(meta, sets_deadline=False)
     requested = options.grace_period_seconds
     if requested is not None and requested < 0:  # upstream treats a negative period as 1 s
         requested = 1
 
     # The first request starts the grace period.
     if meta.deletion_timestamp is None:
-        grace = strategy.grace_period(old, requested)
-        deadline = add_seconds(reg.clock.timestamp(), grace)
-        if meta.generation:  # not every object has one
-            meta = replace(meta, generation=meta.generation + 1)
-        return _Deletion(deleting(meta, deadline, grace), is_graceful=True)
+        grace_period = strategy.grace_period(old, requested)
+        return _Deletion(_start_grace_period(reg, meta, grace_period), sets_deadline=True)
 
     # A later request can only shorten it.
-    current_grace = meta.deletion_grace_period_seconds
-    if not current_grace:  # no grace period is left, so only finalizers are keeping the object
-        return _Deletion(meta, is_graceful=False)
-    if requested is None or requested >= current_grace:
-        return _Deletion(meta, is_graceful=False, is_repeated=True)
-    started = add_seconds(meta.deletion_timestamp, -current_grace)
-    deadline = add_seconds(started, requested)
-    if deadline < reg.clock.now():
-        deadline = reg.clock.timestamp()
-        if requested > 0:
-            requested = 1  # not 0, which would remove the object before its containers stop
-    return _Deletion(deleting(meta, deadline, requested), is_graceful=True)
+    current = meta.deletion_grace_period_seconds
+    if not current:  # it is already 0, so only finalizers are keeping the pod
+        return _Deletion(meta, sets_deadline=False)
+    if requested is not None and requested < current:
+        started = add_seconds(meta.deletion_timestamp, -current)
+        return _Deletion(_shorten_grace_period(reg, meta, started, requested), sets_deadline=True)
+    return _Deletion(meta, sets_deadline=False, is_repeated=True)
+
+
+def _start_grace_period(reg: Registry, meta: ObjectMeta, seconds: int) -> ObjectMeta:
+    """Return the metadata with a deadline that is ``seconds`` from now."""
+    if meta.generation:  # not every object has one
+        meta = replace(meta, generation=meta.generation + 1)
+    return deleting(meta, add_seconds(reg.clock.timestamp(), seconds), seconds)
+
+
+def _shorten_grace_period(
+    reg: Registry, meta: ObjectMeta, started: datetime, seconds: int
+) -> ObjectMeta:
+    """Return the metadata with a deadline that is ``seconds`` after ``started``, or now."""
+    deadline = add_seconds(started, seconds)
+    if deadline >= reg.clock.now():
+        return deleting(meta, deadline, seconds)
+    if seconds == 0:
+        return deleting(meta, reg.clock.timestamp(), 0)
+    # The time is up, but a grace period of 0 would remove the pod before its containers stop.
+    return deleting(meta, reg.clock.timestamp(), 1)
 
 
 # %% book/kubernetes/06_deletion.ipynb#1e08dfd6

@@ -289,7 +289,7 @@ def updated_metadata(
 
     Raises:
         Conflict: ``new`` has another resource version or, unless it is a patch, another UID.
-        Invalid: The resource version is missing, and this kind requires one.
+        Invalid: The resource version is missing or "0", and this kind requires one.
     """
     if not request.patch_type:
         check_uid(resource, was, new.uid)

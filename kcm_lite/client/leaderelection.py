@@ -183,11 +183,10 @@ async def try_acquire_or_renew(elector: LeaderElector) -> bool:
 
 async def _try(elector: LeaderElector) -> bool:
     """Write this candidate into the Lease, or return False if another candidate holds it."""
-    lock = elector.config.lock
     now = elector.clock.time()  # expiry is measured on this monotonic clock
     timestamp = elector.clock.now()
     desired = LeaderElectionRecord(
-        holder_identity=lock.identity,
+        holder_identity=elector.config.lock.identity,
         lease_duration_seconds=int(elector.config.lease_duration),
         acquire_time=timestamp,
         renew_time=timestamp,
@@ -195,13 +194,20 @@ async def _try(elector: LeaderElector) -> bool:
 
     # Fast path: a leader renews without reading the Lease first.
     if elector.is_leader and is_lease_valid(elector, now):
-        desired = _follow(desired, elector.observed_record)  # keeps the time of acquisition
+        desired = _with_history(desired, elector.observed_record)  # keeps its acquire_time
         try:
-            return await _write(elector, desired)
+            await _write(elector, desired)
+            return True
         except (StatusError, OSError):
             pass  # our copy may be stale, so fall back to reading the Lease
+    return await _take_slow_path(elector, desired, now)
 
-    # Slow path: read the Lease, or create it.
+
+async def _take_slow_path(
+    elector: LeaderElector, desired: LeaderElectionRecord, now: float
+) -> bool:
+    """Read the Lease, and then write ``desired``, unless another candidate still holds it."""
+    lock = elector.config.lock
     try:
         found = await lock.get()
     except NotFound:
@@ -215,15 +221,18 @@ async def _try(elector: LeaderElector) -> bool:
         observe(elector, found)
         elector.observed_raw = in_whole_seconds
 
-    held_by_other = found.holder_identity and not elector.is_leader
+    held_by_other = found.holder_identity and not elector.is_leader  # as just observed
     if held_by_other and is_lease_valid(elector, now):
         return False
+
+    # The Lease is ours, released or expired.
     _count_slow_renewal(elector)
-    return await _write(elector, _follow(desired, found))
+    await _write(elector, _with_history(desired, found))
+    return True
 
 
 # %% book/kubernetes/02_leader_election.ipynb#b0e28e9e
-def _follow(desired: LeaderElectionRecord, old: LeaderElectionRecord) -> LeaderElectionRecord:
+def _with_history(desired: LeaderElectionRecord, old: LeaderElectionRecord) -> LeaderElectionRecord:
     """Return the successor of ``old``, counting a transition if the holder changes."""
     if old.holder_identity == desired.holder_identity:
         return msgspec.structs.replace(
@@ -232,10 +241,9 @@ def _follow(desired: LeaderElectionRecord, old: LeaderElectionRecord) -> LeaderE
     return msgspec.structs.replace(desired, leader_transitions=old.leader_transitions + 1)
 
 
-async def _write(elector: LeaderElector, record: LeaderElectionRecord) -> bool:
+async def _write(elector: LeaderElector, record: LeaderElectionRecord) -> None:
     await elector.config.lock.update(record)
     observe(elector, record)
-    return True
 
 
 def report_transition(elector: LeaderElector) -> None:

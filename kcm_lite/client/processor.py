@@ -174,7 +174,8 @@ class InOrder(Generic[T]):
                 indexer.remove(object_key(obj))
                 notify_deleted(processor.registrations, obj)
             elif kind != "BOOKMARK":
-                audience.tell(indexer.put(object_key(obj), obj), obj)
+                old = indexer.put(object_key(obj), obj)  # None if the object is new
+                audience.tell(old, obj)
 
     def replace(self, items: Sequence[T], resource_version: str) -> None:
         """Replace the cache, then deliver tombstones, and then updates and adds."""

@@ -321,23 +321,32 @@ class DelayingQueue(WorkQueue[T]):
 
 # %% book/kubernetes/08_work_queue.ipynb#01609ec2
 def _later(queue: DelayingQueue[T], op: str, item: T, seconds: float) -> None:
-    """Put ``item`` on the heap, unless it is due now or already has an earlier due time."""
+    """Add ``item`` after a delay, unless it is already due by then.
+
+    ``op`` names the calling method in the trace. Times are whole nanoseconds, so they compare
+    exactly.
+    """
     if queue.shutting_down:
         return
     if not isfinite(seconds):
         raise ValueError(f"delay of {item!r}: {seconds} is not a number of seconds")
     if queue._watch is not None:
         queue._watch.later(queue, op, item, seconds)
+
     now = round(queue._clock.time() * SECOND)
-    ready = now + round(seconds * SECOND)
-    if ready <= now:
+    due_time = now + round(seconds * SECOND)
+    if due_time <= now:
         queue.add(item)
-    elif item not in queue._ready_at or ready < queue._ready_at[item]:
-        queue._ready_at[item] = ready
-        heappush(queue._heap, (ready, next(queue._number), item))  # the number breaks ties
-        _, _, earliest = queue._heap[0]
-        if earliest is item:
-            _set_alarm(queue)
+        return
+    if item in queue._ready_at and queue._ready_at[item] <= due_time:
+        return
+
+    # Any older entry for the item stays on the heap, until `_add_due` discards it.
+    queue._ready_at[item] = due_time
+    heappush(queue._heap, (due_time, next(queue._number), item))  # the number breaks ties
+    _, _, earliest = queue._heap[0]
+    if earliest is item:
+        _set_alarm(queue)
 
 
 def _set_alarm(queue: DelayingQueue[T]) -> None:
@@ -346,18 +355,19 @@ def _set_alarm(queue: DelayingQueue[T]) -> None:
         queue._alarm.cancel()
     queue._alarm = None
     if queue._heap:
-        ready, _, _ = queue._heap[0]
-        queue._alarm = queue._clock.call_at(ready / SECOND + queue.lag, _add_due, queue, ready)
+        due_time, _, _ = queue._heap[0]
+        alarm_time = due_time / SECOND + queue.lag
+        queue._alarm = queue._clock.call_at(alarm_time, _add_due, queue, due_time)
 
 
 def _add_due(queue: DelayingQueue[T], due: int) -> None:
     """Add the keys that are due, and discard entries superseded by an earlier due time."""
-    now = max(due, round(queue._clock.time() * SECOND))
+    now = max(due, round(queue._clock.time() * SECOND))  # max guards against rounding errors
     while queue._heap:
-        ready, _, item = queue._heap[0]
-        if queue._ready_at.get(item) != ready:  # superseded
+        due_time, _, item = queue._heap[0]
+        if queue._ready_at.get(item) != due_time:  # superseded
             heappop(queue._heap)
-        elif ready <= now:
+        elif due_time <= now:
             heappop(queue._heap)
             del queue._ready_at[item]
             queue.add(item)

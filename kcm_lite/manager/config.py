@@ -48,24 +48,34 @@ def apply_to(
     names: Names,
     pair: tuple[bytes, bytes] | None,
 ) -> None:
-    """Copy the option groups into the config, so that the two share no objects."""
+    """Copy the option groups into the config, so that the two share no objects.
+
+    ``pair`` is the HTTPS server's certificate and key, or None if that server is off.
+    """
     for name in KubeControllerManagerConfiguration.parts():
         setattr(config.component, name, copy.deepcopy(getattr(options, name)))
-    generic = config.component.generic
-    ipam = config.component.node_ipam_controller
-    generic.controllers = [names.canonical(entry) for entry in options.generic.controllers]
-    generic.leader_migration_enabled = options.leader_migration.enabled
-    if options.leader_migration.enabled:
-        path = options.leader_migration.controller_migration_config
-        config.leader_migration = read_leader_migration(path)
-    # --service-cluster-ip-range can hold two ranges, one for each IP family.
-    ipam.service_cidr, _, ipam.secondary_service_cidr = ipam.service_cidr.partition(",")
     config.metrics = copy.deepcopy(options.metrics)
+    config.controller_shutdown_timeout = options.controller_shutdown_timeout
+
+    # Replace the aliases in --controllers.
+    generic = config.component.generic
+    generic.controllers = [names.canonical(entry) for entry in options.generic.controllers]
+
+    # Leader migration has a configuration file of its own.
+    migration = options.leader_migration
+    generic.leader_migration_enabled = migration.enabled
+    if migration.enabled:
+        config.leader_migration = read_leader_migration(migration.controller_migration_config)
+
+    # --service-cluster-ip-range can hold two ranges, one for each IP family.
+    ipam = config.component.node_ipam_controller
+    ipam.service_cidr, _, ipam.secondary_service_cidr = ipam.service_cidr.partition(",")
+
+    # Only the HTTPS server has clients to authenticate and authorize.
     if pair is not None:
         config.secure_serving = SecureServingInfo(copy.deepcopy(options.secure_serving), *pair)
         config.authentication = copy.deepcopy(options.authentication)
         config.authorization = copy.deepcopy(options.authorization)
-    config.controller_shutdown_timeout = options.controller_shutdown_timeout
 
 
 # %% book/kubernetes/03_options_in_depth.ipynb#3282890d
@@ -89,8 +99,9 @@ def new_config(
     validate(options, names)
     serving = options.secure_serving
     connection = options.generic.client_connection
-    pair = serving_certificate(serving, now) if serving.bind_port else None
-    if pair is not None:
+    certificate_and_key = None
+    if serving.bind_port:  # port 0 turns the HTTPS server off
+        certificate_and_key = serving_certificate(serving, now)
         check_delegation(options.authentication, options.authorization)
     client = ClientConfig(
         server_address(options.master, connection.kubeconfig),
@@ -100,7 +111,7 @@ def new_config(
         connection.accept_content_types,
     )
     config = Config(client, feature_gates(options), KubeControllerManagerConfiguration())
-    apply_to(options, config, names, pair)
+    apply_to(options, config, names, certificate_and_key)
     check_election(config.component.generic.leader_election)
     return config
 

@@ -28,7 +28,8 @@ def new_options(
         component: The config that flags will modify; by default, a new one.
     """
     options = KubeControllerManagerOptions()
-    vars(options).update(vars(component or new_default_component_config()))
+    groups = vars(component or new_default_component_config())
+    vars(options).update(groups)  # the same objects, not copies
     options.authentication.remote_kubeconfig_file_optional = True
     options.authorization.remote_kubeconfig_file_optional = True
     options.secure_serving.cert_directory = ""  # the certificate stays in memory

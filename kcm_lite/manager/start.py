@@ -106,7 +106,7 @@ def new_controller(descriptor: ControllerDescriptor, context: ManagerContext) ->
     if reason:
         context.skipped[descriptor.name] = reason
         return None
-    if descriptor.constructor is None:
+    if descriptor.constructor is None:  # _skip has already given this a reason
         return None
 
     try:

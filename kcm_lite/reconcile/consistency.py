@@ -82,7 +82,7 @@ class ConsistencyStore:
         _, versions = self._writes.get(owner, ("", {}))
         for resource, wrote in versions.items():
             read = self._caches[resource]() if resource in self._caches else ""
-            if read and is_newer(wrote, read):
+            if read and is_newer(wrote, read):  # a cache without a version is not checked
                 raise ConsistencyError(read, wrote, resource)
         self.clear(owner)
 

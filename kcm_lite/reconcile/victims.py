@@ -125,7 +125,7 @@ def candidates(pods: Sequence[Pod], ranks: Sequence[int], rules: VictimRules) ->
 
     Args:
         pods: The pods to order.
-        ranks: For each pod, how many related pods share its node.
+        ranks: For each pod, how many related pods share its node. Upstream calls this its rank.
         rules: See `VictimRules`.
     """
     known: dict[datetime, int] = {}  # many pods have the same timestamp
@@ -138,23 +138,31 @@ def candidates(pods: Sequence[Pod], ranks: Sequence[int], rules: VictimRules) ->
         return known[timestamp]
 
     found = []
-    for pod, related in zip(pods, ranks, strict=True):
+    for pod, pods_on_node in zip(pods, ranks, strict=True):
         condition = pod_ready_condition(pod)
-        is_ready = condition is not None and condition.status == "True"
-        ready_since = condition.last_transition_time if condition and is_ready else None
+        is_ready = False
+        ready_since = None
+        if condition is not None and condition.status == "True":
+            is_ready = True
+            ready_since = condition.last_transition_time
         restarts, sidecar_restarts = max_container_restarts(pod)
+        if not rules.sidecar_restarts:
+            sidecar_restarts = 0
+
+        # Smaller keys are deleted first, so a minus sign means "the most first".
+        first_five_keys = (
+            pod.spec.node_name != "",  # unscheduled first
+            PHASES.get(pod.status.phase, 0),  # Pending, then Unknown, then Running
+            is_ready,  # unready first
+            deletion_cost(pod) if rules.pod_deletion_cost else 0,
+            -pods_on_node,
+        )
         candidate = Candidate(
             pod=pod,
-            head=(
-                pod.spec.node_name != "",  # unscheduled first
-                PHASES.get(pod.status.phase, 0),  # Pending, then Unknown, then Running
-                is_ready,  # unready first
-                deletion_cost(pod) if rules.pod_deletion_cost else 0,  # lowest cost first
-                -related,  # most crowded node first
-            ),
-            restarts=(-restarts, -sidecar_restarts if rules.sidecar_restarts else 0),  # most first
+            head=first_five_keys,
             ready_since=ready_since,
             ready_rank=age_rank(ready_since),
+            restarts=(-restarts, -sidecar_restarts),
             created=pod.metadata.creation_timestamp,
             created_rank=age_rank(pod.metadata.creation_timestamp),
             uid=pod.metadata.uid,

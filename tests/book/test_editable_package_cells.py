@@ -51,7 +51,9 @@ EDITS = {
     "b3a2ff8f": Edit("round_up=True", "round_up=False", "real-path", "Peak: 12"),
     "f112e5e7": Edit("max_unavailable(d)", "1", "real-path", "availability: 9"),
     "a84f8119": Edit("round_up=False", "round_up=True", "rounding-experiment", "your edit: .* 0"),
-    "34675376": Edit(" and not old_pods", " or not old_pods", "56802530", r"^ 0 s.*\+10"),
+    "34675376": Edit(
+        "elif old_pods_running(dc, view, new, old)", "elif False", "56802530", r"^ 0 s.*\+10"
+    ),
     "071b76f4": Edit("RETRIES = 15", "RETRIES = 3", "retries-run", "^4 attempts"),
     # Expectations
     "af36792b": Edit("(key, n, 0)", "(key, 0, 0)", "ex-run-real", "^8 pods"),

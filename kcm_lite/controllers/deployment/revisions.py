@@ -72,8 +72,6 @@ def set_new_replica_set_annotations(
 ) -> tuple[Annotations, bool]:
     """Return the desired annotations of the new ReplicaSet, and whether they need to be written.
 
-    If a revision is not an integer, they are never written, even if the copied ones have changed.
-
     Args:
         d: The Deployment, whose annotations are copied to the ReplicaSet.
         rs: The ReplicaSet that has the Deployment's current template.
@@ -83,24 +81,30 @@ def set_new_replica_set_annotations(
     """
     current = rs.metadata.annotations
     copied = {key: text for key, text in d.metadata.annotations.items() if key not in NOT_COPIED}
-    desired = {**current, **copied}
-
-    previous_revision = current.get(REVISION)
     try:
-        is_higher = parse_int(new) > parse_int(previous_revision or "0")
-    except ValueError:
-        return desired, False
-    if is_higher:
-        desired[REVISION] = new
-        if previous_revision is not None:  # a rollback is reusing this ReplicaSet
-            history = current.get(REVISION_HISTORY, "")
-            desired[REVISION_HISTORY] = with_revision(history, previous_revision, limit)
+        revision_changes = _raise_revision(current, new, limit)
+    except ValueError:  # a revision is not an integer; like upstream, do not ask for a write
+        return {**current, **copied}, False
 
+    desired = {**current, **copied, **revision_changes}
     if not exists:
         desired |= replicas_annotations(d)
     if desired == current:
         return current, False
     return desired, True
+
+
+def _raise_revision(current: Annotations, new_revision: str, limit: int) -> Annotations:
+    """Return the annotations that must change for a ReplicaSet to have at least this revision."""
+    old_revision = current.get(REVISION)
+    if parse_int(new_revision) <= parse_int(old_revision or "0"):
+        return {}
+    if old_revision is None:
+        return {REVISION: new_revision}
+
+    # A rollback is reusing this ReplicaSet.
+    history = with_revision(current.get(REVISION_HISTORY, ""), old_revision, limit)
+    return {REVISION: new_revision, REVISION_HISTORY: history}
 
 
 # %% book/kubernetes/15_revisions_and_scaling.ipynb#199e9363

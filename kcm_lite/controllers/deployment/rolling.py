@@ -27,6 +27,7 @@ from kcm_lite.controllers.deployment.sets import (
     scale_replica_set,
 )
 from kcm_lite.controllers.deployment.status import sync_rollout_status
+from kcm_lite.controllers.deployment.templates import find_old_replica_sets
 from kcm_lite.controllers.deployment.types import DeploymentController, SyncState, decide
 from kcm_lite.reconcile.podutil import filter_pods_by_owner, is_pod_terminal
 
@@ -92,18 +93,18 @@ def _trace_hold(
 async def rollout_recreate(dc: DeploymentController, view: SyncState) -> None:
     """Scale the old ReplicaSets to zero, wait for their pods to stop, then scale up the new one."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
-    active_old = active(old)
-    await _scale_down_old(dc, view.d, active_old)
-    if not active_old and not old_pods_running(dc, view, new, old):
+    if active(old):
+        await _scale_down_old(dc, view.d, active(old))
+    elif old_pods_running(dc, view, new, old):
+        left = sum(rs.status.replicas for rs in old)
+        decide(dc, view.d, "hold", view.d, f"Recreate: waiting for old pods ({left} in status)")
+    else:
         if new is None:
             new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=True)
         assert new is not None
         await _scale_up_new(dc, view.d, new)
         if deployment_complete(view.d, view.d.status):
             await cleanup_deployment(dc, view.d, old)
-    elif not active_old:
-        left = sum(rs.status.replicas for rs in old)
-        decide(dc, view.d, "hold", view.d, f"Recreate: waiting for old pods ({left} in status)")
     await sync_rollout_status(dc, view, new, old)
 
 
@@ -120,9 +121,10 @@ def old_pods_running(
     dc: DeploymentController, view: SyncState, new: ReplicaSet | None, old: Sequence[ReplicaSet]
 ) -> bool:
     """Report whether an old ReplicaSet has replicas, or a cached pod that has not finished."""
-    return any(rs.status.replicas for rs in old) or any(
-        not is_pod_terminal(pod)
-        for rs in view.sets
-        if new is None or rs.metadata.uid != new.metadata.uid
-        for pod in filter_pods_by_owner(dc.pods.indexer, rs, orphans=False)
-    )
+    if any(rs.status.replicas for rs in old):
+        return True
+    for rs in find_old_replica_sets(new, view.sets):  # the status omits terminating pods
+        pods = filter_pods_by_owner(dc.pods.indexer, rs, orphans=False)
+        if not all(is_pod_terminal(pod) for pod in pods):
+            return True
+    return False

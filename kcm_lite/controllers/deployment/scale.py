@@ -66,7 +66,8 @@ async def scale(
 ) -> None:
     """Scale the only active ReplicaSet to the full count, or scale several proportionally.
 
-    If the new ReplicaSet is already fully available, the old ones are scaled to zero instead.
+    If none is active, the latest one is scaled. If the new ReplicaSet is already fully available,
+    the old ones are scaled to zero.
 
     Raises:
         StatusError: A write was rejected. The next sync completes the scaling.

@@ -112,7 +112,7 @@ async def create_new_replica_set(
 ) -> ReplicaSet:
     """Create the ReplicaSet for the Deployment's template, with the revision ``number``.
 
-    That revision and the Progressing condition are set in ``view.d``, and written if they change.
+    ``view.d`` gets that revision and, if it has a progress deadline, a condition for the creation.
 
     Raises:
         AlreadyExists: Another ReplicaSet has the same name. The next sync tries a different one.
@@ -141,8 +141,7 @@ async def create_new_replica_set(
             message = f"Created new replica set {quote(name)}"
             note(dc, view, "True", NEW, message)  # sets the Progressing condition in view.d
 
-    has_changed = view.d is not d  # each change replaces view.d with a copy
-    if has_changed:
+    if view.d is not d:  # set_deployment_revision returns d itself if it has that revision
         await dc.client.update_status(view.d)
     return stored
 

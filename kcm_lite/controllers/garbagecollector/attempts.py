@@ -151,10 +151,7 @@ async def live_owner(gc: GarbageCollector, item: Identity, ref: OwnerReference) 
 
 # %% book/kubernetes/19_garbage_collection.ipynb#5aaad71b
 async def attempt_to_delete(gc: GarbageCollector, node: Node) -> None:
-    """Delete a dependent whose owners are all gone or waiting.
-
-    The same queue has two other jobs. For a virtual node, this checks that the object exists. For
-    an owner that waits for its dependents, it continues the foreground deletion.
+    """Process a node from the queue, and raise an error if it must be retried.
 
     Raises:
         Exception: A retryable error occurred. The worker requeues the node with backoff.
@@ -162,29 +159,37 @@ async def attempt_to_delete(gc: GarbageCollector, node: Node) -> None:
     See: section *Deciding whether to delete an object*; upstream ``attemptToDeleteItem`` and its
     worker.
     """
-    if node.virtual:
-        known = gc.graph.nodes.get(node.identity.uid)
-        if known is None or not known.virtual:
-            return  # removed or observed since it was enqueued
+    if node.virtual and not _is_still_virtual(gc, node):
+        return  # it has been observed or removed since it was enqueued
     if node.being_deleted and not node.deleting_dependents:
         return  # already terminating; the delete event will enqueue its dependents
+
     try:
-        latest = await get_live(gc, node.identity)
-        if node.deleting_dependents:
-            await process_deleting_dependents(gc, node)
-        elif latest.metadata.owner_references:
-            await collect(gc, node, latest)
+        await _process_live_object(gc, node)
     except NotFound:  # the object is gone, so treat that as its delete event
         process_delete(gc.graph, node.identity, virtual=True)
-        return
     except NamespacedOwner:  # a cluster-scoped object cannot have one, so no retry would help
-        return
+        pass
     except (RestMappingError, NotServed):
         await gc.kinds.refresh(max_age=1.0)  # the server's kinds may have changed
         raise
-    # The object exists, but no watch event may ever report its deletion, so keep checking it.
-    if node.virtual:
-        raise NotObserved(f"{node} has not been observed via an informer yet")
+    else:
+        if node.virtual:  # it exists, but no watch may ever report its deletion, so keep checking
+            raise NotObserved(f"{node} has not been observed via an informer yet")
+
+
+def _is_still_virtual(gc: GarbageCollector, node: Node) -> bool:
+    current = gc.graph.nodes.get(node.identity.uid)
+    return current is not None and current.virtual
+
+
+async def _process_live_object(gc: GarbageCollector, node: Node) -> None:
+    """Read the object from the API server, or raise ``NotFound``. Then take its next step."""
+    latest = await get_live(gc, node.identity)
+    if node.deleting_dependents:  # an owner that is being deleted in the foreground
+        await process_deleting_dependents(gc, node)
+    elif latest.metadata.owner_references:  # a dependent, whose owners may be gone
+        await collect(gc, node, latest)
 
 
 # %% book/kubernetes/19_garbage_collection.ipynb#aec9a14a
@@ -299,7 +304,7 @@ async def process_deleting_dependents(gc: GarbageCollector, node: Node) -> None:
     if blocking:
         decide(gc, node, "wait", reason)
         for dependent in blocking:
-            if not dependent.deleting_dependents:
+            if not dependent.deleting_dependents:  # otherwise, it waits for its own dependents
                 gc.attempt_to_delete.add(dependent)
     else:
         decide(gc, node, "finalizer", reason)

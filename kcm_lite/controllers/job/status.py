@@ -55,7 +55,10 @@ def finished_condition_for(jc: JobController, view: SyncState) -> Condition | No
 
 # %% book/kubernetes/11_job_in_depth.ipynb#700f7301
 def _failure(jc: JobController, view: SyncState) -> tuple[str, str]:
-    """Return the reason and message of the Job's failure, or two empty strings."""
+    """Return the reason and message of the Job's failure, or two empty strings.
+
+    If the Job's deadline is still ahead, this also requeues the Job for that time.
+    """
     job = view.job
     spec = view.job.spec
     if message := fail_job_message(job, view.pods):
@@ -84,21 +87,22 @@ def _failure(jc: JobController, view: SyncState) -> tuple[str, str]:
 def add_interim_condition(jc: JobController, view: SyncState) -> None:
     """Add SuccessCriteriaMet or FailureTarget, and set ``view.end`` to Complete or Failed."""
     interim = view.end
-    if interim is None or interim.type not in (FAILURE_TARGET, CRITERIA_MET):
+    if interim is None:  # the Job goes on
+        return
+    if interim.type == CRITERIA_MET:
+        final_type = COMPLETE
+    elif interim.type == FAILURE_TARGET:
+        final_type = FAILED
+    else:  # view.end is already the final condition
         return
 
-    # FailureTarget is always new here, because in later syncs the verdict is already Failed.
-    is_failure = interim.type == FAILURE_TARGET
-    is_new = is_failure or not true_condition(view.status.conditions, CRITERIA_MET)
-    if is_new:
+    if not true_condition(view.status.conditions, interim.type):  # add it only once
         view.status = replace(view.status, conditions=(*view.status.conditions, interim))
-
-    final_type = FAILED if is_failure else COMPLETE
     view.end = condition(final_type, "True", interim.reason, interim.message, jc.clock.timestamp())
 
 
 def enact_job_finished(jc: JobController, view: SyncState) -> bool:
-    """Add Complete or Failed and return True, unless pods are still uncounted or terminating."""
+    """Add ``view.end``, if any, once no pod is uncounted or terminating. Return True if so."""
     end = view.end
     status = view.status
     if end is None or status.uncounted_terminated_pods not in (None, NOTHING):

@@ -148,18 +148,17 @@ async def reconcile_job(jc: JobController, job: Job) -> None:
     pods = await claim_pods(jc, job)
     view = new_sync_state(jc, job, pods)
 
-    # 2. Must the Job stop?
+    # 2. Must the Job stop? If so, view.end is the condition that says why.
     view.end = finished_condition_for(jc, view)
 
-    # 3. Delete or create pods. Both branches update the view's pod counts. `stop` clears view.end
-    # if pods may be left, and `manage_running_job` sets it if the Job has reached its completions.
+    # 3. Delete or create pods, and adjust the view's pod counts to match.
     if view.end is not None:
-        error = await stop(jc, view, may_act)
+        error = await stop(jc, view, may_act)  # withdraws view.end while pods may be left
         suspension_changed = False
     else:
-        error, suspension_changed = await manage_running_job(jc, view, may_act)
+        error, suspension_changed = await manage_running_job(jc, view, may_act)  # may set view.end
 
-    # 4. Write the status, even if step 3 has failed.
+    # 4. Record the finished pods and view.end in the status, even if step 3 has failed.
     before = view.status
     view.status = replace(
         before, active=view.active_count, ready=view.ready, terminating=view.terminating
@@ -168,7 +167,7 @@ async def reconcile_job(jc: JobController, job: Job) -> None:
     await track(jc, view, flush=counts_changed or suspension_changed)
 
     if not jc.gates.pod_failure_backoff:  # in old releases, the work queue applies the backoff
-        leave_to_queue(jc, view, job)
+        leave_to_queue(jc, view, job)  # raises an error if a pod has failed
     if error is not None:
         raise error
 
