@@ -194,10 +194,9 @@ async def _try(elector: LeaderElector) -> bool:
 
     # Fast path: a leader renews without reading the Lease first.
     if elector.is_leader and is_lease_valid(elector, now):
-        desired = _with_history(desired, elector.observed_record)  # keeps its acquire_time
+        desired = _follow(desired, elector.observed_record)  # copies acquire_time from that record
         try:
-            await _write(elector, desired)
-            return True
+            return await _write(elector, desired)
         except (StatusError, OSError):
             pass  # our copy may be stale, so fall back to reading the Lease
     return await _take_slow_path(elector, desired, now)
@@ -227,12 +226,12 @@ async def _take_slow_path(
 
     # The Lease is ours, released or expired.
     _count_slow_renewal(elector)
-    await _write(elector, _with_history(desired, found))
-    return True
+    successor = _follow(desired, found)  # counts a transition if the holder changes
+    return await _write(elector, successor)
 
 
 # %% book/kubernetes/02_leader_election.ipynb#b0e28e9e
-def _with_history(desired: LeaderElectionRecord, old: LeaderElectionRecord) -> LeaderElectionRecord:
+def _follow(desired: LeaderElectionRecord, old: LeaderElectionRecord) -> LeaderElectionRecord:
     """Return the successor of ``old``, counting a transition if the holder changes."""
     if old.holder_identity == desired.holder_identity:
         return msgspec.structs.replace(
@@ -241,9 +240,10 @@ def _with_history(desired: LeaderElectionRecord, old: LeaderElectionRecord) -> L
     return msgspec.structs.replace(desired, leader_transitions=old.leader_transitions + 1)
 
 
-async def _write(elector: LeaderElector, record: LeaderElectionRecord) -> None:
+async def _write(elector: LeaderElector, record: LeaderElectionRecord) -> bool:
     await elector.config.lock.update(record)
     observe(elector, record)
+    return True
 
 
 def report_transition(elector: LeaderElector) -> None:
