@@ -93,8 +93,10 @@ def _trace_hold(
 async def rollout_recreate(dc: DeploymentController, view: SyncState) -> None:
     """Scale the old ReplicaSets to zero, wait for their pods to stop, then scale up the new one."""
     new, old = await get_all_replica_sets_and_sync_revision(dc, view, create=False)
-    if active(old):
-        await _scale_down_old(dc, view.d, active(old))
+    active_old = active(old)
+    await _scale_down_old(dc, view.d, active_old)
+    if active_old:
+        pass  # they have only just been scaled down
     elif old_pods_running(dc, view, new, old):
         left = sum(rs.status.replicas for rs in old)
         decide(dc, view.d, "hold", view.d, f"Recreate: waiting for old pods ({left} in status)")
