@@ -125,7 +125,7 @@ lint-js: $(VENV)/javascript-ready $(VENV)/web-ready
 lint: style $(VENV)/dev-ready
 	$(BIN)/mypy
 	$(BIN)/python tools/check_project.py
-	PYTHONPATH=_ext $(BIN)/lint-imports --no-logo
+	PYTHONPATH=tools $(BIN)/lint-imports --no-logo
 
 chapter: $(VENV)/book-ready
 	@$(BIN)/python tools/new_chapter.py "$(if $(filter command line,$(origin NAME)),$$NAME)"
@@ -174,7 +174,7 @@ $(VENV)/javascript-ready: $(wildcard tools/javascript/package*.json) | $(VENV)/b
 	@touch $@
 
 # TypeScript reads the types of the libraries that the site bundles.
-$(VENV)/web-ready: $(wildcard _ext/kcm_book/web/package*.json) | $(VENV)/book-ready
+$(VENV)/web-ready: $(wildcard tools/kcm_book/web/package*.json) | $(VENV)/book-ready
 	mkdir -p $(VENV)/web
 	cp $^ $(VENV)/web
 	$(NPM) ci --prefix $(VENV)/web --ignore-scripts --no-audit --no-fund --loglevel=error

@@ -6,7 +6,7 @@ copyright: "2026"
 only_build_toc_files: true
 exclude_patterns: [".*"] # hidden folders too (.venv), which the line above overlooks
 
-# The public repository; see _ext/kcm_book/pages/repository.py. While no address is known, the pages
+# The public repository; see tools/kcm_book/pages/repository.py. While no address is known, the pages
 # say how to run them locally.
 repository:
   url: ""
@@ -29,7 +29,7 @@ html:
 sphinx:
   recursive_update: true
   local_extensions:
-    kcm_book: _ext
+    kcm_book: tools
   extra_extensions:
     - sphinx.ext.autodoc
     - sphinx.ext.napoleon

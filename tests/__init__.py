@@ -1,6 +1,3 @@
-"""Make ``kcm_book`` importable, for pytest and for commands such as ``python -m tests.golden``."""
+"""The tests. README.md says what each folder is for."""
 
-import sys
-from pathlib import Path
-
-sys.path.append(str(Path(__file__).resolve().parents[1] / "_ext"))
+import tools  # noqa: F401  (it makes kcm_book importable, also without pytest)

@@ -40,7 +40,7 @@ settings.load_profile("same")
 # Frequent garbage collections are expensive in a process that has imported every test.
 gc.set_threshold(200_000)
 # The same for kernels.
-os.environ["PYTHONSTARTUP"] = str(ROOT / "_ext/kcm_book/kernel/in_kernel.py")
+os.environ["PYTHONSTARTUP"] = str(ROOT / "tools/kcm_book/kernel/in_kernel.py")
 
 
 def pytest_itemcollected(item):

@@ -6,8 +6,8 @@ from graphlib import TopologicalSorter
 
 import grimp
 import pytest
-from kcm_book.releases.api import source_modules
 
+from kcm_book.releases.api import source_modules
 from tests.support.tools import ROOT
 
 MODULES = set(source_modules())

@@ -23,7 +23,6 @@ PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["
 DIRECTORIES = [
     ".ci",
     ".github",
-    "_ext",
     "benchmarks",
     "binder",
     "book",

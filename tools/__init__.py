@@ -1,4 +1,4 @@
-"""Let ``python -m tools.NAME`` find ``kcm_book.py`` here, as ``python tools/NAME.py`` does."""
+"""Let ``python -m tools.NAME`` and the tests find ``kcm_book``, as a script here does."""
 
 import sys
 from pathlib import Path

@@ -11,7 +11,6 @@ from tempfile import TemporaryDirectory
 from kcm_book.documents import epub
 from kcm_book.page_lists import ROOT
 from kcm_book.pages import downloads
-
 from kcm_lite._workbook.cells import NOTEBOOKS, CellError, read_cells
 from kcm_lite._workbook.modules import assemble
 
@@ -22,9 +21,10 @@ GET_BROWSER = (
 
 def build_pdf(folder: Path) -> bytes:
     """Return the PDF. Only this format needs a browser and the development requirements."""
+    from playwright.sync_api import Error
+
     from kcm_book.documents import pdf
     from kcm_book.export.figure_images import NO_BROWSER, find_browser
-    from playwright.sync_api import Error
 
     browser = find_browser()
     if browser is None:

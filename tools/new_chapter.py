@@ -11,10 +11,10 @@ from string import Template
 
 import nbformat
 import yaml
-from kcm_book.export.chapters import find_chapters
-from kcm_book.page_lists import JUPYTER_NOTICE, ROOT
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
+from kcm_book.export.chapters import find_chapters
+from kcm_book.page_lists import JUPYTER_NOTICE, ROOT
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import CellError, read_cells
 from kcm_lite.notebook._chapters import toolkit

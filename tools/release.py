@@ -19,12 +19,12 @@ from contextlib import suppress
 from pathlib import Path
 
 import yaml
+
 from kcm_book.export.tangle import files_of
 from kcm_book.page_lists import ROOT
 from kcm_book.pages.part_two import is_editable
 from kcm_book.releases import notebooks
 from kcm_book.releases.api import RELEASED, notebook_imports
-
 from kcm_lite._workbook.cells import code_of
 from kcm_lite._workbook.editions import released
 
@@ -91,7 +91,7 @@ def record(commit: str, checkout: Path) -> None:
         shutil.copy(ROOT / name, checkout / name)
     prefix = str(RELEASED / f"saved_work-{commit}")
     run_with(checkout, "-m", "tests.work.record", prefix, cwd=checkout)
-    run_with(checkout, "-c", ADD_API.format(commit=commit), cwd=ROOT / "_ext")
+    run_with(checkout, "-c", ADD_API.format(commit=commit), cwd=ROOT / "tools")
     record_lists(checkout)
     notebooks.store_digests(checkout)
     if released()[-1].release != commit:

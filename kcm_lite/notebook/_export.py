@@ -18,7 +18,7 @@ from kcm_lite.notebook._live import SESSION
 from kcm_lite.notebook._live.modules import shipped_source
 from kcm_lite.notebook._live.source import parse, undefined_globals
 
-FOLDERS = ("_ext", "book", "examples", "kcm_lite", "tools")
+FOLDERS = ("book", "examples", "kcm_lite", "tools")
 FILES = ("LICENSE", "NOTICE", "README.md", "_toc.yml", "pyproject.toml", "setup.py")
 ZIP_EPOCH = "315532800"  # 1980, so that the same notebooks give the same wheel
 

@@ -8,8 +8,8 @@ from dataclasses import replace
 from itertools import pairwise
 
 import pytest
-from kcm_book.page_lists import HOUSE_PAGES
 
+from kcm_book.page_lists import HOUSE_PAGES
 from kcm_lite import Cluster, workload
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
 from kcm_lite.notebook._chapters import package

@@ -4,9 +4,9 @@ import json
 import re
 
 import pytest
+
 from kcm_book.reference import go_names
 from kcm_book.style.names import resolve
-
 from kcm_lite._workbook.cells import NOTEBOOKS
 from kcm_lite.notebook._calls.names import ROOT_CALLERS, SOURCE, go_functions
 from tests.notebook import support

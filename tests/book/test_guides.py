@@ -219,7 +219,7 @@ def test_ci_runs_the_quick_start():
         "AUTHORING.md",
         "RELEASING.md",
         "tests/README.md",
-        "_ext/README.md",
+        "tools/README.md",
     ],
 )
 def test_links_point_to_existing_files(name):

@@ -5,8 +5,8 @@ import re
 from collections import defaultdict
 
 import pytest
-from kcm_book.reference import manual, scenario_format
 
+from kcm_book.reference import manual, scenario_format
 from kcm_lite import cli
 from kcm_lite.cli._controllermanager import OwnFlags
 from kcm_lite.manager.flags import flags_of

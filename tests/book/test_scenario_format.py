@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 from jsonschema import Draft7Validator
-from kcm_book.reference import scenario_format
 
+from kcm_book.reference import scenario_format
 from kcm_lite.api._codec.yaml import Document, load_documents
 from kcm_lite.sim._analysis.results import as_json
 from kcm_lite.sim.input.check import BadInput

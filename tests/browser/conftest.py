@@ -8,9 +8,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
-from kcm_book.page_lists import HOUSE_PAGES
 from playwright.sync_api import Browser, BrowserContext, Page, expect, sync_playwright
 
+from kcm_book.page_lists import HOUSE_PAGES
 from tests.support.browser import FLAGS, TIMEOUT, FileServer, new_context
 from tests.support.programs import chromium, unavailable
 from tests.support.tools import ROOT

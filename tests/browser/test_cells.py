@@ -5,9 +5,9 @@ import json
 import re
 
 import pytest
-from kcm_book.page_lists import LESSONS
 from playwright.sync_api import expect
 
+from kcm_book.page_lists import LESSONS
 from tests.notebook.support import runnable_examples
 from tests.support.browser import moved_pages
 from tests.support.livecell import ON_DEMAND, Cell

@@ -8,9 +8,9 @@ import zipfile
 from contextlib import contextmanager
 
 import pytest
-from kcm_book.page_lists import HOUSE_PAGES
 from playwright.sync_api import expect
 
+from kcm_book.page_lists import HOUSE_PAGES
 from kcm_lite._workbook import editions, transfer
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
 from kcm_lite._workbook.edits import replacements

@@ -57,7 +57,7 @@ def root(tmp_path_factory):
     for name in "Makefile", "_config.yml", ".gitignore", "tests/__init__.py":
         shutil.copy(ROOT / name, root / name)
     # A new module in mini would also run the in-depth pages, which takes minutes.
-    lists = root / "_ext/kcm_book/page_lists.py"
+    lists = root / "tools/kcm_book/page_lists.py"
     lists.write_text(re.sub(r' +"book/(kubernetes/\d+_|reference/).*\n', "", lists.read_text()))
     for command in ("init", "add .", "-c user.name=a -c user.email=a@b commit --no-gpg-sign -m a"):
         run(root, "git", *command.split())

@@ -6,10 +6,10 @@ Most of these pages have no saved outputs, so this reads those of the build. It 
 import re
 
 import pytest
+
 from kcm_book.export.outputs import kept_outputs
 from kcm_book.page_lists import LESSONS
 from kcm_book.pages.cells import PLOTLY
-
 from tests.notebook.support import (
     built_cells,
     printed,

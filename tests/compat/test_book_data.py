@@ -3,8 +3,8 @@
 import re
 
 import pytest
-from kcm_book.releases.api import RELEASED
 
+from kcm_book.releases.api import RELEASED
 from tests.support.tools import ROOT
 
 TEXT = (RELEASED / "data_cells.txt").read_text(encoding="utf-8")

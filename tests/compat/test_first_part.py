@@ -4,8 +4,8 @@ import json
 import shutil
 
 import pytest
-from kcm_book.releases.notebooks import RELEASED, results
 
+from kcm_book.releases.notebooks import RELEASED, results
 from kcm_lite._workbook.cells import FOLDER
 from kcm_lite.notebook._chapters.folder import Folder
 from kcm_lite.notebook._chapters.wheel import package_files

@@ -12,8 +12,8 @@ from symtable import symtable
 from unittest import mock
 
 import pytest
-from kcm_book.releases.api import notebook_imports, released_api, source_modules
 
+from kcm_book.releases.api import notebook_imports, released_api, source_modules
 from kcm_lite._compat import MOVED
 from tests.support.tools import ROOT
 
@@ -118,7 +118,7 @@ def test_importing_an_old_submodule_overwrites_no_global():
 
 def sources():
     """Yield the path and text of everything that may contain imports."""
-    for directory in ("kcm_lite", "book", "examples", "benchmarks", "tools", "_ext", ".ci"):
+    for directory in ("kcm_lite", "book", "examples", "benchmarks", "tools", ".ci"):
         for path in sorted((ROOT / directory).rglob("*")):
             if path.suffix in (".py", ".pyi", ".md"):
                 yield path, path.read_text(encoding="utf-8")

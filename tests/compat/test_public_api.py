@@ -6,9 +6,9 @@ import sys
 from importlib import import_module
 
 import pytest
-from kcm_book.releases.api import current_api, parameters_of, released_api, source_modules
 
 import kcm_lite
+from kcm_book.releases.api import current_api, parameters_of, released_api, source_modules
 from kcm_lite._compat import MOVED
 from tests.support.tools import ROOT
 

@@ -4,7 +4,6 @@ import inspect
 import runpy
 
 from kcm_book.releases.notebooks import store_digests
-
 from kcm_lite.manager import leading, settings, start
 from kcm_lite.manager.groups import KubeControllerManagerConfiguration as Component
 from kcm_lite.notebook import compare_edit

@@ -76,7 +76,7 @@ print(json.dumps([
 
 
 def python(directory, *arguments):
-    env = os.environ | {"PYTHONPATH": os.pathsep.join([str(directory), str(ROOT / "_ext")])}
+    env = os.environ | {"PYTHONPATH": os.pathsep.join([str(directory), str(ROOT / "tools")])}
     return subprocess.check_output([sys.executable, *arguments], cwd=directory, env=env)
 
 

@@ -11,12 +11,12 @@ from pathlib import Path
 
 import nbformat
 from jupyter_cache import get_cache
+
 from kcm_book.execution.as_reader import execute as execute
 from kcm_book.execution.as_reader import printed as printed
 from kcm_book.execution.as_reader import solve_exercises as solve_exercises
 from kcm_book.execution.as_reader import tagged as tagged
 from kcm_book.page_lists import HOUSE_PAGES
-
 from kcm_lite._workbook.cells import code_of
 from kcm_lite.notebook import _export
 

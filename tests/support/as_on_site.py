@@ -35,7 +35,7 @@ if __name__ == "__main__":
     sys.meta_path.insert(0, OtherLibraries)
     # The site omits the package's __init__.py, which needs Sphinx.
     sys.modules["kcm_book"] = ModuleType("kcm_book")
-    sys.modules["kcm_book"].__path__ = [str(Path(__file__).parents[2] / "_ext/kcm_book")]
+    sys.modules["kcm_book"].__path__ = [str(Path(__file__).parents[2] / "tools/kcm_book")]
     from kcm_book.browser import warm_up
 
     list(warm_up.cell())

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
+
 from kcm_book.page_lists import JUPYTER_NOTICE
 
 ROOT = Path(__file__).parents[2]
@@ -88,7 +89,7 @@ INDEX = "# The start\n\nA word to look up: expectations. See [the page](page.ipy
 def lay_book(root: Path, page: list[dict[str, Any]] | None = None, index: str = INDEX) -> Path:
     """Lay a book of two pages, with this project's own configuration."""
     config = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))
-    config["sphinx"]["local_extensions"] = {"kcm_book": str(ROOT / "_ext")}
+    config["sphinx"]["local_extensions"] = {"kcm_book": str(ROOT / "tools")}
     config["sphinx"]["config"]["kcm_moved"] = {"book/old": "book/page", "book/x": "book/elsewhere"}
     (root / "book").mkdir()
     (root / "_config.yml").write_text(yaml.safe_dump(config), encoding="utf-8")

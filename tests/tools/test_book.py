@@ -12,13 +12,13 @@ import pytest
 from bs4 import BeautifulSoup
 from docutils import nodes
 from docutils.core import publish_doctree
-from kcm_book.pages import cells, checks, repository
-from kcm_book.pages.navigation import share_navigation
-from kcm_book.reference import api
 from nbformat import NotebookNode, from_dict
 from sphinx.errors import ConfigError
 
 import kcm_lite
+from kcm_book.pages import cells, checks, repository
+from kcm_book.pages.navigation import share_navigation
+from kcm_book.reference import api
 from kcm_lite._workbook.cells import code_of
 from tests.support.tools import INDEX, PAGE, build_book, code, lay_book, text, write_notebook
 

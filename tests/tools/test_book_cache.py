@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 from jupyter_cache import get_cache
 from jupyter_cache.base import CacheBundleIn
-from kcm_book.execution import cache, helpers, inputs
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
 
+from kcm_book.execution import cache, helpers, inputs
 from kcm_lite.notebook._exercises.mini import EXERCISES
 from tests.support.tools import ROOT, build_book, code, lay_book, text, write_notebook
 

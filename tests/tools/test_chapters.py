@@ -5,9 +5,9 @@ import shutil
 import zipfile
 
 import pytest
+
 from kcm_book.export import stamp
 from kcm_book.export.chapters import find_chapters
-
 from kcm_lite._workbook import editions, outlines
 from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, CellError
 from kcm_lite.notebook import download_work, load_work

@@ -3,8 +3,8 @@
 import json
 
 import pytest
-from kcm_book.export.collapse import run, should_collapse
 
+from kcm_book.export.collapse import run, should_collapse
 from tests.support.tools import code, text, write_notebook
 
 pytestmark = pytest.mark.slow

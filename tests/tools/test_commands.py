@@ -8,15 +8,15 @@ from importlib import metadata
 
 import nbformat
 import pytest
-from kcm_book.export import fresh_outputs, outputs, stamp, strip
 
+from kcm_book.export import fresh_outputs, outputs, stamp, strip
 from tests.notebook.support import copy_repository
 from tests.support.tools import ROOT
 from tools import export, pins
 
 pytestmark = pytest.mark.slow
 
-COMMANDS = {path.stem for path in ROOT.glob("tools/*.py")} - {"__init__", "kcm_book"}
+COMMANDS = {path.stem for path in ROOT.glob("tools/*.py")} - {"__init__"}
 HIDE_MODULES = """
 import sys
 

@@ -10,15 +10,15 @@ from zipfile import ZipFile
 import nbformat
 import pytest
 from bs4 import BeautifulSoup
-from kcm_book.documents import chapters, epub, pdf
-from kcm_book.export import figure_images
-from kcm_book.pages import downloads, part_one
 from markdown_it import MarkdownIt
 from nbformat.v4 import new_code_cell, new_notebook, new_output
 from playwright.sync_api import Error
 from pypdf import PdfReader
 
 import kcm_lite
+from kcm_book.documents import chapters, epub, pdf
+from kcm_book.export import figure_images
+from kcm_book.pages import downloads, part_one
 from kcm_lite._workbook.cells import NOTEBOOKS, code_of
 from tests.support.documents import letters
 from tests.support.programs import chromium

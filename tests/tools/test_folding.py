@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+
 from kcm_book.pages.folding import summary
 
 

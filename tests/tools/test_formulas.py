@@ -8,12 +8,12 @@ from zipfile import ZipFile
 
 import pytest
 from bs4 import BeautifulSoup
-from kcm_book.assets import npm, temml
-from kcm_book.documents import manifest
-from kcm_book.pages import mathml
 from sphinx.application import Sphinx
 from sphinx.util.docutils import docutils_namespace
 
+from kcm_book.assets import npm, temml
+from kcm_book.documents import manifest
+from kcm_book.pages import mathml
 from tests.support.programs import unavailable
 from tests.support.tools import ROOT
 

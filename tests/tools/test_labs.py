@@ -4,6 +4,7 @@ import math
 import random
 
 import pytest
+
 from kcm_book.kernel import in_lab
 
 

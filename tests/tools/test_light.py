@@ -5,8 +5,9 @@ from __future__ import annotations
 import re
 
 import pytest
-from kcm_book.assets import light
 from plotly.offline import get_plotlyjs_version
+
+from kcm_book.assets import light
 
 
 def test_the_small_plotly_is_the_one_of_the_python_package() -> None:

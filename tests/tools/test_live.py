@@ -13,10 +13,10 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from kcm_book.assets import bundle, npm, runtime
-from kcm_book.browser import in_cell, in_page
 from sphinx.errors import ExtensionError
 
+from kcm_book.assets import bundle, npm, runtime
+from kcm_book.browser import in_cell, in_page
 from tests.support.manifests import autoscaler, stateful_set
 from tests.support.tools import ROOT, build_book, code, lay_book, text
 

@@ -15,8 +15,9 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
-from kcm_book.assets import npm
 from sphinx.errors import ExtensionError
+
+from kcm_book.assets import npm
 
 pytestmark = pytest.mark.slow
 

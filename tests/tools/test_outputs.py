@@ -14,10 +14,10 @@ import plotly.graph_objects as go
 import pytest
 from IPython import display
 from IPython.core.formatters import DisplayFormatter
-from kcm_book.export import figure_images, fresh_outputs, outputs, verdicts
-from kcm_book.page_lists import HOUSE_PAGES, OTHERS, WITH_OUTPUTS
 from nbformat.v4 import new_code_cell, new_notebook, new_output
 
+from kcm_book.export import figure_images, fresh_outputs, outputs, verdicts
+from kcm_book.page_lists import HOUSE_PAGES, OTHERS, WITH_OUTPUTS
 from kcm_lite._workbook.cells import NOTEBOOKS
 from kcm_lite.notebook import _exercises
 from kcm_lite.notebook._chapters import library

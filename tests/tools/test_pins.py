@@ -5,9 +5,9 @@ import subprocess
 import sys
 
 import pytest
-from kcm_book.assets import pin_plotly
 from packaging.requirements import Requirement
 
+from kcm_book.assets import pin_plotly
 from tests.support.tools import ROOT
 from tools import install, pins
 

@@ -7,8 +7,8 @@ import subprocess
 import sys
 
 import pytest
-from kcm_book.export import stamp
 
+from kcm_book.export import stamp
 from kcm_lite._workbook import editions
 from tests.notebook.support import copy_repository
 from tests.support.tools import ROOT
@@ -59,7 +59,7 @@ def test_a_release_is_recorded_from_its_commit(tmp_path):
     api = (tmp_path / "tests/data/released/api.txt").read_text()
     assert re.findall(r"kcm_lite\.released (\w+)", api) == ["A"]
     assert "already recorded" in run(sys.executable, "tools/release.py", "HEAD").stderr
-    script = "import tests; from kcm_book.export import stamp; stamp.run(check=False)"
+    script = "import tools; from kcm_book.export import stamp; stamp.run(check=False)"
     run(sys.executable, "-c", script).check_returncode()
     commit = re.search(r"Recorded (\w+)", done.stdout)[1]
     assert f"after-{commit}" in (tmp_path / "book/1_startup.ipynb").read_text()

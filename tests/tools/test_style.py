@@ -4,9 +4,9 @@ import json
 from dataclasses import replace
 
 import pytest
+
 from kcm_book.style import contents, first_part, house, images, names, second_part
 from kcm_book.style.book import read_book
-
 from tests.notebook.support import ROOT
 
 pytestmark = pytest.mark.slow

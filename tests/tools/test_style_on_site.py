@@ -1,8 +1,8 @@
 """make style names the cells whose Run button would fail."""
 
 import pytest
-from kcm_book.style import on_site
 
+from kcm_book.style import on_site
 from kcm_lite._workbook.cells import Cell
 
 pytestmark = pytest.mark.slow

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from kcm_book.export import tangle
 
+from kcm_book.export import tangle
 from tests.support.tools import write_notebook
 from tools.tangle import main
 

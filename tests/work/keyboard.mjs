@@ -2,7 +2,7 @@
 import { insertNewlineAndIndent } from "@codemirror/commands";
 import { pythonLanguage } from "@codemirror/lang-python";
 import { EditorState } from "@codemirror/state";
-import { typing } from "../../_ext/kcm_book/web/editor/typing.mjs";
+import { typing } from "../../tools/kcm_book/web/editor/typing.mjs";
 
 /**
  * Returns the text after a paste and some keys.

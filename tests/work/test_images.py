@@ -5,9 +5,9 @@ import json
 import shutil
 
 import pytest
+
 from kcm_book.execution import inputs
 from kcm_book.pages.images import with_embedded_images
-
 from kcm_lite._workbook import images, transfer
 from kcm_lite._workbook.cells import CHAPTERS, book_notebook
 from kcm_lite._workbook.recognition import read_notebook

@@ -6,8 +6,8 @@ import shutil
 
 import nbformat
 import pytest
-from kcm_book.export import stamp
 
+from kcm_book.export import stamp
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import CHAPTERS, code_of, source_of, tags_of
 from kcm_lite._workbook.edits import header

@@ -8,8 +8,8 @@ import random
 from contextlib import closing
 
 import pytest
-from kcm_book.pages import part_one
 
+from kcm_book.pages import part_one
 from kcm_lite._workbook import editions, transfer
 from kcm_lite._workbook.cells import MANAGER_CHAPTERS, code_of
 from kcm_lite._workbook.edits import header

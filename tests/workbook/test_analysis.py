@@ -4,9 +4,9 @@ import json
 import re
 
 import pytest
+
 from kcm_book.browser.analysis import questions
 from kcm_book.pages import folding, part_one, part_two
-
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.edits import header, with_drafts
 from kcm_lite._workbook.modules import assemble

@@ -8,9 +8,9 @@ import zipfile
 from dataclasses import replace
 
 import pytest
+
 from kcm_book.export import stamp
 from kcm_book.releases.api import RECORD
-
 from kcm_lite._workbook import editions, loading, transfer
 from kcm_lite._workbook.carry import Obstacle, carry, edits_in
 from kcm_lite._workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, Cell, CellError, read_cells

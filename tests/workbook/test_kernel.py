@@ -5,8 +5,8 @@ import subprocess
 from html import unescape
 
 import pytest
-from kcm_book.export import stamp
 
+from kcm_book.export import stamp
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import read_cells
 from kcm_lite._workbook.edits import replacements, with_drafts

@@ -10,10 +10,10 @@ import sys
 import zipfile
 
 import pytest
+
 from kcm_book.browser import in_chapter
 from kcm_book.execution import inputs
 from kcm_book.pages import folding, part_one
-
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell, read_cells
 from kcm_lite.notebook._chapters import library

@@ -2,7 +2,7 @@
 
 To update the scripts and styles of a site that is already built, run this in the repository::
 
-    PYTHONPATH=_ext python -c "from kcm_book.assets import bundle; bundle.refresh()"
+    PYTHONPATH=tools python -c "from kcm_book.assets import bundle; bundle.refresh()"
 """
 
 from __future__ import annotations

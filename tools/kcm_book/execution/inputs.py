@@ -50,7 +50,7 @@ IGNORED = re.compile(r"kcm_lite/(README\.md|_editions/(current|outlines)\.json)"
 """No page shows the first. The others change with any chapter, whose cells count in their place."""
 IN_BOOK = ("book/data/**/*", "book/cases/**/*", "book/*.py", "book/*/*.py")
 IN_PACKAGE = ("kcm_lite/**/*", "examples/**/*")
-TOOLS = ("requirements.txt", "_ext/kcm_book/kernel/*.py", "_ext/kcm_book/execution/execute.py")
+TOOLS = ("requirements.txt", "tools/kcm_book/kernel/*.py", "tools/kcm_book/execution/execute.py")
 EXAMPLES = "kcm_lite/_editions/examples.json"
 CHAPTER_LIST = "kcm_lite/_editions/chapters.json"
 MINI = "kcm_lite/mini/"

@@ -1,7 +1,7 @@
 """Remember which notebooks' saved outputs are up to date, so that ``make export`` can skip them.
 
 A notebook's fingerprint covers its code cells with their outputs, and the inputs that it uses; see
-``_ext/kcm_book/execution/inputs.py``.
+``tools/kcm_book/execution/inputs.py``.
 
 A fresh clone has no fingerprints, so it computes them from the commit that it started from. CI has
 checked that commit's outputs.
@@ -30,9 +30,9 @@ RECORD = ROOT / "_build/fresh_outputs.json"
 PATHS = [ROOT / page for page in WITH_OUTPUTS]
 TOOLS = (
     *inputs.TOOLS,
-    "_ext/kcm_book/export/outputs.py",
-    "_ext/kcm_book/export/rich_outputs.py",
-    "_ext/kcm_book/pages/cells.py",
+    "tools/kcm_book/export/outputs.py",
+    "tools/kcm_book/export/rich_outputs.py",
+    "tools/kcm_book/pages/cells.py",
 )
 
 
