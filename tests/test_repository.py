@@ -89,7 +89,7 @@ def test_nothing_installs_the_project_by_name():
 
 def test_there_are_no_symlinks():
     """ZIP downloads and Git on Windows turn them into text files."""
-    assert [path for path in paths([*DIRECTORIES, "tests"]) if path.is_symlink()] == []
+    assert [path for path in paths([*DIRECTORIES, "releases", "tests"]) if path.is_symlink()] == []
 
 
 def test_the_dev_extra_includes_the_other_extras():

@@ -23,12 +23,12 @@ import yaml
 from kcm_book.export.tangle import files_of
 from kcm_book.page_lists import ROOT
 from kcm_book.pages.part_two import is_editable
-from kcm_book.releases import notebooks
-from kcm_book.releases.api import RELEASED, notebook_imports
+from kcm_book.releases import archive, notebooks
+from kcm_book.releases.api import notebook_imports
 from kcm_lite._workbook.cells import code_of
 from kcm_lite._workbook.editions import released
 
-VERSIONS = RELEASED / "versions.txt"
+VERSIONS = archive.FOLDER / "versions.txt"
 ADD_API = "from kcm_book.releases import api; api.add_release({commit!r}, api.current_api())"
 
 
@@ -67,7 +67,7 @@ def record_lists(checkout: Path) -> None:
     """Record the pages, their live cells, and the private names that they import."""
     toc = yaml.safe_load((checkout / "_toc.yml").read_text(encoding="utf-8"))
     pages = [page.removesuffix(".md") for page in files_of(toc) if "*" not in page]
-    add_lines(ROOT / "tests/compat/released_pages.txt", pages)
+    add_lines(archive.FOLDER / "pages.txt", pages)
     imports = notebook_imports()
     live_cells = []
     for page in pages:
@@ -77,8 +77,8 @@ def record_lists(checkout: Path) -> None:
                 live_cells.append(f"{page.removeprefix('book/')} {cell.id}")
             for module, names in private_imports(cell.source):
                 imports[module] = sorted({*imports.get(module, ()), *names})
-    add_lines(RELEASED / "live_cells.txt", live_cells)
-    path = RELEASED / "notebook_imports.txt"
+    add_lines(archive.FOLDER / "live_cells.txt", live_cells)
+    path = archive.FOLDER / "notebook_imports.txt"
     heading = path.read_text(encoding="utf-8").splitlines()[0]
     rows = [" ".join([module, *names]) for module, names in sorted(imports.items())]
     path.write_text("\n".join([heading, *rows, ""]), encoding="utf-8", newline="\n")
@@ -89,7 +89,7 @@ def record(commit: str, checkout: Path) -> None:
     print("Saving a reader's work, and listing the API", flush=True)
     for name in "tests/__init__.py", "tests/work/record.py", "tests/work/site.py":
         shutil.copy(ROOT / name, checkout / name)
-    prefix = str(RELEASED / f"saved_work-{commit}")
+    prefix = str(archive.folder_of(commit) / "saved_work")
     run_with(checkout, "-m", "tests.work.record", prefix, cwd=checkout)
     run_with(checkout, "-c", ADD_API.format(commit=commit), cwd=ROOT / "tools")
     record_lists(checkout)
@@ -123,9 +123,12 @@ def main() -> None:
     if not commit:
         sys.exit(f"COMMIT: git has no commit {name!r}. Name one, as in: make release COMMIT=HEAD")
     version = version_to_record(commit)
+    if git("cat-file", "-e", f"{commit}:releases").returncode:
+        sys.exit(f"{commit} is older than releases/. Record it in a checkout of that time.")
+    (archive.FOLDER / f"{version}-{commit}").mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory() as checkout:
-        archive = git("archive", "--format=zip", commit).stdout
-        zipfile.ZipFile(io.BytesIO(archive)).extractall(checkout)
+        files = git("archive", "--format=zip", commit).stdout
+        zipfile.ZipFile(io.BytesIO(files)).extractall(checkout)
         record(commit, Path(checkout))
     add_lines(VERSIONS, [f"{version} {commit}"])
     print(f"Recorded {commit} as release {version}. After make export, commit all changes.")

@@ -52,9 +52,7 @@ def make(root, *arguments):
 def root(tmp_path_factory):
     root = tmp_path_factory.mktemp("clone")
     copy_repository(root)
-    for name in "tests/data/released", "tests/compat":
-        shutil.copytree(ROOT / name, root / name, ignore=shutil.ignore_patterns("*.pyc.*"))
-    for name in "Makefile", "_config.yml", ".gitignore", "tests/__init__.py":
+    for name in "Makefile", "_config.yml", ".gitignore":
         shutil.copy(ROOT / name, root / name)
     # A new module in mini would also run the in-depth pages, which takes minutes.
     lists = root / "tools/kcm_book/page_lists.py"

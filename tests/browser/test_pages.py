@@ -11,6 +11,7 @@ import pytest
 from playwright.sync_api import Browser, BrowserContext, Locator, ViewportSize, expect
 
 import kcm_lite
+from kcm_book.releases import archive
 from tests.browser.conftest import KINDS_OF_PAGE, Watched, built_pages
 from tests.browser.links import dead_links
 from tests.support.browser import moved_pages, new_context
@@ -278,7 +279,7 @@ def test_the_first_address_leads_to_the_book(watched: Watched) -> None:
 
 
 def test_every_old_address_leads_to_a_page_and_is_not_searched(site: Path) -> None:
-    released = (ROOT / "tests/compat/released_pages.txt").read_text(encoding="utf-8").split()
+    released = (archive.FOLDER / "pages.txt").read_text(encoding="utf-8").split()
     moved, pages = moved_pages(), built_pages(site)
     index = (site / "searchindex.js").read_text(encoding="utf-8")
     searched = json.loads(index.removeprefix("Search.setIndex(").removesuffix(")"))["docnames"]

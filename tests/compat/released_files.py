@@ -1,6 +1,6 @@
 """What people keep of a released state: scenario files, command lines, what ``--json`` wrote.
 
-python -m tests.compat.released_files tests/data/released/files.json.gz
+python -m tests.compat.released_files releases/files.json.gz
 """
 
 from __future__ import annotations

@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from kcm_book.releases.api import RELEASED
+from kcm_book.releases import archive
 from tests.support.tools import ROOT
 
-TEXT = (RELEASED / "data_cells.txt").read_text(encoding="utf-8")
+TEXT = (archive.FOLDER / "data_cells.txt").read_text(encoding="utf-8")
 CELLS = dict(re.findall(r"^# %% (\S+)\n(.*?)(?=^# %% |\Z)", TEXT, re.MULTILINE | re.DOTALL))
 
 

@@ -5,7 +5,8 @@ import shutil
 
 import pytest
 
-from kcm_book.releases.notebooks import RELEASED, results
+from kcm_book.releases import archive
+from kcm_book.releases.notebooks import results
 from kcm_lite._workbook.cells import FOLDER
 from kcm_lite.notebook._chapters.folder import Folder
 from kcm_lite.notebook._chapters.wheel import package_files
@@ -38,7 +39,7 @@ PAGES = chosen(range(1, 10), usual=[1, 7, 8])
 
 
 def recorded(edition):
-    return json.loads((RELEASED / f"first_part-{edition.release}.json").read_bytes())
+    return json.loads((archive.folder_of(edition.release) / "first_part.json").read_bytes())
 
 
 @pytest.mark.parametrize(

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import gzip
 import json
-from pathlib import Path
 from typing import Any
 
 import pytest
 from kcm_lite.api.yaml import load_documents
 
+from kcm_book.releases import archive
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.parse import VERSION, is_scenario, parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
@@ -18,7 +18,7 @@ from tests.compat.released_files import COMMANDS, ROOT, WRITTEN, flags_of, form_
 pytestmark = pytest.mark.slow
 
 RELEASED: dict[str, dict[str, Any]] = json.loads(
-    gzip.decompress((Path(__file__).parents[1] / "data/released/files.json.gz").read_bytes())
+    gzip.decompress((archive.FOLDER / "files.json.gz").read_bytes())
 )
 """From commit b0af095: scenario format 1, ``--json`` format 1."""
 

@@ -9,7 +9,7 @@ from tests.work.released import SAVED_WORK
 from tests.work.support import chapter, written
 
 
-@pytest.mark.parametrize("path", SAVED_WORK, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", SAVED_WORK, ids=lambda path: f"{path.parent.name}/{path.stem}")
 def test_released_work_loads_in_jupyter(path, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(kernel, "opened", None)

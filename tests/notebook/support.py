@@ -40,7 +40,7 @@ MAIN_CHAPTERS = (
 
 def copy_repository(target):
     # The bytecode stays valid in a copy. Another test may be writing some to a temporary file.
-    for name in _export.FOLDERS:
+    for name in *_export.FOLDERS, "releases":
         shutil.copytree(ROOT / name, target / name, ignore=shutil.ignore_patterns("*.pyc.*"))
     for name in _export.FILES:
         shutil.copy(ROOT / name, target)

@@ -56,7 +56,7 @@ def test_a_release_is_recorded_from_its_commit(tmp_path):
 
     done = run(sys.executable, "tools/release.py", "HEAD")
     assert done.returncode == 0, done.stderr
-    api = (tmp_path / "tests/data/released/api.txt").read_text()
+    api = (tmp_path / "releases/api.txt").read_text()
     assert re.findall(r"kcm_lite\.released (\w+)", api) == ["A"]
     assert "already recorded" in run(sys.executable, "tools/release.py", "HEAD").stderr
     script = "import tools; from kcm_book.export import stamp; stamp.run(check=False)"

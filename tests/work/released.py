@@ -1,9 +1,8 @@
 """Work that a release has saved; see record.py."""
 
-from tests.support.tools import ROOT
+from kcm_book.releases import archive
 
-FOLDER = ROOT / "tests/data/released"
-STORAGE = FOLDER / "storage-c1e00257.json"
+STORAGE = archive.folder_of("c1e00257") / "storage.json"
 """The ``localStorage`` of a reader who has answered, run, saved, loaded and edited again."""
 ON_THE_SITE = {
     "scale-only": "On the site, set the size",
@@ -16,6 +15,6 @@ IN_JUPYTER = {
 }
 SAVED_WORK = {
     path: ON_THE_SITE if path.stem.endswith("site") else ON_THE_SITE | IN_JUPYTER
-    for path in sorted(FOLDER.glob("saved_work-*.zip"))
+    for path in sorted(archive.FOLDER.glob("*/saved_work-*.zip"))
 }
 """The edits in each file, by cell. Each also has an unused answer to ``your-rolling-update``."""

@@ -58,7 +58,7 @@ def site(node):
     return Site(node.process)
 
 
-@pytest.mark.parametrize("path", SAVED_WORK, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", SAVED_WORK, ids=lambda path: f"{path.parent.name}/{path.stem}")
 def test_released_work_loads(site, path):
     assert faults_in(site.load(path)) == []
     drafts = site.drafts()

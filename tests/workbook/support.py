@@ -4,10 +4,11 @@ import json
 import re
 import zipfile
 
+from kcm_book.releases import archive
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell, source_of
 from kcm_lite._workbook.edits import header
-from tests.support.tools import ROOT, code, write_notebook
+from tests.support.tools import code, write_notebook
 from tests.support.trials import evenly_spaced
 
 
@@ -62,8 +63,8 @@ def tried_operators():
 
 def released_notebooks(folder, *names, release="6816c2e"):
     """Write some or all of a release's notebooks into a folder, and return it."""
-    with zipfile.ZipFile(ROOT / f"tests/data/released/first_part-{release}.zip") as archive:
-        archive.extractall(folder, names or None)
+    with zipfile.ZipFile(archive.notebooks_of(release)) as files:
+        files.extractall(folder, names or None)
     return folder
 
 
@@ -75,7 +76,7 @@ def released_source(cell_id, release="6816c2e"):
 
 def released_solution(cell_id, release):
     """Return the printed solution for a feature's cell in a release, without its directive."""
-    with zipfile.ZipFile(ROOT / f"tests/data/released/first_part-{release}.zip") as archive:
-        cells = json.loads(archive.read("7_run_your_manager.ipynb"))["cells"]
+    with zipfile.ZipFile(archive.notebooks_of(release)) as files:
+        cells = json.loads(files.read("7_run_your_manager.ipynb"))["cells"]
     (text,) = (source_of(cell) for cell in cells if cell["id"] == f"{cell_id}-solution")
     return re.search(r"(?s)```python\n#\| export \S+\n(.*?)\n```", text)[1]

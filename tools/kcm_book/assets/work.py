@@ -6,13 +6,11 @@ import json
 import shutil
 from pathlib import Path
 
+from kcm_book.releases import archive
 from kcm_lite._outputs import without_outputs
 from kcm_lite._workbook import editions, images, transfer
 from kcm_lite._workbook.cells import CHAPTERS, read_cells, stamp_of
 from kcm_lite.notebook._chapters import archives
-
-RELEASED = Path(__file__).parents[3] / "tests/data/released"
-"""Has each release's notebooks. Saving puts the drafts from that release into them."""
 
 
 def pack(book: Path, target: Path) -> None:
@@ -33,6 +31,7 @@ def pack(book: Path, target: Path) -> None:
     listed = [{"id": editions.edition_id(read_cells(book)), "stamp": stamp, "file": "current.zip"}]
     for edition in reversed(editions.released()):
         name = f"{edition.release}.zip"
-        shutil.copyfile(RELEASED / f"first_part-{name}", target / name)
+        # Saving puts the drafts from a release into that release's notebooks.
+        shutil.copyfile(archive.notebooks_of(edition.release), target / name)
         listed.append({"id": edition.id, "stamp": edition.stamp, "file": name})
     (target / "editions.json").write_text(json.dumps(listed), encoding="utf-8")

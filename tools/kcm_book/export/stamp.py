@@ -15,6 +15,7 @@ from collections.abc import Collection, Sequence
 from pathlib import Path
 
 import kcm_lite
+from kcm_book.releases import archive
 from kcm_lite._workbook import editions, outlines
 from kcm_lite._workbook.cells import (
     CHAPTERS,
@@ -32,7 +33,6 @@ from kcm_lite._workbook.cells import (
 from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.recognition import recognize
 
-RELEASED = Path(__file__).parents[3] / "tests/data/released"
 GENERATED_ID = re.compile(r"[-0-9a-f]{8,}|\d*|own-\d+-.*")
 """An editor has made up such an ID, so the cell can be one that a reader has added to a clone."""
 WORDS = 6
@@ -170,10 +170,10 @@ def outdated_outlines(folder: Path, adopt: bool = False) -> dict[Path, str]:
     current = {f"/{n}": each for n, each in enumerate(notebooks.values(), 1)}
     released = {}
     for edition in editions.released():
-        with zipfile.ZipFile(RELEASED / f"first_part-{edition.release}.zip") as archive:
-            for name in sorted(archive.namelist()):
+        with zipfile.ZipFile(archive.notebooks_of(edition.release)) as zipped:
+            for name in sorted(zipped.namelist()):
                 number = name.partition("_")[0]
-                released[f"{edition.release}/{number}"] = json.loads(archive.read(name))
+                released[f"{edition.release}/{number}"] = json.loads(zipped.read(name))
     files = {
         outlines.CURRENT: encode_outlines(current, ",\n\n", omitted),  # so that git can merge it
         outlines.RELEASED: encode_outlines(released, ","),
@@ -183,7 +183,7 @@ def outdated_outlines(folder: Path, adopt: bool = False) -> dict[Path, str]:
 
 def unrecorded_release(version: str) -> str:
     """Return a warning for a change to the exported cells, unless this version is recorded."""
-    if version in (RELEASED / "versions.txt").read_text(encoding="utf-8").split():
+    if version in (archive.FOLDER / "versions.txt").read_text(encoding="utf-8").split():
         return ""
     return (
         f"Warning: the exported cells have changed, but release {version} is not recorded, so its "

@@ -18,9 +18,9 @@ from typing import Any, NamedTuple
 import msgspec
 
 import kcm_lite
+from kcm_book.releases import archive
 
-RELEASED = Path(__file__).parents[3] / "tests/data/released"
-RECORD = RELEASED / "api.txt"
+RECORD = archive.FOLDER / "api.txt"
 UNKNOWN = "(...)"
 
 
@@ -64,7 +64,7 @@ def add_release(commit: str, api: Api, path: Path = RECORD) -> None:
 
 def notebook_imports() -> dict[str, list[str]]:
     """Return the private names that readers' stored notebooks import, by module."""
-    lines = (RELEASED / "notebook_imports.txt").read_text(encoding="utf-8").splitlines()
+    lines = (archive.FOLDER / "notebook_imports.txt").read_text(encoding="utf-8").splitlines()
     return {module: names for module, *names in map(str.split, lines[1:])}
 
 

@@ -1,7 +1,7 @@
 """Store the first part of a release, so that readers' copies of its notebooks keep working.
 
 The edition goes into ``kcm_lite/_editions/``. The notebooks, and what they print with that
-release's own package, go into ``tests/data/released/``, where ``tests/compat/`` finds them.
+release's own package, go into ``releases/``, where ``tests/compat/`` finds them.
 Of the second part's exported cells, only the digests are kept, in ``released_cells.py``.
 """
 
@@ -16,6 +16,7 @@ from kcm_book.execution.as_reader import execute, printed, solve_exercises
 from kcm_book.export.chapters import find_chapters
 from kcm_book.export.stamp import encode
 from kcm_book.page_lists import ROOT
+from kcm_book.releases import archive
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import code_of, stamp_of
 from kcm_lite._workbook.directives import EXPORT
@@ -23,7 +24,6 @@ from kcm_lite.notebook._chapters import archives, project
 from kcm_lite.notebook._live import released_cells
 from kcm_lite.notebook._live.superseded import cell_digest
 
-RELEASED = ROOT / "tests/data/released"
 NOT_COMPARED = {"widget", "interact", "needs-kernel", "download"}
 """The tags of cells that have only controls, need a socket, or follow the rule for downloads."""
 
@@ -95,6 +95,6 @@ def record_notebooks(commit: str, checkout: Path) -> None:
     os.environ["PYTHONPATH"] = str(checkout)  # the kernels import that release's package
     record = {path.name: results(path) for path in paths}
     notebooks = {path.name: without_outputs(path) for path in paths}
-    (RELEASED / f"first_part-{commit}.zip").write_bytes(archives.zipped(notebooks, compress=True))
+    archive.notebooks_of(commit).write_bytes(archives.zipped(notebooks, compress=True))
     text = f"{json.dumps(record, indent=1)}\n"
-    (RELEASED / f"first_part-{commit}.json").write_text(text, encoding="utf-8", newline="\n")
+    (archive.folder_of(commit) / "first_part.json").write_text(text, encoding="utf-8", newline="\n")

@@ -9,6 +9,7 @@ from itertools import pairwise
 
 from kcm_book.page_lists import HOUSE_PAGES
 from kcm_book.pages.part_two import is_editable
+from kcm_book.releases import archive
 from kcm_book.style.book import Book, read_page
 from kcm_lite._workbook.transfer import REPLACED
 
@@ -23,7 +24,7 @@ def check(book: Book) -> Iterator[str]:
             rf"/(\.|dist/|{REPLACED}/)", name := path.relative_to(book.root).as_posix()
         )
     }
-    released = (book.root / "tests/compat/released_pages.txt").read_text(encoding="utf-8").split()
+    released = (archive.FOLDER / "pages.txt").read_text(encoding="utf-8").split()
     for address, name in sources.items():
         # A selection of the book can omit a released page, but a new one has been forgotten.
         if address not in released and not any(fnmatch(address, entry) for entry in book.toc):
@@ -49,7 +50,7 @@ def check(book: Book) -> Iterator[str]:
 
 
 def _live_cells(book: Book, sources: dict[str, str]) -> Iterator[str]:
-    text = (book.root / "tests/data/released/live_cells.txt").read_text(encoding="utf-8")
+    text = (archive.FOLDER / "live_cells.txt").read_text(encoding="utf-8")
     for old, cell_id in map(str.split, text.splitlines()):
         if name := sources.get(book.moved.get(f"book/{old}", f"book/{old}")):
             page = book.pages.get(name) or read_page(book.root, name)
