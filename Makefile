@@ -74,14 +74,14 @@ PYTEST += --disable-plugin-autoload -p xdist -p kcm-lite
 
 # Every process collects all the tests, so more than four would mostly add CPU time.
 test: $(VENV)/dev-ready
-	$(PYTEST) -m "not book and not slow" -p tests.quick --maxprocesses 4
+	$(PYTEST) -m "not book and not slow" -p tests.support.quick --maxprocesses 4
 
 # By default, the files with the fewest tests run last, but those wait longest for real servers.
 test-all: test
 	$(PYTEST) -m "not book and slow" -p hypothesispytest --no-loadscope-reorder
 
 ifdef COVERAGE
-PYTEST += -p tests.branches
+PYTEST += -p tests.support.branches
 endif
 
 coverage: $(VENV)/dev-ready
@@ -97,11 +97,11 @@ mutants: $(VENV)/mutants-ready
 	$(MUTATE) toolkit
 
 differential: $(VENV)/dev-ready
-	$(BIN)/python -m tests.differential
-	$(BIN)/python -m tests.differential.mini
-	$(BIN)/python -m tests.differential.random_stories $(SEED)
-	$(BIN)/python -m tests.kubelet
-	$(BIN)/pytest -q tests/kubelet/small_manager.py
+	$(BIN)/python -m tests.fidelity.controllers
+	$(BIN)/python -m tests.fidelity.controllers.mini
+	$(BIN)/python -m tests.fidelity.controllers.random_stories $(SEED)
+	$(BIN)/python -m tests.fidelity.kubelet
+	$(BIN)/pytest -q tests/fidelity/kubelet/small_manager.py
 
 fidelity: $(VENV)/dev-ready
 	$(BIN)/python -m tests.fidelity

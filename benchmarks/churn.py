@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite.testing.served import served
-from tests.parity.client import Client
+from tests.fidelity.apiserver.client import Client
 from tests.support.manifests import config_map, deployment
 
 MAPS = "/api/v1/namespaces/default/configmaps"

@@ -2,7 +2,7 @@
 
     python -m benchmarks.managers [--pods 1000] [--deployments 10] [--qps 20]
 
-Each manager gets a real control plane and kubeadm's command line, as in tests/differential. Both
+Each manager gets a real control plane and kubeadm's command line, as in the tests. Both
 run concurrently, so that they see the same load. Each creates the pods of several Deployments,
 which have a Service each, and then rolls out a new image. CPU time includes startup.
 
@@ -21,8 +21,8 @@ from typing import Any
 
 import yaml
 
-from tests.differential.managers import OURS, UPSTREAM
-from tests.differential.plane import plane
+from tests.fidelity.controllers.managers import OURS, UPSTREAM
+from tests.fidelity.controllers.plane import plane
 from tests.support.usage import cpu_seconds, peak_megabytes
 
 MANIFESTS = Template("""

@@ -25,7 +25,7 @@ from typing import Any, NamedTuple
 import yaml
 from managers import MANIFESTS, NEW_IMAGE, complete
 
-from tests.differential.api import Api
+from tests.fidelity.controllers.api import Api
 from tests.support.usage import cpu_seconds, peak_megabytes
 
 MANAGERS = {

@@ -22,7 +22,7 @@ from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from statistics import median
 
-from tests.parity.client import Client
+from tests.fidelity.apiserver.client import Client
 from tests.support.controlplane import control_plane
 from tests.support.programs import require
 

@@ -23,7 +23,15 @@ from tests.support.tools import ROOT
 from tests.support.trials import trials
 
 # These folders rarely wait for a server. The last has short files, so the workers finish together.
-RUN_LAST = ["mini", "conformance", "controllers", "cli"]
+RUN_LAST = [
+    "package/mini",
+    "package/fuzz",
+    "fidelity/convergence",
+    "fidelity/recorded_runs",
+    "fidelity/recorded_functions",
+    "package/controllers",
+    "package/cli",
+]
 
 settings.register_profile(
     "same",

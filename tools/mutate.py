@@ -30,9 +30,9 @@ from kcm_lite._workbook.modules import assemble
 
 ROOT = Path(__file__).resolve().parents[1]
 SUBJECTS = {
-    "mini": ("kcm_lite/mini", "tests/mini"),
-    "rules": ("kcm_lite/mini", "tests/mini/test_chapters.py"),
-    "toolkit": ("kcm_lite/notebook/_chapters/template/my_manager", "tests/operator"),
+    "mini": ("kcm_lite/mini", "tests/package/mini"),
+    "rules": ("kcm_lite/mini", "tests/package/mini/test_chapters.py"),
+    "toolkit": ("kcm_lite/notebook/_chapters/template/my_manager", "tests/book/operator_project"),
 }
 PYTEST = ["-qx", "-m", "not slow", "--tb=line", "--disable-plugin-autoload", "-p", "kcm-lite"]
 

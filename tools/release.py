@@ -87,10 +87,14 @@ def record_lists(checkout: Path) -> None:
 def record(commit: str, checkout: Path) -> None:
     """Record everything but the version, which marks the record as complete."""
     print("Saving a reader's work, and listing the API", flush=True)
-    for name in "tests/__init__.py", "tests/work/record.py", "tests/work/site.py":
+    for name in (
+        "tests/__init__.py",
+        "tests/book/saved_work/record.py",
+        "tests/book/saved_work/site.py",
+    ):
         shutil.copy(ROOT / name, checkout / name)
     prefix = str(archive.folder_of(commit) / "saved_work")
-    run_with(checkout, "-m", "tests.work.record", prefix, cwd=checkout)
+    run_with(checkout, "-m", "tests.book.saved_work.record", prefix, cwd=checkout)
     run_with(checkout, "-c", ADD_API.format(commit=commit), cwd=ROOT / "tools")
     record_lists(checkout)
     notebooks.store_digests(checkout)

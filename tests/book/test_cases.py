@@ -12,7 +12,7 @@ from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.sim.scenario.parse import Scenario, parse_scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite, ExpectationChange, SyncEnd, SyncStart
-from tests.golden.replay import OWN
+from tests.fidelity.recorded_runs.replay import OWN
 from tests.support.sim import assertion_notes_of
 
 pytestmark = pytest.mark.slow

@@ -25,7 +25,7 @@ from kcm_lite.sim.faults.types import CallError, CrashManager, DropWatch, StallW
 from kcm_lite.testing.assertions import assert_never_fewer, assert_never_more
 from kcm_lite.testing.podcounts import pod_counts
 from kcm_lite.trace import ApiWrite
-from tests.parity.client import Client
+from tests.fidelity.apiserver.client import Client
 from tests.support.programs import require
 
 pytestmark = pytest.mark.slow

@@ -14,7 +14,7 @@ from kcm_lite import Cluster, workload
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._rules.catalog import CHAPTERS
-from tests.notebook.support import ROOT, execute, printed, read, solve_exercises, tagged
+from tests.book.support import ROOT, execute, printed, read, solve_exercises, tagged
 
 pytestmark = pytest.mark.slow
 

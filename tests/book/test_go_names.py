@@ -9,7 +9,7 @@ from kcm_book.reference import go_names
 from kcm_book.style.names import resolve
 from kcm_lite._workbook.cells import NOTEBOOKS
 from kcm_lite.notebook._calls.names import ROOT_CALLERS, SOURCE, go_functions
-from tests.notebook import support
+from tests.book import support
 from tests.support.tools import ROOT
 
 pytestmark = pytest.mark.slow

@@ -17,11 +17,11 @@ import yaml
 
 from kcm_lite import cli
 from tests.book import guides
-from tests.e2e_report import TESTS_OF
 from tests.support.controlplane import control_plane
 from tests.support.programs import require, unavailable
 from tests.support.sim import Screen
 from tests.support.tools import ROOT, lay_book, text
+from tools.e2e_report import TESTS_OF
 
 pytestmark = pytest.mark.slow
 

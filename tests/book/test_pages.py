@@ -11,7 +11,7 @@ import yaml
 
 from kcm_lite.manager.descriptors import TABLE
 from kcm_lite.manager.purposes import PURPOSES
-from tests.notebook import support
+from tests.book import support
 
 pytestmark = pytest.mark.slow
 

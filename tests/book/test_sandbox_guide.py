@@ -9,8 +9,7 @@ import pytest
 
 from kcm_lite.mini import log
 from kcm_lite.sim import Sandbox
-from tests.book import guides
-from tests.notebook import support
+from tests.book import guides, support
 
 pytestmark = pytest.mark.slow
 

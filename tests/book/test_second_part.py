@@ -10,8 +10,8 @@ import pytest
 from kcm_lite import Cluster
 from kcm_lite.api.scheme import unregister
 from kcm_lite.controllers.registry import unregister_controller
-from tests.notebook import support
-from tests.notebook.solutions import load_strictly
+from tests.book import support
+from tests.book.exercises.solutions import load_strictly
 from tests.support.tools import ROOT
 from tests.support.workloads import pod_creations
 

@@ -6,8 +6,8 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
+from tests.book.running_cells.answers import CREATIONS_SATISFIED
 from tests.support.livecell import ON_DEMAND, Reader
-from tests.workbook.answers import CREATIONS_SATISFIED
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 

@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from kcm_book.page_lists import LESSONS
-from tests.notebook.support import runnable_examples
+from tests.book.support import runnable_examples
 from tests.support.browser import moved_pages
 from tests.support.livecell import ON_DEMAND, Cell
 from tests.support.tools import ROOT

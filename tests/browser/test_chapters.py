@@ -17,13 +17,13 @@ from kcm_lite._workbook.edits import replacements
 from kcm_lite._workbook.marks import with_docstrings_of
 from kcm_lite.notebook import workload
 from kcm_lite.notebook._chapters import library, toolkit
+from tests.book.running_cells.support import edition, released_solution, released_source
+from tests.book.saved_work.support import text_of
 from tests.support.livecell import Reader
 from tests.support.plots import TRACES, wait_until
 from tests.support.programs import require, unavailable
 from tests.support.serveprocess import serve
 from tests.support.trials import chosen
-from tests.work.support import text_of
-from tests.workbook.support import edition, released_solution, released_source
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 

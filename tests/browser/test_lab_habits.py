@@ -6,7 +6,7 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
-from tests.notebook.support import copy_repository
+from tests.book.support import copy_repository
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 
 pytestmark = pytest.mark.book

@@ -11,11 +11,11 @@ import pytest
 from playwright.sync_api import expect
 
 from kcm_lite._workbook.cells import NOTEBOOKS
+from tests.book.running_cells.support import released_notebooks
+from tests.book.support import copy_repository
 from tests.browser.conftest import Watched, served
-from tests.notebook.support import copy_repository
 from tests.support.livecell import Reader
 from tests.support.tools import ROOT, build_book, code, text, write_notebook
-from tests.workbook.support import released_notebooks
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 

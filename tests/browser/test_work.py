@@ -11,14 +11,14 @@ import pytest
 from playwright.sync_api import expect
 
 from kcm_lite._workbook import images, transfer
+from tests.book.running_cells.answers import CREATIONS_SATISFIED
+from tests.book.saved_work.support import MINE, add_cell, book_images, chapter, images_in, text_of
+from tests.book.saved_work.tools import several
+from tests.book.support import copy_repository, read
 from tests.browser.conftest import QuietHandler, Watched
-from tests.notebook.support import copy_repository, read
 from tests.support.browser import FileServer, new_context
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 from tests.support.livecell import Reader
-from tests.work.support import MINE, add_cell, book_images, chapter, images_in, text_of
-from tests.work.tools import several
-from tests.workbook.answers import CREATIONS_SATISFIED
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 

@@ -19,9 +19,9 @@ from kcm_lite.notebook import download_manager, download_project, workload
 from kcm_lite.notebook._chapters import library, lifecycle, trial
 from kcm_lite.testing._server.admin import Admin
 from kcm_lite.testing.served import served
+from tests.book.running_cells.support import released_notebooks, tried_editions
 from tests.support.operator import eventually
 from tests.support.trials import evenly_spaced
-from tests.workbook.support import released_notebooks, tried_editions
 
 pytestmark = pytest.mark.slow
 

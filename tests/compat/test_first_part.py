@@ -10,9 +10,9 @@ from kcm_book.releases.notebooks import results
 from kcm_lite._workbook.cells import FOLDER
 from kcm_lite.notebook._chapters.folder import Folder
 from kcm_lite.notebook._chapters.wheel import package_files
+from tests.book.running_cells.support import released_notebooks, tried_editions
 from tests.support.project import sh_blocks, shell
 from tests.support.trials import chosen
-from tests.workbook.support import released_notebooks, tried_editions
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,8 @@ import pytest
 
 from kcm_lite.notebook import load_work
 from kcm_lite.notebook._chapters import kernel
-from tests.work.released import SAVED_WORK
-from tests.work.support import chapter, written
+from tests.book.saved_work.released import SAVED_WORK
+from tests.book.saved_work.support import chapter, written
 
 
 @pytest.mark.parametrize("path", SAVED_WORK, ids=lambda path: f"{path.parent.name}/{path.stem}")

@@ -8,7 +8,7 @@ from kcm_lite.manager import leading, settings, start
 from kcm_lite.manager.groups import KubeControllerManagerConfiguration as Component
 from kcm_lite.notebook import compare_edit
 from kcm_lite.notebook._live import SESSION, superseded
-from tests.notebook.support import read
+from tests.book.support import read
 from tests.support.tools import code, write_notebook
 
 RELEASED = '''#| export manager.leading

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 
 from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.serve.kubeconfig import kubeconfig
-from tests.parity.client import Client
+from tests.fidelity.apiserver.client import Client
 from tests.support.ports import reserved_port
 from tests.support.programs import require
 

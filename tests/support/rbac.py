@@ -1,6 +1,6 @@
 """Build roles and bindings, and grant them on both servers of a parity test."""
 
-from tests.parity.client import Pair, comparable
+from tests.fidelity.apiserver.client import Pair, comparable
 from tests.support.manifests import manifest
 
 GROUP = "rbac.authorization.k8s.io"

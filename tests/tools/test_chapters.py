@@ -12,8 +12,8 @@ from kcm_lite._workbook import editions, outlines
 from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, CellError
 from kcm_lite.notebook import download_work, load_work
 from kcm_lite.notebook._chapters import kernel
+from tests.book.saved_work.support import add_cell, chapter, written
 from tests.support.tools import code, write_notebook
-from tests.work.support import add_cell, chapter, written
 from tools.new_chapter import add_chapter
 
 NEXT = len(NOTEBOOKS) + 1

@@ -10,7 +10,7 @@ import pytest
 
 from kcm_book.export import stamp
 from kcm_lite._workbook import editions
-from tests.notebook.support import copy_repository
+from tests.book.support import copy_repository
 from tests.support.tools import ROOT
 from tests.support.trials import trials
 from tools import release

@@ -13,7 +13,7 @@ import threading
 import time
 from pathlib import Path
 
-from tests.differential.managers import KUBEADM_FLAGS, write_certificates, write_kubeconfig
+from tests.fidelity.controllers.managers import KUBEADM_FLAGS, write_certificates, write_kubeconfig
 from tests.support.controlplane import STARTUP_TIMEOUT, control_plane, kube_scheduler
 from tests.support.node.images import IMAGES, image_archive
 

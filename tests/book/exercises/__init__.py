@@ -1,0 +1,1 @@
+"""The exercises' checkers accept correct answers, and explain mistakes."""

@@ -1,0 +1,1 @@
+"""The rules of ``check_manager``, and ``kcm-lite check-notebooks``."""

@@ -1,0 +1,174 @@
+"""What a reader sees when a rule fails."""
+
+import signal
+import time
+
+import nbformat
+import pytest
+
+from kcm_lite import plot
+from kcm_lite.mini.manager import run
+from kcm_lite.mini.options import new_config
+from kcm_lite.notebook import check_manager
+from kcm_lite.notebook._chapters import blanks, package
+from kcm_lite.notebook._guard import watchdog
+from kcm_lite.notebook._rules import __main__ as command
+from kcm_lite.notebook._rules import catalog, story, traffic
+from tests.book.grading.support import check, edited, in_one_line
+from tests.book.support import read
+
+FIRST = "startup.syncs_existing_objects"
+NO_MINIMUM = "return max(desired - unavailable, 0), ", "return 0, "
+DESIRED = '    desired = rs["spec"]["replicas"]'
+
+
+def test_a_failure_has_the_values_the_time_the_writes_a_plot_and_the_sandbox(capsys):
+    result = check(edited(*NO_MINIMUM), rule="deployment.keeps_its_limits")
+    output = capsys.readouterr().out
+    for text in (
+        "Not yet: A rolling update keeps enough pods available",
+        "Case: replicas=10, maxSurge=25%, maxUnavailable=25%",
+        "At 60.1 s, the number of available pods: Expected: at least 8 Actual: 0",
+        "set_size updates the ReplicaSet of app:1: replicas 10 -> 0",
+        "See book/5_deployment.ipynb#Rolling-update",
+    ):
+        assert text in in_one_line(output)
+    assert max(map(len, output.splitlines())) <= 80
+    assert not result and "minimum: 8" in str(result.failures[0].plot.figure)
+    result.sandbox.scale("deployment/web", 1)
+    result.sandbox.run_for(10)
+    assert len(result.sandbox.read_all("pods")) == 1
+    assert plot(result.sandbox, "deployment/web").data
+    check_manager(run, new_config, rule=FIRST)
+    assert result.sandbox.clock.is_closed()
+
+
+def test_further_failures_are_only_listed_and_point_to_their_common_function(capsys):
+    check(edited("return min(delay, BACKOFF_CAP)", "return 0"), chapter=4)
+    output = in_one_line(capsys.readouterr().out)
+    assert output.count("Expected:") == 1 and "(job.has_the_backoff_of_kubernetes)" in output
+    assert "failures involve job_backoff" in output
+
+
+def test_the_common_function_is_one_that_the_reader_has_edited(capsys):
+    check(edited(NO_MINIMUM[0], NO_MINIMUM[0] + "1 + "), chapter=5)
+    assert "failures involve limits, so start there" in in_one_line(capsys.readouterr().out)
+
+
+@pytest.fixture
+def low_limits(monkeypatch):
+    monkeypatch.setattr(watchdog, "LOOKS", 30)
+    monkeypatch.setattr(story, "MAX_STEPS", 5000)
+    monkeypatch.setattr(traffic, "MAX_REQUESTS", 100)
+    check_manager(run, new_config, rule=FIRST, show=False)  # an import must not look like a loop
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "diagnosis", "line"),
+    [
+        (DESIRED, '    desired = rs["oops"]', "has raised KeyError: 'oops'", 'rs["oops"]'),
+        (
+            DESIRED,
+            f"    raise SystemExit(3)\n{DESIRED}",
+            "has raised SystemExit: 3",
+            "raise System",
+        ),
+        ("    options = parse_flags(", "    options = 1 / 0 + (", "Before the start", "1 / 0"),
+        (
+            "await acquire(elector)\n\n    async",
+            "return 7\n\n    async",
+            "has exited",
+            "return 7",
+        ),
+        ("informer.synced.set()", "pass", "tasks are waiting here", "informer.synced.wait()"),
+        ("    batch = 1\n", "    batch = 0\n", "endless loop", "in create_pods"),
+        (
+            DESIRED,
+            f"    while True: await controller.client.get('ReplicaSet', key_of(rs))\n{DESIRED}",
+            "does not stop: it has sent 100 requests",
+            "while True",
+        ),
+        (
+            "    batch = 1\n",
+            "    while True: await asyncio.sleep(0.0001)\n    batch = 1\n",
+            "is in a busy loop",
+            "while True",
+        ),
+        (DESIRED, f"    __import__('time').sleep(60)\n{DESIRED}", "time.sleep", ".sleep(60)"),
+        (
+            "await create_pods(",
+            "create_pods(",
+            "'create_pods' was never awaited",
+            "manage-replicas",
+        ),
+    ],
+    ids=lambda text: text.strip()[:20],
+)
+def test_a_manager_that_cannot_run_gets_its_own_line(low_limits, capfd, old, new, diagnosis, line):
+    before = time.sleep, signal.getsignal(signal.SIGVTALRM)
+    (failure,) = check(edited(old, new), rule=FIRST, show=False).failures
+    text = in_one_line(failure)
+    assert diagnosis in text and line in text and "<chapter " in text
+    assert capfd.readouterr() == ("", "")
+    assert (time.sleep, signal.getsignal(signal.SIGVTALRM)) == before
+
+
+def test_a_check_gives_up_after_three_endless_loops(low_limits, capsys):
+    result = check(edited("    batch = 1\n", "    batch = 0\n"))
+    assert len(result.failures) == 3 and not result.passed
+    assert set(result.features.values()) == {"not run"}
+    assert capsys.readouterr().out.count("Not yet:") == 1
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        ({"chapter": 7}, "chapter: got 7; use a number from 1 to 6"),
+        ({"feature": "TTL"}, "choose from events, suspend, ttl"),
+        ({"rule": "job.backoff"}, "did you mean 'job.backs_off'"),
+        ({"chapter": 4, "feature": "ttl"}, "pass only one"),
+        ({"new_config": new_config()}, "new_config: got a value of type Config"),
+    ],
+)
+def test_a_wrong_argument_is_explained(arguments, message):
+    with pytest.raises((TypeError, ValueError), match=message):
+        check_manager(run, **{"new_config": new_config} | arguments)
+
+
+@pytest.mark.parametrize(
+    ("body", "status", "message"),
+    [
+        ("await concurrently(create_pod(controller, pod) for _ in range(count))", 0, "Passed"),
+        ("pass", 1, "Not yet: The manager starts"),
+        ("(", 2, "<chapter 3, cell your-slow-start>"),
+    ],
+)
+def test_the_command_checks_saved_notebooks(tmp_path, monkeypatch, capsys, body, status, message):
+    first_rules = [(group, group.rules[:1]) for group in catalog.CHAPTERS[:2]]
+    monkeypatch.setattr(catalog, "select", lambda *_: first_rules)
+    monkeypatch.setattr(blanks, "folder", tmp_path)
+    assert command.main([str(tmp_path)]) == 2
+    assert "has no chapter" in capsys.readouterr().err
+    notebook = read("3_replicaset")
+    (blank,) = (cell for cell in notebook.cells if cell.id == "your-slow-start")
+    blank.source = blank.source.replace("raise NotImplementedError", body)
+    nbformat.write(notebook, tmp_path / "3_replicaset.ipynb")
+    with package.loaded([]):
+        assert command.main([str(tmp_path)]) == status
+    output = "".join(capsys.readouterr())
+    assert message in output
+    if status < 2:
+        assert "You wrote 1 of 6 blanks: create_pods." in output
+        assert "  count_pods (chapter 4)\n" in output
+        assert output.endswith("Written: 1 of 6 blanks. Other edited cells: 0.\n")
+
+
+def test_time_cannot_advance_after_a_crash():
+    async def run(connection, config):
+        raise ValueError("a bug")
+
+    result = check_manager(run, new_config, rule="startup.syncs_existing_objects", show=False)
+    with result.sandbox as sandbox:
+        assert sandbox.read_all("replicasets")
+        with pytest.raises(RuntimeError, match="closed"):
+            sandbox.run_for(1)

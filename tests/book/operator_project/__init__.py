@@ -1,0 +1,1 @@
+"""The project that a reader downloads, with its operator and toolkit."""

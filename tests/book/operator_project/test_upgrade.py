@@ -1,0 +1,55 @@
+"""The operator takes over from each released one, as the upgrade guide describes."""
+
+import pytest
+import yaml
+
+from kcm_lite._workbook.cells import read_cells
+from kcm_lite.notebook._chapters import library, project, toolkit, wheel
+from tests.book import guides
+from tests.book.running_cells.support import edition, tried_operators
+from tests.support.controlplane import control_plane
+from tests.support.operator import install, running
+from tests.support.project import unpack
+
+pytestmark = pytest.mark.slow
+
+WEBSITE = "/apis/example.com/v1/namespaces/default/websites/blog"
+DEPLOYMENT = "/apis/apps/v1/namespaces/default/deployments/blog"
+PAGES = "/api/v1/namespaces/default/configmaps/blog"
+RECORD = "/api/v1/namespaces/my-operator/configmaps/default.blog"
+MERGE = {"Content-Type": "application/merge-patch+json"}
+
+
+@pytest.mark.parametrize("release", tried_operators())
+def test_no_pod_restarts_and_every_object_is_ours(release, tmp_path, monkeypatch):
+    monkeypatch.setattr(library, "build", bytes)
+    new, old = unpack(project.build(read_cells(), tmp_path), tmp_path), tmp_path / "old"
+    (old / "my_manager").mkdir(parents=True)
+    for name, content in wheel.package_files(edition(release).cells).items():
+        (old / name).write_bytes(content)
+    for module, text in toolkit.sources(toolkit.folder_of(edition(release))).items():
+        (old / f"my_manager/{module}.py").write_text(text, encoding="utf-8")
+    with control_plane(tmp_path) as api:
+        kubeconfig = install(api, new)
+        command = "my_manager.operator", "--kubeconfig", kubeconfig, "--leader-elect=false"
+        example = yaml.safe_load((new / "example.yaml").read_text())
+        api.request("POST", WEBSITE.removesuffix("/blog"), example)
+        with running(old, kubeconfig, *command):
+            api.wait_for(RECORD, lambda response: response.status == 200)
+        before = api.request("GET", DEPLOYMENT).json()["spec"]
+        metadata = {"name": "theirs", "annotations": {"my-operator/fingerprint": "1"}}
+        stranger = api.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
+        if release == "937e4b2":
+            guides.follow("guides/upgrade_from_0_4.md", new, {"KUBECONFIG": str(kubeconfig)})
+        assert "labels" not in api.request("GET", stranger).json()["metadata"]
+
+        api.request("PATCH", f"{WEBSITE}/status", {"status": {"conditions": None}}, MERGE)
+        with running(new, kubeconfig, *command):
+            api.wait_for(WEBSITE, lambda response: "RollingOut" in response.text)
+            api.wait_for(RECORD, lambda response: "Website default/blog" in response.text)
+            assert api.request("GET", DEPLOYMENT).json()["spec"] == before
+            api.request("PATCH", WEBSITE, {"spec": {"pages": {"about.html": None}}}, MERGE)
+            api.wait_for(PAGES, lambda response: "about" not in response.text)
+            api.request("DELETE", WEBSITE)
+            api.wait_for(RECORD, lambda response: response.status == 404)
+    assert "WARNING" not in (new / "operator.log").read_text()

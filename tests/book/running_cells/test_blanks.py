@@ -1,0 +1,260 @@
+"""An answer in a blank is checked, and takes the place of the book's function from there on."""
+
+import gc
+
+import pytest
+
+from kcm_lite._workbook.cells import CellError
+from kcm_lite._workbook.edits import header, lost_edits, reverted_definitions, with_drafts
+from kcm_lite._workbook.modules import assemble
+from kcm_lite._workbook.workbook import Workbook
+from kcm_lite.notebook import download_manager
+from kcm_lite.notebook._chapters import blanks, download, package
+from tests.book.running_cells.answers import BLANKS, BOOK, book_answer
+
+
+def answered(chapter, code):
+    return with_drafts(BOOK, {BLANKS[chapter].id: code})
+
+
+def feedback(chapter, code, whole_book=False):
+    end = None if whole_book else BOOK.index(BLANKS[chapter]) + 2
+    with package.loaded(answered(chapter, code)[:end]):
+        return blanks.check_answer(BLANKS[chapter])
+
+
+@pytest.mark.parametrize("chapter", BLANKS)
+def test_the_books_version_passes_and_an_answer_reaches_the_finished_package(chapter):
+    code = f"import cmath\n\nMINE = cmath.pi\n\n\n{book_answer(chapter)}  # mine"
+    assert feedback(chapter, code).passed and feedback(chapter, code, whole_book=True).passed
+    blank, cells = BLANKS[chapter], answered(chapter, code)
+    mine, book = (assemble(each)[blank.module].source().split("\n") for each in (cells, BOOK))
+    added = [line for line in mine if line not in book]
+    assert added[:2] == ["import cmath", "MINE = cmath.pi"] and len(added) == 3
+    assert added[2].removesuffix("  # mine") in book and lost_edits(BOOK, cells) == []
+    with package.loaded(cells):
+        assert eval(blank.target, dict(package.current)).__code__.co_filename == blank.filename
+
+
+RECORD = "job = await update_status(controller, job, uncountedTerminatedPods=uids)"
+REMOVE = "await concurrently(remove_finalizer(controller, pod) for pod in finished)"
+BATCH = "await concurrently(create_pod(controller, pod) for _ in range(batch))"
+FILES, PODS = (f"ensure(controller, new_{kind}(website))" for kind in ("config_map", "deployment"))
+PAGES = 'fingerprint(website["spec"]["pages"])'
+FINALIZER = "await with_finalizer(controller, key, CLEANUP, delete_record)"
+RECORD_ENSURE = "ensure(controller, new_record(key))"
+IS_GONE = "key not in controller.cache or is_terminating(controller.cache[key])"
+WRONG = [
+    (1, " and key not in self.processing", "", "a second worker"),
+    (1, "key not in self.dirty and ", "", "already waiting"),
+    (1, "    self.dirty.add", "        self.dirty.add", "is lost"),
+    (1, "self.ready.put_nowait(key)", "pass", "the end of `ready`"),
+    (1, "def add", "async def add", "with `def`"),
+    (2, "min(self.tokens + refill, self.burst)", "self.tokens + refill", "at most `burst`"),
+    (2, "-self.tokens / self.qps", "1 / self.qps", "concurrently"),
+    (2, "self.refilled_at = now", "pass", "only once"),
+    (2, "+ refill", "+ int(refill)", "fractions"),
+    (2, "+ refill", "", "gains `qps`"),
+    (2, "asyncio.sleep(-self.tokens / self.qps)", "asyncio.Event().wait()", "does not return"),
+    (2, "await asyncio.sleep", "import time; time.sleep", "calls time.sleep"),
+    (2, "await asyncio.sleep", "abs", "Wait with `await asyncio.sleep"),
+    (3, BATCH, "await concurrently([create_pod(controller, pod)] * batch)", "one coroutine"),
+    (4, "not is_active(pod)", 'pod["status"]["phase"] != "Running"', "a terminating pod counts"),
+    (4, "not is_active(pod)", 'pod["status"]["phase"] == "Succeeded"', "including a failed one"),
+    (3, "min(count, 500)", "count", "at most 500"),
+    (3, "min(batch, remaining)", "batch", "still missing"),
+    (3, "2 * batch", "batch + 1", "then four"),
+    (3, BATCH, "for _ in range(batch): await create_pod(controller, pod)", "concurrently"),
+    (3, BATCH, f"try: {BATCH}\n        except Exception: return", "let the error escape"),
+    (3, BATCH, f"try: {BATCH}\n        except Exception: pass", "stop after"),
+    (3, BATCH, BATCH.replace("concurrently(", "asyncio.gather(*(") + ")", "whole batch"),
+    (3, "create_pod(controller, pod)", 'controller.client.create("Pod", pod)', "with `create_pod`"),
+    (4, REMOVE, f"try: {REMOVE}\n    except Exception: pass", "let the error escape"),
+    (
+        4,
+        'list(recorded.get("succeeded", []))',
+        'recorded.get("succeeded", [])',
+        "modified a cached",
+    ),
+    (4, RECORD, "pass", "missing from the totals"),
+    (4, RECORD, f"{REMOVE}; {RECORD}; finished = []", "missing from the totals"),
+    (4, RECORD, RECORD.removeprefix("job = "), "outdated object"),
+    (4, "uid in known", "False", "too many"),
+    (4, "set(succeeded + failed)", "set(succeeded)", "too many"),
+    (4, 'not uids["succeeded"] and not uids["failed"]', "not finished", "missing from the totals"),
+    (4, "uncountedTerminatedPods={}, ", "", "remove the UIDs"),
+    (4, REMOVE, REMOVE.replace("finished", "pods"), "from no others"),
+    (4, "return await", "await", "return the Job"),
+    (5, "available(new)", "size(new)", "the minimum is"),
+    (5, "maximum - sum(old_sizes) - size(new)", "maximum", "the maximum is"),
+    (5, "room, size(deployment))", "room, maximum)", "never exceed"),
+    (5, "size(rs) - available(rs)", "0", "the minimum is"),
+    (5, "sum(old_sizes) + available", "sum(map(available, old)) + available", "stuck"),
+    (6, "> 0 and", "!= 0 and", "negative"),
+    (6, " and remaining > 0", "", "beyond its deadline"),
+    (6, "remaining > 0", "remaining >= 0", "over by then"),
+    (6, "self.queue.add_after(key, remaining)", "pass", "requeue the key with"),
+    (6, "(key, remaining)", "(key, 300)", "requeue the key with"),
+    (6, "(key, remaining)", "(key, 1)", "only for its deadline"),
+    (6, "creations.get(key, 0)", "creations[key]", "KeyError.\nCase: the key is in neither"),
+    (1, "self.dirty.add", "self.dirty.append", "AttributeError.\nCase: add('a')"),
+    (2, "asyncio.sleep(-self.tokens", "asyncio.sleep(-self.debt", "AttributeError.\nCase: qps=2"),
+    (3, "2 * batch", "2.0 * batch", "TypeError.\nCase: count=15"),
+    (4, RECORD, RECORD.removeprefix("job = "), "returned.\nCase: status {}; pods: Succeeded"),
+    (5, "available(new)", "size(new)", "Case: replicas is 10, maxSurge 3 and maxUnavailable 2"),
+    ("sync_children", "controller.cache.get(key)", "controller.cache[key]", "KeyError"),
+    ("sync_children", " or is_terminating(website)", "", "for a terminating Website"),
+    ("sync_children", "website is None or ", "", "TypeError"),
+    ("sync_children", f"await {FILES}", "pass", "there is no ConfigMap"),
+    ("sync_children", f"await {PODS}", "pass", "there is no Deployment"),
+    ("sync_children", f"await {FILES}", f"await {PODS}; await {FILES}", "ensure those first"),
+    (
+        "sync_children",
+        f"await {PODS}",
+        f"key in controller.informers['Deployment'].cache or await {PODS}",
+        "the edit stays",
+    ),
+    ("pod_metadata", PAGES, '"constant"', "old pods keep running"),
+    ("pod_metadata", PAGES, 'fingerprint(list(website["spec"]["pages"]))', "edits a page"),
+    ("pod_metadata", PAGES, 'fingerprint(website["spec"])', "scales the Website"),
+    ("pod_metadata", PAGES, 'str(website["metadata"]["generation"])', "scales the Website"),
+    ("pod_metadata", PAGES, 'fingerprint(str(website["spec"]["pages"]))', "another order"),
+    ("pod_metadata", PAGES, 'website["spec"]["pages"]', "values are strings"),
+    ("pod_metadata", PAGES, 'str(sorted(website["spec"]["pages"].items()))', "256 kB"),
+    ("pod_metadata", PAGES, f"str(hash({PAGES}))", "differs in each process"),
+    ("pod_metadata", PAGES, f"(lambda text: str(hash(text)))({PAGES})", "differs in each process"),
+    ("pod_metadata", '},\n        "annotations": {', ", ", "selector is immutable"),
+    ("pod_metadata", "/pages", "/pages hash", "rejects the annotation 'example.com/pages hash'"),
+    ("pod_metadata", f'{{f"{{GROUP}}/pages": {PAGES}}}', PAGES, "two dictionaries"),
+    ("sync_website", FINALIZER, f"None if {IS_GONE} else {FINALIZER}", "in place of the cache"),
+    ("sync_website", FINALIZER, "controller.cache.get(key)", "before the Website had a finalizer"),
+    ("sync_website", "delete_record)", "lambda *_: sync_children(controller, key))", "leaks"),
+    ("sync_website", "await sync_children(controller, key)", "pass", "Call `sync_children`"),
+    ("sync_website", f"await {RECORD_ENSURE}", "pass", "there is no record"),
+    ("sync_website", f"    await {RECORD_ENSURE}", f"await {RECORD_ENSURE}", "inside the"),
+]
+
+
+@pytest.mark.parametrize(("chapter", "old", "new", "message"), WRONG)
+def test_a_wrong_answer_gets_its_diagnosis(chapter, old, new, message):
+    code = book_answer(chapter)
+    if chapter == 4:  # a reader can write this part of count_pods too
+        (helper,) = (cell for cell in BOOK if cell.id == "uncounted-uids")
+        code = f"{helper.source[len(header(helper)) :]}\n\n\n{code}"
+        code = code.replace("uncounted_uids", "my_uids")
+    assert old in code
+    result = feedback(chapter, code.replace(old, new))
+    assert not result.passed and message in result.message
+
+
+def test_a_cleanup_that_hides_its_failure_is_rejected():
+    quiet = (
+        "async def quiet(*args):\n    try: await delete_record(*args)\n    except Exception: pass"
+    )
+    answer = book_answer("sync_website").replace("delete_record", "quiet")
+    result = feedback("sync_website", f"{quiet}\n\n{answer}")
+    assert not result.passed and "removed while the record still exists" in result.message
+
+
+def test_an_exception_has_its_case_and_a_traceback_that_starts_in_the_answer():
+    code = book_answer("sync_children").replace("website is None or ", "")
+    result = feedback("sync_children", code)
+    assert "the cache no longer has it" in result.message
+    assert "cell your-sync" in result.traceback.splitlines()[1]
+
+
+@pytest.mark.parametrize(
+    ("blank", "name"), [("sync_children", "ensure"), ("sync_website", "with_finalizer")]
+)
+def test_a_missing_await_is_one_line_below_the_diagnosis(blank, name):
+    result = feedback(blank, book_answer(blank).replace(f"await {name}", name))
+    assert result.message.splitlines()[2:] == [f"Warning: coroutine '{name}' was never awaited"]
+    gc.collect()  # a warning from here would reach the reader in a later cell, and fails the test
+
+
+UNUSUAL = {
+    1: """def add(queue, item):
+    for new in {item} - queue.dirty - queue.processing:
+        queue.ready.put_nowait(new)
+    queue.dirty = queue.dirty | {item}""",
+    2: """async def wait_for_token(self):
+    while True:
+        now = asyncio.get_running_loop().time()
+        self.tokens = min(self.burst, self.tokens + (now - self.refilled_at) * self.qps)
+        self.refilled_at = now
+        if self.tokens >= 1:
+            self.tokens -= 1
+            return
+        await asyncio.sleep((1 - self.tokens) / self.qps)""",
+    3: """async def create_pods(controller, pod, count, batch=1):
+    if (count := min(count, 500)) > 0:
+        await concurrently([create_pod(controller, pod) for _ in range(count)[:batch]])
+        await create_pods(controller, pod, count - batch, batch * 2)""",
+    4: book_answer(4)
+    .replace(REMOVE, "for pod in finished[::-1]: await remove_finalizer(controller, pod)")
+    .replace("Pods={}", 'Pods={"succeeded": [], "failed": []}'),
+    5: """def rolling_update(deployment, old, new):
+    low, high = limits(deployment)
+    spare, sizes = sum(map(available, [*old, new])) - low, []
+    for rs in reversed(old):
+        sizes.insert(0, max(available(rs) - max(spare, 0), 0))
+        spare -= available(rs)
+    return [*sizes, min(size(deployment), max(size(new), high - sum(sizes)))]""",
+    6: """def creations_satisfied(self, key):
+    now = asyncio.get_running_loop().time()
+    if key not in self.creations or self.creations[key] < 1 or now >= self.deadlines[key]:
+        self.creations.pop(key, None)
+        return True
+    self.queue.add_after(key, self.deadlines[key] - now + 0.01)
+    return False""",
+    "sync_children": """async def sync_children(controller, key):
+    if key in controller.cache and not is_terminating(website := controller.cache[key]):
+        spec = {"ports": [{"port": 80}]}
+        service = {"kind": "Service", "metadata": child_metadata(website), "spec": spec}
+        for child in new_config_map(website), service, new_deployment(website):
+            await ensure(controller, child)""",
+    "sync_website": """from .desired import set_finalizer
+
+async def sync_website(controller, key):
+    if not (website := controller.cache.get(key)):
+        return
+    if is_terminating(website):
+        await delete_record(controller.client, key)
+        await set_finalizer(controller.client, website, "example.com/mine", False)
+        return
+    website = await set_finalizer(controller.client, website, "example.com/mine", True)
+    async with reporting(controller, website, website_status):
+        await ensure(controller, new_record(key))
+        await sync_children(controller, key)""",
+}
+
+
+@pytest.mark.parametrize("chapter", UNUSUAL)
+def test_an_unusual_answer_passes(chapter):
+    assert (result := feedback(chapter, UNUSUAL[chapter])).passed, result.message
+
+
+def test_a_renamed_answer_is_an_error():
+    with pytest.raises(CellError, match="must define add"):
+        assemble(answered(1, "def put(self, key):\n    pass"))
+
+
+def edited(cells, cell_id, old, new):
+    cell = next(cell for cell in cells if cell.id == cell_id)
+    return with_drafts(cells, {cell_id: cell.source[len(header(cell)) :].replace(old, new)})
+
+
+def test_the_download_warns_of_a_wrong_answer_and_of_the_edit_it_hides(
+    tmp_path, monkeypatch, capsys
+):
+    cells = edited(answered(1, "def add(self, key):\n    pass"), "work-queue", "Ask for", "Request")
+    monkeypatch.setattr(download, "reader_workbook", lambda *_: Workbook(cells, BOOK))
+    download_manager(tmp_path)
+    text = " ".join(capsys.readouterr().out.split())
+    assert "your WorkQueue.add fails the check" in text and "your edit to WorkQueue in" in text
+
+
+def test_renaming_a_replacement_warns_that_callers_use_the_earlier_version():
+    assert reverted_definitions(BOOK, BOOK) == []
+    (warning,) = reverted_definitions(BOOK, edited(BOOK, "slow-start", "create_pods", "make_pods"))
+    assert "no longer defines create_pods" in warning and "cell pod-requests" in warning

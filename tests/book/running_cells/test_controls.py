@@ -1,0 +1,180 @@
+"""A control that replaces one of the package's values starts at the reader's value."""
+
+import ast
+import re
+from typing import NamedTuple
+
+import pytest
+
+from kcm_lite._workbook.cells import read_cells
+from kcm_lite._workbook.edits import header
+from kcm_lite._workbook.examples import prerequisites
+from kcm_lite.notebook import Control, Plot, explore
+from kcm_lite.notebook._chapters import figures
+from tests.book.running_cells.front_end import Editor
+from tests.book.running_cells.on_site import run
+
+pytestmark = pytest.mark.slow
+
+BOOK = read_cells()
+CELLS = {cell.id: cell for cell in BOOK}
+
+
+class Edit(NamedTuple):
+    """Its value is one that no control offers."""
+
+    cell_id: str
+    old: str
+    new: str
+
+    def draft(self):
+        cell = CELLS[self.cell_id]
+        assert self.old in cell.source
+        return {self.cell_id: cell.source[len(header(cell)) :].replace(self.old, self.new)}
+
+
+RETRY_BASE = Edit("retry-settings", "RETRY_BASE = 0.005", "RETRY_BASE = 7")
+RETRY_CAP = Edit("retry-settings", "RETRY_CAP = 1000.0", "RETRY_CAP = 12.0")
+WORKERS = Edit("parse-flags", 'syncs", 5,', 'syncs", 3,')
+QPS = Edit("parse-flags", 'qps", 20.0,', 'qps", 2.5,')
+BURST = Edit("parse-flags", 'burst", 30,', 'burst", 250,')
+BACKOFF_BASE = Edit("job-backoff-settings", "BASE = 10", "BASE = 20")
+BACKOFF_CAP = Edit("job-backoff-settings", "CAP = 600", "CAP = 15")
+
+
+@pytest.mark.parametrize(
+    ("widget", "edit", "label", "value", "result"),
+    [
+        ("startup-backoff-plot", RETRY_BASE, "base", "7 s", "cost 3 requests.* until 49"),
+        ("startup-backoff-plot", RETRY_CAP, "cap", "12 s", "until 32"),
+        ("options-widget", WORKERS, "workers", "3", "100 syncs took 3"),
+        ("options-widget", QPS, "QPS", "2.5", "100 syncs took 28"),
+        ("replicaset-widget", QPS, "QPS", "2.5", r"^4\d pods were created"),
+        ("job-widget", BACKOFF_BASE, "base", "20 s", "1220 s were backoff"),
+        ("job-widget", BACKOFF_CAP, "cap", "15 s", " 85 s were backoff"),
+        ("expectations-widget", QPS, "QPS", "2.5", r"^[12]\d pods"),
+    ],
+)
+def test_a_widget_on_the_site(widget, edit, label, value, result):
+    output = run(widget, **edit.draft())
+    (control,) = (each for each in output["controls"] if label in each["label"])
+    assert control["options"][control["start"]] == control["initial"] == value
+    numbers = [float(option.split()[0]) for option in control["options"]]
+    assert numbers == sorted(numbers)
+    assert re.search(result, output["caption"]), output["caption"]
+
+
+def test_an_edit_is_newer_than_a_position_unless_the_control_has_moved_since():
+    base = "first retry delay (base)"
+    settings = {base: "1 s", "retries (backoffLimit)": "2"}
+    initial = {base: "10 s", "retries (backoffLimit)": "6"}
+    output = run("job-widget", settings=settings, old={"initial": initial}, **BACKOFF_BASE.draft())
+    assert "60 s were backoff" in output["caption"]
+    output = run("job-widget", settings=settings, **BACKOFF_BASE.draft())
+    assert " 3 s were backoff" in output["caption"]
+
+
+@pytest.mark.parametrize(
+    ("widget", "edit", "settings", "result"),
+    [
+        ("startup-widget", Edit("elector", "DURATION = 15", "DURATION = 60"), {}, r"for 6\d sec"),
+        (
+            "startup-backoff-plot",
+            Edit("first-retry-queue", "* 2.0", "* 30.0"),
+            {},
+            "had created no pod",
+        ),
+        (
+            "job-widget",
+            Edit("job-backoff-settings", "CAP = 600", "CAP = 3600"),
+            {"retries (backoffLimit)": "8", "first retry delay (base)": "30 s"},
+            "7410 s were backoff",
+        ),
+    ],
+)
+def test_a_caption_stays_true_if_an_edit_makes_the_run_longer(widget, edit, settings, result):
+    caption = run(widget, settings=settings, **edit.draft())["caption"]
+    assert re.search(result, caption), caption
+
+
+def test_a_plots_labels_have_the_readers_defaults():
+    code = QPS._replace(cell_id="two-flags").draft()["two-flags"].replace(BURST.old, 'burst", 7,')
+    figure = str(run("options-limited", **{"two-flags": code})["figure"])
+    assert "2.5 per second" in figure and "burst: 7 requests" in figure
+
+
+def opened(kernel, folder, cell_id):
+    """Return a chapter in JupyterLab, with the definitions that one of its cells needs."""
+    page = Editor(kernel, "JupyterLab", folder, BOOK, CELLS[cell_id].chapter)
+    page.run(page.cells[0].id)
+    page.run([cell.id for cell in page.cells if cell.module][-1])
+    needed = prerequisites(BOOK, BOOK, BOOK.index(CELLS[cell_id]))
+    assert page.evaluate("\n".join(ast.unparse(node) for _, node in needed)) == ""
+    return page
+
+
+LAB = """
+from unittest.mock import patch
+with patch("plotly.io.show") as show:
+    {function}(**{function}.widget.kwargs)
+print(({function}.widget.kwargs, [int(y) for y in show.call_args.args[0].data[0].y]))"""
+
+
+@pytest.mark.parametrize(
+    ("lab", "function", "edit", "name", "value", "last_bar"),
+    [
+        ("startup-lab-plot", "plot_retries", RETRY_CAP, "cap", 12, 100),
+        ("options-lab-plot", "plot_load", QPS, "qps", 2.5, 3),
+        ("options-lab-plot", "plot_load", BURST, "burst", 250, 200),
+    ],
+)
+def test_a_lab_in_jupyter(kernel, tmp_path, lab, function, edit, name, value, last_bar):
+    page = opened(kernel, tmp_path, lab)
+    page.run(page.edit(*edit))
+    assert "Traceback" not in page.run(lab)
+    settings, bars = ast.literal_eval(page.evaluate(LAB.format(function=function)))
+    assert settings[name] == value and bars[-1] == last_bar
+
+
+def test_a_widget_in_jupyter_follows_an_edit_with_or_without_running_its_cell(kernel, tmp_path):
+    def move(slider, index):
+        data = {"method": "update", "state": {"index": index}}
+        request = kernel.send("comm_msg", {"comm_id": slider["comm_id"], "data": data})
+        return list(kernel.messages(request))
+
+    page = opened(kernel, tmp_path, "job-widget")
+    page.run(page.edit(*BACKOFF_BASE))
+    messages = list(kernel.messages(page.start("job-widget")))
+    limit, base, _ = (m for m in messages if "'_model_name': 'SelectionSliderModel'" in str(m))
+    state = base["data"]["state"]
+    assert state["_options_labels"][state["index"]] == "20 s"
+    assert "1220 s were backoff" in str(messages)
+
+    page.run(page.edit("job-backoff-settings", "BASE = 20", "BASE = 7"))
+    messages = move(limit, 1)
+    assert str(messages).count("were backoff") == 1 and " 21 s were backoff" in str(messages)
+    assert "['1 s', '7 s', '10 s', '20 s', '30 s']" in str(messages)
+
+    page.run(page.edit("job-backoff-settings", "BASE = 7", "BASE = 2"))
+    assert " 90 s were backoff" in str(move(base, 4)), "the reader's own move wins"
+
+
+@pytest.mark.parametrize(
+    ("choices", "start", "offered"),
+    [
+        (Control([1, 10], unit="s"), 10.0, ["1 s", "10 s"]),
+        (Control({"slow": 1, "fast": 10}), 2.5, ["slow", "2.5", "fast"]),
+        ([10, 1], 20, ["20", "10", "1"]),
+    ],
+)
+def test_a_start_value_joins_the_numbers_of_its_control(monkeypatch, choices, start, offered):
+    shown = []
+    monkeypatch.setattr(figures, "renderer", shown.append)
+    explore(lambda n: Plot.lines({}, ""), "Why?", {"n": choices}, {"n": start})
+    assert [label for label, _ in shown[0].controls["n"].options] == offered
+
+
+@pytest.mark.parametrize(("choices", "start"), [(["app:2"], "app:3"), ([1, 2], "3")])
+def test_any_other_start_value_must_be_a_choice(choices, start):
+    with pytest.raises(ValueError, match=f"n: the start value '{start}' is not"):
+        explore(lambda n: Plot.lines({}, ""), "Why?", {"n": choices}, {"n": start})

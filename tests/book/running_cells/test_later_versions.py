@@ -1,0 +1,197 @@
+"""One action takes an edit to the later versions of its definition, or says where it cannot."""
+
+import ast
+import random
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+
+from kcm_lite._workbook.cells import read_cells
+from kcm_lite._workbook.edits import header, lost_edits, replacements, with_drafts
+from kcm_lite._workbook.later_versions import repeat
+from kcm_lite._workbook.marks import replaced_text
+from kcm_lite._workbook.modules import assemble
+from kcm_lite.notebook._chapters import toolkit, trial
+from tests.book.running_cells.answers import book_answer
+from tests.book.running_cells.on_site import run
+from tests.book.running_cells.support import exported
+from tests.support.trials import evenly_spaced, trials
+
+BOOK = read_cells()
+TEXTS = {cell.id: cell.source[len(header(cell)) :] for cell in BOOK}
+
+
+def repeated(book, cells, cell_id, earlier=()):
+    """Return the cells after a repeat, and the IDs of those that need the reader's hand."""
+    (edited,) = (cell for cell in cells if cell.id == cell_id)
+    result = repeat(book, cells, edited, [header(edited) + text for text in earlier])
+    after = [replace(cell, source=result.texts.get(cell, cell.source)) for cell in cells]
+    return after, [each.version.cell.id for each in result.by_hand]
+
+
+def edits_of(definition, rng):
+    """Yield versions of a definition's cell with one line that has the word MINE."""
+    lines = definition.cell.source.split("\n")
+    simple = (ast.Assign, ast.AnnAssign, ast.Return, ast.Expr, ast.Raise, ast.AugAssign)
+    statements = [node for node in ast.walk(definition.node) if isinstance(node, simple)]
+    for node in rng.sample(statements, min(len(statements), trials(1, full=3))):
+        end = node.end_lineno
+        yield "\n".join([*lines[: end - 1], f"{lines[end - 1]}  # MINE", *lines[end:]])
+    assignments = [
+        node
+        for node in statements
+        if isinstance(node, ast.Assign)
+        and isinstance(node.targets[0], ast.Name)
+        and node.col_offset
+    ]
+    for node in rng.sample(assignments, min(len(assignments), trials(1, full=3))):
+        line = f'{" " * node.col_offset}print("MINE", type({node.targets[0].id}))'
+        yield "\n".join([*lines[: node.end_lineno], line, *lines[node.end_lineno :]])
+
+
+@pytest.mark.slow
+def test_the_download_has_each_edit_or_the_reader_is_told_which_cell_needs_it():
+    rng = random.Random(1)
+    counts = Counter()
+    to_run = []
+    for old, _ in replacements(BOOK):
+        book = [cell for cell in BOOK if cell.module == old.cell.module]
+        for source in edits_of(old, rng):
+            cells = [replace(cell, source=source) if cell == old.cell else cell for cell in book]
+            ((_, downloaded),) = lost_edits(book, cells)
+            after, by_hand = repeated(book, cells, old.cell.id)
+            copies = assemble(after)[old.cell.module].source().count("MINE")
+            assert copies == (0 if downloaded.cell.id in by_hand else 1), source
+            assert bool(lost_edits(book, after)) == (not copies), source
+            assert all(cell in book for cell in after if cell.id in by_hand)
+            assert repeated(book, after, old.cell.id)[0] == after
+            counts["in the download" if copies else "by hand"] += 1
+            if copies and "print" in source:
+                to_run.append({cell.id: cell for cell in after})
+    print(dict(counts), "of which", len(to_run), "log a variable")
+    assert counts["in the download"] > 2 * counts["by hand"] > 0
+    for changed in evenly_spaced(to_run, usual=4):
+        cells = tuple(changed.get(cell.id, cell) for cell in BOOK if cell.module)
+        assert trial.failure(cells, toolkit.FOLDER) == ""
+
+
+FIRST = "def f(a):\n    x = 1\n    y = g(20)\n    z = 3\n    return x"
+SECOND = "def f(a):\n    x = 1\n    y = g(20, a)\n    z = 3\n    return x"
+THIRD = "K = 0\n\n\n# Why\ndef f(a):\n    x = 1\n    y = g(20)\n    z = 3\n    return x + K"
+SMALL = [exported("a", FIRST), exported("b", SECOND), exported("c", THIRD)]
+
+
+def logged(text, word):
+    return text.replace("x = 1", f"x = 1\n    print({word!r}, x)")
+
+
+def test_a_cell_that_conflicts_is_unchanged_and_the_others_get_the_edit():
+    cells = with_drafts(SMALL, {"a": FIRST.replace("20", "50")})
+    result = repeat(SMALL, cells, cells[0])
+    assert result.texts == {SMALL[2]: SMALL[2].source.replace("20", "50")}
+    (by_hand,) = result.by_hand
+    assert by_hand.version.cell.id == "b"
+    assert by_hand.lines == "     x = 1\n-    y = g(20)\n+    y = g(50)\n     z = 3"
+
+
+def test_the_readers_own_edit_to_a_later_version_stays():
+    own = THIRD.replace("z = 3", "z = 4")
+    after, by_hand = repeated(SMALL, with_drafts(SMALL, {"a": logged(FIRST, "a"), "c": own}), "a")
+    assert after[2].source.endswith(logged(own, "a")) and not by_hand
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda text: logged(text, "new"),
+        lambda text: logged(logged(text, "old"), "new"),
+        lambda text: text.replace("z = 3", "z = 4"),
+        lambda text: text,
+    ],
+    ids=["reworded", "extended", "another edit", "withdrawn"],
+)
+def test_a_changed_edit_takes_the_place_of_the_one_that_was_repeated(change):
+    first = logged(FIRST, "old")
+    cells = repeated(SMALL, with_drafts(SMALL, {"a": first}), "a")[0]
+    cells = with_drafts(cells, {"a": change(FIRST)})
+    after, by_hand = repeated(SMALL, cells, "a", [logged(FIRST, "never repeated"), "(", first])
+    assert after == with_drafts(cells, {"b": change(SECOND), "c": change(THIRD)}) and not by_hand
+
+
+def test_without_the_earlier_text_a_reworded_line_is_not_added_beside_the_old_one():
+    cells = with_drafts(SMALL, {"a": logged(FIRST, "new"), "c": logged(THIRD, "old")})
+    after, by_hand = repeated(SMALL, cells, "a")
+    assert by_hand == ["c"] and after[2] == cells[2]
+
+
+@pytest.mark.parametrize(
+    "later",
+    [
+        "def f(a):\n    w = 1\n    y = g(20)\n    z = 3\n    return w",
+        "def f(a):\n    y = g(20)\n    z = 3\n    x = 1\n    return x",
+    ],
+    ids=["renamed", "assigned later"],
+)
+def test_a_line_is_not_placed_where_its_variable_is_undefined(later):
+    book = [exported("a", FIRST), exported("b", later)]
+    cells = with_drafts(book, {"a": FIRST.replace("g(20)", "g(20)\n    print(x)")})
+    assert repeated(book, cells, "a") == (cells, ["b"])
+
+
+def test_a_variable_is_not_renamed_where_the_later_version_has_another_use_of_it():
+    book = [exported("a", FIRST), exported("b", FIRST.replace("z = 3", "z = x"))]
+    cells = with_drafts(book, {"a": FIRST.replace("x", "w")})
+    assert repeated(book, cells, "a") == (cells, ["b"])
+
+
+def test_deleting_a_line_that_the_later_version_has_reworded_needs_the_readers_hand():
+    cells = with_drafts(SMALL[:2], {"a": FIRST.replace("    y = g(20)\n", "")})
+    assert repeated(SMALL, cells, "a") == (cells, ["b"])
+    assert not lost_edits(SMALL, with_drafts(cells, {"b": SECOND.replace("y = g(20, a)", "")}))
+
+
+def test_an_answer_is_named_as_the_downloaded_version_and_is_never_changed():
+    edit = TEXTS["first-count"].replace("async def count_pods", "# MINE\nasync def count_pods")
+    answer = book_answer(4)
+    cells = with_drafts(BOOK, {"first-count": edit, "your-three-writes": answer})
+    assert [new.cell.id for _, new in lost_edits(BOOK, cells)] == ["your-three-writes"]
+    after, by_hand = repeated(BOOK, cells, "first-count")
+    assert by_hand == ["your-three-writes"]
+    assert [cell for cell in after if cell.target] == [cell for cell in cells if cell.target]
+    assert not lost_edits(BOOK, with_drafts(after, {"your-three-writes": f"# MINE\n{answer}"}))
+
+
+ACTIVE = "    active = sorted(filter(is_active, pods), key=deletion_rank)\n"
+
+
+def on_site(line, **drafts):
+    edit = TEXTS["job-waits"].replace(ACTIVE, f"{ACTIVE}    {line}\n")
+    return run("job-waits", old={"repeat": []}, **{"job-waits": edit}, **drafts)
+
+
+def test_the_site_gets_ordinary_drafts():
+    result = on_site("print(len(active))")["repeated"]
+    assert list(result["drafts"]) == result["versions"] == ["job-stops", "track-again"]
+    assert (result["byHand"], result["error"]) == ([], "")
+    assert result["drafts"]["track-again"] == {
+        "code": TEXTS["track-again"].replace(ACTIVE, f"{ACTIVE}    print(len(active))\n"),
+        "base": TEXTS["track-again"],
+    }
+
+
+def test_the_site_names_the_cell_that_does_not_load():
+    error = on_site("print(actives)")["repeated"]["error"]
+    assert "does not load at <chapter 4, cell job-stops>" in error and "'actives'" in error
+    assert "cell track-again>" in on_site("pass", **{"track-again": "("})["traceback"]
+
+
+def test_only_changes_to_code_are_marked():
+    old = 'import math\n\n\ndef f():\n    """Old."""\n    return math.pi'
+    new = (
+        'import math\nimport os\n\n\ndef f():\n    """New.\n\n    Long.\n    """\n    return os.sep'
+    )
+    cells = [exported("a", old), exported("b", new)]
+    marked = set(new.split("\n")) - set(replaced_text(cells, cells[1]).split("\n"))
+    assert marked == {"import os", "    return os.sep"}
+    assert replaced_text(cells, cells[0]) == ""

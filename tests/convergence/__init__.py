@@ -1,1 +1,0 @@
-"""Every scenario, with a fault after every write: ``python -m tests.convergence``."""

@@ -1,0 +1,1 @@
+"""The measurements of the Fidelity page, most of which compare with real Kubernetes."""

@@ -1,0 +1,44 @@
+"""The simulated kubelet agrees with the recording of a real one."""
+
+import json
+
+import pytest
+
+from tests.fidelity.kubelet.outcomes import KNOWN_DIFFERENCES
+from tests.fidelity.kubelet.pods import PODS
+from tests.fidelity.kubelet.simulated import replay
+from tests.support.tools import ROOT
+
+RECORDING = ROOT / "book/data/differential_kubelet.json"
+RECORDED = json.loads(RECORDING.read_text(encoding="utf-8"))["pods"]
+
+
+@pytest.fixture(scope="module")
+def simulated():
+    return replay([*PODS])
+
+
+def test_every_pod_is_recorded():
+    assert RECORDED.keys() == PODS.keys(), (
+        f"run python -m tests.fidelity.kubelet --report {RECORDING}"
+    )
+
+
+def test_the_published_score_has_only_the_known_differences():
+    different = {name: pod["why"] for name, pod in RECORDED.items() if not pod["agree"]}
+    assert different == KNOWN_DIFFERENCES
+
+
+@pytest.mark.parametrize("name", PODS)
+def test_a_pod_has_the_recorded_outcome(simulated, name):
+    pod = RECORDED[name]
+    assert simulated[name] == pod["real" if pod["agree"] else "simulated"]
+
+
+def test_version_1_keeps_its_results():
+    running = ["one-word-command", "bare-shell", "background-only", "script-missing"]
+    running += ["endless-init", "endless-post-start", "mount-at-root", "one-word-readiness"]
+    outcomes = replay([*running, "pinned-too-much-cpu", "pinned-wrong-selector"], version=1)
+    assert all(
+        pod == RECORDED["runs"]["real"] | {"reasons": pod["reasons"]} for pod in outcomes.values()
+    )

@@ -1,1 +1,0 @@
-"""Recorded runs of a real control plane, replayed: ``python -m tests.golden``."""

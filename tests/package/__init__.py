@@ -1,0 +1,1 @@
+"""The tests of ``kcm_lite``, with a folder for each subpackage."""
