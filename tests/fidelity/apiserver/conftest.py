@@ -4,8 +4,6 @@
 ``both`` sends each request to the two servers and compares the responses.
 """
 
-import itertools
-
 import pytest
 
 from kcm_lite.testing.served import served
@@ -15,19 +13,11 @@ from tests.support.manifests import manifest, secret
 from tests.support.serve import collection_of
 from tests.support.webhooks import configuration, deny, rule, webhook_server
 
-NUMBERS = itertools.count()
-
 
 @pytest.fixture(scope="session")
 def simulated_server():
     with served(controllers="-*", nodes=0, disable=ABSENT_COMPONENTS) as cluster:
         yield Client(cluster.kubeconfig)
-
-
-@pytest.fixture
-def namespace():
-    """A name that no other test uses. ``api`` and ``both`` create the namespace."""
-    return f"test-{next(NUMBERS)}"
 
 
 def prepared(client, namespace):
