@@ -21,8 +21,8 @@ from kcm_lite.apiserver._requests.url import parse_url
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import Store, commit
-from kcm_lite.sim._journal import UnstoredGrant
 from kcm_lite.sim._sandbox import Sandbox, SentRequest
+from kcm_lite.sim._sandbox.journal import UnstoredGrant
 from kcm_lite.trace import ApiWrite
 
 Event = ApiWrite | UnstoredGrant | SentRequest

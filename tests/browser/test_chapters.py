@@ -128,7 +128,7 @@ def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader,
     assert "httpd:2.4" in (project / "manifests/1-crd.yaml").read_text()
     assert "KCM_LITE_WHEEL" not in (project / "requirements-test.txt").read_text()
     with zipfile.ZipFile((project / "wheels" / library.NAME).open("rb")) as wheel:
-        assert "kcm_lite/sim/_sandbox.py" in wheel.namelist()
+        assert "kcm_lite/sim/_sandbox/__init__.py" in wheel.namelist()
 
 
 def test_released_drafts_survive_when_their_cells_move_or_change(reader, tmp_path):

@@ -22,8 +22,8 @@ from kcm_lite.apiserver._requests.external import Response, execute
 from kcm_lite.apiserver._requests.url import ParsedRequest
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.client.transport import Transport
-from kcm_lite.sim._journal import Journal
-from kcm_lite.sim._requestbody import JsonBody, as_received
+from kcm_lite.sim._sandbox.journal import Journal
+from kcm_lite.sim._sandbox.requestbody import JsonBody, as_received
 
 Json = dict[str, Any]
 

@@ -22,10 +22,10 @@ from kcm_lite.apiserver.store import new_bookmark
 from kcm_lite.apiserver.transport import Latency, send
 from kcm_lite.eventloop import Handle
 from kcm_lite.sim._arguments import Duration, seconds_of, warn
-from kcm_lite.sim._exchange import Exchange, document_of, find_resource
 from kcm_lite.sim._fieldowners import FIELD_OWNERS
-from kcm_lite.sim._journal import Journal
-from kcm_lite.sim._programs import Program, Programs
+from kcm_lite.sim._sandbox.exchange import Exchange, document_of, find_resource
+from kcm_lite.sim._sandbox.journal import Journal
+from kcm_lite.sim._sandbox.programs import Program, Programs
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults._runtime.plans import Plan
 from kcm_lite.sim.faults.process import Process
