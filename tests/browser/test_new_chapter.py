@@ -52,7 +52,7 @@ def make(root, *arguments):
 def root(tmp_path_factory):
     root = tmp_path_factory.mktemp("clone")
     copy_repository(root)
-    for name in "Makefile", "_config.yml", ".gitignore":
+    for name in "Makefile", "_config.yml", "_redirects.yml", ".gitignore":
         shutil.copy(ROOT / name, root / name)
     # A new module in mini would also run the in-depth pages, which takes minutes.
     lists = root / "tools/kcm_book/page_lists.py"

@@ -47,6 +47,7 @@ def test_the_built_site_runs_a_cell(site, watched):
 def test_a_selection_builds_and_runs_without_dead_links(site, context, tmp_path):
     shutil.copytree(ROOT / "book", tmp_path / "book")
     shutil.copy(ROOT / "_config.yml", tmp_path)
+    shutil.copy(ROOT / "_redirects.yml", tmp_path)
     (tmp_path / "tools").symlink_to(ROOT / "tools")
     (tmp_path / "_toc.yml").write_text(TOC)
     (tmp_path / "book/summary.md").write_text(OWN_PAGE)  # an old address of another page

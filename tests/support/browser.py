@@ -44,8 +44,7 @@ def current_url(page: Page) -> str:
 
 
 def moved_pages() -> dict[str, str]:
-    config = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))
-    return dict(config["sphinx"]["config"]["kcm_moved"])
+    return yaml.safe_load((ROOT / "_redirects.yml").read_text(encoding="utf-8"))
 
 
 def settings(explorer: Locator) -> list[str]:

@@ -78,9 +78,9 @@ def test_mistakes_in_the_table_of_contents_are_named(book):
     problems = "\n".join(
         contents.check(replace(book, toc=toc, moved={"book/4_job": "book/nothing"}))
     )
-    for remedy in "twice", "no page book/nothing", "their numbers", "to kcm_moved", "that exists":
+    for remedy in "twice", "no page book/nothing", "their numbers", "new address", "that exists":
         assert remedy in problems
-    assert "book/4_job is a page again" in problems
+    assert "kcm_moved in _config.yml: book/4_job is a page again" in problems
 
 
 def test_a_renamed_function_names_its_chapter_and_its_row(book, monkeypatch):

@@ -118,7 +118,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     for sheet in ("kcm_print.css", "kcm_print_site.css"):
         app.add_css_file(sheet, priority=900, media="print")
     cache.setup(app)
-    for listener in (set_version, add_static_files, repository.configure):
+    for listener in (set_version, add_static_files, repository.configure, moved.add_redirects):
         app.connect("config-inited", listener)
     app.connect("html-page-context", add_footer)
     app.connect("html-page-context", drop_thebe, priority=900)

@@ -1,6 +1,7 @@
 """Old addresses of pages: each leads to the page that has its text now.
 
-``kcm_moved`` in ``_config.yml`` names them: old page, new page, both without a suffix.
+``_redirects.yml`` names the book's: old page, new page, both without a suffix. An owner can add or
+replace entries with ``kcm_moved`` in ``_config.yml``.
 """
 
 from __future__ import annotations
@@ -10,6 +11,9 @@ from pathlib import Path, PurePosixPath
 from posixpath import relpath
 
 from sphinx.application import Sphinx
+from sphinx.config import Config
+
+from kcm_book.redirects import read_redirects
 
 # A link keeps its section and an Explorer's settings; without scripts the page itself is found.
 FORWARD = """<!doctype html>
@@ -22,6 +26,11 @@ FORWARD = """<!doctype html>
 <p><a href="{page}">{title}</a></p>
 </html>
 """
+
+
+def add_redirects(app: Sphinx, config: Config) -> None:
+    """Add the book's redirects to the owner's."""
+    config.kcm_moved = read_redirects(Path(app.srcdir), config.kcm_moved)
 
 
 def forward(out: Path, old: str, new: str, title: str) -> None:

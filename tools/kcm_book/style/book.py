@@ -13,6 +13,7 @@ import yaml
 
 from kcm_book.export.tangle import files_of
 from kcm_book.page_lists import CHAPTERS, HOUSE_PAGES
+from kcm_book.redirects import read_redirects
 from kcm_lite._workbook.cells import (
     Cell,
     Json,
@@ -75,7 +76,7 @@ def read_book(root: Path) -> Book:
     return Book(
         root,
         toc=[name.removesuffix(".md") for name in files_of(toc)],
-        moved=config["sphinx"]["config"].get("kcm_moved", {}),
+        moved=read_redirects(root, config["sphinx"]["config"].get("kcm_moved")),
         pages={name: read_page(root, name) for name in names},
     )
 

@@ -9,6 +9,7 @@ from itertools import pairwise
 
 from kcm_book.page_lists import HOUSE_PAGES
 from kcm_book.pages.part_two import is_editable
+from kcm_book.redirects import FILE, read_redirects
 from kcm_book.releases import archive
 from kcm_book.style.book import Book, read_page
 from kcm_lite._workbook.transfer import REPLACED
@@ -39,12 +40,14 @@ def check(book: Book) -> Iterator[str]:
             yield f"tools/house_pages.txt: there is no {name}; correct or remove that line"
     for address in released:
         if not any(book.root.glob(f"{address}.*")) and address not in book.moved:
-            yield f"_config.yml: readers link to {address}; add its new address to kcm_moved"
+            yield f"{FILE}: readers link to {address}; add a line with its new address"
+    listed = read_redirects(book.root)
     for old, new in book.moved.items():
+        place = FILE if listed.get(old) == new else "kcm_moved in _config.yml"
         if sources.get(old) in HOUSE_PAGES:
-            yield f"_config.yml: {old} is a page again; remove it from kcm_moved"
+            yield f"{place}: {old} is a page again; remove its line"
         if new not in sources:
-            yield f"_config.yml: kcm_moved points {old} to {new}; point it to a page that exists"
+            yield f"{place}: {old} points to {new}; point it to a page that exists"
     yield from _live_cells(book, sources)
     yield from _order(book)
 
