@@ -192,7 +192,8 @@ def test_the_wheel_of_kcm_lite_is_complete(folder):
     names = zipfile.ZipFile(wheel).namelist()
     files = (p for p in (ROOT / "kcm_lite").rglob("*.*") if "__pycache__" not in p.parts)
     missing = {path.relative_to(ROOT).as_posix() for path in files} - set(names)
-    assert missing == {"kcm_lite/README.md"}  # it is only for a repository browser
+    # These are only for someone who browses the repository.
+    assert missing == {"kcm_lite/README.md", "kcm_lite/_editions/README.md"}
     info = PathDistribution(zipfile.Path(wheel, names[-1].removesuffix("RECORD")))
     assert info.requires == distribution("kcm-lite").requires
     assert "is complete" in shell(".venv/bin/kcm-lite simulate example:web", folder)

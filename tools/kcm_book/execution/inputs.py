@@ -46,8 +46,8 @@ IMPORTS_MINI = re.compile(r"kcm_lite\.mini\b|\bmini\b(?!\.\w)|both_managers")
 USES_MINI = re.compile(r"\bmini\b|both_managers|check_manager|step_through")
 LOADS_CHAPTERS = re.compile(r"open_chapter|load_package")
 PRINTS_RULES = re.compile(r"check_manager|check.notebooks")
-IGNORED = re.compile(r"kcm_lite/(README\.md|_editions/(current|outlines)\.json)")
-"""No page shows the first. The others change with any chapter, whose cells count in their place."""
+IGNORED = re.compile(r"kcm_lite/((_editions/)?README\.md|_editions/(current|outlines)\.json)")
+"""No page shows a README. The others change with any chapter, whose cells count in their place."""
 IN_BOOK = ("book/data/**/*", "book/cases/**/*", "book/*.py", "book/*/*.py")
 IN_PACKAGE = ("kcm_lite/**/*", "examples/**/*")
 TOOLS = ("requirements.txt", "tools/kcm_book/kernel/*.py", "tools/kcm_book/execution/execute.py")
