@@ -1,4 +1,4 @@
-"""``simulate --apply-with helm``. tests/fidelity/test_helm_upgrade.py checks the order of writes."""
+"""``simulate --apply-with helm``. tests/fidelity checks the order of writes."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Priorities and preemption over time. `tests/fidelity/test_scheduler.py` covers victim selection."""
+"""Priorities and preemption over time. `tests/fidelity/test_scheduler.py` covers the victims."""
 
 import pytest
 
