@@ -59,10 +59,10 @@ def test_every_path_of_a_selection_exists(name):
     assert [pattern for pattern in patterns if not any(ROOT.glob(pattern))] == []
 
 
-def test_every_folder_of_the_package_has_quick_tests():
+def test_every_public_subpackage_has_quick_tests():
     """``make test`` skips a file that is marked as slow, so a folder could lose all its tests."""
-    folders = [path.parent for path in ROOT.glob("tests/package/*/__init__.py")]
-    assert folders
-    for folder in folders:
-        sources = [path.read_bytes() for path in folder.glob("test_*.py")]
-        assert not all(NO_QUICK_TESTS.search(source) for source in sources), folder
+    names = [path.parent.name for path in ROOT.glob("kcm_lite/[a-z]*/__init__.py")]
+    assert names
+    for name in names:
+        sources = [path.read_bytes() for path in ROOT.glob(f"tests/package/{name}/test_*.py")]
+        assert not all(NO_QUICK_TESTS.search(source) for source in sources), name
