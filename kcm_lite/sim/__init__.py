@@ -1,8 +1,7 @@
 """An in-process cluster: API server, controllers, scheduler and kubelets in virtual time.
 
-Start with `kcm_lite.sim.cluster`. From lowest to highest, the layers are ``input``, ``report``,
-``nodes``, ``faults``, the cluster itself, ``scenario``, ``checks`` and ``manager``, and
-``command``.
+Start with `kcm_lite.sim.cluster`. From lowest to highest, the public layers are ``input``,
+``report``, ``nodes``, ``faults``, the cluster itself, ``scenario`` and ``checks``, and ``manager``.
 """
 
 from kcm_lite._exports import lazy_exports

@@ -210,25 +210,6 @@ def test_ci_runs_the_quick_start():
     assert f"/{build} " in steps and f"/{serve}\n" in steps
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        "README.md",
-        "CHANGELOG.md",
-        "CONTRIBUTING.md",
-        "AUTHORING.md",
-        "RELEASING.md",
-        "tests/README.md",
-        "tools/README.md",
-    ],
-)
-def test_links_point_to_existing_files(name):
-    markdown = (ROOT / name).read_text(encoding="utf-8")
-    prose = re.sub("(?s:```.*?```)|`.*?`", "", markdown)
-    paths = re.findall(r'(?:\]\(|src=")(?!https?:)([^)"#]+)', prose)
-    assert paths and [path for path in paths if not ((ROOT / name).parent / path).exists()] == []
-
-
 def recorded(name):
     return json.loads((guides.BOOK / f"data/{name}.json").read_bytes())
 

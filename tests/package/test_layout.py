@@ -66,5 +66,5 @@ def test_the_tree_in_the_architecture_shows_what_exists():
         name = line.split()[0].rstrip("/").removesuffix(".py")
         parent = parent if line.startswith(" ") else name
         listed.add(f"kcm_lite.{parent}.{name}" if line.startswith(" ") else f"kcm_lite.{name}")
-    assert listed <= MODULES
+    assert listed - MODULES == {"kcm_lite._editions"}  # it has only data
     assert {f"kcm_lite.{p.parent.name}" for p in ROOT.glob("kcm_lite/*/__init__.py")} <= listed

@@ -1,4 +1,8 @@
-"""A simulated cluster for a controller manager that sends JSON requests."""
+"""A simulated cluster for a controller manager that sends JSON requests.
+
+`exchange` translates a request, and `requestbody` passes its body through JSON. `journal` works out
+who owns an object's fields, and `programs` restarts a manager after a crash.
+"""
 
 from __future__ import annotations
 

@@ -142,4 +142,6 @@ def _require_runtime():
     release = Path("/etc/os-release")
     if not (release.exists() and "ID=debian" in release.read_text().splitlines()):
         pytest.skip("a real node needs Debian's container runtime, but this system is not Debian")
-    unavailable("KCM_LITE_NODE_PROGRAMS is not set; run .ci/node-programs (see tests/README.md)")
+    unavailable(
+        "KCM_LITE_NODE_PROGRAMS is not set; run .ci/node-programs (see tests/fidelity/README.md)"
+    )

@@ -1,4 +1,7 @@
-"""Compare a run with upstream's, up to the first step that differs. tests/README has the rules."""
+"""Compare a run with upstream's, up to the first step that differs.
+
+tests/fidelity/README.md has the rules.
+"""
 
 import json
 from typing import NamedTuple
