@@ -82,15 +82,6 @@ def control_plane(tmp_path_factory):
         yield client
 
 
-@pytest.fixture(scope="module")
-def node(tmp_path_factory):
-    """A one-node cluster that the tests of a file share."""
-    from tests.support.node import real_node
-
-    with real_node(tmp_path_factory.mktemp("node")) as node:
-        yield node
-
-
 @pytest.fixture
 def free_port():
     """A port on 127.0.0.1 that is reserved for the test's server."""

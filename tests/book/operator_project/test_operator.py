@@ -13,13 +13,19 @@ from kcm_lite._workbook.cells import read_cells
 from kcm_lite.notebook._chapters import project
 from tests.book.running_cells.support import edition
 from tests.support import operator
-from tests.support.node import python_volumes
+from tests.support.node import python_volumes, real_node
 from tests.support.project import shell, unpack
 
 pytestmark = pytest.mark.slow
 
 WAIT, GENERATION = "--timeout=5m", "--output=jsonpath={.metadata.generation}"
 eventually = partial(operator.eventually, timeout=300, interval=0.5)
+
+
+@pytest.fixture
+def node(tmp_path_factory):
+    with real_node(tmp_path_factory.mktemp("node")) as node:
+        yield node
 
 
 def build(cells, scratch, edition=None):
