@@ -64,6 +64,13 @@ def pytest_collection_modifyitems(items):
     items.sort(key=lambda item: positions.get(item.path.parent, 0))
 
 
+def pytest_report_teststatus(report):
+    """Name a failed test in the line of dots, because the summary can be an hour away."""
+    if report.failed and report.when == "call":
+        return "failed", f"F({report.nodeid})", "FAILED"
+    return None
+
+
 def pytest_collection_finish():
     gc.freeze()  # later collections skip the modules and the test items
     if settings().derandomize:
