@@ -5,9 +5,11 @@ import asyncio
 import json
 import re
 from dataclasses import replace
+from importlib import import_module
 from itertools import pairwise
 
 import pytest
+import yaml
 
 from kcm_book.page_lists import HOUSE_PAGES
 from kcm_lite import Cluster, workload
@@ -199,17 +201,17 @@ RESULTS = {
     "feature-indexed-run": r"5 pods, .* 0-4\nyours: 0 pods",
     "operator-blog": r"blog +2 (?s:.*)blog +2/2(?s:.*)(blog-.* Running.*\n){2}",
     "operator-repair-steps": r"a handler queues default/blog(?s:.*)Deployment blog: replicas 2",
-    "reliable-update": r"^\d{3,} writes",
-    "reliable-autoscaler": r": 1\n",
-    "reliable-apply": r"^2 writes\n.*: 10\n",
+    "reliable-autoscaler": r"to 10\. .* it is 1\.",
+    "reliable-apply": r"is 10\.\nmy-operator .* f:selector f:template\nautoscaler .* f:replicas\n",
     "reliable-owners": r"image belongs to my-operator again, and the 10 replicas belong to autosc",
-    "reliable-silent": r"^(NAME.*\nblog\n){2}There is no message",
-    "reliable-reported": r"True +2 +RolledOut(?s:.*)False +2 +Invalid\n.*docs/a.html",
-    "reliable-restart": r"^2 pods were replaced",
-    "reliable-search": r" of \d+ faults(?s:.*)crash after write \d+ \(patch ConfigMap/blog\)",
-    "reliable-survives": r"^2 pods were replaced\nNo fault changed",
-    "reliable-leak": r"running, records left: 0\n.*restarting, records left: 1",
-    "reliable-cleans-up": r"running, .*: 0\n.*restarting, .*: 0\nNo fault changed",
+    "reliable-silent": r"^Before:\nNAME.*\nblog\n\nAfter:\nNAME.*\nblog\n$",
+    "reliable-reported": r"True +2 +RolledOut(?s:.*)False +2 +Invalid\n\n.*docs/a.html",
+    "reliable-restart": r"^no crash.*: 2\ncrash between.*: 0 \(wrong",
+    "reliable-search": r"(?s)2 of \d+ faults.*write 3 \(patch ConfigMap/blog.*result: error:4\n",
+    "reliable-survives": r"^no crash.*: 2\ncrash between.*: 2\nscaled up.*: 0\nNo fault changed",
+    "reliable-dns": r"running, records left: 0\n.*down, records left: 1",
+    "reliable-dns-finalizer": r"running, records left: 0\n.*down, records left: 0",
+    "reliable-cleans-up": r"^(.*, has a record\n){2}.*: gone, no record\nNo fault changed",
 }
 """What the text says about each experiment, as a pattern for its output or its plot's caption."""
 SOLVED_RESULTS = {
@@ -255,7 +257,7 @@ def test_the_solutions_pass(chapter):
     assert exercises or tagged(notebook, "book-version")
 
 
-@pytest.mark.parametrize(("chapter", "limit"), [(8, 200), (9, 350)])
+@pytest.mark.parametrize(("chapter", "limit"), [(8, 200), (9, 370)])
 def test_the_pages_about_the_operator_are_short(chapter, limit):
     assert sum(c.source.count("\n") + 1 for c in read_cells() if c.chapter == chapter) <= limit
 
@@ -359,6 +361,20 @@ def test_the_methods_that_the_text_lists_are_those_of_the_collapsed_class():
     for method in methods:
         del method.body[0]  # its docstring
     assert [*map(ast.unparse, ast.parse(listing).body)] == [*map(ast.unparse, methods)]
+
+
+def test_the_manifest_in_the_text_is_the_website_that_the_experiments_apply():
+    text = cell_source("8_write_an_operator", "operator-names-text")
+    (manifest,) = re.findall(r"```yaml\n(.*)```", text, re.DOTALL)
+    with package.loaded(EXPORTED):
+        example = import_module("my_manager.manifests").EXAMPLE
+    assert yaml.safe_load(manifest) == yaml.safe_load(example)
+
+
+def test_the_flag_for_a_real_cluster_is_that_of_the_first_terminal():
+    text = cell_source("7_run_your_manager", "closing-kubectl")
+    simulated, real = re.findall(r"--controllers='?([^'\s]+)", text)
+    assert real == simulated
 
 
 def test_the_table_of_features_has_their_headings_and_each_is_folded():

@@ -112,7 +112,7 @@ def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader,
     reader.open(9)
     # The build has made the whole search. One fault shows that it also works in a browser.
     reader.edit(
-        "reliable-search", "controllers=BUILT_IN,", 'controllers=BUILT_IN, replay="crash:2",'
+        "reliable-search-rig", "controllers=BUILT_IN,", 'controllers=BUILT_IN, replay="crash:2",'
     )
     assert "No fault changed the outcome (crashes: 1," in reader.cell("reliable-survives").run()
     project, output = download_project(reader, "reliable-download", tmp_path)
