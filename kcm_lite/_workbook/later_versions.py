@@ -2,8 +2,8 @@
 
 For example, a reader adds a line to the second of four versions of ``manage_job``. The result has
 new texts for the cells of the third and the fourth, in which that line is merged with whatever the
-book and the reader have changed there. If the fourth has rewritten the lines around it, that cell
-gets no new text, and the result has the reader's line for them to place.
+book and the reader have changed there. If the line could mean something else in the fourth, that
+cell gets no new text, and the result has the reader's line for them to place.
 
 The reader then rewords the line, and asks again. Merging from the book's text would add both
 wordings, so the merge starts from the earlier text of the edit that the later version has.
@@ -11,7 +11,6 @@ wordings, so the merge starts from the earlier text of the edit that the later v
 
 from __future__ import annotations
 
-import ast
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -21,7 +20,8 @@ from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.edits import Originals
 from kcm_lite._workbook.merge import changes_to, merge
 from kcm_lite._workbook.modules import Module, Statement, assemble, parse
-from kcm_lite._workbook.ordering import Function
+from kcm_lite._workbook.placement import keeps_places
+from kcm_lite._workbook.repeats import Edit, is_repeated
 
 
 @dataclass(frozen=True)
@@ -38,13 +38,17 @@ class Repetition:
 
     Attributes:
         versions: The cells with a later version, including those that already have the edits.
-        lacking: The versions that are downloaded, and that lack an edit.
+        lacking: The versions that are downloaded, and that lack the lines of an edit.
+        doubtful: Those of them in which the reader may have made the edit in other words.
+        outdated: Those of them that have an earlier text of the edit.
         texts: The new text of each cell that can take all of its edits.
         by_hand: The edits of the other cells.
     """
 
     versions: list[Cell] = field(default_factory=list)
     lacking: list[Statement] = field(default_factory=list)
+    doubtful: list[Statement] = field(default_factory=list)
+    outdated: list[Statement] = field(default_factory=list)
     texts: dict[Cell, str] = field(default_factory=dict)
     by_hand: list[ByHand] = field(default_factory=list)
 
@@ -88,8 +92,16 @@ def repeat(
             lines = list(unified_diff(start.split("\n"), mine.text.split("\n"), n=1, lineterm=""))
             shown = ["…" if line.startswith("@@") else line for line in lines[3:]]  # no headers
             edits[version] = ByHand(version, "\n".join(shown))
-            if version is downloaded:
-                result.lacking.append(version)
+            if version is not downloaded:
+                continue
+            result.lacking.append(version)
+            known = [Edit(texts[-1], start), Edit(texts[-1], mine.text)]
+            # An answer can be above the edited cell, and then hides that cell's text for certain.
+            is_later = cells.index(version.cell) > cells.index(edited)
+            if is_later and not merged[version] and _has_other_edits(originals, version, known):
+                result.doubtful.append(version)
+            elif start != texts[-1]:
+                result.outdated.append(version)
 
     for cell in cells:
         changes = {version: text for version, text in merged.items() if version.cell == cell}
@@ -127,12 +139,10 @@ def _merged(
 ) -> str | None:
     """Return a version with an edit, unless that would change an answer or rest on a guess."""
     text = None if version.cell.target else merge(start, mine, version.text)
-    if not text or _used_too_early(text) - _used_too_early(version.text) - _used_too_early(mine):
+    if not text or not keeps_places(mine, version.text, text):
         return None
-    if (_local_names(mine) - _local_names(text)) & _added_names(version.text, text):
-        return None  # this version has renamed or dropped the variable
-    if (_local_names(version.text) - _local_names(text)) & {name.id for name in _names_in(text)}:
-        return None  # the reader has, and this version has another use of it
+    if not keeps_places(start, text, version.text):  # the same, for the lines that it removes
+        return None
 
     # Lines that the reader has put in the same place can be another wording of this edit.
     base = originals.base_of(version) or module.replaced[version]
@@ -145,33 +155,14 @@ def _merged(
     return text
 
 
-def _names_in(text: str) -> list[ast.Name]:
-    return [node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.Name)]
-
-
-def _added_names(before: str, after: str) -> set[str]:
-    """Return the names in the lines that only the second text has."""
-    old = set(before.split("\n"))
-    lines = after.split("\n")
-    return {name.id for name in _names_in(after) if lines[name.lineno - 1] not in old}
-
-
-def _local_names(text: str) -> set[str]:
-    parameters = {node.arg for node in ast.walk(ast.parse(text)) if isinstance(node, ast.arg)}
-    return parameters | {name.id for name in _names_in(text) if isinstance(name.ctx, ast.Store)}
-
-
-def _used_too_early(text: str) -> set[str]:
-    """Return the variables that a function reads in a line above their first assignment."""
-    found = set()
-    for function in ast.walk(ast.parse(text)):
-        if isinstance(function, Function):
-            parts = list(ast.walk(function))
-            names = sorted((n for n in parts if isinstance(n, ast.Name)), key=lambda n: -n.lineno)
-            assigned = {n.id: n.lineno for n in names if isinstance(n.ctx, ast.Store)}
-            assigned |= {node.arg: 0 for node in parts if isinstance(node, ast.arg)}
-            found |= {name.id for name in names if name.lineno < assigned.get(name.id, 0)}
-    return found
+def _has_other_edits(originals: Originals, version: Statement, known: Sequence[Edit]) -> bool:
+    """Return whether the reader has changed a version, or what it uses, beyond some edits."""
+    for part in parse(version.cell):
+        if part.name in {version.name, *version.uses} and originals.is_edited(part):
+            base = originals.base_of(part)
+            if not (base and any(is_repeated(Edit(base.text, part.text), each) for each in known)):
+                return True
+    return False
 
 
 def _with_statements(cell: Cell, texts: dict[Statement, str]) -> str:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from difflib import SequenceMatcher, get_close_matches
+from keyword import iskeyword
 from typing import NamedTuple
 
 TOKEN = re.compile(r"\w+|\S")
@@ -55,7 +56,7 @@ def _has_lines(later: Edit, change: _Change, original: str) -> bool:
         if is_reworded and get_close_matches(line, set(lines) - set(_lines(original))):
             return False
     for line in change.added:
-        is_new = line in lines and line not in _lines(original)
+        is_new = line in lines and line not in _lines(original) and not iskeyword(line)
         if not is_new and not any(line in each.added for each in changes):
             return False
     return True

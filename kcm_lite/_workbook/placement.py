@@ -1,0 +1,149 @@
+"""Decide whether a merge has left each line where it means the same.
+
+A merge compares only text. For example, a reader adds a line at the end of a loop, and the book has
+rewritten that loop and added another. The merge puts the line at the end of the wrong one. This
+module therefore compares the place of each line with the place that it had before the merge.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Collection, Iterator
+from difflib import SequenceMatcher
+from typing import NamedTuple
+
+from kcm_lite._workbook.modules import Definition
+from kcm_lite._workbook.ordering import Function
+
+EXIT = re.compile(r"\s*(return|raise|continue|break|while True)\b")
+"""Matches a line that can keep the lines below it from running."""
+
+
+class _Block(NamedTuple):
+    """A function, a loop, a branch of a statement, or a bracket that spans several lines."""
+
+    header: str
+    lines: range
+    branch: str = ""
+
+
+class _Places:
+    """The places of a definition's lines, which are given by their index.
+
+    Attributes:
+        blocks: All blocks, outermost first.
+        variables: For each line, whether each of its local variables has a value by then.
+    """
+
+    def __init__(self, text: str) -> None:
+        self.lines = text.split("\n")
+        nodes = list(ast.walk(ast.parse(text)))
+        self.blocks = [block for node in nodes for block in self._blocks_of(node)]
+        self.variables: list[dict[str, str]] = [{} for _ in self.lines]
+        for function in (node for node in nodes if isinstance(node, Function)):
+            uses = list(_uses(function))
+            for name, index, _ in uses:
+                if assignments := [i for other, i, assigns in uses if assigns and other == name]:
+                    self.variables[index][name] = self._state(index, assignments)
+
+    def place(self, index: int, ignored: Collection[str] = ()) -> object:
+        """Return the blocks around a line, except those with some headers, and its variables."""
+        around = (b for b in self.blocks if index in b.lines and b.header not in ignored)
+        return [(block.header, block.branch) for block in around], self.variables[index]
+
+    def _state(self, index: int, assignments: Collection[int]) -> str:
+        above = [each for each in assignments if each < index]
+        for each in above:
+            if all(index in block.lines for block in self.blocks if each in block.lines):
+                return "assigned"
+        return "assigned in a branch" if above else "unassigned"
+
+    def _blocks_of(self, node: ast.AST) -> Iterator[_Block]:
+        if isinstance(node, Definition):  # its parameters are variables
+            yield _Block(node.name, self._with_comments(node.lineno - 1, node.body))
+        elif isinstance(getattr(node, "body", None), list) and not isinstance(node, ast.Module):
+            header = ast.unparse(node).partition("\n")[0]
+            for branch in "body", "orelse", "finalbody":
+                if body := getattr(node, branch, None):
+                    yield _Block(header, self._with_comments(body[0].lineno - 1, body), branch)
+        elif isinstance(node, ast.stmt | ast.expr) and node.end_lineno != node.lineno:
+            header = self.lines[node.lineno - 1].strip()
+            yield _Block(header, range(node.lineno, node.end_lineno or 0))
+
+    def _with_comments(self, first: int, body: list[ast.stmt]) -> range:
+        """Return the lines from one to the end of a body, with the comments in that body."""
+        comment = re.compile(rf" {{{body[0].col_offset},}}#|\s*$")
+        end = body[-1].end_lineno or 0
+        while first and comment.match(self.lines[first - 1]):
+            first -= 1
+        while end < len(self.lines) and comment.match(self.lines[end]):
+            end += 1
+        return range(first, end)
+
+
+def keeps_places(edited: str, current: str, merged: str) -> bool:
+    """Return whether each line of a merge has the place that it had in one of the two sides.
+
+    Args:
+        edited: The side with the edit.
+        current: The side that receives it.
+        merged: The result.
+    """
+    mine, theirs, result = map(_Places, (edited, current, merged))
+    in_mine = _origins(mine, result)
+    in_theirs = _origins(theirs, result)
+    # If the edit changes a condition, it is meant to apply to all lines under that condition.
+    changed = {each.header for each in theirs.blocks} ^ {each.header for each in result.blocks}
+    for index, line in enumerate(result.lines):
+        is_as_mine = index in in_mine and result.place(index) == mine.place(in_mine[index])
+        is_as_theirs = index in in_theirs and (
+            result.place(index, changed) == theirs.place(in_theirs[index], changed)
+        )
+        if line.strip() and not is_as_mine and not is_as_theirs:
+            return False
+    opcodes = SequenceMatcher(None, theirs.lines, result.lines, False).get_opcodes()
+    inserted = [first for tag, _, _, first, _ in opcodes if tag == "insert" and first in in_mine]
+    return all(_keeps_order(mine, result, in_mine, index) for index in inserted)
+
+
+def _keeps_order(mine: _Places, result: _Places, in_mine: dict[int, int], index: int) -> bool:
+    """Return whether an inserted line has passed no other line, and no early exit.
+
+    A new exit further up is fine, because it also skips the line that this one follows.
+    """
+    above, below = mine.lines[: in_mine[index]], mine.lines[in_mine[index] :]
+    now_above, now_below = result.lines[:index], result.lines[index:]
+    moved_down = (set(above) - set(below)) & (set(now_below) - set(now_above))
+    moved_up = (set(below) - set(above)) & (set(now_above) - set(now_below))
+    if moved_down or moved_up or _exits(now_above) < _exits(above):
+        return False
+    followed = max((i for i in in_mine if i < index and result.lines[i].strip()), default=-1)
+    return not _exits(now_above[followed + 1 :])
+
+
+def _exits(lines: list[str]) -> int:
+    return sum(bool(EXIT.match(line)) for line in lines)
+
+
+def _origins(side: _Places, result: _Places) -> dict[int, int]:
+    """Return the index that each line of the result has in one side, if it is there."""
+    matches = SequenceMatcher(None, side.lines, result.lines, False).get_matching_blocks()
+    return {new + i: old + i for old, new, length in matches for i in range(length)}
+
+
+def _uses(node: ast.AST, hidden: Collection[str] = ()) -> Iterator[tuple[str, int, bool]]:
+    """Yield each name, its line's index, and whether it is assigned there."""
+    # The variables of a comprehension or a lambda are not the function's.
+    own = [each.target for each in getattr(node, "generators", ())]
+    own += [node.args] if isinstance(node, ast.Lambda) else []
+    hidden = {*hidden, *(name for each in own for name, _, _ in _uses(each))}
+    match node:
+        case ast.Name(name, context) if name not in hidden:
+            yield name, node.lineno - 1, isinstance(context, ast.Store)
+        case ast.arg(name) | ast.ExceptHandler(name=str(name)) if name not in hidden:
+            yield name, node.lineno - 1, True
+        case ast.FunctionDef(name) | ast.AsyncFunctionDef(name):
+            yield name, node.lineno - 1, True
+    for child in ast.iter_child_nodes(node):
+        yield from _uses(child, hidden)
