@@ -195,6 +195,18 @@ def code_of(notebook: Json, chapter: int = 0) -> list[Cell]:
     return [Cell(chapter, cell.get("id", ""), source_of(cell), tags_of(cell)) for cell in cells]
 
 
+def headings_of(cells: Sequence[Json]) -> dict[str, str]:
+    """Return the heading above each code cell by its ID, which is empty in the introduction."""
+    found = {}
+    headings = [""]
+    for cell in cells:
+        if cell["cell_type"] == "code":
+            found[cell["id"]] = headings[-1].replace("`", "")
+        else:
+            headings += re.findall(r"^##+ (.+)", source_of(cell), re.MULTILINE)
+    return found
+
+
 def stamp_of(notebook: Json) -> str:
     """Return the stamp that names a notebook's edition."""
     ours = notebook.get("metadata", {}).get("kcm_lite", {})

@@ -19,6 +19,7 @@ from kcm_lite._workbook.edits import (
     rearranged_cells,
     unused_definitions,
 )
+from kcm_lite._workbook.later_versions import repeat
 from kcm_lite._workbook.modules import answer_in, assemble
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import (
@@ -183,21 +184,32 @@ def _print_edits(workbook: Workbook) -> None:
         names.append(f"  {cell.filename} in {cell.module}.py ({change})")
     heading = "Edited cells:" if names else "No cell is edited, so this is the book's code."
     print(heading, *names, sep="\n")
-    lost = lost_edits(book, cells)
-    for edited_cell in dict.fromkeys(old.cell for old, _ in lost):
-        for old, new in lost:
-            if old.cell == edited_cell:
-                _warn(
-                    f"your edit to {old.name} in {old.cell.filename} is not in the package, "
-                    f"because {new.cell.filename} replaces that definition."
-                )
-        offer_repeat(edited_cell)
+    _print_lost_edits(book, cells)
     for warning in unused_definitions(book, cells):
         _warn(warning)
     for warning in blanks.check_answers(cells, toolkit.folder_of(workbook.edition)):
         _warn(warning)
     for name, cell in _extra_libraries(cells).items():
         _warn(f"{cell.filename} imports {name}. Add its package to your project's dependencies.")
+
+
+def _print_lost_edits(book: Sequence[Cell], cells: Sequence[Cell]) -> None:
+    lost = lost_edits(book, cells)
+    for cell in dict.fromkeys(old.cell for old, _ in lost):
+        doubtful = {(each.cell, each.name) for each in repeat(book, cells, cell).doubtful}
+        is_certain = False
+        for old, new in (pair for pair in lost if pair[0].cell == cell):
+            subject = f"{old.name} in {place_of(cell)}"
+            if (new.cell, new.name) in doubtful:
+                version = f"your other version, from {place_of(new.cell)}"
+                print(_fill(f"You have edited {subject}. The package has {version}."))
+            else:
+                is_certain = True
+                _warn(
+                    f"your edit to {subject} is not in the package, "
+                    f"because {place_of(new.cell)} replaces that definition."
+                )
+        offer_repeat(cell, is_certain)
 
 
 def _extra_libraries(cells: Sequence[Cell]) -> dict[str, Cell]:
@@ -273,15 +285,22 @@ def _offer_in_jupyter(path: Path) -> None:
         display(DownloadLink(path))
 
 
-def _offer_repeat_in_jupyter(cell: Cell) -> None:
-    print(_fill(f"To see how to repeat that edit, run {cell.filename} again."))
+def _offer_repeat_in_jupyter(cell: Cell, is_certain: bool) -> None:
+    if is_certain:
+        print(_fill(f"To see how to repeat that edit, run your cell in {place_of(cell)} again."))
+
+
+def _place_in_jupyter(cell: Cell) -> str:
+    return reader_folder().place_of(cell)
 
 
 reader_workbook: Callable[[Sequence[int], bool], Workbook] = _workbook_in_jupyter
 """Returns the reader's cells, for a download of some chapters. The static site replaces it."""
 reader_notebooks: Callable[[], dict[str, bytes]] = _notebooks_in_jupyter
 """Returns the files of the reader's folder of notebooks. The static site replaces it."""
-offer_repeat: Callable[[Cell], None] = _offer_repeat_in_jupyter
-"""Lets the reader repeat a cell's edits in later versions. The static site replaces it."""
+offer_repeat: Callable[[Cell, bool], None] = _offer_repeat_in_jupyter
+"""Lets the reader repeat a cell's edits, which may be missing. The static site replaces it."""
+place_of: Callable[[Cell], str] = _place_in_jupyter
+"""Says where the reader finds a cell. The static site replaces it."""
 offer: Callable[[Path], None] = _offer_in_jupyter
 """Lets the reader save a file. The static site replaces it."""

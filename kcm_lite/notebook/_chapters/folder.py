@@ -17,6 +17,7 @@ from kcm_lite._workbook.cells import (
     book_notebook,
     chapters_up_to,
     find_notebook,
+    headings_of,
     is_chapter,
     unknown_chapters,
 )
@@ -61,6 +62,12 @@ class Folder:
         """Return a chapter as it is saved now. The book supplies one that the folder lacks."""
         path = self.find(chapter) or book_notebook(chapter)
         return read_notebook(path, chapter) if path.exists() else _stand_in(chapter)
+
+    def place_of(self, cell: Cell) -> str:
+        """Return a cell's notebook and section, because Jupyter does not show its ID."""
+        notebook = self._read(cell.chapter, is_needed=False)
+        heading = headings_of(notebook.reading.cells).get(cell.id)
+        return f"{notebook.path.name} (section “{heading}”)" if heading else notebook.path.name
 
     def for_run(self, page: Page, position: str) -> Workbook:
         """Return the workbook on which a cell of the open chapter runs."""

@@ -298,15 +298,15 @@ class Chapter:
             book = [*workbook.book, *(each for each in self._at_start if each.id not in in_book)]
             earlier = [each.source for each in self._at_start if each.id == cell.id]
             earlier += sorted(self._texts_that_ran[cell.id])
-            pasting.offer_paste(book, cells, cells[index], earlier, self._notebook_with)
+            pasting.offer_paste(book, cells, cells[index], earlier, self.folder, self._has_cell)
 
-    def _notebook_with(self, cell: Cell) -> str:
+    def _has_cell(self, cell: Cell) -> bool:
         """The folder can lack the cell's chapter, or have it in another edition."""
         path = self.folder.find(cell.chapter)
         is_open = cell.chapter == self.page.chapter
         cells = self.page.cells if is_open else self.folder.read(cell.chapter).cells
         has_cell = any((each.id, each.source) == (cell.id, cell.source) for each in cells)
-        return path.name if path and has_cell else ""
+        return bool(path) and has_cell
 
 
 opened: Chapter | None = None

@@ -40,10 +40,11 @@ def test_an_early_example_still_gives_the_early_result(chapter):
 
 def test_an_edit_applies_until_its_definition_is_replaced(chapter):
     notice = chapter.run(chapter.edit("naive", "1", "5"))
-    assert "batch is not in the download, which has <chapter 1, cell better>" in notice
+    assert "batch is not in the download" in notice and "search for: return 2\n" in notice
     assert "by hand:\n def batch():\n-    return 1\n+    return 5" in notice
     assert [chapter.run("early"), chapter.run("late")] == ["early 5\n", "late 2\n"]
     assert "not in the download" not in chapter.run(chapter.edit("better", "2", "7"))
+    assert "not in the download" not in chapter.run("naive"), "7 may be the reader's words for 5"
     chapter.run("setup-1")
     assert [chapter.run("early"), chapter.run("late")] == ["early 5\n", "late 7\n"]
 
@@ -57,6 +58,11 @@ def test_one_paste_repeats_an_edit_also_after_it_has_changed(chapter):
         )
         assert "not in the download" not in chapter.run("naive")
     assert "def batch():\n    print(3 < 4)\n    return 2\n" in chapter.download("pods")[1]
+
+    notice = chapter.run(chapter.edit("naive", "\n    print(3 < 4)", ""))
+    assert "still has your earlier edit to batch" in notice and "To remove that edit" in notice
+    assert "not in the download" not in notice and "3 &lt; 4" not in notice
+    assert "-webkit-user-select: all; user-select: all" in notice
 
 
 @pytest.mark.parametrize(
@@ -191,4 +197,4 @@ def test_edits_are_reported_in_a_clone_where_saving_overwrites_the_book(
     download.download_manager(tmp_path)
     output = " ".join(capsys.readouterr().out.split())
     assert "<chapter 3, cell deletion-rank> in pods.py" in output
-    assert f"not in the package, because {new.cell.filename} replaces" in output
+    assert f"not in the package, because {new.cell.chapter}_" in output

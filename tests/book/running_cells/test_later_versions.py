@@ -2,17 +2,19 @@
 
 import ast
 import random
+import re
 from collections import Counter
 from dataclasses import replace
 
 import pytest
 
-from kcm_lite._workbook.cells import read_cells
+from kcm_lite._workbook.cells import FOLDER, book_notebook, read_cells
 from kcm_lite._workbook.edits import header, lost_edits, replacements, with_drafts
 from kcm_lite._workbook.later_versions import repeat
 from kcm_lite._workbook.marks import replaced_text
 from kcm_lite._workbook.modules import assemble
-from kcm_lite.notebook._chapters import toolkit, trial
+from kcm_lite.notebook._chapters import library, pasting, toolkit, trial
+from kcm_lite.notebook._chapters.folder import Folder
 from tests.book.running_cells.answers import book_answer
 from tests.book.running_cells.on_site import run
 from tests.book.running_cells.support import exported
@@ -151,6 +153,13 @@ def test_deleting_a_line_that_the_later_version_has_reworded_needs_the_readers_h
     assert not lost_edits(SMALL, with_drafts(cells, {"b": SECOND.replace("y = g(20, a)", "")}))
 
 
+def test_a_return_elsewhere_in_the_later_version_is_not_taken_for_the_readers():
+    book = [SMALL[0], exported("b", FIRST.replace("x = 1", "if a:\n        return\n    x = 1"))]
+    cells = with_drafts(book, {"a": FIRST.replace("z = 3", "z = 3\n    return")})
+    assert lost_edits(book, cells)
+    assert repeated(book, cells, "a")[0][1].source.endswith("z = 3\n    return\n    return x")
+
+
 def test_an_answer_is_named_as_the_downloaded_version_and_is_never_changed():
     edit = TEXTS["first-count"].replace("async def count_pods", "# MINE\nasync def count_pods")
     answer = book_answer(4)
@@ -178,6 +187,46 @@ def test_the_site_gets_ordinary_drafts():
         "code": TEXTS["track-again"].replace(ACTIVE, f"{ACTIVE}    print(len(active))\n"),
         "base": TEXTS["track-again"],
     }
+
+
+def test_a_download_warns_only_if_the_edit_cannot_be_there_in_other_words(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(library, "build", bytes)
+    first = TEXTS["first-replica-set-sync"].replace("pods[desired:]", "pods[desired:][:1]")
+    drafts = {"first-replica-set-sync": first}
+    output = run("closing-download", **drafts)
+    assert "Warning: your edit to manage_replicas" in output["text"] and output["certain"]
+    drafts["manage-replicas"] = TEXTS["manage-replicas"].replace("[:count]", "[:1]")
+    output = run("closing-download", **drafts)
+    assert "Warning" not in output["text"] and not output["certain"]
+    assert "your other version, from <chapter 3, cell manage-replicas>" in " ".join(
+        output["text"].split()
+    )
+
+
+@pytest.mark.parametrize(
+    ("own", "is_doubtful"),
+    [(SECOND, False), (logged(SECOND, "a"), False), (SECOND.replace("20", "5 * 10"), True)],
+    ids=["unedited", "only a part of this edit", "other words"],
+)
+def test_a_conflict_is_doubtful_if_the_download_has_other_edits(own, is_doubtful):
+    cells = with_drafts(SMALL[:2], {"a": logged(FIRST, "a").replace("20", "50"), "b": own})
+    result = repeat(SMALL, cells, cells[0])
+    assert result.lacking and bool(result.doubtful) == is_doubtful
+
+
+def test_jupyter_names_the_section_and_a_line_that_only_that_cell_has(capsys):
+    edit = TEXTS["first-job-sync"].replace(ACTIVE, f"{ACTIVE}    print(active)\n")
+    cells = with_drafts(BOOK, {"first-job-sync": edit})
+    (edited,) = (cell for cell in cells if cell.id == "first-job-sync")
+    pasting.offer_paste(BOOK, cells, edited, [], Folder(FOLDER), lambda cell: True)
+    output = capsys.readouterr().out
+    heading = re.search("manage_job in 4_job.ipynb \\(section “(.+)”", output)[1]
+    assert f"## {heading}" in book_notebook(4).read_text() and "<chapter" not in output
+    line = re.search("search for: (.+)", output)[1]
+    assert [cell.id for cell in BOOK if cell.chapter == 4 and line in cell.source] == [
+        "track-again"
+    ]
 
 
 def test_the_site_names_the_cell_that_does_not_load():

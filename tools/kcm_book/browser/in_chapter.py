@@ -57,7 +57,8 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
             An item with ``groups`` has the verdicts of the rules, and ``uses`` names an earlier
             example on which the run depends. ``starter`` is the text for a feature's cell.
             ``repeated`` is the result of `repeating.repeated`, and ``lost`` is a cell whose edit a
-            download lacks. ``obstacle`` says that an edit does not fit the current edition.
+            download lacks, or may lack unless that is ``certain``.
+            ``obstacle`` says that an edit does not fit the current edition.
     """
     asked, output = json.loads(request), in_cell.Output(send)
     drafts = Drafts(book(), asked["drafts"], asked.get("bases", {}), asked.get("editions", {}))
@@ -203,7 +204,9 @@ def _on_site(
     reader_notebooks = download.reader_notebooks
     download.reader_notebooks = notebooks
     offer_repeat = download.offer_repeat
-    download.offer_repeat = lambda cell: output.emit(lost=cell.id)
+    download.offer_repeat = lambda cell, is_certain: output.emit(lost=cell.id, certain=is_certain)
+    place_of = download.place_of
+    download.place_of = lambda cell: cell.filename  # the page turns it into a link
     rules.record = record
     rules_renderer = rules.renderer
     rules.renderer = show_failure
@@ -216,6 +219,7 @@ def _on_site(
     finally:
         download.reader_notebooks = reader_notebooks
         download.offer_repeat = offer_repeat
+        download.place_of = place_of
         rules.record = None
         rules.renderer = rules_renderer
         figures.renderer, steps.renderer, download.reader_workbook, download.offer = before

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import json
-import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from pathlib import Path
 
 from kcm_book.pages import checks
-from kcm_lite._workbook.cells import CHAPTERS, Cell, book_notebook, find_notebook
+from kcm_lite._workbook.cells import CHAPTERS, Cell, book_notebook, find_notebook, headings_of
 from kcm_lite._workbook.modules import Definition, parse
 
 
@@ -53,9 +52,5 @@ def _sections(book: Path) -> Iterator[tuple[str, str]]:
     """Yield the ID of each code cell, and the heading above it."""
     for chapter in CHAPTERS:
         path = find_notebook(book, chapter) or book_notebook(chapter)
-        headings = ["Introduction"]
-        for cell in json.loads(path.read_bytes())["cells"]:
-            if cell["cell_type"] == "code":
-                yield cell["id"], headings[-1].replace("`", "")
-            else:
-                headings += re.findall(r"^##+ (.+)", "".join(cell["source"]), re.MULTILINE)
+        for cell_id, heading in headings_of(json.loads(path.read_bytes())["cells"]).items():
+            yield cell_id, heading or "Introduction"
