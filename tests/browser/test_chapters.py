@@ -120,7 +120,7 @@ def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader,
     assert (project / "my_manager/desired.py").read_text() == toolkit.sources()["desired"]
     assert "Warning" not in output
     assert "chapter 3, “Slow start”" in output and re.search(
-        r"chapter 8, “.*” in manifests\.py", output
+        r"Write an operator, “.*” in manifests\.py", output
     )
     assert ONE_TOO_FEW[1] in (project / "my_manager/pods.py").read_text()
     assert 'SUPPORTED.add("suspend")' in (project / "my_manager/job.py").read_text()
@@ -326,11 +326,8 @@ def test_one_button_takes_an_edit_to_the_download_and_one_undoes_it(reader, tmp_
     reader.edit("job-waits", "'old'", "'new'")
     press("Repeat in later versions", "new")
 
-    reader.edit(
-        "first-job-sync",
-        "start_pods(controller, job, desired - ",
-        "start_pods(controller, job, 9 - ",
-    )
+    reader.open(3)
+    reader.edit("first-replica-set-sync", "pods[desired:]", "pods[desired:][:1]")
     reader.open(7)
     download = reader.cell("closing-download")
     wheel, output = download.download(tmp_path)
@@ -338,10 +335,21 @@ def test_one_button_takes_an_edit_to_the_download_and_one_undoes_it(reader, tmp_
     assert output.count("Warning") == 1
     download.button("Repeat in later versions").click()
     download.notice.filter(has_text="by hand").get_by_role("link").first.click()
-    note = reader.cell("track-again").root.locator(".kcm-by-hand pre")
-    expect(note).to_contain_text("+        await start_pods(controller, job, 9 - ")
+    note = reader.cell("manage-replicas").root.locator(".kcm-by-hand pre")
+    expect(note).to_contain_text("+        surplus = pods[desired:][:1]")
     expect(note).to_be_in_viewport()
     assert reader.page.evaluate("document.documentElement.scrollWidth") <= 380
+    reader.edit("manage-replicas", "[:count]", "[:1]")
+    expect(reader.cell("first-replica-set-sync").root.locator(".kcm-repeat")).to_be_hidden()
+
+    reader.open(4)
+    cell.button("Reset").click()
+    expect(cell.notice.filter(has_text="is still in")).to_be_visible()
+    press("Undo the repeat", "")
+    reader.open(7)
+    wheel, output = download.download(tmp_path)
+    assert "print(" not in zipfile.Path(wheel, "my_manager/job.py").read_text()
+    assert "Warning" not in output and download.button("Repeat in later versions").count() == 0
 
 
 @pytest.mark.parametrize("chapter", chosen(range(1, len(NOTEBOOKS) + 1), usual=[5, 7]))

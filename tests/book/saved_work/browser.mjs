@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { createInterface } from "node:readline";
+import { Repeats } from "../../../tools/kcm_book/web/chapter/repeats.mjs";
 import { Editions } from "../../../tools/kcm_book/web/work/editions.mjs";
 import { loadEdits, notesOf } from "../../../tools/kcm_book/web/work/load.mjs";
 import { Run } from "../../../tools/kcm_book/web/work/run.mjs";
@@ -83,6 +84,14 @@ const calls = {
   load: (found) => loadEdits(work, editions, JSON.parse(found)),
   undo_load: () => work.undoLoad(),
   remember: (outcome) => new Verdicts(work).remember(outcome, work.draftsInUse()),
+  repeated_texts: (id) => new Repeats(work).recordOf(id).texts,
+  repeat: (id, answer) => new Repeats(work).apply(id, answer),
+  undo_repeat: (id) => new Repeats(work).undo(id),
+  repeat_notice(id, lastVersions) {
+    const repeats = new Repeats(work);
+    return repeats.notice(id, repeats.missing(id, lastVersions, work.draftsInUse()));
+  },
+  with_places: (text) => work.withPlaces(text),
   verdict: (name) => new Verdicts(work).of([name]).get(name),
 };
 

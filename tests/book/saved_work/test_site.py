@@ -26,7 +26,7 @@ from tests.book.running_cells.support import (
     tried_editions,
 )
 from tests.book.saved_work.released import SAVED_WORK, STORAGE
-from tests.book.saved_work.site import Site, faults_in, started_site
+from tests.book.saved_work.site import faults_in
 from tests.book.saved_work.support import (
     CELLS,
     MINE,
@@ -44,18 +44,6 @@ from tests.support.trials import trials
 
 pytestmark = pytest.mark.slow
 each_release = pytest.mark.parametrize("edition", tried_editions(), ids=lambda e: e.release)
-
-
-@pytest.fixture(scope="module")
-def node(tmp_path_factory):
-    with started_site(tmp_path_factory.mktemp("site") / "notebooks") as started:
-        yield started
-
-
-@pytest.fixture
-def site(node):
-    node.clear()
-    return Site(node.process)
 
 
 @pytest.mark.parametrize("path", SAVED_WORK, ids=lambda path: f"{path.parent.name}/{path.stem}")

@@ -19,8 +19,9 @@ def repeated(
 
     Returns:
         ``versions`` has the IDs of all cells with a later version, and ``drafts`` has the new
-        drafts by ID. ``byHand`` lists the other cells that lack an edit, each with the ``name`` of
-        the definition, the reader's ``lines``, and whether that version ``isDownloaded``.
+        drafts by ID. ``before`` has the texts that they replace. ``byHand`` lists the other cells
+        that lack an edit, each with the ``name`` of the definition, the reader's ``lines``, whether
+        that version ``isDownloaded``, and whether it ``isDoubtful`` that it lacks them.
         ``error`` is set if the result does not load.
 
     Raises:
@@ -42,12 +43,14 @@ def repeated(
     return {
         "versions": [cell.id for cell in result.versions],
         "drafts": {each: {"code": code, "base": bases[each]} for each, code in new.items()},
+        "before": {cell.id: cell.source[len(header(cell)) :] for cell in result.texts},
         "byHand": [
             {
                 "id": each.version.cell.id,
                 "name": each.version.name,
                 "lines": each.lines,
                 "isDownloaded": each.version in result.lacking,
+                "isDoubtful": each.version in result.doubtful,
             }
             for each in result.by_hand
         ],

@@ -7,8 +7,7 @@ import { offerBookVersions, showVerdict } from "./feedback.mjs";
 import { sectionLink, withLinks } from "./links.mjs";
 import { saveFile, showSteps, showWidget } from "./outputs.mjs";
 import { Cell, verdicts, work } from "./page.mjs";
-import { drawNote, RepeatNotice } from "./repeat.mjs";
-import { warningAbout } from "./replaced.mjs";
+import { drawNote, RepeatNotice, repeats } from "./repeat.mjs";
 
 /**
  * @import { Draft } from "../work/store.mjs"
@@ -59,15 +58,18 @@ export class ChapterCell extends Cell {
   /**
    * Shows which edits miss the download, and the lines that this cell needs by hand.
    * @param {Map<string, Draft>} drafts Those in use.
-   * @param {ReturnType<typeof import("./repeat.mjs").notesByHand>} notes
+   * @param {ReturnType<typeof repeats.notes>} notes
    */
   showRepeats(drafts, notes) {
-    const isPackage = work.entryOf(this.id)?.kind === "package";
-    const warning = isPackage ? warningAbout(this.id, this.about.lastVersions, drafts) : "";
-    if (!this.#repeats.size && (warning || RepeatNotice.hasRecord(this.id))) this.notice.after(this.#addRepeat(this.id));
-    for (const [id, notice] of this.#repeats) {
-      if (id === this.id) notice.draw(warning);
-      else notice.draw(`This download lacks your edit in ${work.filenameOf(id)}.`, "To get the result, choose Download again.");
+    if (work.entryOf(this.id)?.kind === "package") {
+      const notice = repeats.notice(this.id, repeats.missing(this.id, this.about.lastVersions, drafts));
+      if (notice.text && !this.#repeats.size) this.notice.after(this.#addRepeat(this.id));
+      this.#repeats.get(this.id)?.draw(notice);
+    } else {
+      for (const [id, view] of this.#repeats) {
+        const words = { warning: `This download lacks your edit in ${work.filenameOf(id)}.`, nextStep: "To get the result, choose Download again." };
+        view.draw(repeats.notice(id, repeats.missing(id, {}, drafts), words));
+      }
     }
 
     const own = notes.filter(({ id }) => id === this.id);
@@ -182,14 +184,19 @@ export class ChapterCell extends Cell {
     this.#run?.record(item);
     if (item.uses || item.groups || item.obstacle) return;
     if (item.merged) this.#takeMerged(item.merged);
-    // A repeat clears the result, but its report has to stay.
-    else if (item.lost) this.result.parentElement?.append(this.#addRepeat(item.lost));
+    else if (item.lost) this.#offerRepeat(item.lost, item.certain);
     else if (item.warning) this.result.append(element("p", "kcm-notice", ...withLinks(item.warning)));
     else if (item.section) this.result.append(element("p", "", "See ", sectionLink(item.section, item.href), "."));
     else if (item.steps) showSteps(this.result, item.steps);
     else if (item.controls) showWidget(this.result, item, (choices) => this.message(choices));
     else if (item.file) saveFile(this.result, item);
     else super.show(item);
+  }
+
+  /** @param {string} id @param {boolean} isCertain Python cannot tell an earlier wording from a merge by hand, but the record can. */
+  #offerRepeat(id, isCertain) {
+    if (!isCertain && !repeats.missing(id, {}, work.draftsInUse()).some((edit) => edit.isCertain)) return;
+    this.result.parentElement?.append(this.#addRepeat(id)); // a repeat clears the result, but its report has to stay
   }
 
   /** @param {Record<string, Draft>} merged */

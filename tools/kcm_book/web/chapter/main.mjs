@@ -5,7 +5,7 @@ import { edits } from "./drafts.mjs";
 import { FeatureCell } from "./feature.mjs";
 import { link } from "./links.mjs";
 import { verdicts, work } from "./page.mjs";
-import { notesByHand } from "./repeat.mjs";
+import { repeats } from "./repeat.mjs";
 import { WidgetCell } from "./widget.mjs";
 
 /** @import { Entry } from "../work/work.mjs" */
@@ -23,7 +23,7 @@ document.addEventListener("kcm-drafts", () => {
   const start = first ? work.positionOf(first.id) : Infinity;
   const remembered = verdicts.of([...cells.keys()]);
   const drafts = work.draftsInUse();
-  const notes = notesByHand();
+  const notes = repeats.notes().filter(({ isClosed }) => !isClosed);
   for (const [id, cell] of cells) {
     cell.showRepeats(drafts, notes);
     cell.root.classList.toggle("kcm-affected", work.positionOf(id) >= start);

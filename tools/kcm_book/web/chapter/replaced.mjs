@@ -1,9 +1,11 @@
 // Finds the edits that the download lacks. It compares lines, because Python may not have loaded.
 import { changedDefinitions, definitionsIn } from "../work/definitions.mjs";
 import { isExported } from "../work/work.mjs";
-import { work } from "./page.mjs";
 
-/** @import { Draft } from "../work/store.mjs" */
+/**
+ * @import { Draft } from "../work/store.mjs"
+ * @import { Work } from "../work/work.mjs"
+ */
 
 /** Returns how many more times a text has each line than an earlier text. @param {string} before @param {string} after */
 function lineChanges(before, after) {
@@ -28,23 +30,37 @@ function hasEdit(name, draft, later) {
 }
 
 /**
- * Returns the notice for an edited cell, which is empty if the download has its edits.
+ * Returns whether a later cell has only changes that some texts of an earlier cell have too.
+ * Any other change could be the same edit in other words.
+ * @param {Draft} later @param {Draft} draft @param {string[]} texts
+ */
+function hasOnlyRepeats(later, { base = "" }, texts) {
+  const known = new Set(texts.flatMap((text) => [...lineChanges(base, text).keys()]));
+  const changed = [...lineChanges(later.base ?? "", later.code).keys()];
+  return changed.length > 0 && changed.every((line) => known.has(line)); // it is empty if lines have only moved
+}
+
+/**
+ * Returns each edited definition of a cell whose lines the download lacks, with the cell that replaces it.
+ * @param {Work} work
  * @param {string} id
  * @param {Record<string, string>} lastVersions The book's last cell for each name that it replaces.
  * @param {Map<string, Draft>} drafts Those in use.
+ * @param {string[]} earlier The texts of the cell that the reader has repeated.
  */
-export function warningAbout(id, lastVersions, drafts) {
+export function missingEdits(work, id, lastVersions, drafts, earlier) {
   const draft = drafts.get(id);
-  if (!draft) return "";
+  if (!draft) return [];
   const later = work.index.slice(work.positionOf(id) + 1).filter(isExported);
-  const sentences = [];
+  const missing = [];
   for (const name of changedDefinitions(draft).filter((each) => definitionsIn(draft.code).has(each))) {
     // An answer or a feature can replace the book's last version.
     const versions = later.filter((cell) => cell.id === lastVersions[name] || definitionsIn(drafts.get(cell.id)?.code ?? "").has(name));
     const downloaded = versions.find(({ kind }) => kind === "blank") ?? versions.at(-1);
-    if (downloaded && !hasEdit(name, draft, drafts.get(downloaded.id))) {
-      sentences.push(`Your edit to ${name} is not in the download, which has the version in ${work.filenameOf(downloaded.id)}.`);
-    }
+    const theirs = downloaded && drafts.get(downloaded.id);
+    if (!downloaded || hasEdit(name, draft, theirs)) continue;
+    const isCertain = !theirs || theirs.code === theirs.base || hasOnlyRepeats(theirs, draft, [draft.code, ...earlier]);
+    missing.push({ name, id: downloaded.id, isCertain });
   }
-  return sentences.join(" ");
+  return missing;
 }

@@ -71,8 +71,12 @@ export class Work {
   titleOf(id, draft = this.store.read(this.keyOf(id))) {
     const chapter = draft?.note?.chapter ?? this.entryOf(id)?.number;
     const name = this.nameOf(id, draft);
-    if (!chapter) return name;
-    return `${name} (${chapter > NUMBERED_CHAPTERS ? this.book.titles[chapter - 1] : `chapter ${chapter}`})`;
+    return chapter ? `${name} (${this.#pageName(chapter)})` : name;
+  }
+
+  /** Names a page as the sidebar does. @param {number} chapter */
+  #pageName(chapter) {
+    return chapter > NUMBERED_CHAPTERS ? this.book.titles[chapter - 1] : `chapter ${chapter}`;
   }
 
   /** Returns what Python calls a cell. @param {string} id */
@@ -84,7 +88,7 @@ export class Work {
   withPlaces(text) {
     return text.replace(/<(chapter \d+, cell ([\w-]+))>/g, (_, name, id) => {
       const start = this.index.slice(0, this.positionOf(id) + 1).findLast((entry) => entry.id in this.book.sections);
-      return start ? `chapter ${this.entryOf(id)?.number}, “${this.book.sections[start.id]}”` : name;
+      return start ? `${this.#pageName(this.index[this.positionOf(id)].number)}, “${this.book.sections[start.id]}”` : name;
     });
   }
 
