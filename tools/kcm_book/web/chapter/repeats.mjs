@@ -112,7 +112,7 @@ export class Repeats {
     const hasChanged = record.texts.length > 0 && code !== undefined && code !== record.texts[0];
     const sentences = download ? [download.warning] : missing.map((edit) => (edit.isCertain
       ? `Your edit to ${edit.name} is not in the download, which has the version in ${this.#list([edit.id])}.`
-      : `The download has the ${edit.name} in ${this.#list([edit.id])}, which you have edited in other ways.`));
+      : `Compare your edit to ${edit.name} with the download, which has the version in ${this.#list([edit.id])}, with other edits of yours.`));
     if (hasChanged && !sentences.length) sentences.push("You have changed this cell since you repeated its edit.");
     const canRepeat = sentences.length > 0;
     if (canUndo) sentences.push(`An edit that you repeated is still in ${this.#list(holders)}.`);
