@@ -14,7 +14,7 @@ from types import CodeType
 import pytest
 
 from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.edits import replacements, with_drafts
+from kcm_lite._workbook.edits import with_drafts
 from kcm_lite._workbook.later_versions import repeat
 from kcm_lite._workbook.merge import merge
 from kcm_lite._workbook.modules import assemble, parse
@@ -106,9 +106,10 @@ def insertions(definition, rng):
 def test_a_line_at_any_place_of_any_replaced_definition_is_never_misplaced():
     rng = random.Random(1)
     counts = Counter()
-    for old, _ in replacements(BOOK):
+    modules = assemble(BOOK)
+    for old in (each for module in modules.values() for each in module.replaced.values()):
         book = [cell for cell in BOOK if cell.module == old.cell.module]
-        later = assemble(book)[old.cell.module].later_versions(old)
+        later = modules[old.cell.module].later_versions(old)
         for mine, variable in insertions(old, rng):
             merges = [merge(old.text, mine, version.text) for version in later]
             is_risky = any(text and is_misplaced(mine, text, variable) for text in merges)
