@@ -10,7 +10,8 @@ a line to ``manage_job`` in chapter 4:
    cells above it, and `package` imports them. In Jupyter, `kernel` does this before each cell.
 3. A later cell replaces ``manage_job``. ``_workbook/edits.py`` finds the version that is
    downloaded. If the reader asks, ``_workbook/later_versions.py`` merges their line into it, as
-   another ordinary edit.
+   another ordinary edit, unless ``_workbook/placement.py`` finds that it could mean something else
+   there.
 4. The download assembles all cells. ``_workbook/ordering.py`` moves only the book's statements into
    reading order.
 
