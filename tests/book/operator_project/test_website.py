@@ -6,6 +6,7 @@ import secrets
 import textwrap
 import threading
 from contextlib import closing
+from itertools import cycle
 from types import SimpleNamespace
 
 import pytest
@@ -277,6 +278,67 @@ def test_a_message_that_differs_each_time_does_not_bypass_the_backoff(reader, sa
     before, first = len(sandbox.requests), ready(reader, sandbox)["message"]
     sandbox.run_for(600)
     assert len(sandbox.requests) - before < 20 and ready(reader, sandbox)["message"] != first
+
+
+def start_failing(reader, sandbox, next_failure):
+    """Sync with an error for each reason that the function returns, or with none for None."""
+
+    async def sync(controller, key):
+        async with reader.reporting(controller, controller.cache[key], reader.website_status):
+            reason = next_failure()
+            if reason == "SyncFailed":
+                raise ConnectionError
+            if reason:
+                raise reader.APIError({"reason": reason, "message": "no"})
+
+    sandbox.apply(reader.CRD)
+    sandbox.apply(reader.EXAMPLE)
+    start(reader, sandbox, "Website", sync, "Deployment")
+
+
+def status_writes(sandbox):
+    return sum(request.path.endswith("/status") for request in sandbox.requests)
+
+
+@pytest.mark.parametrize(
+    "reasons",
+    [
+        ["SyncFailed", "Forbidden"],
+        ["SyncFailed", "Forbidden", "Invalid"],
+        ["Forbidden", "Conflict", "Invalid"],
+        [f"Reason{number}" for number in range(100)],
+    ],
+    ids=["two", "three", "conflict", "always new"],
+)
+def test_no_sequence_of_errors_bypasses_the_backoff(reader, sandbox, reasons):
+    start_failing(reader, sandbox, cycle(reasons).__next__)
+    assert status_writes(sandbox) <= 3
+    sandbox.run_for(600)
+    assert status_writes(sandbox) <= 10
+
+
+@pytest.mark.parametrize("reasons", [["Forbidden", None], ["Forbidden", "Invalid", None]])
+def test_errors_between_successes_do_not_cause_a_hot_loop(reader, sandbox, reasons):
+    start_failing(reader, sandbox, cycle(reasons).__next__)
+    assert status_writes(sandbox) <= 6
+
+
+def test_a_new_reason_does_not_wait_for_a_long_backoff(reader, sandbox):
+    def fail_for(new_reason):
+        nonlocal reason
+        reason = new_reason
+        sandbox.patch("website/blog", {"metadata": {"labels": {"sync": reason}}})
+        sandbox.run_for(1)
+
+    reason = "Forbidden"
+    start_failing(reader, sandbox, lambda: reason)
+    sandbox.run_for(600)
+    fail_for("Invalid")
+    assert ready(reader, sandbox)["reason"] == "Invalid"
+    fail_for("AlreadyExists")
+    sandbox.run_for(5)
+    assert ready(reader, sandbox)["reason"] == "AlreadyExists"
+    assert sandbox.created("events") == 3
 
 
 def test_a_periodic_sync_does_not_keep_an_outdated_message(reader, sandbox):

@@ -2,17 +2,21 @@
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from weakref import WeakKeyDictionary
 
 from .client import APIError, Client, ignoring, log_failure
 from .controller import Controller, update_status
 from .fields import fingerprint
 from .history import history_of
+from .informer import Informer
 from .names import OPERATOR
 from .objects import Object, changed, condition, key_of, timestamp
 
 Readiness = tuple[bool, str, str]  # whether an object is ready, the reason and the message
 StatusOf = Callable[[Controller, Object], tuple[Readiness, Object]]  # with other status fields
-MESSAGE_INTERVAL = 5  # seconds between two messages for the same reason
+MESSAGE_INTERVAL = 5  # seconds between two reports of a failure, unless the spec changes
+# The keys whose last sync has written a failure to the status.
+JUST_REPORTED: WeakKeyDictionary[Informer, set[str]] = WeakKeyDictionary()
 
 
 @asynccontextmanager
@@ -29,24 +33,34 @@ async def reporting(
         trimmed = changed(obj, "metadata", managedFields=None)
         await update_status(controller, trimmed, **(fields | common))
 
+    just_reported = JUST_REPORTED.setdefault(controller.informers[controller.kind], set())
+    follows_report = key_of(obj) in just_reported
+    just_reported.discard(key_of(obj))
     try:
         yield
     except Exception as error:
         reason, message = describe_error(error)
         if reason == "Conflict":  # that is only a stale cache
             raise
-        old = condition(obj, "Ready")
-        is_known = old.get("reason") == reason
-        is_known &= old.get("observedGeneration") == obj["metadata"].get("generation")
-        # Each status update triggers a sync. If every message differed, that would bypass the
-        # backoff, so a new message for a known failure waits for a later retry.
         history = history_of(controller.informers[controller.kind], key_of(obj))
-        if is_known and controller.client.now() < history.reported_at + MESSAGE_INTERVAL:
-            message = old["message"]
-        if not is_known or message != old["message"]:
+        old = condition(obj, "Ready")
+        generation = obj["metadata"].get("generation")
+        is_current = bool(old) and old.get("observedGeneration") == generation
+        stored = old.get("status") == "True", old.get("reason", ""), old.get("message", "")
+        is_too_soon = controller.client.now() < history.reported_at + MESSAGE_INTERVAL
+        if is_current and stored == (False, reason, message):
+            await report(stored)
+        elif is_current and is_too_soon:
+            # Each status update triggers a sync, so reporting every new failure immediately would
+            # bypass the backoff. So would a timer in the sync that our own update has triggered.
+            if not follows_report:
+                controller.queue.add_after(key_of(obj), MESSAGE_INTERVAL)
+            await report(stored)
+        else:
             await record_event(controller.client, obj, "Warning", reason, message)
+            await report((False, reason, message))
             history.reported_at = controller.client.now()
-        await report((False, reason, message))
+            just_reported.add(key_of(obj))
         raise
     await report(None)
 
