@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import logging
 import os
 import subprocess
 import sys
@@ -219,6 +220,11 @@ def run_cell(source, exported=""):
     ("source", "printed"),
     [
         ("", ""),
+        ("print(1);", "1\n"),
+        ("(1 +\n 2);  # hidden\n\n", ""),
+        ("1; 'é;'  # shown;", "'é;'\n"),
+        ("display({'a': 1}, None);", "{'a': 1}\nNone\n"),
+        ("import sys\nsys.stdout.encoding, sys.stdout.writable()", "('UTF-8', True)\n"),
         ("print(1, end='')\n'a'", "1'a'\n"),
         ("import asyncio\nx = await asyncio.sleep(0, 3)\nawait asyncio.sleep(0, x)", "3\n"),
         ("def f(x: int): ...\nf.__annotations__['x'] is int", "True\n"),
@@ -233,6 +239,20 @@ def test_a_cell_runs_as_in_jupyter(source, printed):
 def test_a_traceback_has_only_the_readers_frames(line):
     _, error = run_cell(f"x = 1\n\n{line}")
     assert error.count("File ") == 1 and 'File "<cell>", line 3' in error and line in error
+
+
+@pytest.mark.parametrize("setup", ["pass", "logging.basicConfig()"])
+def test_every_run_shows_its_log_messages(setup, monkeypatch):
+    monkeypatch.setattr(logging.root, "handlers", [])
+    source = f"import logging\n{setup}\nlogging.warning('in my sync')"
+    assert [run_cell(source) for _ in range(2)] == [("WARNING:root:in my sync\n", "")] * 2
+    printed, _ = run_cell("from kcm_lite._notes import log_note\nlog_note('assumed')")
+    assert printed == "WARNING:kcm_lite.sim:assumed\n"
+
+
+@pytest.mark.parametrize("source", ["%time 1", "%%time\n1", "x = 1\n!ls", "len?", "1 %"])
+def test_ipython_syntax_says_where_it_runs(source):
+    assert ("needs Jupyter" in run_cell(source)[1]) == (source != "1 %")
 
 
 def test_a_run_keeps_no_names_from_the_previous_one():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import builtins
 import inspect
 import io
 import json
@@ -10,6 +11,7 @@ import linecache
 import pprint
 import re
 import sys
+import tokenize
 import traceback
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import redirect_stderr, redirect_stdout
@@ -30,6 +32,7 @@ HEAD, TAIL = 16_000, 4_000
 """How many characters are shown from the start and from the end of a long output."""
 MAX_PLOTS = 10
 NEEDS_KERNEL = ("ipywidgets", "numpy", "pandas", "plotly")
+IPYTHON_SYNTAX = re.compile(r"\s*([%!?]|[\w.]+\?+\s*$)")
 IN_JUPYTER = "needs Jupyter, so open this notebook on Binder or with `jupyter lab`."
 
 
@@ -82,6 +85,24 @@ class Output(io.TextIOBase):
             self._tail = ""
 
 
+class _Stream(io.TextIOBase):
+    """Standard output and error. A log handler keeps its stream, so all runs share this one."""
+
+    encoding = "UTF-8"
+    output: Output | None = None
+
+    def writable(self) -> bool:
+        return True
+
+    def write(self, text: str) -> int:
+        if not isinstance(text, str):
+            raise TypeError(f"write() argument must be str, not {type(text).__name__}")
+        return self.output.write(text) if self.output else len(text)
+
+
+_STREAM = _Stream()
+
+
 async def run(code: str, exported: str, send: Callable[[str], None]) -> bool:
     """Run a ``live`` cell of an author's page alone, and return whether it had no exception.
 
@@ -121,13 +142,19 @@ async def capture(
     new_figure = workloads.new_figure
     workloads.new_figure = lambda figure: SiteFigure(figure, "")
     failure = ""
+    _STREAM.output = output
+    builtin_names = vars(builtins)
+    had_display = "display" in builtin_names
+    builtin_names.setdefault("display", display)  # as in IPython, it needs no import
     try:
-        with redirect_stdout(output), redirect_stderr(output):
+        with redirect_stdout(_STREAM), redirect_stderr(_STREAM):
             await work(vars(module))
     except BaseException as error:  # sys.exit() would otherwise shut down the interpreter
         failure = explain(error)
         if isinstance(error, ModuleNotFoundError) and str(error).startswith("to_pandas "):
             failure = f"to_pandas {IN_JUPYTER}\n"
+        elif isinstance(error, SyntaxError) and IPYTHON_SYNTAX.match(error.text or ""):
+            failure += f"\nA magic, a shell command or a question mark for help {IN_JUPYTER}\n"
         elif isinstance(error, ModuleNotFoundError) and error.name in NEEDS_KERNEL:
             failure += (
                 f"\n{error.name} does not run in this page. To use it, open the notebook on "
@@ -135,6 +162,9 @@ async def capture(
                 '`Plot` and `explore`, which the guide "Use the sandbox" describes.\n'
             )
     finally:
+        _STREAM.output = None
+        if not had_display:
+            del builtin_names["display"]
         workloads.new_figure = new_figure
         sys.modules["__main__"], _plots.renderer, calls.renderer, _exercises.show_verdict = before
     output.send_tail()
@@ -160,7 +190,7 @@ async def execute(
     register(code, filename)
     tree = tree or ast.parse(code, filename)
     parts: dict[str, ast.Module | ast.Expression] = {"exec": tree}
-    if tree.body and isinstance(last := tree.body[-1], ast.Expr):
+    if tree.body and isinstance(last := tree.body[-1], ast.Expr) and not _is_quiet(code):
         tree.body.pop()
         parts["eval"] = ast.Expression(last.value)
     for mode, part in parts.items():
@@ -168,12 +198,26 @@ async def execute(
         value = eval(compiled, namespace)
         if compiled.co_flags & inspect.CO_COROUTINE:
             value = await value
+        if value is not None:
+            display(value)
+
+
+def display(*values: object) -> None:
+    """Show each value as if it were the last expression of a cell."""
+    for value in values:
         if type(value) in (dict, list, tuple):  # IPython wraps these at 79 columns
             pprint.pp(value, width=79)
         elif isinstance(value, _plots.Plot):
             value.show()
-        elif value is not None:
+        else:
             sys.stdout.write(f"{value!r}\n")
+
+
+def _is_quiet(code: str) -> bool:
+    """Return whether a cell ends with a semicolon, which hides its value."""
+    tokens = tokenize.generate_tokens(io.StringIO(code).readline)
+    words = [t.string for t in tokens if t.string.strip() and t.type != tokenize.COMMENT]
+    return words[-1:] == [";"]
 
 
 def define(code: ast.Module, origin: Cell, example: Cell, namespace: dict[str, Any]) -> None:

@@ -36,7 +36,7 @@ def find(code: str, cell: Cell, context: Context) -> list[Problem]:
         hidden = cell.source.count("\n") - code.count("\n")  # the editor's numbers count the header
         error.msg = re.sub(r"(?<=line )\d+", lambda line: str(int(line[0]) + hidden), error.msg)
         return [_syntax_problem(error, lines)]
-    defined = {*context.scope.visible(), *vars(builtins), *_assigned(compiled)}
+    defined = {*context.scope.visible(), *vars(builtins), "display", *_assigned(compiled)}
     imported = {node.name for node in ast.walk(tree) if isinstance(node, ast.alias)}
     if "*" in defined | imported:
         return []
