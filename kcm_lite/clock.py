@@ -21,6 +21,7 @@ from itertools import chain, repeat
 from math import inf
 from typing import Any, Protocol, TypeVar
 
+from kcm_lite._values import plain_arguments
 from kcm_lite.eventloop import SECOND, Callback, Loop, entered, spin
 
 T = TypeVar("T")
@@ -101,6 +102,7 @@ def _waiting(loop: Loop) -> str:
 class Driven(Loop):
     """An event loop that advances to a time chosen by the caller."""
 
+    @plain_arguments
     def __init__(
         self,
         start: datetime = datetime(2026, 1, 1, tzinfo=UTC),
@@ -122,12 +124,14 @@ class Driven(Loop):
     def _allowance(self) -> Iterator[None]:
         return chain(repeat(None, self._limit_steps), _accuse(self, self._limit_steps))
 
+    @plain_arguments
     def run_for(self, seconds: float) -> None:
         """Run the loop for the given number of virtual seconds."""
         end = self._ns + round(seconds * SECOND)
         self._advance(end)
         self._ns = end
 
+    @plain_arguments
     def run_until(self, when: float) -> None:
         """Run everything that is due up to and including ``when``, and advance to that time.
 
@@ -181,6 +185,7 @@ class VirtualClock(Driven):
         """
         return _run(self, coro)
 
+    @plain_arguments
     def settle(self, *, until: float = inf) -> float:
         """Run until only background timers remain or ``until`` is reached. Return the time."""
         end = self._ns + self._limit_ns if until == inf else round(until * SECOND)

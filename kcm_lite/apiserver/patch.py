@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from kcm_lite import _values
 from kcm_lite.api._codec.fieldtable import type_of
 from kcm_lite.api._codec.patchmeta import patch_meta
 from kcm_lite.api._codec.serial import DecodeError, convert, decode, encode, to_wire
@@ -216,6 +217,7 @@ def patch(reg: Registry, table: Table, request: Request) -> Object:
         Conflict: The patch's ``resourceVersion`` does not match the stored object.
         BadRequest, Invalid: The patch is malformed, or the patched object is invalid.
     """
+    request = replace(request, body=_values.plain(request.body))
     if request.patch_type == "apply":
         return _server_side_apply(reg, table, request)
     old = as_requested(request, find(table, request.namespace, request.name))

@@ -274,7 +274,7 @@ class APIServer(Verbs):
         history: int = 10_000,
         admission: Sequence[Plugin] = ADMISSION,
     ) -> None:
-        self.store = new_store(history=history)
+        self.store = new_store(history=int(history))
         rng = rng or random.Random(0)
         self.registry = Registry(clock, self.store, rng, trace, tuple(admission))
         self.kinds = Kinds(in_process=True)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Coroutine, Mapping, Sequence
 from typing import Any, Protocol, TypeVar, cast
 
+from kcm_lite._values import plain_arguments
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import DeleteOptions, Object
@@ -112,6 +113,7 @@ class Client:
         metrics: Where to record request metrics, if anywhere.
     """
 
+    @plain_arguments
     def __init__(
         self,
         transport: Transport,

@@ -79,7 +79,8 @@ class ItemExponentialFailureRateLimiter(_PerItem[T]):
 
     def __init__(self, base: float, maximum: float) -> None:
         super().__init__()
-        self._base, self._maximum = round(base * SECOND), round(maximum * SECOND)
+        self._base = round(float(base) * SECOND)
+        self._maximum = round(float(maximum) * SECOND)
 
     def when(self, item: T) -> float:
         """Count a failure and return ``base * 2**previous_failures`` seconds, up to the cap."""

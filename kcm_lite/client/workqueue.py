@@ -334,7 +334,7 @@ def _later(queue: DelayingQueue[T], op: str, item: T, seconds: float) -> None:
         queue._watch.later(queue, op, item, seconds)
 
     now = round(queue._clock.time() * SECOND)
-    due_time = now + round(seconds * SECOND)
+    due_time = now + round(float(seconds) * SECOND)
     if due_time <= now:
         queue.add(item)
         return

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from html import escape
 from itertools import cycle
+from typing import Any
 
+from kcm_lite._values import plain, plain_arguments
 from kcm_lite.notebook._marks import Marks, annotate, label_spans
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz._plotting.parts import Json, bars
 from kcm_lite.viz.figures import COLOURS, SETS, Figure
 from kcm_lite.viz.show import captioned
 
-Series = Mapping[str, Sequence[tuple[float, float]]]
+Series = Mapping[str, Iterable[Sequence[float]]]
 
 PALETTE = {
     "grey": SETS[0],
@@ -33,6 +35,7 @@ class Plot:
     caption: str
 
     @classmethod
+    @plain_arguments
     def lines(
         cls,
         series: Series,
@@ -51,7 +54,8 @@ class Plot:
         """Plot lines.
 
         Args:
-            series: The ``(x, y)`` points of each line, by label.
+            series: The ``(x, y)`` points of each line, by label. Any iterable will do, such as
+                ``zip(xs, ys)`` or a table's ``to_numpy()``.
             caption: A sentence that states the finding.
             x: The title of the horizontal axis.
             y: The title of the vertical axis.
@@ -76,13 +80,14 @@ class Plot:
         heights = [*(limits or {}).values(), *(y for line in figure["data"] for y in line["y"])]
         if all(height in range(7) for height in heights):
             figure["layout"]["yaxis"]["dtick"] = 1
-        annotate(figure, marks, limits or {}, shade)
+        annotate(figure, _rows(marks, "marks"), limits or {}, shade)
         return cls(figure, caption)
 
     @classmethod
+    @plain_arguments
     def timeline(
         cls,
-        spans: Sequence[tuple[str, str, float, float]],
+        spans: Iterable[tuple[str, str, float, float]],
         caption: str,
         *,
         colors: Mapping[str, str],
@@ -100,6 +105,7 @@ class Plot:
             marks: The time and label of each moment to point out.
             durations: The states whose length is written at their bars.
         """
+        spans = _rows(spans, "spans")
         data, hover = [], "%{base:.2f} to %{x:.2f}"
         for state, color in colors.items():
             extents = [(escape(row), t, end - t) for row, kind, t, end in spans if kind == state]
@@ -109,14 +115,15 @@ class Plot:
         x_axis = {"title": {"text": escape(x)}, "rangemode": "tozero"}
         y_axis = {"type": "category", "categoryarray": rows[::-1], "automargin": True}
         figure = _figure(data, barmode="overlay", xaxis=x_axis, yaxis=y_axis)
-        annotate(figure, marks)
+        annotate(figure, _rows(marks, "marks"))
         label_spans(figure, [span for span in spans if span[1] in durations])
         return cls(figure, caption)
 
     @classmethod
+    @plain_arguments
     def bars(
         cls,
-        series: Mapping[str, Sequence[float]],
+        series: Mapping[str, Iterable[float]],
         caption: str,
         *,
         labels: Sequence[str],
@@ -134,17 +141,18 @@ class Plot:
             x: The title of the horizontal axis.
             y: The title of the vertical axis.
         """
+        parts = {name: plain(list(values)) for name, values in series.items()}
         data = [
             {
                 "type": "bar",
                 "name": _text(name),
                 "x": [_text(label) for label in labels],
-                "y": list(values),
+                "y": values,
                 "text": [f"{value:g}" if value else "" for value in values],
                 "textangle": 0,
                 "marker": {"color": PALETTE[color]},
             }
-            for (name, values), color in zip(series.items(), colors, strict=True)
+            for (name, values), color in zip(parts.items(), colors, strict=True)
         ]
         x_axis = {"title": {"text": _text(x)}, "type": "category", "automargin": True}
         y_axis = {"title": {"text": _text(y)}}
@@ -177,13 +185,23 @@ def plot_steps(
     Plot.lines(series, caption, x=x_title, y=y_title, reference=reference).show()
 
 
+def _rows(rows: Iterable[Any], argument: str) -> list[Any]:
+    """Read points, marks or spans once, because an iterator has them only once."""
+    listed = list(rows)
+    if any(isinstance(row, str | int | float) for row in plain(listed)):
+        remedy = 'pass zip(xs, ys), or table[["x", "y"]].to_numpy()'
+        raise TypeError(f"{argument} has single values instead of tuples; {remedy}")
+    return plain([tuple(row) for row in listed])
+
+
 def _step_figure(series: Series, x: str, y: str, reference: tuple[str, float] | None) -> Figure:
-    every_x = [point[0] for points in series.values() for point in points] or [0]
+    lines = {label: _rows(points, f'the line "{label}"') for label, points in series.items()}
+    every_x = [point[0] for points in lines.values() for point in points] or [0]
     start = min(every_x)
     end = max(every_x) + (0.05 * (max(every_x) - start) or 1)  # makes the last step visible
     colors = cycle(SETS if len(series) > 1 else SETS[1:])
     data = []
-    for (label, points), color in zip(series.items(), colors, strict=False):
+    for (label, points), color in zip(lines.items(), colors, strict=False):
         extended = [*points, (end, points[-1][1])] if points else []
         # The baseline is wider, so that it remains visible below an identical line.
         width = 5 if color == SETS[0] else 2.5

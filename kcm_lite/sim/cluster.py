@@ -22,6 +22,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
 
 from kcm_lite._notes import log_note
+from kcm_lite._values import plain_arguments, reject_nan
 from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api._kinds.catalog import LATEST
 from kcm_lite.api._kinds.gates import feature_gates
@@ -176,6 +177,7 @@ class Cluster:
     _may_elect_leader = False
 
     @suggests_arguments
+    @plain_arguments
     def __init__(
         self,
         nodes: int = 3,
@@ -201,6 +203,7 @@ class Cluster:
         root_ca: bytes = b"",
         _token_signer: Sign | None = None,
     ) -> None:
+        reject_nan({"call": latency.call, "watch": latency.watch}, "latency.")
         if not isinstance(profile, Profile):
             profile = profile_of(profile)
         self._job_duration = None
@@ -411,14 +414,17 @@ class Cluster:
         """Seconds since the start."""
         return self.clock.time()
 
+    @plain_arguments
     def run_for(self, seconds: Duration) -> None:
         """Advance the simulation by a number of seconds, or by a duration such as ``"2m"``."""
         self.clock.run_for(seconds_of(seconds, "run_for"))
 
+    @plain_arguments
     def run_until(self, when: Duration) -> None:
         """Advance the simulation to time ``when``, in seconds since the start."""
         self.clock.run_until(seconds_of(when, "run_until"))
 
+    @plain_arguments
     def settle(self, *, until: Duration) -> float:
         """Run until the cluster is idle or the time ``until`` is reached, and return the time.
 
@@ -437,6 +443,7 @@ class Cluster:
             self._warnings.add(message)
             warn(message)
 
+    @plain_arguments
     def wait(
         self,
         ref: str,
@@ -556,6 +563,7 @@ class Cluster:
             self.clock.settle(until=self.now)
         return ["restarted the controller manager, so that it lists the exported objects together"]
 
+    @plain_arguments
     def put(self, obj: Object | Inert, manifest: Mapping[str, Any] | None = None) -> Object | None:
         """Create or update a single object, and return it unless it is listed in `inert`.
 
@@ -574,6 +582,7 @@ class Cluster:
         stored = self._write(obj, manifest, send)
         return count_now(self.server, stored) if isinstance(stored, ResourceQuota) else stored
 
+    @plain_arguments
     def create(self, obj: T) -> T:
         """Create an object."""
         obj = obj if isinstance(obj, Inert) else in_namespace(obj, self.namespace)
@@ -613,12 +622,14 @@ class Cluster:
         with namespace_hint(self.server, resource, where, name):
             return self.server.patch(resource.type, where, name, patch, patch_type=patch_type)
 
+    @plain_arguments
     def scale(self, ref: str, replicas: int, *, namespace: str = "") -> str:
         """Set the desired replica count of ``kind/name`` and return kubectl's output."""
         target = self._find(ref, namespace)
         with namespace_hint(self.server, *target):
             return scale(self.server, target, replicas)
 
+    @plain_arguments
     def set_image(self, ref: str, images: str | Mapping[str, str], *, namespace: str = "") -> str:
         """Set images, and return kubectl's output, which is empty if none has changed.
 
@@ -632,6 +643,7 @@ class Cluster:
             images = read_image(obj, images)
         return set_image(self.server, self._find(ref, namespace), images)
 
+    @plain_arguments
     def delete(
         self,
         ref: str,
@@ -648,6 +660,7 @@ class Cluster:
         with namespace_hint(self.server, resource, where, name):
             self.server.delete(resource.type, where, name, options)
 
+    @plain_arguments
     def ensure_namespace(self, name: str) -> None:
         """Create a namespace if it does not exist."""
         if not name:
@@ -754,6 +767,7 @@ class Cluster:
         objects = self.objects(resource.type, namespace=namespace)
         return table(resource, objects, self.clock.now(), wide=wide)
 
+    @plain_arguments
     def timeline(self, *, start: Duration = 0.0) -> Timeline:
         """Return a human-readable timeline of the events since time ``start``."""
         return timeline(self.trace, start=seconds_of(start, "start"))

@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping
 from datetime import datetime
 from typing import Any
 
+from kcm_lite._values import plain_arguments
 from kcm_lite.api._codec.redaction import redact_patch
 from kcm_lite.api._codec.serial import format_time, to_wire
 from kcm_lite.api.apps import ControllerRevision, DaemonSet, Deployment, ReplicaSet, StatefulSet
@@ -227,6 +228,7 @@ class Rollout:
         self._patch(target, {"spec": {"template": {"metadata": annotations}}})
         return said(target, "restarted")
 
+    @plain_arguments
     def undo(self, ref: str, *, to_revision: int = 0, namespace: str = "") -> str:
         """Roll back to an earlier revision, by default the previous one.
 
@@ -250,6 +252,7 @@ class Rollout:
         self._patch(target, patch, patch_type=patch_type)
         return said(target, "rolled back")
 
+    @plain_arguments
     def history(self, ref: str, *, revision: int = 0, namespace: str = "") -> str:
         """Return the table of revisions, or the pod template of one of them.
 
@@ -274,6 +277,7 @@ class Rollout:
         head = said(target, f"with revision #{revision}")
         return "\n".join([head, *_described(*found[revision])])
 
+    @plain_arguments
     def status(self, ref: str, *, revision: int = 0, namespace: str = "") -> str:
         """Return the rollout status, as ``kubectl rollout status --watch=false`` prints it.
 

@@ -22,6 +22,7 @@ from inspect import iscoroutine
 from typing import Any, TypeVar
 
 from kcm_lite._notes import log_note
+from kcm_lite._values import plain_arguments
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.apps import DaemonSet
 from kcm_lite.api.scheme import resource_of
@@ -50,6 +51,7 @@ WATCH_LAG = 0.1
 """Seconds that the controllers need to observe a change, unless a fault delays them."""
 
 
+@plain_arguments
 def assert_converges(cluster: Cluster, within: float) -> float:
     """Run until every workload has reached its desired state and no pod is terminating.
 
@@ -84,6 +86,7 @@ def assert_converges(cluster: Cluster, within: float) -> float:
     return cluster.now - start
 
 
+@plain_arguments
 def assert_eventually(
     cluster: Cluster | Served, condition: Callable[[], _T], within: float = 60.0
 ) -> _T:
@@ -127,6 +130,7 @@ def assert_eventually(
             raise RuntimeError("kcm-lite serve stopped before the condition was met") from cause
 
 
+@plain_arguments
 def assert_never_fewer(
     cluster: Cluster,
     ref: str,
@@ -184,6 +188,7 @@ def _first_shortage(counts: list[Count], least: int, start: float | None) -> Cou
     return next((count for count in _since(counts, start) if count.available < least), None)
 
 
+@plain_arguments
 def assert_never_more(
     cluster: Cluster, ref: str, most: int, *, start: float = 0.0, namespace: str = ""
 ) -> None:
@@ -217,6 +222,7 @@ def assert_never_more(
         )
 
 
+@plain_arguments
 def assert_expected(cluster: Cluster, *expectations: Mapping[str, Any]) -> None:
     """Check assertions written in the scenario format against the simulation so far.
 

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite._notes import log_note
+from kcm_lite._values import plain_arguments
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
 from kcm_lite.api.selectors import parse_selector
@@ -61,6 +62,7 @@ class PodWatch:
         """The names of the currently active pods."""
         return frozenset(pod.metadata.name for pod in self._pods)
 
+    @plain_arguments
     def wait(self, *, ready: int, without: Collection[str] = (), seconds: float = 60.0) -> None:
         """Wait until the number of active pods equals ``ready`` and all of those pods are ready.
 

@@ -23,6 +23,7 @@ from functools import cached_property
 from html import escape
 from typing import TYPE_CHECKING, Any, Literal
 
+from kcm_lite._values import plain
 from kcm_lite.viz._plotting import jupyter
 from kcm_lite.viz.show import coloured, is_static
 
@@ -58,7 +59,7 @@ class Control:
             pairs = [(str(name), value) for name, value in self.values.items()]
         else:
             pairs = [(str(value), value) for value in self.values]
-        return [(f"{name} {self.unit}".rstrip(), value) for name, value in pairs]
+        return [(f"{name} {self.unit}".rstrip(), plain(value)) for name, value in pairs]
 
     @property
     def slides(self) -> bool:

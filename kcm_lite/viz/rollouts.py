@@ -7,6 +7,7 @@ from typing import Any
 
 import plotly.graph_objects as go
 
+from kcm_lite._values import plain_arguments
 from kcm_lite.sim.report.deployments import Measured
 from kcm_lite.trace import Trace
 from kcm_lite.viz._plotting.parts import Json, annotation, bars, stacked_axes, step_line, until
@@ -22,6 +23,7 @@ ROWS = {"": (0.73, 1.0), "2": (0.46, 0.66), "3": (0.0, 0.35)}
 _LIMIT_LINE = {"color": PROMISED, "dash": "dot", "width": 2}
 
 
+@plain_arguments
 def rollout_figure(trace: Trace, measured: Measured, *, start: float, end: float) -> go.Figure:
     """Draw a rollout in three panels: desired replicas, available pods and each pod's state.
 

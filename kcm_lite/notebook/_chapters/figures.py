@@ -7,6 +7,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
 
+from kcm_lite._values import plain
 from kcm_lite.notebook._chapters import blanks, kernel
 from kcm_lite.notebook._chapters.notices import Notices
 from kcm_lite.notebook._plots import Plot
@@ -57,7 +58,7 @@ def explore(
     """
 
     def read_start() -> Settings:
-        return start() if callable(start) else start or {}
+        return plain(start() if callable(start) else start or {})
 
     values = dict(read_start())
     grid = {}

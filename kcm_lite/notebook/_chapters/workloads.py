@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from kcm_lite._values import plain
+
 
 def workload(
     kind: str, name: str, *, image: str = "app:1", command: str = "", **spec: Any
@@ -26,9 +28,10 @@ def workload(
         pod["restartPolicy"] = "Never"
     else:
         defaults["selector"] = {"matchLabels": {"app": name}}
-    return {
+    manifest: dict[str, Any] = {
         "apiVersion": "batch/v1" if kind == "Job" else "apps/v1",
         "kind": kind,
         "metadata": {"name": name},
         "spec": defaults | spec,
     }
+    return plain(manifest)

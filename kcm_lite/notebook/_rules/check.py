@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from typing import Any
 
+from kcm_lite._values import plain_arguments
 from kcm_lite.notebook._rules import show as display
 from kcm_lite.notebook._rules.result import (
     NOT_RUN,
@@ -16,6 +17,7 @@ from kcm_lite.notebook._rules.result import (
 )
 
 
+@plain_arguments
 def check_manager(
     run: Callable[..., Awaitable[object]],
     new_config: Callable[..., Any],

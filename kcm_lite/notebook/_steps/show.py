@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+from kcm_lite._values import plain_arguments
 from kcm_lite.viz._plotting.jupyter import current_shell
 
 if TYPE_CHECKING:
@@ -14,6 +15,7 @@ if TYPE_CHECKING:
     from kcm_lite.viz.film.beats import Run
 
 
+@plain_arguments
 @contextmanager
 def step_through(
     sandbox: Sandbox,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from kcm_lite._values import reject_nan
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS, ALL_REGISTERED
 from kcm_lite.manager._runtime.report import RecordedSettings
 from kcm_lite.manager.flags import flags_of
@@ -28,6 +29,7 @@ class Settings(RecordedSettings):
     """Flag values. Numbers, durations and switches can be strings, as on the command line."""
 
     def __init__(self, given: Mapping[str, Any]) -> None:
+        reject_nan(given, "settings.")
         self._flags = flags_of(new_options())
         super().__init__(given)
 

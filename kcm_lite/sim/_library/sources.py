@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from io import IOBase
 from typing import TYPE_CHECKING, Any
 
+from kcm_lite._values import plain
 from kcm_lite.api._codec.yaml import Document, load_documents
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
@@ -18,6 +19,7 @@ from kcm_lite.sim._manifests.reading import (
     read_documents,
     read_manifest,
 )
+from kcm_lite.sim.apply import apply
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.kubectl import CommandError, pod_spec_of
 
@@ -29,7 +31,7 @@ def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item
     """Return the validated objects, and notes about what was skipped."""
     is_several = isinstance(what, Iterable) and not isinstance(what, str | bytes | IOBase | Mapping)
     is_several = is_several and not _is_model(what)  # a model can iterate over its fields
-    sources = [_as_text(source) for source in (what if is_several else [what])]
+    sources = [_as_text(plain(source)) for source in (what if is_several else [what])]
     if sources and all(map(_is_path, sources)):
         return _read_paths(cluster, sources, namespace)
     items: list[Item] = []
@@ -63,7 +65,7 @@ def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item
 def store(cluster: Cluster, item: Item) -> Object | None:
     """Apply an item, and add its location to an error."""
     try:
-        return cluster.put(item.obj, item.manifest)
+        return cluster._put(item.obj, item.manifest, apply)  # `put` would convert it again
     except StatusError as error:
         if item.location:
             error.add_note(item.location)

@@ -102,7 +102,9 @@ def described(error: DecodeError, *, secret: bool = False) -> str:
         return text + ": put the value in quotes" * (error.expected == "string")
     if error.value is not None and not text.endswith(value):
         text += f" ({value})"
-    if error.expected == "string" and isinstance(error.value, bool):
+    if value == "NaN":
+        text += ": the value is missing; if it comes from a table, use fillna or dropna"
+    elif error.expected == "string" and isinstance(error.value, bool):
         text += ": put the value in quotes"  # YAML reads y, no, on and off as true or false
     elif error.expected == "string" and isinstance(error.value, float):
         text += ": put the number in quotes"  # it may have been 1.10

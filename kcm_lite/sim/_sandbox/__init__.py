@@ -15,6 +15,7 @@ from contextvars import ContextVar
 from typing import Any, NamedTuple, Self, cast
 
 from kcm_lite._offline import go_offline
+from kcm_lite._values import plain_arguments
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.request import WatchClosed
 from kcm_lite.apiserver._plugins.chain import enable
@@ -82,6 +83,7 @@ class Sandbox(Cluster):
 
     _may_elect_leader = True
 
+    @plain_arguments
     def __init__(
         self, *, lag: Duration = _LAG, faults: Iterable[Plan] = (), **options: Any
     ) -> None:

@@ -22,6 +22,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import MISSING, dataclass, field, fields
 from typing import Any, ClassVar
 
+from kcm_lite._values import plain
 from kcm_lite.sim._manifests.kinds import CustomKind, check_kind
 from kcm_lite.sim.input.chance import Exponential, Range, Times, rate, times
 from kcm_lite.sim.input.check import (
@@ -98,7 +99,7 @@ class Fault:
         problems: list[Problem] = []
         for f in fields(self):
             if (value := getattr(self, f.name)) is not f.default:
-                checked = f.metadata["check"](value, camel(f.name), problems)
+                checked = f.metadata["check"](plain(value), camel(f.name), problems)
                 object.__setattr__(self, f.name, checked)
         if not problems:
             problems.extend(self.contradictions())

@@ -16,6 +16,7 @@ import random
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from kcm_lite._values import plain_arguments, reject_nan
 from kcm_lite.api.coordination import Lease
 from kcm_lite.client.leaderelection import check_durations, new_identity
 from kcm_lite.manager.command import answer
@@ -30,6 +31,7 @@ SOURCE = "manager"
 MAIN_LEASE = "kube-controller-manager"
 
 
+@plain_arguments
 def manager_config(
     *flags: str,
     lease_duration: float = 15.0,
@@ -102,6 +104,7 @@ class Replicas:
         processes, managers: The most recent process and manager, by replica name.
     """
 
+    @plain_arguments
     def __init__(
         self,
         cluster: Cluster,
@@ -115,6 +118,8 @@ class Replicas:
         self.cluster, self.seed = cluster, seed
         self.config = config or manager_config()
         self.ahead, self.rate = dict(ahead or {}), dict(rate or {})
+        reject_nan(self.ahead, "ahead.")
+        reject_nan(self.rate, "rate.")
         self.spans: list[Span] = []
         self.ended: dict[str, float] = {}
         self.processes: dict[str, Process] = {}

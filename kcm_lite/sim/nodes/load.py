@@ -23,6 +23,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any
 
+from kcm_lite._values import plain
 from kcm_lite.api.autoscaling import CrossVersionObjectReference
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import NotFound
@@ -181,7 +182,7 @@ def parse_load(value: Iterable[Load | Mapping[str, Any]]) -> tuple[Load, ...]:
     """
     problems: list[Problem] = []
     out: list[Load] = []
-    for i, item in enumerate(value):
+    for i, item in enumerate(map(plain, value)):
         out += (item,) if isinstance(item, Load) else check_load([item], f"load[{i}]", problems)
     if problems:
         raise BadInput(problems)

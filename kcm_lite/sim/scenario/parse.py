@@ -36,6 +36,7 @@ from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any
 
+from kcm_lite._values import plain, reject_nan
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._kinds.catalog import NEWEST_RELEASE
 from kcm_lite.api._kinds.releases import RELEASE_OPTION, using
@@ -153,9 +154,15 @@ class Scenario:
     _skipped: tuple[Skipped, ...] = ()  # the files and folders that were not read
     _checks: tuple[str, ...] = ()  # the checks of --fail-on
     _nodes_assumed: bool = False  # whether the input of an upgrade leaves the nodes to the defaults
+    _has_other_nodes: bool = False  # whether the user has described nodes that no dump has
     _accepted: tuple[Acceptance, ...] = ()  # the findings that do not fail a check
     _accept_file: str = DEFAULT_FILE  # where those are listed
     _exported: tuple[Object, ...] = ()  # with their UIDs and status, unlike `objects`
+
+    def __post_init__(self) -> None:
+        for name in ("nodes", "start_at_second", "seed", "qps", "burst", "until", "heartbeat"):
+            object.__setattr__(self, name, plain(getattr(self, name)))
+        reject_nan(vars(self))
 
     @property
     def namespace(self) -> str:
@@ -232,7 +239,7 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
         BadInput: The scenario is invalid. The error lists each problem and its location.
     """
     problems: list[Problem] = []
-    raw = record(FIELDS, required=_REQUIRED)(document.raw, "", problems)
+    raw = record(FIELDS, required=_REQUIRED)(plain(document.raw), "", problems)
     name = raw.get("id", "")
     if "id" in raw and isinstance(name, str) and not NAME.fullmatch(name):
         text = f"got {show(name)}, want a namespace name: at most 63 characters of a-z, 0-9 and -"

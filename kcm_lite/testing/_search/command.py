@@ -16,6 +16,7 @@ from typing import Any
 
 from kcm_lite._extras import install_hint
 from kcm_lite._progress import ProgressLine
+from kcm_lite._values import plain_arguments
 from kcm_lite.api.meta import Object
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.sim._arguments import profile_of
@@ -33,6 +34,7 @@ _LOG_INTERVAL = 30.0
 """Seconds between progress lines if standard error is not a terminal."""
 
 
+@plain_arguments
 def assert_fault_tolerant(
     operator: Operator,
     workload: Step | Sequence[Step],

@@ -11,6 +11,7 @@ Film of A new shop: 8 steps
 
 from __future__ import annotations
 
+from kcm_lite._values import plain_arguments
 from kcm_lite.trace import QueueOp, Trace
 from kcm_lite.viz.film._narration import Narration, narrate
 from kcm_lite.viz.film.beats import Run
@@ -28,6 +29,7 @@ def first_screen() -> Film:
     return Film([record(p) for p in POKES], "cluster", CLUSTER, invite=invite, linked=True)
 
 
+@plain_arguments
 def whole_cluster(
     trace: Trace,
     *,

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields
 from typing import Any
 
+from kcm_lite._values import plain
 from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api._kinds.notices import SimulationWarning
 from kcm_lite.sim._manifests.kinds import CustomKind, Unknown, resource_named
@@ -34,7 +35,7 @@ def read_plan(plan: Plan, kinds: Kinds | None = None) -> tuple[Fault, ...]:
     several = isinstance(plan, Iterable) and not isinstance(plan, Mapping | str)
     entries: Any = plan if several else [plan]
     problems: list[Problem] = []
-    faults = [_read(entry, kinds, problems) for entry in entries]
+    faults = [_read(plain(entry), kinds, problems) for entry in entries]
     if problems:
         raise BadInput(problems)
     return tuple(fault for fault in faults if fault is not None)
