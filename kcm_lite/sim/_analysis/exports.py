@@ -6,10 +6,10 @@ knows none of those rules, so it reports whatever they miss.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from kcm_lite.api._objects.conditions import find_condition, is_ready
+from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api._scheduling.taints import tolerated
 from kcm_lite.api.apps import (
     REPLICA_FAILURE,
@@ -21,12 +21,12 @@ from kcm_lite.api.apps import (
 )
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Node, Pod, Taint
-from kcm_lite.api.meta import Object, controller_of, replace
+from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.apiserver.admission import NOT_READY
 from kcm_lite.controllers.daemonset.placement import GENERATION_LABEL
 from kcm_lite.controllers.deployment.status import PROGRESSING
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
-from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
+from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim._analysis.containers import (
     STARTING_REASONS,
@@ -34,15 +34,15 @@ from kcm_lite.sim._analysis.containers import (
     statuses_of,
     waiting_reason,
 )
+from kcm_lite.sim._analysis.pendingpods import waiting_pods, why_unschedulable
 from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
-from kcm_lite.sim.report._common.history import grouped, is_owned_by, owner_uid
+from kcm_lite.sim.report._common.history import grouped, owner_uid
 from kcm_lite.sim.report._common.status import REPLICATED, has_finished, is_observed, reported_ready
 from kcm_lite.sim.report._common.wording import counted, format_taint
 from kcm_lite.sim.report.verdicts import verdict_of
 
 _WORKLOADS = (*REPLICATED, Job)
 _STUCK_CONDITIONS = ((PROGRESSING, "False"), (REPLICA_FAILURE, "True"))
-_PROVISIONING = "unbound immediate PersistentVolumeClaims"
 _EXPORT_ALL = "export its pods too, with their owners: kubectl get all -o yaml"
 
 
@@ -106,8 +106,9 @@ class Exported(NamedTuple):
         """Say what the export knows about the failure, and how to simulate it."""
         unready = [pod for pod in self.pods if is_pod_active(pod) and not is_ready(pod)]
         for pod in unready:
-            if cause := _unschedulable(pod):
-                return f"{cause}; to simulate that, {remedies.nodes}"
+            if cause := why_unschedulable(pod):
+                doubt = "" if self.why_stuck else ", but may only have been waiting"
+                return f"{cause}{doubt}; to simulate that, {remedies.nodes}"
         if unready:
             state = container_problem(unready[0]) or f"{unready[0].status.phase} but not ready"
             return f"Pod/{unready[0].metadata.name} was {state}; if that lasts, {remedies.pods}"
@@ -144,27 +145,19 @@ class Exported(NamedTuple):
         return ""
 
 
-def _unschedulable(pod: Pod) -> str:
-    scheduled = find_condition(pod.status.conditions, "PodScheduled")
-    if scheduled is None or scheduled.status != "False":
-        return ""
-    why = (scheduled.message or scheduled.reason).partition(". ")[0]
-    return f"Pod/{pod.metadata.name} was unschedulable ({why.rstrip('.')})"
+def exported_workloads(
+    objects: Sequence[Object], delayed: Iterable[str] = ()
+) -> Iterator[Exported]:
+    """Yield the workloads and standalone pods that have a status to compare with.
 
-
-def deployment_of(pod: Pod) -> tuple[str, str]:
-    """Return the namespace and name of a pod's Deployment, judging by its ReplicaSet's name."""
-    ref = controller_of(pod)
-    name = ref.name.rpartition("-")[0] if ref and ref.kind == ReplicaSet.KIND else ""
-    return pod.metadata.namespace, name
-
-
-def exported_workloads(objects: Sequence[Object]) -> Iterator[Exported]:
-    """Yield the workloads and standalone pods that have a status to compare with."""
+    Args:
+        delayed: The keys of the pods that the simulation has found unschedulable too.
+    """
     saved = [obj for obj in objects if obj.metadata.uid]
     children = grouped(saved, owner_uid)
     workloads = {obj.metadata.uid for obj in saved if isinstance(obj, _WORKLOADS)}
     nodes = {obj.metadata.name: obj for obj in saved if isinstance(obj, Node)}
+    waiting = {*waiting_pods(saved), *delayed}
     for obj in saved:
         if owner_uid(obj) in workloads:
             continue
@@ -187,12 +180,11 @@ def exported_workloads(objects: Sequence[Object]) -> Iterator[Exported]:
             node = nodes.get(obj.spec.node_name) if isinstance(obj, Pod) else None
             # A rollout may be about to cure the pods of an earlier template.
             updated = [pod for pod in pods if _is_updated(pod, new or obj)]
-            peers = children[owner_uid(obj)] if isinstance(obj, Pod) and owner_uid(obj) else pods
-            why = "" if is_edited else _why_stuck(obj, updated, peers)
+            why = "" if is_edited else _why_stuck(obj, updated, waiting)
             yield Exported(current, pods, why, node)
 
 
-def _why_stuck(obj: Any, pods: list[Pod], peers: Sequence[Object]) -> str:
+def _why_stuck(obj: Any, pods: list[Pod], waiting: Container[str]) -> str:
     if has_finished(obj) or getattr(obj.spec, "paused", False):
         return ""
     for condition in obj.status.conditions:
@@ -201,17 +193,9 @@ def _why_stuck(obj: Any, pods: list[Pod], peers: Sequence[Object]) -> str:
     for pod in filter(is_pod_active, pods):
         if any(waiting_reason(status) not in STARTING_REASONS for status in statuses_of(pod)):
             return f"Pod/{pod.metadata.name} was in {container_problem(pod)}"
-        cause = _unschedulable(pod)
-        is_waiting = pod.status.nominated_node_name or _PROVISIONING in cause
-        if cause and not is_waiting and not any(map(_will_make_room, peers)):
+        if object_key(pod) not in waiting and (cause := why_unschedulable(pod)):
             return cause
     return ""
-
-
-def _will_make_room(pod: Object) -> bool:
-    if not isinstance(pod, Pod) or not pod.spec.node_name or is_pod_terminal(pod):
-        return False
-    return pod.metadata.deletion_timestamp is not None or is_owned_by(pod, Job)
 
 
 def _is_updated(pod: Pod, owner: Object) -> bool:

@@ -7,19 +7,25 @@ from contextlib import suppress
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from kcm_lite.api._objects.conditions import has_condition, is_ready
 from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.apps import REPLICA_FAILURE, Deployment
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import NotFound
+from kcm_lite.api.meta import Object, object_key
 from kcm_lite.sim._analysis.blockers import FinalState
 from kcm_lite.sim._analysis.changes import upgrade_time
-from kcm_lite.sim._analysis.exports import Exported, Remedies, deployment_of, exported_workloads
-from kcm_lite.sim._analysis.findings import Finding, ref_to
+from kcm_lite.sim._analysis.exports import Exported, Remedies, exported_workloads
+from kcm_lite.sim._analysis.findings import Finding, ref_of_key, ref_to
+from kcm_lite.sim._analysis.pendingpods import rollout_of
 from kcm_lite.sim._analysis.reruns import rerun
 from kcm_lite.sim._kubelet.containers import command_verdict
+from kcm_lite.sim._manifests.exported import deployment_of
 from kcm_lite.sim._manifests.kinds import resource_named
+from kcm_lite.sim._manifests.reading import key_of
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.report._common.history import accepted_writes, is_owned_by
 from kcm_lite.sim.report._common.status import REPLICATED, has_finished
 from kcm_lite.sim.report.timeline import name_of
 from kcm_lite.sim.report.verdicts import verdict_of
@@ -27,6 +33,7 @@ from kcm_lite.sim.scenario.parse import VERSION
 from kcm_lite.sim.scenario.run import Run
 
 _EXPORT_NOTES: WeakKeyDictionary[Cluster, list[str]] = WeakKeyDictionary()
+_BLOCKED: WeakKeyDictionary[Cluster, list[Object]] = WeakKeyDictionary()
 
 _OWN_CURES = ("setImage", "restart", "undo", "scale")
 """The actions that can cure only the workload that they name."""
@@ -110,15 +117,67 @@ def with_exported_state(run: Run, stuck: list[Finding]) -> list[Finding]:
     # Without its ReplicaSet, a pod outlasts the rollout that would replace it in a real cluster.
     changed = set(_with_new_templates(run.cluster))
     replaced = {ref_to(o) for o in saved if isinstance(o, Pod) and deployment_of(o) in changed}
-    findings = [finding for finding in stuck if finding.ref not in replaced]
+    excused = replaced | {ref_to(obj) for obj in blocked_without_owners(run)}
+    findings = [finding for finding in stuck if finding.ref not in excused]
     judged = replaced | {finding.ref for finding in stuck}
-    for each in exported_workloads(saved):
+    for each in exported_workloads(saved, _failed_scheduling(run.cluster)):
         if ref_to(each.obj) in judged or _may_be_cured(run, each.obj):
             continue
         if why := each.why_stuck:
             text = f"was exported as stuck, which the simulation does not reproduce: {why}"
+            text = f"{text.rstrip('.')}; if you have edited this object, remove its status"
             findings.append(Finding("stuck", ref_to(each.obj), f"{_label(run, each.obj)} {text}"))
     return findings
+
+
+def blocked_without_owners(run: Run) -> list[Object]:
+    """Return the objects that may lack a node only because the dump lacks an owner of their pods.
+
+    Without its Deployment, a rollout deletes no old pod. Without its Job, a pod never finishes.
+    Without its ReplicaSets, a Deployment creates all of its pods again, beside the exported ones.
+    """
+    scenario = run.scenario
+    if not scenario._exported or scenario.actions or scenario.faults or scenario._has_other_nodes:
+        return []
+    if run.cluster not in _BLOCKED:
+        _BLOCKED[run.cluster] = list(_blocked_without_owners(run))
+    return _BLOCKED[run.cluster]
+
+
+def _blocked_without_owners(run: Run) -> Iterator[Object]:
+    exported = list(exported_workloads(run.scenario._exported))
+    orphans = {ref_to(e.obj): rollout_of(e.obj) for e in exported if isinstance(e.obj, Pod)}
+    final = FinalState(run.cluster)
+    duplicated = []
+    for each in exported:
+        if each.why_stuck or not _lacks_only_nodes(final, each.obj):
+            continue
+        if not isinstance(each.obj, Deployment):
+            if any(map(rollout_of, each.pods)) or is_owned_by(each.obj, Job):
+                yield each.obj
+        elif object_key(each.obj) in orphans.values():
+            duplicated.append(each.obj)
+    if duplicated:
+        others = (o for o in run.scenario.objects if not orphans.get(ref_of_key(key_of(o))))
+        with rerun(run, (), objects=tuple(others), places=(), expect=()) as alone:
+            final = FinalState(alone.cluster)
+            yield from (d for d in duplicated if not _lacks_only_nodes(final, d))
+
+
+def _lacks_only_nodes(final: FinalState, exported: Object) -> bool:
+    meta = exported.metadata
+    with suppress(NotFound):
+        obj = final.cluster.server.get(type(exported), meta.namespace, meta.name)
+        pods = [obj] if isinstance(obj, Pod) else final.pods_of(obj)
+        unready = [pod for pod in pods if not is_ready(pod)]
+        return bool(unready) and not any(pod.spec.node_name for pod in unready)
+    return False
+
+
+def _failed_scheduling(cluster: Cluster) -> Iterator[str]:
+    for _, pod in accepted_writes(cluster.trace, resource="pods"):
+        if has_condition(pod, "PodScheduled", "False"):
+            yield object_key(pod)
 
 
 def _with_new_templates(cluster: Cluster) -> Iterator[tuple[str, str]]:
@@ -128,7 +187,9 @@ def _with_new_templates(cluster: Cluster) -> Iterator[tuple[str, str]]:
 
 
 def _may_be_cured(run: Run, obj: Any) -> bool:
-    """Return whether the run has performed an action that could cure an exported object."""
+    """Return whether the run has other nodes or an action that could cure an exported object."""
+    if run.scenario._has_other_nodes and not has_condition(obj, REPLICA_FAILURE, "True"):
+        return True
     for step in run.scenario.actions:
         if step.at > run.cluster.now:
             continue

@@ -9,6 +9,7 @@ from kcm_lite.api.apps import Deployment
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.sim._analysis.checks import REGRESSION, is_upgrade
+from kcm_lite.sim._analysis.resumed import blocked_without_owners
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
 from kcm_lite.sim.report._common.status import REPLICATED, has_finished
@@ -48,6 +49,11 @@ def _unjudged_workloads(run: Run) -> Iterator[str]:
         yield (
             f"a paused rollout or a suspended Job is not checked ({first_names(halted)}); "
             "to check it, resume it"
+        )
+    if blocked := [name_of(obj) for obj in blocked_without_owners(run)]:
+        yield (
+            f"unschedulable pods are not checked ({first_names(blocked)}), because the dump lacks "
+            "an owner of those pods; export it too: kubectl get all -o yaml"
         )
     # An upgrade tries each CronJob, and a run without a fixed end has its own note.
     if not is_upgrade(run) and run.scenario._limit is None:

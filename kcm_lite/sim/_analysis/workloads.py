@@ -397,6 +397,8 @@ def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOu
         why += blockers_of(final, job)
         state, line = "unfinished", f"{subject} has not finished after {_format_seconds(seconds)}"
         line += f": {why[0]}" if why else ""
+        if not why and job.spec.parallelism == 0:
+            line += ": spec.parallelism is 0, so it creates no pods"
     counts = f"{status.succeeded} succeeded, {status.failed} failed"
     other = course.pods - status.succeeded - status.failed - status.active
     counts += f", {status.active} active" if status.active else ""

@@ -241,7 +241,7 @@ def _adapt(cluster: Cluster, items: list[Item], plan: _Plan) -> tuple[list[Item]
         if isinstance(obj, Pod) and key_of(obj) in exported and obj.spec.node_name not in nodes:
             kept[i] = _moved(cluster, obj, substitutes)
     names = [node.metadata.name for node in added]
-    objects, notes = adapted([*added, *kept], {*nodes, *names})
+    objects, notes = adapted([*added, *kept], {*nodes, *names}, cluster._gates)
     notes += [f"the pods of node {old} run on {new}" for old, new in substitutes.items()]
     if names:
         notes.append(f"added the nodes of the exported pods: {first_names(names)}")

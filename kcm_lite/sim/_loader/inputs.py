@@ -46,6 +46,7 @@ from kcm_lite.sim.scenario._actions.helm import (
     previous_manifest,
 )
 from kcm_lite.sim.scenario._actions.release import last_applied
+from kcm_lite.sim.scenario._setup.arguments import release_arguments
 from kcm_lite.sim.scenario.parse import (
     DEFAULT,
     Scenario,
@@ -180,6 +181,7 @@ def read_input(options: Options) -> Scenario:
     typed = [obj for obj in manifests if isinstance(obj, Object)]
     described = [obj for obj in typed if isinstance(obj, Node)]
     named: list[Node] = []
+    has_other_nodes = _has_other_nodes(scenario, options, described, is_written=bool(scenarios))
     if options.apply and not described:
         # A first install says nothing about the nodes, so its own needs are assumed instead.
         first = () if documents else valid_only(files[0], namespace, scenario.release)[0]
@@ -195,7 +197,8 @@ def read_input(options: Options) -> Scenario:
             scenario = replace(scenario, nodes=0)  # use only the nodes from the manifests
     machines = {obj.metadata.name for obj in (*described, *named)}
     nodes = machines | {node_name(n) for n in range(1, scenario.nodes + 1)}
-    objects, lines = adapted([*named, *manifests], nodes)
+    gates = release_arguments(scenario.release)["gates"]
+    objects, lines = adapted([*named, *manifests], nodes, gates)
     upgrade = None
     previous = dict(last_applied(manifests, plain))
     scenario = replace(scenario, live=any(obj.metadata.uid for obj in typed))
@@ -246,11 +249,23 @@ def read_input(options: Options) -> Scenario:
             *tool_warnings([d for _, d in running], upgrade),
         ),
         _checks=tuple(dict.fromkeys(options.fail_on)),
+        _has_other_nodes=has_other_nodes,
         _accepted=read_acceptances(options.accept) if options.apply else (),
         _accept_file=options.accept or DEFAULT_FILE,
         places=_locations(objects, manifests, plain),
         _exported=tuple(obj for obj in typed if obj.metadata.uid),
     )
+
+
+def _has_other_nodes(
+    scenario: Scenario, options: Options, described: list[Node], *, is_written: bool
+) -> bool:
+    """Return whether the user has described nodes, other than by exporting them."""
+    if any(not node.metadata.uid for node in described):
+        return True
+    if options.nodes is not None or scenario.nodes != Scenario.nodes:
+        return scenario.nodes > 0
+    return scenario.node != NodeShape() and (is_written or not described)
 
 
 def _node_shape(shape: NodeShape, options: Options) -> NodeShape:

@@ -23,9 +23,8 @@ from kcm_lite.sim._analysis.containers import (
     statuses_of,
     waiting_reason,
 )
-from kcm_lite.sim._analysis.exports import deployment_of
 from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
-from kcm_lite.sim._manifests.exported import placed_pods
+from kcm_lite.sim._manifests.exported import deployment_of, placed_pods
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.nodes.machines import node_object, own_labels
 from kcm_lite.sim.nodes.profile import Exit, Match, Override

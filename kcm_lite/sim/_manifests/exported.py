@@ -8,15 +8,16 @@ was also exported, because the garbage collector would otherwise delete the obje
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, TypeVar
 
 from kcm_lite.api._codec.serial import convert, to_wire
 from kcm_lite.api._objects.storage import BIND_COMPLETED, with_annotations
 from kcm_lite.api._rules.core.pods import MIRROR_POD
-from kcm_lite.api.apps import DaemonSet
+from kcm_lite.api.apps import RECREATE, DaemonSet, Deployment, ReplicaSet
 from kcm_lite.api.core import Namespace, Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, controller_of, replace
+from kcm_lite.controllers.context import TODAY, Gates
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
 from kcm_lite.sim._manifests.reading import LIVE_UID, Inert, Key, Loaded, key_of
 
@@ -34,12 +35,15 @@ FRESH: dict[str, Any] = {
 _NO_TOPOLOGY = "the zones of exported volumes are ignored; to simulate them, export the nodes too"
 
 
-def adapted(objects: Iterable[Loaded], nodes: Collection[str]) -> tuple[list[Loaded], list[str]]:
+def adapted(
+    objects: Iterable[Loaded], nodes: Collection[str], gates: Gates = TODAY
+) -> tuple[list[Loaded], list[str]]:
     """Strip server-set metadata, and sort namespaces first and owners before dependents.
 
     Args:
         objects: The loaded manifests.
         nodes: The node names in the new cluster. Pods on other nodes are rescheduled.
+        gates: The behavior of the new cluster's controllers.
 
     Returns:
         The objects, and notes that describe what was removed.
@@ -66,11 +70,35 @@ def adapted(objects: Iterable[Loaded], nodes: Collection[str]) -> tuple[list[Loa
             lines.append(f"Pod/{obj.metadata.name}: its node {obj.spec.node_name} is not simulated")
             obj = replace(obj, spec=replace(obj.spec, node_name=""))
         fresh.append(_unbound(obj, lines, has_nodes=has_nodes))
-    lines += [f"skipped {n} {noun}{'' if n == 1 else 's'}" for noun, n in skipped.items()]
+    for noun, count in skipped.items():
+        stall = _recreate_stall(known, gates) if noun == "finished pod" else ""
+        lines.append(f"skipped {count} {noun}{'' if count == 1 else 's'}{stall}")
     fresh.sort(key=lambda o: (not isinstance(o, Namespace), _depth(o, known)))
     if _NO_TOPOLOGY in lines:
         lines = [*(line for line in lines if line != _NO_TOPOLOGY), _NO_TOPOLOGY]
     return fresh, lines
+
+
+def _recreate_stall(known: Mapping[Key, Object], gates: Gates) -> str:
+    """Say if a finished pod would keep its Deployment from noticing that the old pods are gone."""
+    if gates.deployment.terminating_replicas:  # updating that count triggers the missing sync
+        return ""
+    pods = (obj for obj in known.values() if isinstance(obj, Pod))
+    owners = {deployment_of(pod) for pod in pods if is_pod_terminal(pod)}
+    for key, obj in known.items():
+        if isinstance(obj, Deployment) and obj.spec.strategy.type == RECREATE and key[2:] in owners:
+            return (
+                f"; in this Kubernetes version, the real Recreate rollout of Deployment/{key[3]}"
+                " can stall on a finished pod for minutes, so delete those pods first"
+            )
+    return ""
+
+
+def deployment_of(pod: Pod) -> tuple[str, str]:
+    """Return the namespace and name of a pod's Deployment, judging by its ReplicaSet's name."""
+    ref = controller_of(pod)
+    name = ref.name.rpartition("-")[0] if ref and ref.kind == ReplicaSet.KIND else ""
+    return pod.metadata.namespace, name
 
 
 def _unbound(obj: Loaded, lines: list[str], *, has_nodes: bool) -> Loaded:

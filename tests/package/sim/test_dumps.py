@@ -665,3 +665,122 @@ def test_a_template_that_was_edited_in_the_dump_could_be_the_cure(kind):
     items = unschedulable_dump(workload(kind, "db"))
     edited = [container(o, image="app:2") if o["kind"] == kind else o for o in items]
     assert (stuck(items).code, stuck(edited).code) == (1, 0)
+
+
+# ---- a check does not fail on a dump that may be healthy
+
+
+def crowded_rollout(seconds, *, max_unavailable=1, **needs):
+    """Return a rollout of four pods that fill four nodes, some seconds after it has begun."""
+    strategy = {"rollingUpdate": {"maxUnavailable": max_unavailable, "maxSurge": 1}}
+    manifest = web(4, strategy=strategy)
+    if needs:
+        manifest = container(manifest, resources={"requests": needs})
+    else:
+        selector = manifest["spec"]["selector"]
+        term = {"labelSelector": selector, "topologyKey": "kubernetes.io/hostname"}
+        apart = {"requiredDuringSchedulingIgnoredDuringExecution": [term]}
+        manifest = with_pod_spec(manifest, affinity={"podAntiAffinity": apart})
+    options = {"nodes": 4, "node": {"allocatable": {"cpu": 4}}, "profile": {"readyAfter": 10}}
+    with cluster_after(manifest, 20, seed=5, **options) as source:
+        source.set_image(WEB, "app:2")
+        source.run_for(seconds)
+        items = [obj for kind in ("pods", "deploy", "rs") for obj in source.read_all(kind)]
+    assert "Unschedulable" in json.dumps(items)
+    return json.loads(json.dumps(items).replace('"node-', '"real-'))
+
+
+@pytest.mark.parametrize("needs", [{}, {"cpu": "3"}], ids=["anti-affinity", "cpu"])
+@pytest.mark.parametrize("seconds", [0.5, 1.5, 6], ids=["terminating", "gone", "starting"])
+def test_a_rollout_that_waits_for_a_node_passes_with_a_note(needs, seconds):
+    report = stuck(crowded_rollout(seconds, **needs), "--nodes", "4")
+    assert report.code == 0
+    if needs or seconds != 1.5:  # otherwise, no pod names the fourth node
+        report = stuck(crowded_rollout(seconds, **needs))
+        assert report.code == 0 and "may only have been waiting" in differences(report)[0]
+
+
+@pytest.mark.parametrize("needs", [{}, {"cpu": "3"}], ids=["anti-affinity", "cpu"])
+def test_a_rollout_that_may_not_delete_a_pod_is_stuck(needs):
+    assert stuck(crowded_rollout(6, max_unavailable=0, **needs)).code == 1
+
+
+def test_a_rollout_without_its_owners_says_what_is_not_checked():
+    items = crowded_rollout(6)
+    for kinds in ["Pod"], ["Pod", "ReplicaSet"], ["Pod", "Deployment"]:
+        report = stuck(only(items, *kinds))
+        assert report.code == 0 and "unschedulable pods are not checked" in report.out
+    (edited,) = only(items, "Deployment")
+    edited = with_pod_spec(edited, nodeSelector={"disk": "none"})
+    assert stuck([*only(items, "Pod"), edited]).code == 1
+
+
+def test_a_pod_that_waits_in_the_simulation_too_passes():
+    options = {"nodes": 1, "node": {"allocatable": {"pods": "1"}}}
+    with cluster_after(job("sleep 60"), 5, seed=5, **options) as source:
+        source.apply(web(1))
+        source.run_for(5)
+        kinds = ("nodes", "jobs", "deploy", "rs", "pods")
+        items = [obj for kind in kinds for obj in source.read_all(kind)]
+    assert stuck(items).code == 0
+
+
+@pytest.mark.parametrize("option", ["--node-cpu=32", "--nodes=5", "--node-label=disk=ssd"])
+def test_other_nodes_could_be_the_cure(option):
+    report = stuck(unschedulable_dump(web(1)), option)
+    assert report.code == 0 and differences(report)
+
+
+def test_a_written_node_could_be_the_cure_but_not_for_a_quota():
+    node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "large"}}
+    node["status"] = {"allocatable": {"cpu": "32", "pods": "10"}}
+    assert stuck([*unschedulable_dump(web(1)), node]).code == 0
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "none"}}
+    quota["spec"] = {"hard": {"pods": "0"}}
+    assert stuck(dump_of([quota, web(1)], 20), "--node-cpu=32").code == 1
+
+
+def test_a_pod_that_waits_for_its_ephemeral_volume_passes():
+    items = unschedulable_dump(web(1))
+    items[0]["status"]["conditions"][0]["message"] = (
+        "0/3 nodes are available: waiting for ephemeral volume controller to create the "
+        'persistentvolumeclaim "web-scratch". preemption: 0/3 nodes are available'
+    )
+    report = stuck(items)
+    assert report.code == 0 and "may only have been waiting" in differences(report)[0]
+
+
+def test_an_edited_object_passes_without_its_status():
+    items = overdue_dump()
+    assert "if you have edited this object, remove its status" in stuck(items).err
+    del items[0]["status"]
+    assert stuck(items).code == 0
+
+
+@pytest.mark.parametrize("replicas", [2, 30])
+def test_a_healthy_deployment_is_never_unavailable(load, replicas):
+    cluster = load(dump_of(web(replicas), 20))
+    cluster.run_for(5)
+    assert "Available is False" not in str(cluster.timeline())
+
+
+@pytest.mark.parametrize(
+    ("strategy", "release", "stalls"),
+    [("Recreate", "1.34", True), ("Recreate", "1.35", False), ("RollingUpdate", "1.34", False)],
+)
+def test_a_skipped_pod_says_if_it_would_stall_a_rollout(strategy, release, stalls):
+    with cluster_after(web(2, strategy={"type": strategy}), 20, seed=5, release=release) as source:
+        evicted = {"status": {"phase": "Failed", "reason": "Evicted"}}
+        name = source.objects(Pod)[0].metadata.name
+        source.server.patch(Pod, "default", name, evicted, subresource="status")
+        source.run_for(20)
+        items = [obj for kind in ("deploy", "rs", "pods") for obj in source.read_all(kind)]
+        source.set_image(WEB, "app:2")
+        assert (source.wait(WEB) > 60) == stalls
+    report = simulate(items, "--release", release, "--set-image", "app:2")
+    (note,) = (note for note in report.data["notes"] if note.startswith("skipped 1 finished pod"))
+    assert ("Deployment/web can stall" in note) == stalls
+
+
+def test_a_job_without_parallelism_names_the_cause():
+    assert "spec.parallelism is 0" in stuck([job(parallelism=0)]).err

@@ -17,7 +17,7 @@ from kcm_lite.sim._analysis.blockers import FinalState
 from kcm_lite.sim._manifests.reading import read_manifest
 from kcm_lite.sim.report.verdicts import verdict_of
 from tests.support.manifests import pod_with
-from tests.support.simulate import save, simulate
+from tests.support.simulate import container, pod_spec, save, simulate
 from tests.support.trials import trials
 
 EXPORTS = {
@@ -78,9 +78,9 @@ class Trip(NamedTuple):
         cpu = "1"
         if self.fault == "unschedulable" and image == "bad:1":
             cpu = "3" if self.is_partial else "5"
-        container = {"name": "c", "image": image, "resources": {"requests": {"cpu": cpu}}}
+        only = {"name": "c", "image": image, "resources": {"requests": {"cpu": cpu}}}
         if self.kind == "Pod":
-            return pod_with(container)
+            return pod_with(only)
         spec = {
             "Deployment": {"replicas": 4, "progressDeadlineSeconds": 120},
             "StatefulSet": {"replicas": 4},
@@ -88,7 +88,7 @@ class Trip(NamedTuple):
             "Job": {"completions": 4, "parallelism": 4, "completionMode": "Indexed"},
         }[self.kind]
         manifest = workload(self.kind, "p", **spec)
-        manifest["spec"]["template"]["spec"]["containers"] = [container]
+        manifest["spec"]["template"]["spec"]["containers"] = [only]
         if self.kind == "Job":
             manifest["spec"]["backoffLimit"] = 3
             manifest["spec"]["template"]["spec"]["restartPolicy"] = self.restart_policy
@@ -115,11 +115,15 @@ def original(trip, seed):
         obj = cluster.object(trip.ref)
         restarts = FinalState(cluster).restarts.get(obj.metadata.uid)
         is_healthy = verdict_of(obj) == "complete" and not (restarts and restarts.looping)
-    # A real cluster has other node names, and hashes its templates differently.
+    return as_if_real(items), is_healthy
+
+
+def as_if_real(items):
+    """A real cluster has other node names, and hashes its templates differently."""
     text = json.dumps(items).replace('"node-', '"real-')
     for digest in set(re.findall(r'"pod-template-hash": "(\w+)"', text)):
         text = text.replace(digest, digest[::-1])
-    return json.loads(text), is_healthy
+    return json.loads(text)
 
 
 def in_simulate(items):
@@ -180,3 +184,40 @@ def round_trip(seed):
 def test_a_dump_reaches_the_outcome_of_its_cluster(seed, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert round_trip(seed) != "wrong", Trip.of(seed)
+
+
+def one_pod_per_node(rng):
+    """Return a Deployment whose new pods must wait until an old pod has left its node."""
+    strategy = {"rollingUpdate": {"maxUnavailable": 1, "maxSurge": rng.choice([1, 2, "100%"])}}
+    spec = {"replicas": 3, "strategy": strategy, "minReadySeconds": rng.choice([0, 0, 5])}
+    manifest = workload("Deployment", "p", **spec)
+    term = {"labelSelector": manifest["spec"]["selector"], "topologyKey": "kubernetes.io/hostname"}
+    apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    return rng.choice(
+        [
+            pod_spec(manifest, affinity=apart),
+            container(manifest, resources={"requests": {"cpu": "3"}}),
+            container(manifest, ports=[{"containerPort": 80, "hostPort": 80}]),
+        ]
+    )
+
+
+@pytest.mark.parametrize("seed", range(trials(8, full=500)))
+def test_a_rollout_that_waits_for_a_node_passes(seed, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    rng = random.Random(seed)
+    manifest = one_pod_per_node(rng)
+    exports = EXPORTS["Deployment"]
+    if manifest["spec"]["minReadySeconds"]:  # a pod does not show that it is not yet available
+        exports = [kinds for kinds in exports if kinds != "pods"]
+    kinds = rng.choice(exports) + rng.choice(["", " nodes"])
+    with Cluster(seed=seed + 1, profile={"readyAfter": 5}, node=NODE) as cluster:
+        cluster.apply(manifest)
+        cluster.wait("Deployment/p")
+        cluster.set_image("Deployment/p", "app:2")
+        cluster.run_for(rng.uniform(0.2, 20))
+        items = [obj for kind in kinds.split() for obj in cluster.read_all(kind)]
+        cluster.wait("Deployment/p")
+        assert "FailedScheduling" in str(cluster.timeline())
+    report = simulate(as_if_real(items), "--fail-on", "stuck")
+    assert report.code == 0, (kinds, report.err)

@@ -20,6 +20,7 @@ from kcm_lite.api.apps import (
     DaemonSet,
     Deployment,
     DeploymentStatus,
+    ReplicaSet,
     StatefulSet,
     StatefulSetStatus,
     template_generation,
@@ -38,8 +39,10 @@ from kcm_lite.controllers.statefulset.history import HASH_LABEL
 from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.reconcile.revisions import REVISION_LABEL, new_revision, template_data, template_of
 from kcm_lite.sim._manifests.reading import Loaded
+from kcm_lite.sim.apply import apply
 from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.kubectl import CommandError
+from kcm_lite.sim.report._common.history import grouped, owner_uid
 
 PROGRAM = ("image", "command", "args", "env")
 """The container fields that reveal whether a pod was created from an older template."""
@@ -53,7 +56,7 @@ _INTERIM = {"Complete": "SuccessCriteriaMet", "Failed": "FailureTarget"}
 def put_from(cluster: Cluster, obj: Loaded, location: str | None) -> Object | None:
     """Apply an object. If that fails, add the location of its manifest to the error as a note."""
     try:
-        return cluster.put(obj)
+        return cluster._put(obj, None, apply)  # `put` would convert it again
     except (CommandError, StatusError) as error:
         if location:
             error.add_note(location)
@@ -92,6 +95,7 @@ class Restorer:
         self._cluster = cluster
         self._pods = [obj for obj in objects if isinstance(obj, Pod)]
         self._ready: list[Pod] = []
+        self._replica_sets: list[ReplicaSet] = []
         self._sets: dict[tuple[str, str], StatefulSet] = {}  # by their revision's key
         for meta in (pod.metadata for pod in self._pods):
             cluster.kubelets.admitted.add((meta.namespace or cluster.namespace, meta.name))
@@ -107,6 +111,8 @@ class Restorer:
         stored = put_from(cluster, obj, location)
         if isinstance(obj, Pod) and isinstance(stored, Pod) and is_pod_ready(obj):
             self._ready.append(stored)
+        if isinstance(stored, ReplicaSet):
+            self._replica_sets.append(stored)
         if isinstance(obj, Job) and isinstance(stored, Job) and obj.status != JobStatus():
             now = cluster.clock.timestamp()
             return _write_status(cluster, replace(stored, status=_restored_status(obj, now)))
@@ -127,10 +133,21 @@ class Restorer:
         for pod in self._ready:
             _backdate(self._cluster, pod, since)
             self._cluster.kubelets._skip_startup(pod, since)
+        pods = grouped(self._cluster.objects(Pod, namespace=""), owner_uid)
+        for rs in self._replica_sets:
+            _count_pods(self._cluster, rs, pods.get(rs.metadata.uid, []))
 
 
 def _write_status(cluster: Cluster, obj: Object) -> Object:
     return cluster.server.update(obj, subresource="status", agent=CLUSTER)
+
+
+def _count_pods(cluster: Cluster, rs: ReplicaSet, pods: list[Pod]) -> None:
+    """Write the counts that its Deployment would otherwise read as 0 in its first sync."""
+    if ready := sum(map(is_pod_ready, pods)):
+        counts = {"replicas": len(pods), "ready_replicas": ready, "available_replicas": ready}
+        rs = cluster.server.get(ReplicaSet, rs.metadata.namespace, rs.metadata.name)
+        _write_status(cluster, replace(rs, status=replace(rs.status, **counts)))
 
 
 def _backdate(cluster: Cluster, pod: Pod, created: datetime) -> None:
