@@ -33,7 +33,7 @@ _CONVERSIONS: dict[str, Callable[[Any], object]] = {  # by the kind of the dtype
 
 def plain(value: _T) -> _T:
     """Replace NumPy's scalars at any depth, and ``pd.NA`` with NaN. Only what changes is copied."""
-    if "numpy" not in sys.modules:
+    if not hasattr(sys.modules.get("numpy"), "generic"):
         return value
     try:
         return cast(_T, _converted(value))
@@ -57,7 +57,7 @@ def _converted(value: Any) -> Any:
         if new is old:
             return value
         return structs.replace(value, **dict(zip(value.__struct_fields__, new, strict=True)))
-    if isinstance(value, getattr(sys.modules["numpy"], "generic", ())):
+    if isinstance(value, sys.modules["numpy"].generic):
         convert = _CONVERSIONS.get(value.dtype.kind)
         return convert(value) if convert else value
     return math.nan if type(value).__name__ == "NAType" else value

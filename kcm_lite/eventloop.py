@@ -105,9 +105,10 @@ class Agenda(Time, EventLoop):
     def sleep(self, seconds: float, *, background: bool = False) -> Future[None]:
         """Sleep. A zero or negative duration only lets other ready callbacks run first."""
         future: Future[None] = Future(loop=self)
+        seconds = float(seconds)  # NumPy's narrow types would overflow
         if seconds >= _NEVER:
             return future
-        when = self._ns + round(float(seconds) * SECOND)  # NumPy's int32 would overflow
+        when = self._ns + round(seconds * SECOND)
         heap = self._background if background else self._timers
         self._sequence = sequence = self._sequence + 1
         heappush(heap, (when if when > self._ns else self._ns, sequence, future))
@@ -134,18 +135,18 @@ class Callbacks(Agenda):
 
     def call_later(self, delay: float, callback: Callback, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
         """Schedule a callback in ``delay`` seconds."""
+        delay = float(delay)
         if delay >= _NEVER:
             return self.call_at(delay, callback, *args)
         # Any delay takes time, or a loop that sleeps for a rounding error would never end.
-        return self._push(
-            self._ns + (round(float(delay) * SECOND) or delay > 0), callback, args, context
-        )
+        return self._push(self._ns + (round(delay * SECOND) or delay > 0), callback, args, context)
 
     def call_at(self, when: float, callback: Callback, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
         """Schedule a callback for time ``when``, or for now if that time has passed."""
+        when = float(when)
         if when >= _NEVER:
             return Handle(callback, args, contextvars.Context(), inf)
-        return self._push(round(float(when) * SECOND), callback, args, context)
+        return self._push(round(when * SECOND), callback, args, context)
 
 
 class NumberedTask(asyncio.Task[T]):

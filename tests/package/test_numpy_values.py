@@ -148,7 +148,7 @@ async def election(clock, function, numbers):
     transport = k.InMemoryTransport(k.APIServer(clock), clock)
     lock_numbers = numbers if function is k.LeaseLock else {}
     lock = k.LeaseLock(k.Client(transport, clock), clock, "default", "lease", "me", **lock_numbers)
-    callbacks = k.LeaderCallbacks(lambda *_: clock.sleep(60), lambda: None)
+    callbacks = k.LeaderCallbacks(lambda: asyncio.sleep(60), lambda: None)
     config = k.LeaderElectionConfig(lock, callbacks, **({} if lock_numbers else numbers))
     clock.spawn(leaderelection.run(k.new_leader_elector(config, clock)), name="elector")
     await clock.sleep(10)

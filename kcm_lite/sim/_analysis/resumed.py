@@ -18,7 +18,7 @@ from kcm_lite.sim._analysis.blockers import FinalState
 from kcm_lite.sim._analysis.changes import upgrade_time
 from kcm_lite.sim._analysis.exports import Exported, Remedies, exported_workloads
 from kcm_lite.sim._analysis.findings import Finding, ref_of_key, ref_to
-from kcm_lite.sim._analysis.pendingpods import rollout_of
+from kcm_lite.sim._analysis.pendingpods import rollout_of, why_unschedulable
 from kcm_lite.sim._analysis.reruns import rerun
 from kcm_lite.sim._kubelet.containers import command_verdict
 from kcm_lite.sim._manifests.exported import deployment_of
@@ -176,7 +176,7 @@ def _lacks_only_nodes(final: FinalState, exported: Object) -> bool:
 
 def _failed_scheduling(cluster: Cluster) -> Iterator[str]:
     for _, pod in accepted_writes(cluster.trace, resource="pods"):
-        if has_condition(pod, "PodScheduled", "False"):
+        if isinstance(pod, Pod) and why_unschedulable(pod):
             yield object_key(pod)
 
 

@@ -154,10 +154,10 @@ class Scenario:
     _skipped: tuple[Skipped, ...] = ()  # the files and folders that were not read
     _checks: tuple[str, ...] = ()  # the checks of --fail-on
     _nodes_assumed: bool = False  # whether the input of an upgrade leaves the nodes to the defaults
-    _has_other_nodes: bool = False  # whether the user has described nodes that no dump has
     _accepted: tuple[Acceptance, ...] = ()  # the findings that do not fail a check
     _accept_file: str = DEFAULT_FILE  # where those are listed
     _exported: tuple[Object, ...] = ()  # with their UIDs and status, unlike `objects`
+    _has_other_nodes: bool = False  # whether the user has described nodes that no dump has
 
     def __post_init__(self) -> None:
         for name in ("nodes", "start_at_second", "seed", "qps", "burst", "until", "heartbeat"):
