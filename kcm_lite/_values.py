@@ -82,8 +82,8 @@ def reject_nan(values: Mapping[str, object], prefix: str = "") -> None:
     """Raise a ``ValueError`` that names the first value that is NaN, if there is one."""
     for name, value in values.items():
         if _is_nan(value):
-            remedy = "if it comes from a table, use fillna or dropna"
-            raise ValueError(f"{prefix}{name}: got a missing value (NaN or pd.NA); {remedy}")
+            remedy = "if a table has NaN or pd.NA, use fillna or dropna"
+            raise ValueError(f"{prefix}{name}: got nan, which is a missing value; {remedy}")
 
 
 def _is_nan(value: object) -> bool:
