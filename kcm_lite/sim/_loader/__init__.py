@@ -10,7 +10,8 @@ whose paths are in ``sim/``:
 3. ``scenario/_setup/restore.py`` stores the objects with the state that a create request drops.
 4. ``_analysis/exports.py`` compares the result with the dump's status, and reports the differences.
    For ``simulate``, ``_analysis/resumed.py`` turns those into notes, or into a failure of the check
-   ``stuck``. *Simulate your manifests* states the limits of that check.
+   ``stuck``, whose limits *Simulate your manifests* states. ``_analysis/pendingpods.py`` finds the
+   pods that may only be waiting.
 
 ``simulate`` always resumes a dump. For ``Cluster.apply``, ``_library/dumps.py`` decides whether it
 does, and fits the dump to the cluster's own nodes and objects.
