@@ -62,7 +62,10 @@ def test_the_invited_edit_changes_the_chapter(chapter):
     assert lines["your edit"] == preview["suggested edit"] != lines["shipped code"]
     pairs = zip(shipped.cells, edited.cells, strict=True)
     changed = {after.id for before, after in pairs if results(before) != results(after)}
-    assert changed > {cell.id, experiment.id}
+    assert changed >= {cell.id, experiment.id}
+    # That chapter's other stall outlasts both the book's timeout and the suggested one.
+    if chapter != "kubernetes/17_expectations_in_depth":
+        assert changed - {cell.id, experiment.id}
 
 
 @pytest.mark.parametrize("chapter", chosen(MAIN_CHAPTERS, usual=[MAIN_CHAPTERS[1]]))
