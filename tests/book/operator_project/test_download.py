@@ -49,7 +49,8 @@ def python(folder, *arguments):
 def test_a_renamed_project_has_no_other_names_and_passes_its_tests(project, capsys):
     folder = project(**NAMES)
     # The notebooks are the reader's work as they saved it, so they keep the book's names.
-    files = [path for path in folder.rglob("*") if path.is_file() and path.suffix != ".ipynb"]
+    # So do their drawings.
+    files = [p for p in folder.rglob("*") if p.is_file() and p.suffix not in (".ipynb", ".svg")]
     text = "".join(path.read_text() for path in files)
     assert folder.name == "shop" and "Warning" not in capsys.readouterr().out
     assert "example.com" not in text and "my-operator" not in text
