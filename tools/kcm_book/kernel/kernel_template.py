@@ -45,6 +45,17 @@ def fork_kernels() -> str:
     sys.exit()
 
 
+def run_kernel(connection_file: str) -> None:
+    """Run a kernel until it has shut down."""
+    application = import_module("ipykernel.kernelapp").IPKernelApp.instance()
+    application.initialize(["-f", connection_file])
+    application.start()
+    # At exit, ipykernel closes the sockets for output before it stops the control thread. If that
+    # thread is still answering the shutdown request, it prints a traceback or waits for a timeout.
+    application.control_thread.stop()
+    application.control_thread.join()
+
+
 if __name__ == "__main__":
     os.environ["JPY_PARENT_PID"] = str(os.getpid())  # a kernel exits with its parent
     sys.modules["debugpy"] = None  # type: ignore[assignment]  # nobody debugs a build
@@ -53,4 +64,4 @@ if __name__ == "__main__":
         import_module(name)
     gc.freeze()
     gc.enable()
-    import_module("ipykernel.kernelapp").launch_new_instance(["-f", fork_kernels()])
+    run_kernel(fork_kernels())
