@@ -157,7 +157,9 @@ class TokenBucket:
     __slots__ = ("_clock", "_last", "_tokens", "burst", "qps")
 
     def __init__(self, qps: float, burst: int, clock: Clock) -> None:
-        self.qps, self.burst, self._clock = qps, burst, clock
+        self.qps = float(qps)
+        self.burst = burst
+        self._clock = clock
         self._tokens, self._last = float(burst), round(clock.time() * SECOND)
 
     def reserve(self) -> float:

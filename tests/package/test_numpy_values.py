@@ -381,7 +381,7 @@ CALLS = [
         in_virtual_time(slow_start),
         {"count": 9, "initial_batch_size": 1},
     ),
-    (client.BucketRateLimiter, as_rate_limiter, {"qps": 3, "burst": 2}),
+    (client.BucketRateLimiter, as_rate_limiter, {"qps": 1.5, "burst": 2}),
     (client.ItemExponentialFailureRateLimiter, as_rate_limiter, {"base": 0.5, "maximum": 5}),
     (Latency, lambda f, n: as_cluster(Cluster, {"latency": f(**n)}), {"call": 0.1, "watch": 1}),
     (api.parse_quantity, built, {"value": 0.5}),
@@ -402,7 +402,11 @@ CALLS = [
     ("function", "call", "numbers"), CALLS, ids=[call[0].__qualname__ for call in CALLS]
 )
 def test_a_numpy_argument_does_what_the_plain_one_does(function, call, numbers):
-    assert call(function, from_numpy(numbers)) == call(function, numbers)
+    expected = call(function, numbers)
+    assert call(function, from_numpy(numbers)) == expected
+    # Also one at a time, because arithmetic with an int32 can hide a float32's rounding.
+    for name, value in numbers.items():
+        assert call(function, numbers | {name: from_numpy(value)}) == expected, name
 
 
 def public_functions():
