@@ -1,5 +1,7 @@
 """Deployments, StatefulSets and DaemonSets."""
 
+from datetime import UTC, datetime, timedelta
+
 from tests.fidelity.controllers.cluster import conditions, names, stable, status_is
 from tests.fidelity.controllers.story import story
 from tests.fidelity.controllers.workloads import (
@@ -166,6 +168,10 @@ def daemon_set_surges(cluster):
     strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     cluster.create(with_pod_spec(daemon_set(updateStrategy=strategy), **cluster.on_own_nodes))
     rolled_out(cluster, "DaemonSet", "agent", 1)
+    # The status counts a node's oldest pod. Within one second, the pods' random names decide.
+    (old,) = cluster.list("Pod")
+    created = datetime.fromisoformat(old["metadata"]["creationTimestamp"])
+    cluster.wait(lambda: datetime.now(UTC) > created + timedelta(seconds=1), "the next second")
     set_image(cluster, "DaemonSet", "agent", "unready:2")
     pods = cluster.wait_for_list(
         "Pod", lambda found: [pod["status"]["phase"] for pod in found] == ["Running"] * 2
