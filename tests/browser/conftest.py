@@ -98,7 +98,8 @@ def address(site: Path) -> Iterator[str]:
         yield origin
 
 
-@pytest.fixture(scope="session")
+# While Playwright is open, its event loop makes asyncio.run fail in the tests of other folders.
+@pytest.fixture(scope="package")
 def browser() -> Iterator[Browser]:
     expect.set_options(timeout=TIMEOUT)  # assertions do not use the timeout of their context
     with sync_playwright() as playwright:
