@@ -1,1 +1,1 @@
-"""Find, read and validate manifests, including those that were exported from a cluster."""
+"""Build, find, read and validate manifests, including those that were exported from a cluster."""
