@@ -78,7 +78,7 @@ def resolve(requirements: Sequence[str], constraints: Sequence[str]) -> dict[str
         limits.write_text("\n".join(constraints), encoding="utf-8")
         command = [sys.executable, "-m", "pip", "install", "-q", "--disable-pip-version-check"]
         command += ["--dry-run", "--ignore-installed", f"--report={report}", f"-c{limits}"]
-        if sys.version_info[:2] != (3, 11):  # Binder's version
+        if sys.version_info[:2] != (3, 11):  # the oldest version that we support
             command += ["--python-version=3.11", "--only-binary=:all:", f"--target={folder}"]
         if subprocess.call([*command, *requirements]):
             sys.exit("pip found no versions that fit together, so no file was changed.")
@@ -128,7 +128,7 @@ def update() -> None:
     """Resolve all three lists, and only then write the files."""
     if (sys.platform, sys.version_info[:2]) != ("linux", (3, 11)):
         sys.exit(
-            "The pins must install on Binder, so resolve them on Linux with Python 3.11: "
+            "The pins must install on the oldest Python, so resolve them on Linux with 3.11: "
             "make clean-all pins PYTHON=python3.11"
         )
     plotly, script = pin_plotly.newest_pair(json.loads(pin_plotly.PIN.read_bytes()))

@@ -134,7 +134,7 @@ def test_binder_installs_what_the_notebooks_need_with_the_same_pins_as_the_book(
     assert binder.items() <= book.items()
     own = listed_in(OWN_LIST)  # these can have extras, or be resolved on another system
     assert own.keys() <= binder.keys(), "run: make pins ADD=NAME"
-    if (sys.platform, sys.version_info[:2]) == ("linux", (3, 11)) and not own:  # as on Binder
+    if (sys.platform, sys.version_info[:2]) == ("linux", (3, 11)) and not own:  # as in make pins
         assert binder.keys() == needed, "to add a package, run: make pins ADD=NAME"
 
 

@@ -1,0 +1,41 @@
+"""Code that runs on the site also runs on Binder and in the project's image."""
+
+import re
+import tomllib
+
+import pytest
+
+from kcm_book.assets import runtime
+from kcm_lite._workbook import pythons
+from kcm_lite.notebook._chapters import project, wheel
+from tests.support.tools import ROOT
+
+SITE = "{}.{}".format(*pythons.SITE_PYTHON)
+
+
+def test_the_site_has_that_python():
+    assert f"--python-version={SITE}" in runtime.PLATFORM
+    # Pyodide's major version is its Python's.
+    assert runtime.PYODIDE.version.partition(".")[0] == SITE.replace(".", "")
+
+
+@pytest.mark.parametrize(
+    ("path", "pattern"),
+    [
+        (ROOT / "binder/runtime.txt", r"^python-([\d.]+)$"),
+        (project.TEMPLATE / "Dockerfile.txt", r"^FROM python:([\d.]+)"),
+        (ROOT / ".ci/run", r'python([\d.]+)/bin/python" -m venv "\$scratch/binder"'),
+    ],
+    ids=["Binder", "Dockerfile", "CI"],
+)
+def test_it_has_the_python_of_the_site(path, pattern):
+    assert re.findall(pattern, path.read_text(), re.MULTILINE) == [SITE]
+
+
+def test_the_package_and_both_downloads_support_the_oldest_python():
+    oldest = ">={}.{}".format(*pythons.OLDEST_PYTHON)
+    assert (
+        tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["requires-python"] == oldest
+    )
+    assert f"Requires-Python: {oldest}\n" in wheel.METADATA
+    assert f'requires-python = "{oldest}"' in (project.TEMPLATE / "pyproject.toml.txt").read_text()
