@@ -16,8 +16,6 @@ API_VERSIONS = {
     "ConfigMap": "v1",
     "Secret": "v1",
     "Service": "v1",
-    "Namespace": "v1",
-    "Node": "v1",
     "ReplicaSet": "apps/v1",
     "Deployment": "apps/v1",
     "Job": "batch/v1",
@@ -26,18 +24,6 @@ API_VERSIONS = {
 
 PLURALS = {"Endpoints": "endpoints"}
 CLUSTER_SCOPED = {"Namespace", "Node", "PersistentVolume", "StorageClass"}
-
-NAMESPACED = {
-    "Pod",
-    "Event",
-    "ConfigMap",
-    "Secret",
-    "Service",
-    "Lease",
-    "ReplicaSet",
-    "Deployment",
-    "Job",
-}
 
 
 class Connection(Protocol):
@@ -53,6 +39,34 @@ class Connection(Protocol):
 
     def stream(self, path: str) -> AsyncIterator[Object]:
         """Send a GET request and yield each line of the response as it arrives."""
+
+
+def plural_of(kind: str) -> str:
+    """Return the name of a kind in paths, such as `pods` or `networkpolicies`."""
+    name = kind.lower()
+    if kind in PLURALS:
+        return PLURALS[kind]
+    if name.endswith(("s", "x", "z", "ch", "sh")):
+        return name + "es"
+    if name.endswith("y") and not name.endswith(("ay", "ey", "oy", "uy")):
+        return name[:-1] + "ies"
+    return name + "s"
+
+
+API_VERSIONS["Namespace"] = "v1"
+API_VERSIONS["Node"] = "v1"
+
+NAMESPACED = {
+    "Pod",
+    "Event",
+    "ConfigMap",
+    "Secret",
+    "Service",
+    "Lease",
+    "ReplicaSet",
+    "Deployment",
+    "Job",
+}
 
 
 class APIError(Exception):
@@ -75,18 +89,6 @@ class UnknownKindError(KeyError):
     def __str__(self) -> str:
         entry = f'API_VERSIONS["{self.args[0]}"] = "GROUP/VERSION"'
         return f"the kind {self.args[0]} is unknown; add its apiVersion with {entry}"
-
-
-def plural_of(kind: str) -> str:
-    """Return the name of a kind in paths, such as `pods` or `networkpolicies`."""
-    name = kind.lower()
-    if kind in PLURALS:
-        return PLURALS[kind]
-    if name.endswith(("s", "x", "z", "ch", "sh")):
-        return name + "es"
-    if name.endswith("y") and not name.endswith(("ay", "ey", "oy", "uy")):
-        return name[:-1] + "ies"
-    return name + "s"
 
 
 def build_path(kind: str, namespace: str, name: str) -> str:

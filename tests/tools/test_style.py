@@ -46,6 +46,7 @@ def book():
         (first_part, JOB, SCRATCH, "#| export mini.job\\nkey_of = 1", "another name"),
         (first_part, JOB, SCRATCH, "#| export mini.owners\\nA = 1", "another module"),
         (first_part, JOB, SCRATCH, "#| export mini.job\\nfrom .website import A", "no website.py"),
+        (first_part, JOB, SCRATCH, "#| export mini.job\\nBACKOFF_BASE = 10", "this copy"),
         (first_part, JOB, SCRATCH, "#| answer mini.job new", "no checker"),
         (first_part, JOB, SCRATCH, "import pandas", "#job-scratch: it needs pandas"),
         (first_part, JOB, '"setup"', '"other"', "tag setup"),

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Iterator, Sequence
 
 from kcm_book.page_lists import CHAPTERS
 from kcm_book.style import on_site
 from kcm_book.style.book import Book
 from kcm_lite._workbook.cells import MANAGER_CHAPTERS, OPERATOR_CHAPTERS, Cell, CellError
+from kcm_lite._workbook.edits import replacements
 from kcm_lite._workbook.modules import names_in
 from kcm_lite.notebook._chapters import toolkit, wheel
 from kcm_lite.notebook._exercises.mini import EXERCISES
@@ -17,6 +19,7 @@ def check(book: Book) -> Iterator[str]:
     """Yield the problems."""
     cells = [cell for name in CHAPTERS for cell in book.pages[name].code]
     yield from _duplicates(cells)
+    yield from _unchanged_versions(cells)
     yield from _uses_of_the_operator(cells)
     yield from (f"{_place(cell)}: {problem}" for cell, problem in on_site.problems(cells))
     for cell, below in zip(cells, [*cells[1:], Cell(0, "", "")], strict=True):
@@ -57,6 +60,15 @@ def _duplicates(cells: Sequence[Cell]) -> Iterator[str]:
                     f"{_place(cell)}: {other.module}.py already has {name}, and a notebook sees "
                     "the names of all modules; import it from there, or choose another name"
                 )
+
+
+def _unchanged_versions(cells: Sequence[Cell]) -> Iterator[str]:
+    for old, new in replacements(cells):
+        if ast.dump(old.node) == ast.dump(new.node):
+            yield (
+                f"{_place(new.cell)}: {new.name} repeats its version in {_place(old.cell)} "
+                "unchanged, and would override a reader's edit to that one; delete this copy"
+            )
 
 
 def _uses_of_the_operator(cells: Sequence[Cell]) -> Iterator[str]:
