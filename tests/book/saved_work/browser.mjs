@@ -92,6 +92,7 @@ const calls = {
     return repeats.notice(id, repeats.missing(id, lastVersions, work.draftsInUse()));
   },
   with_places: (text) => work.withPlaces(text),
+  with_distinct_places: (text) => work.withDistinctPlaces(text),
   verdict: (name) => new Verdicts(work).of([name]).get(name),
 };
 

@@ -457,6 +457,23 @@ def test_only_a_possible_cause_of_an_error_is_offered(site, origin, message, sus
     assert site.run("job-scratch", error_in(origin, message)) == suspects
 
 
+@pytest.mark.parametrize(
+    ("origin", "message", "suspects"),
+    [
+        ("manage-replicas", "'changed' is not defined in replicaset.py. Add", []),
+        ("manage-replicas", "this import is circular.", []),
+        ("manage-replicas", "the earlier a does not exist. See <chapter 3, cell new-pod>", []),
+        ("new-pod", "this import is circular.", ["new-pod"]),
+        ("ignoring", "'a' is not defined in client.py.", ["first-retry-queue", "new-pod"]),
+    ],
+)
+def test_an_error_that_names_an_edited_cell_offers_no_other(site, origin, message, suspects):
+    for cell_id in "first-retry-queue", "new-pod", "manage-replicas":
+        site.write(cell_id, draft(cell_id))
+    error = {"traceback": f"{CELLS[origin].filename}, line 3: {message}\n"}
+    assert site.run("manage-replicas", error) == suspects
+
+
 def test_an_edit_that_does_not_fit_the_edition_is_offered_even_if_it_is_below(site):
     for cell_id in "your-queue-add", "feature-events":
         site.write(cell_id, draft(cell_id))

@@ -19,7 +19,7 @@ export function sectionLink(section, href) {
 
 /** Splits text into strings, and links in place of "<chapter 3, cell slow-start>". @param {string} text */
 export function withLinks(text) {
-  return text.split(/(<chapter \d+, cell [\w-]+>)/).map((part) => {
+  return work.withDistinctPlaces(text).split(/(<chapter \d+, cell [\w-]+>)/).map((part) => {
     const [, number, id] = part.match(/^<chapter (\d+), cell ([\w-]+)>$/) ?? [];
     return id ? link(work.withPlaces(part), Number(number), id) : part;
   });

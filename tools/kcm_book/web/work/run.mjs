@@ -19,7 +19,7 @@ export class Run {
   groups = {};
   /** @type {boolean | undefined} */
   passed;
-  /** @type {{ name: string, cell?: string, missing?: string, isUnavailable: boolean } | undefined} */
+  /** @type {{ name: string, cell?: string, missing?: string, isDiagnosis: boolean, isUnavailable: boolean } | undefined} */
   error;
   /** @type {Set<string>} The earlier examples whose definitions it ran. */
   #uses = new Set();
@@ -46,10 +46,14 @@ export class Run {
     if (verdict !== undefined) this.passed = verdict && this.passed !== false;
     if (verdict !== undefined || groups) this.#usesOfCheck = [...this.#uses]; // a blank goes on to an example
     if (!traceback) return;
+    const named = cellsIn(traceback.replace(/^This run used your edits.*/m, ""));
+    // Without frames, it is the book's own diagnosis, which names the cell to correct first.
+    const isDiagnosis = !/^\s+File "/m.test(traceback);
     this.error = {
       name: traceback.match(/^(?:[\w.]+\.)?([A-Z]\w+)(?::|$)/m)?.[1] ?? "error",
-      cell: cellsIn(traceback.replace(/^This run used your edits.*/m, "")).at(-1),
-      missing: traceback.match(/^NameError: name '(\w+)'/m)?.[1],
+      cell: named.at(isDiagnosis ? 0 : -1),
+      missing: traceback.match(/'(\w+)' is not defined/)?.[1],
+      isDiagnosis,
       isUnavailable: UNAVAILABLE.test(traceback),
     };
   }
@@ -98,8 +102,8 @@ export class Run {
     });
     const { name = "", cell: origin = "" } = this.error ?? {};
     if (this.error?.isUnavailable) return earlier.filter((id) => id === origin);
-    const isTypo = TYPOS.includes(name) && this.drafts.has(origin);
-    const likely = earlier.filter((id) => id === origin || this.#hasRemovedName(id) || !(isTypo || this.#hasPassed(id)));
+    const isCauseKnown = (this.error?.isDiagnosis || TYPOS.includes(name)) && this.drafts.has(origin);
+    const likely = earlier.filter((id) => id === origin || this.#hasRemovedName(id) || !(isCauseKnown || this.#hasPassed(id)));
     // If one of the book's own examples fails, a check has missed something.
     const shouldWork = !this.drafts.has(cell) && ["example", "widget"].includes(work.entryOf(cell)?.kind ?? "");
     return likely.length || !shouldWork ? likely : earlier;

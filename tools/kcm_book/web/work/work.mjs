@@ -92,6 +92,15 @@ export class Work {
     });
   }
 
+  /** Shortens each list of cells in a message, because two cells of one section have the same place. @param {string} text */
+  withDistinctPlaces(text) {
+    return text.replace(/<chapter [^>]+>(?:([;,] | and )<chapter [^>]+>)+/g, (list, separator) => {
+      const cells = list.match(/<[^>]+>/g) ?? [];
+      const places = cells.map((cell) => this.withPlaces(cell));
+      return cells.filter((_, index) => places.indexOf(places[index]) === index).join(separator);
+    });
+  }
+
   /** A text without a cell in the book is named by its function or its first line. @param {string} id @param {Draft} [draft] */
   nameOf(id, draft) {
     if (this.entryOf(id) && !draft?.note) return this.#nameOfEdit(id, draft);
