@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import ast
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from difflib import SequenceMatcher
 from textwrap import dedent
@@ -163,6 +164,37 @@ def misplaced_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[s
                     f"change in {home.filename}."
                 )
     return warnings
+
+
+def hidden_log_lines(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:
+    """Return a notice if the last cell has a call of the package's log that the book lacks."""
+    cell = cells[-1]
+    if not cell.module or not edited_cells(book, [cell]):
+        return []
+    names = {
+        alias.asname or alias.name
+        for each in cells
+        if each.module == cell.module
+        for statement in parse(each)
+        for node in statement.imports
+        for alias in node.names
+        if alias.name == "log" and re.match(r"from (\.|my_manager)", ast.unparse(node))
+    }
+    own = _log_calls([cell], names)
+    if not own or own <= _log_calls(book, names):
+        return []
+    return [
+        "In a sandbox, what you pass to log goes to sandbox.log, and log.debug is dropped. "
+        "To see it here, use print."
+    ]
+
+
+def _log_calls(cells: Sequence[Cell], names: Collection[str]) -> set[str]:
+    levels = "debug", "info", "warning", "error", "critical"
+    functions = {f"{name}.{level}" for name in names for level in levels}
+    statements = (s for cell in cells if cell.module for s in parse(cell) if s.uses & set(names))
+    calls = (node for s in statements for node in ast.walk(s.node) if isinstance(node, ast.Call))
+    return {ast.unparse(call) for call in calls if ast.unparse(call.func) in functions}
 
 
 def unused_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:

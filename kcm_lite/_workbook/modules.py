@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 from itertools import groupby, pairwise, takewhile
 
-from kcm_lite._workbook import editions
+from kcm_lite._workbook import editions, pythons
 from kcm_lite._workbook.cells import BOOK_VERSION, Cell, CellError
 from kcm_lite._workbook.ordering import defined_name, outline, reading_order, run_at_load
 
@@ -49,6 +49,14 @@ class Statement:
         return frozenset(node.id for node in ast.walk(self.node) if isinstance(node, ast.Name))
 
     @cached_property
+    def declared_global(self) -> frozenset[str]:
+        """The names that its functions declare ``global``."""
+        if "global" not in self.text:  # walking every statement would slow down the first run
+            return frozenset()
+        nodes = (node for node in ast.walk(self.node) if isinstance(node, ast.Global))
+        return frozenset(name for node in nodes for name in node.names)
+
+    @cached_property
     def imports(self) -> list[Import]:
         """All imports in the statement, including those inside a function."""
         return [node for node in ast.walk(self.node) if isinstance(node, Import)]
@@ -62,7 +70,11 @@ def parse(cell: Cell) -> tuple[Statement, ...]:
         SyntaxError: The cell is invalid, or is valid only in a notebook.
     """
     flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT if cell.target else 0  # see split_blank
-    compile(cell.source, cell.filename, "exec", flags, dont_inherit=True)
+    try:
+        compile(cell.source, cell.filename, "exec", flags, dont_inherit=True)
+    except SyntaxError as error:
+        pythons.add_possible_cause(error)
+        raise
     lines, nodes = re.split(r"\r?\n", cell.source), ast.parse(cell.source).body
     ends = {node: node.end_lineno or node.lineno for node in nodes}
     for above, below in pairwise(list(nodes)):
@@ -121,6 +133,7 @@ def split_blank(blank: Cell) -> tuple[list[Statement], list[Statement]]:
     for statement in kept:  # the list grows during the loop
         if trial:
             names = _globals_in(symtable.symtable(statement.text, blank.filename, "exec"))
+            names |= statement.declared_global  # `+=` does not count as a reference
             kept += [s for s in trial if names & defined_names(s.node)]
             trial = [s for s in trial if s not in kept]
     return [s for s in statements if s in kept], trial

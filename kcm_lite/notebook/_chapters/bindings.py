@@ -19,6 +19,7 @@ from __future__ import annotations
 
 import ast
 import builtins
+import copy
 import sys
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any, Protocol, TypeVar
@@ -64,6 +65,11 @@ def rewritten(tree: ast.Module, workspace: Listener) -> ast.Module:
         elif has_call:
             body.append(_statement("after_statement()", node))
     return ast.Module(body, [])
+
+
+def reporting_globals(node: ast.stmt, names: Collection[str]) -> ast.stmt:
+    """Return a copy of an exported statement that reports when it binds some global variables."""
+    return _Reporter(names, is_dynamic=False).statements([copy.deepcopy(node)])[0]
 
 
 def after_binding(value: _T, names: list[str] | None) -> _T:

@@ -7,11 +7,12 @@ import subprocess
 import sys
 import textwrap
 from collections.abc import Callable, Sequence
+from functools import partial
 from html import escape
 from pathlib import Path
 from urllib.parse import quote
 
-from kcm_lite._workbook import editions
+from kcm_lite._workbook import editions, pythons
 from kcm_lite._workbook.cells import CHAPTERS, FOLDER, MANAGER_CHAPTERS, Cell
 from kcm_lite._workbook.edits import (
     edited_cells,
@@ -36,6 +37,9 @@ from kcm_lite.notebook._chapters import (
 from kcm_lite.notebook._chapters.folder import Folder
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH
+
+Place = Callable[[Cell], str]
+Offer = Callable[[Cell, bool], None]
 
 
 class DownloadLink:
@@ -104,7 +108,7 @@ def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
         Exception: The package does not load. The error names the cell.
     """
     workbook = _checked_workbook(MANAGER_CHAPTERS)
-    path = wheel.build(workbook.cells, Path(directory))
+    path = wheel.build(workbook.cells, Path(directory), warn, workbook.book)
     simulator = path.with_name(library.NAME)
     simulator.write_bytes(library.build())
     _print_edits(workbook)
@@ -155,8 +159,9 @@ def download_project(
     """
     workbook = _checked_workbook(CHAPTERS, own_edition)
     names = {"name": name, "group": group, "namespace": namespace}
+    notebooks = reader_notebooks()
     path = project.build(
-        workbook.cells, Path(directory), _warn, workbook.edition, reader_notebooks(), **names
+        workbook.cells, Path(directory), warn, workbook.edition, notebooks, workbook.book, **names
     )
     _print_edits(workbook)
     print(f"Unpack {path.name}, and start with {path.stem}/README.md.")
@@ -168,7 +173,7 @@ def _checked_workbook(chapters: Sequence[int], own_edition: bool = False) -> Wor
     """Return some chapters, unless a cell would lose its code."""
     workbook = reader_workbook(chapters, own_edition).only(chapters)
     for warning in workbook.warnings:
-        _warn(warning)
+        warn(warning)
     workbook.exported(len(workbook.cells) - 1)
     return workbook
 
@@ -184,32 +189,42 @@ def _print_edits(workbook: Workbook) -> None:
         names.append(f"  {cell.filename} in {cell.module}.py ({change})")
     heading = "Edited cells:" if names else "No cell is edited, so this is the book's code."
     print(heading, *names, sep="\n")
-    _print_lost_edits(book, cells)
+    if names and (note := pythons.note_for_download()):
+        print(_fill(note))
+    print_warnings(workbook, place_of, offer_repeat)
+
+
+def print_warnings(workbook: Workbook, place: Place, offer_to_repeat: Offer) -> None:
+    """Name the edits that the package lacks or that are wrong, for a download or `load_package`."""
+    book, cells = workbook.book, workbook.cells
+    _print_lost_edits(book, cells, place, offer_to_repeat)
     for warning in unused_definitions(book, cells):
-        _warn(warning)
+        warn(warning)
     for warning in blanks.check_answers(cells, toolkit.folder_of(workbook.edition)):
-        _warn(warning)
+        warn(warning)
     for name, cell in _extra_libraries(cells).items():
-        _warn(f"{cell.filename} imports {name}. Add its package to your project's dependencies.")
+        warn(f"{cell.filename} imports {name}. Add its package to your project's dependencies.")
 
 
-def _print_lost_edits(book: Sequence[Cell], cells: Sequence[Cell]) -> None:
+def _print_lost_edits(
+    book: Sequence[Cell], cells: Sequence[Cell], place: Place, offer_to_repeat: Offer
+) -> None:
     lost = lost_edits(book, cells)
     for cell in dict.fromkeys(old.cell for old, _ in lost):
         doubtful = {(each.cell, each.name) for each in repeat(book, cells, cell).doubtful}
         is_certain = False
         for old, new in (pair for pair in lost if pair[0].cell == cell):
-            subject = f"{old.name} in {place_of(cell)}"
+            subject = f"{old.name} in {place(cell)}"
             if (new.cell, new.name) in doubtful:
-                version = f"your other version, from {place_of(new.cell)}"
+                version = f"your other version, from {place(new.cell)}"
                 print(_fill(f"You have edited {subject}. The package has {version}."))
             else:
                 is_certain = True
-                _warn(
+                warn(
                     f"your edit to {subject} is not in the package, "
-                    f"because {place_of(new.cell)} replaces that definition."
+                    f"because {place(new.cell)} replaces that definition."
                 )
-        offer_repeat(cell, is_certain)
+        offer_to_repeat(cell, is_certain)
 
 
 def _extra_libraries(cells: Sequence[Cell]) -> dict[str, Cell]:
@@ -225,7 +240,8 @@ def _extra_libraries(cells: Sequence[Cell]) -> dict[str, Cell]:
     return {name: cell for name, cell in found.items() if name not in available}
 
 
-def _warn(text: str) -> None:
+def warn(text: str) -> None:
+    """Print a warning."""
     for line in f"Warning: {text}".split("\n"):
         print(line if line.startswith(" ") else _fill(line))  # a traceback keeps its layout
 
@@ -263,7 +279,7 @@ def _workbook_in_jupyter(chapters: Sequence[int], own_edition: bool) -> Workbook
         chapter.follow_file()
     print(*reader_folder().describe(chapters), sep="\n")
     for name, experiment in chapter.workspace.experiments.items() if chapter else ():
-        _warn(
+        warn(
             f"your experiment with {name} is not in the download. To keep it, put it into "
             f"{experiment.place}."
         )
@@ -285,9 +301,10 @@ def _offer_in_jupyter(path: Path) -> None:
         display(DownloadLink(path))
 
 
-def _offer_repeat_in_jupyter(cell: Cell, is_certain: bool) -> None:
+def offer_repeat_in_jupyter(place: Place, cell: Cell, is_certain: bool) -> None:
+    """Say how to repeat a cell's edits, if they are certain to be missing."""
     if is_certain:
-        print(_fill(f"To see how to repeat that edit, run your cell in {place_of(cell)} again."))
+        print(_fill(f"To see how to repeat that edit, run your cell in {place(cell)} again."))
 
 
 def _place_in_jupyter(cell: Cell) -> str:
@@ -298,9 +315,9 @@ reader_workbook: Callable[[Sequence[int], bool], Workbook] = _workbook_in_jupyte
 """Returns the reader's cells, for a download of some chapters. The static site replaces it."""
 reader_notebooks: Callable[[], dict[str, bytes]] = _notebooks_in_jupyter
 """Returns the files of the reader's folder of notebooks. The static site replaces it."""
-offer_repeat: Callable[[Cell, bool], None] = _offer_repeat_in_jupyter
+offer_repeat: Offer = partial(offer_repeat_in_jupyter, _place_in_jupyter)
 """Lets the reader repeat a cell's edits, which may be missing. The static site replaces it."""
-place_of: Callable[[Cell], str] = _place_in_jupyter
+place_of: Place = _place_in_jupyter
 """Says where the reader finds a cell. The static site replaces it."""
 offer: Callable[[Path], None] = _offer_in_jupyter
 """Lets the reader save a file. The static site replaces it."""

@@ -1,6 +1,7 @@
 """Load exported cells as a package in memory."""
 
 from __future__ import annotations
+import __future__
 
 import ast
 import difflib
@@ -18,6 +19,7 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
+from kcm_lite._workbook import pythons
 from kcm_lite._workbook.cells import Cell, CellError
 from kcm_lite._workbook.modules import (
     Module,
@@ -27,7 +29,7 @@ from kcm_lite._workbook.modules import (
     needed_at_load,
     replaced_by_answer,
 )
-from kcm_lite.notebook._chapters import toolkit, traps
+from kcm_lite.notebook._chapters import bindings, toolkit, traps
 from kcm_lite.notebook._chapters.patches import Patch, Snapshot, is_simple
 from kcm_lite.notebook._live.patching import MISSING
 from kcm_lite.notebook._live.source import undefined_globals
@@ -96,16 +98,19 @@ class Package:
             Exception: Whatever the cells raise.
         """
         for cell in self.cells:
-            _register(cell.filename, cell.source)
+            register(cell.filename, cell.source)
         previous = _unload()
         if self._loader:
             sys.modules.update(self._loader.imported)
         else:
             try:
                 self._run_cells(_Loader(self.cells, self.experiments, self.files))
-            except BaseException:
+            except BaseException as error:
                 _unload()
                 sys.modules.update(previous)
+                # Our own errors know their cause, unless they interpret a missing name.
+                if not isinstance(error, CellError) or isinstance(error.__context__, NameError):
+                    pythons.add_possible_cause(error)
                 raise
         self._publish()
 
@@ -126,10 +131,15 @@ class Package:
     def module_of(self, name: str) -> str:
         """Return the full name of the module that defines a name."""
         assert self._loader
-        for short_name, module in self._loader.modules.items():
+        for home, module in self._loader.modules.items():
             if any(statement.name == name for statement in module.body):
-                return f"{NAME}.{short_name}".removesuffix(".__init__")
+                return f"{NAME}.{home}".removesuffix(".__init__")
         return f"{NAME}.{toolkit.module_of(name)}"
+
+    @property
+    def variables(self) -> dict[str, dict[str, Any]]:
+        """The namespace of the module of each name that a function declares ``global``."""
+        return self._loader.declared_global if self._loader else {}
 
     @property
     def is_active(self) -> bool:
@@ -218,9 +228,16 @@ def load(cells: tuple[Cell, ...], files: Path | None = toolkit.FOLDER) -> dict[s
 @contextmanager
 def loaded(cells: Iterable[Cell], files: Path | None = toolkit.FOLDER) -> Iterator[None]:
     """Load a package for one block, so that it does not hide an installed one afterward."""
+    with set_aside():
+        load(tuple(cell for cell in cells if cell.module), files)
+        yield
+
+
+@contextmanager
+def set_aside() -> Iterator[None]:
+    """Hide the loaded package for one block, and discard what that block imports in its place."""
     modules, names = _unload(), dict(current)
     try:
-        load(tuple(cell for cell in cells if cell.module), files)
         yield
     finally:
         _unload()
@@ -245,10 +262,16 @@ def has_module(name: str) -> bool:
     return name.partition(".")[0] == NAME
 
 
+def needs_sockets(module: str, error: Exception) -> bool:
+    """Return whether a module has failed only because it cannot run here, as in a browser."""
+    is_missing = isinstance(error, ModuleNotFoundError) and error.name in ("aiohttp", "ssl", "_ssl")
+    return is_missing and module in HTTP_SIDE
+
+
 def describe(error: BaseException) -> str:
     """Format an exception with only the frames that are in cells."""
     if isinstance(error, CellError):
-        return f"{error}\n"
+        return "".join(f"{line}\n" for line in (error, pythons.possible_cause(error)) if line)
     report = traceback.TracebackException.from_exception(error)
     report.stack[:] = [frame for frame in report.stack if frame.filename.startswith("<chapter ")]
     return "".join(report.format(chain=False))
@@ -277,6 +300,7 @@ class _Loader(importlib.abc.Loader):
         self.imported: dict[str, ModuleType] = {}  # with the toolkit's, as of the last `_unload`
         self.variables: dict[ModuleType, dict[str, Any]] = {}  # as the cells left them
         self.assigned: set[str] = set()  # from outside a module
+        self.declared_global: dict[str, dict[str, Any]] = {}
         self.snapshot = Snapshot({}, NAME)
 
     @cached_property
@@ -304,35 +328,37 @@ class _Loader(importlib.abc.Loader):
         return module or _Module(spec.name)
 
     def exec_module(self, module: ModuleType) -> None:
-        name, namespace = _short_name(module.__name__), vars(module)
+        name, namespace = short_name(module.__name__), vars(module)
         source = self.modules[name]
         module.__file__ = f"<{NAME}/{name}.py>"  # inspect looks there for the source of a class
-        _register(module.__file__, source.source())
+        register(module.__file__, source.source())
         values = {e.name: e.value for e in self.experiments if e.origin and e.origin.module == name}
         for cell, node in source.imports():
             try:
                 exec(_compile_node(cell, node), namespace)
             except ImportError as error:
-                if "partially initialized" in str(error):
-                    traps.reject_circular_import(self.cells, self.modules)
+                traps.reject_circular_import(error, self.cells, self.modules)
                 raise
         namespace.update(values)  # after a cell is split, only the experiment defines its name
+        flags = _future_flags(source)
         for statement in source.body:
             if isinstance(update := statement.node, ast.AugAssign) and (
                 getattr(update.target, "id", "") in values
             ):
                 continue  # it would modify the reader's value
             try:
-                exec(_compile(statement.cell, statement.node)[0], namespace)
+                exec(_compile(statement, flags)[0], namespace)
             except NameError as error:
                 traps.reject_use_of_replaced(statement, error.name, source)
                 raise
             if answer := source.answers.get(statement.name):
-                _use_answer(module, statement, answer)
+                _use_answer(module, statement, answer, flags)
             if statement.name in values:
                 namespace[statement.name] = values[statement.name]
         _check_names(name, self.modules, namespace)
         self.variables[module] = dict(namespace)
+        for statement in source.statements:
+            self.declared_global |= dict.fromkeys(statement.declared_global, namespace)
 
 
 class _Finder:
@@ -341,10 +367,10 @@ class _Finder:
     @staticmethod
     def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         loader = _loader_of(sys.modules.get(NAME)) if has_module(name) else None
-        return loader.spec_of(name) if loader and _short_name(name) in loader.modules else None
+        return loader.spec_of(name) if loader and short_name(name) in loader.modules else None
 
 
-def _register(filename: str, source: str) -> None:
+def register(filename: str, source: str) -> None:
     """Let tracebacks quote text that is in no file."""
     linecache.cache[filename] = (len(source), None, f"{source}\n".splitlines(True), filename)
 
@@ -354,7 +380,8 @@ def _loader_of(module: ModuleType | None) -> _Loader | None:
     return loader if isinstance(loader, _Loader) else None
 
 
-def _short_name(full_name: str) -> str:
+def short_name(full_name: str) -> str:
+    """Return a module's name within the package, such as ``job`` or ``__init__``."""
     return full_name.partition(".")[2] or "__init__"
 
 
@@ -376,7 +403,7 @@ def _import_all(loader: _Loader) -> dict[str, Any]:
         try:
             namespace = vars(importlib.import_module(f"{NAME}.{name}".removesuffix(".__init__")))
         except ModuleNotFoundError as error:
-            if name not in HTTP_SIDE or error.name not in ("aiohttp", "ssl", "_ssl"):
+            if not needs_sockets(name, error):
                 raise
             # The module cannot run here, but a misspelled name must not reach the download.
             statements = modules[name].all_imports + modules[name].body
@@ -390,17 +417,24 @@ def _import_all(loader: _Loader) -> dict[str, Any]:
     return names
 
 
-def _use_answer(module: ModuleType, owner: Statement, answer: Statement) -> None:
+def _use_answer(module: ModuleType, owner: Statement, answer: Statement, flags: int) -> None:
     """Compile an answer on its own, so that tracebacks and the player quote the reader's cell."""
     is_method = replaced_by_answer(owner, answer) != owner.text
+    holder = getattr(module, owner.name) if is_method else module
+    delattr(holder, answer.name)  # the file lacks the book's version, so the answer cannot use it
     defined: dict[str, Any] = {}
-    exec(_compile(answer.cell, answer.node)[0], vars(module), defined)
-    setattr(getattr(module, owner.name) if is_method else module, answer.name, defined[answer.name])
+    try:
+        exec(_compile(answer, flags)[0], vars(module), defined)
+    except (NameError, AttributeError) as error:
+        traps.reject_use_of_book_version(answer, error.name)
+        raise
+    setattr(holder, answer.name, defined[answer.name])
 
 
 def _check_names(name: str, modules: dict[str, Module], defined: Collection[str]) -> None:
+    flags = _future_flags(modules[name])
     for statement in [*modules[name].body, *modules[name].answers.values()]:
-        for used, line in _compile(statement.cell, statement.node)[1]:
+        for used, line in _compile(statement, flags)[1]:
             if used not in defined and "*" not in defined:
                 raise CellError(
                     f"{statement.cell.filename}, line {line}: {used!r} is not defined in "
@@ -408,16 +442,30 @@ def _check_names(name: str, modules: dict[str, Module], defined: Collection[str]
                 )
 
 
+def _future_flags(module: Module) -> int:
+    """An import from ``__future__`` applies to the whole file, whichever cell has it."""
+    flags = 0
+    for node in (node for statement in module.all_imports for node in statement.imports):
+        if isinstance(node, ast.ImportFrom) and node.module == "__future__":
+            for alias in node.names:
+                flags |= getattr(__future__, alias.name).compiler_flag
+    return flags
+
+
 @lru_cache(maxsize=2000)
-def _compile(cell: Cell, node: ast.stmt) -> tuple[CodeType, list[tuple[str, int]]]:
+def _compile(statement: Statement, flags: int) -> tuple[CodeType, list[tuple[str, int]]]:
     """Return a statement's code, and the globals that its functions need."""
-    code = _compile_node(cell, node)
+    node = statement.node
+    if statement.declared_global:
+        node = bindings.reporting_globals(node, statement.declared_global)
+    code = _compile_node(statement.cell, node, flags)
     return code, list(undefined_globals(code, ()))
 
 
-def _compile_node(cell: Cell, node: ast.stmt) -> CodeType:
+def _compile_node(cell: Cell, node: ast.stmt, flags: int = 0) -> CodeType:
     filename = cell.debugger_file or cell.filename
-    return compile(ast.Module([node], []), filename, "exec", dont_inherit=True)
+    code: CodeType = compile(ast.Module([node], []), filename, "exec", flags, dont_inherit=True)
+    return code
 
 
 def _advice(name: str, user: str, defined: Collection[str], modules: dict[str, Module]) -> str:

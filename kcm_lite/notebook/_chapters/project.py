@@ -8,10 +8,10 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 from kcm_lite._workbook.cells import Cell, CellError
-from kcm_lite._workbook.editions import Edition
+from kcm_lite._workbook.editions import Edition, current
 from kcm_lite._workbook.modules import assemble, imported_from
 from kcm_lite.api._codec.yaml import ManifestError, load_documents
-from kcm_lite.notebook._chapters import archives, library, names, package, toolkit, wheel
+from kcm_lite.notebook._chapters import archives, delivery, library, names, package, toolkit, wheel
 
 TEMPLATE = toolkit.FOLDER.parent
 """Apart from the toolkit, its files have placeholders for names, and the extra suffix ``.txt``."""
@@ -31,6 +31,7 @@ def build(
     warn: Callable[[str], None] = print,
     edition: Edition | None = None,
     notebooks: Mapping[str, bytes] | None = None,
+    book: Sequence[Cell] = (),
     **chosen: str | None,
 ) -> Path:
     """Write the project as a ZIP file, and return its path.
@@ -41,6 +42,7 @@ def build(
         warn: Receives each warning.
         edition: The edition of the cells, which supplies the other files.
         notebooks: The files of the reader's folder of notebooks, by their paths.
+        book: The cells without the reader's edits, which are those of the edition by default.
         chosen: The ``name``, ``group`` and ``namespace``, if they differ from those in the cells.
 
     Raises:
@@ -57,6 +59,7 @@ def build(
         manifests = package.namespace_of("manifests")
         if "operator" in toolkit.sources(folder):
             _check_command(warn)
+    delivery.check(book or (edition or current()).cells, cells, folder, warn)
     values = {key: constants.get(constant, "") for key, constant in names.CONSTANTS.items()}
     for argument, value in values.items():
         names.check(argument, value)

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import os
 import sys
+from functools import partial
 from pathlib import Path
 from types import ModuleType
 
-from kcm_lite._workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS
-from kcm_lite.notebook._chapters import blanks, kernel, package, toolkit
+from kcm_lite._workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, CellError
+from kcm_lite.notebook._chapters import blanks, delivery, download, kernel, package, toolkit
 from kcm_lite.notebook._chapters.folder import Folder
 
 
@@ -16,7 +17,8 @@ def load_package(folder: str | os.PathLike[str] | None = None) -> ModuleType:
     """Make ``my_manager`` importable in any notebook or script, with the edits that you have saved.
 
     It has the exported cells of the whole first part. Call it again after you save another edit,
-    and repeat your imports.
+    and repeat your imports. It prints the warnings that a download would, such as for an edit that
+    a later cell replaces.
 
     Args:
         folder: The folder of your notebooks. By default, it is the working directory if that has a
@@ -50,10 +52,16 @@ def load_package(folder: str | os.PathLike[str] | None = None) -> ModuleType:
     workbook = notebooks.for_download(None, CHAPTERS)
     cells, files = workbook.exported(len(workbook.cells) - 1), toolkit.folder_of(workbook.edition)
     toolkit.check_module_names(cells, files)
-    for warning in [*workbook.warnings, *blanks.check_answers(cells, files)]:
+    for warning in workbook.warnings:
         print(f"Warning: {warning}")
     was_loaded = package.NAME in sys.modules
     package.load(cells, files)
+    try:
+        delivery.check(workbook.book, cells, files, download.warn)
+    except CellError as error:  # it stops a download, but the package works here
+        download.warn(package.describe(error).rstrip())
+    offer_repeat = partial(download.offer_repeat_in_jupyter, notebooks.place_of)
+    download.print_warnings(workbook, notebooks.place_of, offer_repeat)
     if was_loaded:
         print("Loaded my_manager again. Repeat your imports from it, or they keep the old code.")
     return sys.modules[package.NAME]

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import Cell, CellError
 from kcm_lite._workbook.modules import Module, Statement, parse
+from kcm_lite.notebook._chapters.imports import own_modules, reached
 
 
 def reject_use_of_replaced(statement: Statement, name: str | None, module: Module) -> None:
@@ -22,22 +23,42 @@ def reject_use_of_replaced(statement: Statement, name: str | None, module: Modul
             ) from None
 
 
-def reject_circular_import(cells: Sequence[Cell], modules: dict[str, Module]) -> None:
-    """Raise a `CellError` for an import that closes a cycle, and that the book does not have."""
-    book = {(c.module, _origin(s.node)) for c in editions.current().cells for s in parse(c)}
-    for cell in cells:
-        for statement in parse(cell):
-            origin = _origin(statement.node)
-            if (
-                origin
-                and (cell.module, origin) not in book
-                and imports(modules, origin, cell.module)
-            ):
-                remedy = import_later(ast.unparse(statement.node), origin, cell.module)
-                if origin == cell.module:
-                    remedy = f"Remove it, because this cell is part of {origin}.py."
-                place = f"{cell.filename}, line {statement.node.lineno}"
-                raise CellError(f"{place}: this import is circular. {remedy}") from None
+def reject_use_of_book_version(answer: Statement, name: str | None) -> None:
+    """Raise a `CellError` if an answer has missed a name because it wraps its own function."""
+    if name != answer.name:
+        return
+    match answer.node:
+        case ast.Assign(value=ast.Call(function, [ast.Name()], [])):
+            decorator = ast.unparse(function)
+        case _:
+            decorator = "wrapper"
+    raise CellError(
+        f"{answer.cell.filename}, line {answer.node.lineno}: {name} does not exist yet, because "
+        f"only its last definition counts as your answer. To wrap your function, put "
+        f"`@{decorator}` above it instead."
+    ) from None
+
+
+def reject_circular_import(
+    error: Exception, cells: Sequence[Cell], modules: dict[str, Module]
+) -> None:
+    """Raise a `CellError` if an error comes from a cycle that the reader has closed."""
+    if "partially initialized" not in str(error):
+        return
+    book = {(s.cell.module, origin) for s, origin in _imports_in(editions.current().cells)}
+    for statement, origin in _imports_in(cells):
+        user = statement.cell.module
+        if (user, origin) not in book and imports(modules, origin, user):
+            remedy = import_later(ast.unparse(statement.node), origin, user)
+            if origin == user:
+                remedy = f"Remove it, because this cell is part of {origin}.py."
+            place = f"{statement.cell.filename}, line {statement.node.lineno}"
+            raise CellError(f"{place}: this import is circular. {remedy}") from None
+
+
+def _imports_in(cells: Sequence[Cell]) -> list[tuple[Statement, str]]:
+    statements = (statement for cell in cells if cell.module for statement in parse(cell))
+    return [(each, origin) for each in statements for origin in own_modules(each.node)]
 
 
 def import_later(statement: str, origin: str, user: str) -> str:
@@ -50,15 +71,4 @@ def import_later(statement: str, origin: str, user: str) -> str:
 
 def imports(modules: dict[str, Module], first: str, last: str) -> bool:
     """Return whether loading one module needs another, directly or not."""
-    reached = [first]
-    for name in reached:  # the list grows during the loop
-        for _, node in modules.get(name, Module()).imports():
-            if _origin(node) not in reached:
-                reached.append(_origin(node))
-    return last in reached
-
-
-def _origin(node: ast.stmt) -> str:
-    if isinstance(node, ast.ImportFrom) and node.level == 1:
-        return node.module or ""
-    return ""
+    return last in reached(modules, [first], at_load=True)

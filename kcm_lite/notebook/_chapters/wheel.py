@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import ast
 import hashlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import kcm_lite
+from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import FOLDER, OPERATOR_CHAPTERS, Cell, CellError
 from kcm_lite._workbook.modules import Import, assemble, defined_names
-from kcm_lite.notebook._chapters import archives, package
+from kcm_lite.notebook._chapters import archives, delivery, imports, package
 
 COMMAND = "my-manager"
 HEADER = "# Built from the chapters of kcm-lite, with your edits.\n"
@@ -30,16 +31,24 @@ Requires-Dist: PyYAML>=6
 SCRIPTS = f"[console_scripts]\n{COMMAND} = {package.NAME}.__main__:main\n"
 
 
-def build(cells: Sequence[Cell], directory: Path) -> Path:
+def build(
+    cells: Sequence[Cell],
+    directory: Path,
+    warn: Callable[[str], None] = print,
+    book: Sequence[Cell] = (),
+) -> Path:
     """Write the wheel and return its path. The same code gives the same bytes.
 
+    ``book`` has the cells without the reader's edits, which are the current edition by default.
+
     Raises:
-        Exception: The package does not load without the operator; see `package.load`.
+        Exception: The package does not load without the operator, or `delivery.check` fails.
     """
     cells = [cell for cell in cells if cell.chapter not in OPERATOR_CHAPTERS]
     check_imports(cells)
     with package.loaded(cells, files=None):  # to check it
         files = package_files(cells)
+    delivery.check(book or editions.current().cells, cells, None, warn)
     # pip skips a version that is already installed. The letter stops it from reading a number.
     code = b"\0".join(name.encode() + b"\0" + text for name, text in files.items())
     version = f"{kcm_lite.__version__}+h{hashlib.sha256(code).hexdigest()[:8]}"
@@ -62,7 +71,7 @@ def check_imports(cells: Sequence[Cell]) -> None:
     known = set(modules).union(*(defined_names(statement.node) for statement in in_init))
     for statement in (s for module in modules.values() for s in module.statements if s.imports):
         for node in _unguarded_imports(statement.node):
-            for name in _own_modules(node):
+            for name in imports.own_modules(node):
                 if name not in known:
                     raise CellError(
                         f"{statement.cell.filename}, line {node.lineno}: the wheel has no "
@@ -78,18 +87,6 @@ def _unguarded_imports(node: ast.AST) -> Iterator[Import]:
     elif not isinstance(node, ast.Try | ast.If):
         for child in ast.iter_child_nodes(node):
             yield from _unguarded_imports(child)
-
-
-def _own_modules(node: Import) -> Iterator[str]:
-    """Yield the name that follows the package's in each path that an import has."""
-    prefix = []
-    if isinstance(node, ast.ImportFrom):
-        prefix = [package.NAME] if node.level else []
-        prefix += node.module.split(".") if node.module else []
-    for alias in node.names:
-        first, *rest = [*prefix, *alias.name.split(".")]
-        if first == package.NAME and rest and rest[0] != "*":
-            yield rest[0]
 
 
 def package_files(cells: Sequence[Cell]) -> dict[str, bytes]:

@@ -189,8 +189,21 @@ class Workspace:
     def apply_changes(self, names: Iterable[str] | None = None) -> None:
         """Give the package the new value of some names, or of all that have one."""
         __tracebackhide__ = True
+        self._share_variables()
         for name in self._changed(self._seen if names is None else names):
             self._change(name, self._namespace.get(name, MISSING))
+
+    def _share_variables(self) -> None:
+        """Give a ``global`` variable of the package one value, whichever side has assigned it."""
+        for name, module in self._package.variables.items():
+            if name not in self._seen or name not in module:
+                continue
+            value = self._namespace.get(name, MISSING)
+            if value is not self._seen[name]:
+                if value is MISSING or self._is_change(name, value):
+                    continue  # that starts or ends an experiment
+                module[name] = value
+            self._namespace[name] = self._seen[name] = self._bound[name] = module[name]
 
     def reject_changes(self) -> None:
         """Raise a `CellError` if a name has changed, and the package may have run without it."""
@@ -318,6 +331,7 @@ class Workspace:
             if own is value or own is before.get(name, MISSING) or self._is_change(name, own):
                 self._namespace[name] = value
         self._seen = {name: self._namespace[name] for name in self._bound}
+        self._share_variables()
         self._repeat_imports()
 
     def _repeat_imports(self) -> None:

@@ -88,6 +88,16 @@ def test_undo_removes_every_wording_and_keeps_the_readers_other_edits(site):
     assert reader.notice() == {"text": "", "error": "", "canRepeat": False, "canUndo": False}
 
 
+def test_a_notice_names_each_place_once(site):
+    reader = Reader(site, "controller", "worker")
+    reader.edit("controller", "    while True:", "    print()\n    while True:")
+    reader.repeat()
+    text = reader.notice()["text"]
+    places = re.findall("chapter .*?”", site.with_places(text))
+    shown = re.findall("chapter .*?”", site.with_places(site.with_distinct_places(text)))
+    assert len(shown) < len(places) and shown == list(dict.fromkeys(places))
+
+
 def test_undo_restores_a_deleted_line_beside_another_edit(site):
     reader = Reader(site)
     reader.edit(FIRST, "        surplus = len(active) - desired\n", "        surplus = 1\n")
@@ -207,10 +217,7 @@ def play(reader, action, number, rng):
 
 
 @pytest.mark.parametrize("seed", range(trials(3, full=30)))
-def test_after_any_steps_what_the_page_says_about_the_download_is_true(
-    site, seed, monkeypatch, capsys
-):
-    monkeypatch.setattr(download, "place_of", lambda cell: cell.id)
+def test_after_any_steps_what_the_page_says_about_the_download_is_true(site, seed, capsys):
     rng = random.Random(seed)
     subjects = [(FIRST, "manage_job"), ("informer", "follow"), ("scale-only", "scale")]
     reader = Reader(site, *subjects[seed % len(subjects)])
@@ -252,7 +259,7 @@ def test_after_any_steps_what_the_page_says_about_the_download_is_true(
         if action == "undo":
             assert not holders
 
-        download._print_lost_edits(reader.book, cells)
+        download._print_lost_edits(reader.book, cells, lambda cell: cell.id, lambda *_: None)
         printed = capsys.readouterr().out
         assert printed or not wanted - actual
         if f"edit to {reader.name} in {reader.first} is not" in " ".join(printed.split()):

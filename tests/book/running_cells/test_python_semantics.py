@@ -1,0 +1,117 @@
+"""A cell means what it would in Python, and an answer cannot lean on the book's version."""
+
+import sys
+
+import pytest
+
+from kcm_lite._workbook import pythons
+from kcm_lite._workbook.edits import with_drafts
+from kcm_lite._workbook.workbook import Workbook
+from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook._grading import work
+from tests.book.running_cells import support
+from tests.book.running_cells.answers import BOOK
+from tests.book.running_cells.front_end import Editor
+from tests.book.running_cells.on_site import run
+from tests.book.running_cells.test_three_uses import LOGGED, TEXTS, changed, extended
+
+pytestmark = pytest.mark.slow
+
+EMPTY = "async def create_pods(controller, pod, count):\n    pass\n"
+COUNTER = "syncs = 0\n\n\ndef batch():\n    global syncs\n    syncs += 1\n    return syncs"
+NOTICE = "goes to sandbox.log"
+
+
+def load_error(drafts):
+    with package.set_aside():
+        return work.load_error(Workbook(with_drafts(BOOK, drafts), BOOK), 3)
+
+
+@pytest.mark.parametrize(
+    ("cell_id", "text"),
+    [
+        ("your-slow-start", f"{LOGGED}\n{EMPTY}\ncreate_pods = logged(create_pods)"),
+        ("your-slow-start", f"{EMPTY}\ncreate_pods = create_pods"),
+        ("your-slow-start", f"@(lambda mine: create_pods)\n{EMPTY}"),
+        ("your-slow-start", "async def create_pods(*args, old=create_pods):\n    await old(*args)"),
+        ("your-queue-add", "def add(self, key, old=WorkQueue.add):\n    old(self, key)"),
+    ],
+)
+def test_no_answer_passes_with_the_books_function(cell_id, text):
+    output = run(cell_id, **{cell_id: text})
+    assert "passed" not in output
+    for error in output["traceback"], load_error({cell_id: text}):
+        assert f"cell {cell_id}>, line" in error and "To wrap your function, put `@" in error
+
+
+def test_an_example_on_the_site_shares_a_global_variable():
+    drafts = changed(
+        "track-again", "    active = ", "    global syncs\n    syncs += 1\n    active = "
+    )
+    drafts["track-again"] += "\n\n\nsyncs = 0"
+    drafts["job-scratch"] = """\
+import my_manager.job
+sandbox = Sandbox().start(run, new_config())
+sandbox.apply(workload("Job", "report"))
+sandbox.clock.call_at(1, lambda: print(syncs == my_manager.job.syncs > 0))
+sandbox.run_for(5)
+print(syncs == my_manager.job.syncs > 0)
+syncs = 0
+print(my_manager.job.syncs)"""
+    assert run("job-scratch", **drafts)["text"] == "True\nTrue\n0\n"
+
+
+@pytest.mark.parametrize("name", ["syncs", "SYNCS"])
+def test_a_notebook_shares_a_global_variable(name, kernel, tmp_path):
+    cells = with_drafts(
+        support.BOOK, {"better": f"{COUNTER}\n\n\nextra = int".replace("syncs", name)}
+    )
+    editor = Editor(kernel, "JupyterLab", tmp_path, cells, 1)
+    assert editor.run_all()[-1] == "late 1\n"
+
+    def last_line(code):
+        return editor.evaluate(code.replace("syncs", name)).splitlines()[-1]
+
+    assert last_line("batch()\nprint(syncs)") == "2"
+    assert last_line("print(syncs)") == "2"
+    assert last_line("for _ in 1, 2:\n    syncs = 0\n    batch()\nprint(syncs)") == "1"
+    assert last_line("syncs += 10\nprint(batch(), syncs)") == "12 12"
+
+
+@pytest.mark.parametrize(
+    "text", ["def broken(:", "from itertools import newer", "A: Missing = Missing", "A = int.newer"]
+)
+def test_only_an_older_python_is_a_possible_cause(text, monkeypatch):
+    drafts = extended("new-pod", text)
+    for version, count in ((3, 99), 1), (sys.version_info[:2], 0):
+        monkeypatch.setattr(pythons, "SITE_PYTHON", version)
+        for error in run("new-pod", **drafts)["traceback"], load_error(drafts):
+            assert "cell new-pod>" in error and error.count("may need the site's Python") == count
+
+
+def test_a_diagnosis_does_not_blame_python(monkeypatch):
+    monkeypatch.setattr(pythons, "SITE_PYTHON", (3, 99))
+    error = load_error(extended("new-pod", "def mine():\n    return changed"))
+    assert error.endswith("Add `from .objects import changed` to the cell.")
+
+
+@pytest.mark.parametrize(
+    ("above", "line", "has_notice"),
+    [
+        ("from . import log\n", "log.warning('mine')", True),
+        ("from my_manager import log as logger\n", "logger.info('%s', job)", True),
+        ("import logging\n\nlog = logging.getLogger('mine')\n", "log.warning('mine')", False),
+        ("from . import log\n", "print(log.name)", False),
+    ],
+)
+def test_the_edited_cell_says_where_a_log_line_goes(above, line, has_notice):
+    text = above + TEXTS["track-again"].replace("    desired = ", f"    {line}\n    desired = ")
+    assert (NOTICE in run("track-again", **{"track-again": text}).get("warning", "")) == has_notice
+    assert "warning" not in run("job-adopts", **{"track-again": text})
+
+
+def test_only_the_readers_log_lines_get_the_notice_in_jupyter(kernel, tmp_path):
+    editor = Editor(kernel, "JupyterLab", tmp_path, BOOK, 1)
+    editor.run("startup-setup")
+    assert NOTICE not in editor.run(editor.edit("log-failure", "a routine race", "a race"))
+    assert NOTICE in editor.run(editor.edit("log-failure", "log.debug", "log.info"))

@@ -1,0 +1,290 @@
+"""The same edits on the site, through ``load_package`` in a kernel, and from the wheel."""
+
+import base64
+import json
+import re
+import subprocess
+import sys
+from dataclasses import dataclass
+
+import pytest
+
+from kcm_lite._workbook import editions, pythons
+from kcm_lite._workbook.cells import NOTEBOOKS, Cell, book_notebook, source_of
+from kcm_lite._workbook.edits import header, with_drafts
+from kcm_lite._workbook.workbook import Workbook
+from kcm_lite.notebook._chapters import delivery, download, library, toolkit
+from tests.book.running_cells.answers import BOOK, book_answer
+from tests.book.running_cells.front_end import write
+from tests.book.running_cells.on_site import run
+
+pytestmark = pytest.mark.slow
+
+TEXTS = {cell.id: cell.source[len(header(cell)) :] for cell in BOOK}
+SOLUTIONS = {
+    cell["id"]: re.findall(r"(?s)```python\n#\| export \S+\n(.*?)\n```", source_of(cell))
+    for cell in json.loads(book_notebook(7).read_bytes())["cells"]
+    if cell["cell_type"] == "markdown"
+}
+TTL, REGISTRATION = SOLUTIONS["closing-solution"]
+FEATURES = {
+    f"feature-{name}": SOLUTIONS[f"feature-{name}-solution"][0]
+    for name in ("events", "suspend", "proportional", "indexed")
+}
+FEATURES |= {"closing-ttl": TTL, "closing-register": REGISTRATION}
+ANSWER = book_answer(3)
+COUNT = "def count():\n    global syncs\n    syncs += 1\n    return syncs\n"
+LOGGED = "def logged(function):\n    function.is_logged = True\n    return function\n"
+FUTURE = "from __future__ import annotations\n"
+BATCH = "class Batch:\n    def doubled(self) -> Batch:\n        return self\n"
+IN_ITS_OWN_CELL = REGISTRATION.replace(
+    "ttl import new_ttl_controller", "options import CONTROLLERS"
+)
+HAS_TTL = "'ttl-after-finished' in options.CONTROLLERS"
+NEWER = "it may need the site's Python 3.14"
+
+
+def changed(cell_id, old, new):
+    assert old in TEXTS[cell_id]
+    return {cell_id: TEXTS[cell_id].replace(old, new)}
+
+
+def extended(cell_id, text, above=""):
+    return {cell_id: f"{above}{TEXTS[cell_id]}\n\n\n{text}"}
+
+
+def answer(text):
+    return {"your-slow-start": text}
+
+
+@dataclass
+class Case:
+    """Some edits give ``value`` for an expression everywhere, or else cause a ``message``."""
+
+    drafts: dict
+    module: str = "pods"
+    expression: str = "None"
+    value: str = "None"
+    message: str = ""
+    needs_python: tuple = pythons.OLDEST_PYTHON
+
+
+CASES = {
+    "all solutions": Case(FEATURES, "options", HAS_TTL, "True"),
+    "the first backoff": Case(
+        changed("first-retry-queue", "2.0**", "3.0**"),
+        "workqueue",
+        "workqueue.retry_delay(3) / workqueue.RETRY_BASE",
+        "9.0",
+    ),
+    "the first Lease": Case(
+        changed("first-elector", "DURATION = 15", "DURATION = 20"),
+        "leaderelection",
+        "leaderelection.LEASE_DURATION",
+        "20",
+    ),
+    "a kind in the first table": Case(
+        changed("first-paths", '    "Pod"', '    "Ingress": "networking.k8s.io/v1",\n    "Pod"'),
+        "client",
+        "client.path_of('Ingress'), client.path_of('Node')",
+        "('/apis/networking.k8s.io/v1/ingresses', '/api/v1/nodes')",
+    ),
+    "a module that registers itself": Case(
+        {"closing-ttl": f"{TTL}\n{IN_ITS_OWN_CELL}"},
+        message="does not import ttl.py, .* register it only there, as in .*closing-register",
+    ),
+    "a module that a function imports": Case(
+        {"closing-ttl": "A = 1"}
+        | extended("new-pod", "def lazily():\n    from . import ttl\n    return ttl.A"),
+        expression="pods.lazily()",
+        value="1",
+    ),
+    "a cycle": Case(
+        extended("job-backoff", "from . import options"),
+        message=r"job-backoff>, line \d+: this import is circular. Put `from . import options` in",
+    ),
+    "a cycle with the package's name": Case(
+        extended("new-pod", "import my_manager.replicaset"),
+        message="this import is circular",
+    ),
+    "display in a function": Case(
+        changed("track-again", "    desired = ", "    display(len(active))\n    desired = "),
+        message="track-again>, line 16: display exists only in a notebook",
+    ),
+    "display in a method's answer": Case(
+        {"your-queue-add": f"{book_answer(1)}\n    display(key)"},
+        message=r"your-queue-add>, line \d+: display exists only in a notebook",
+    ),
+    "display outside a function": Case(
+        extended("new-pod", "display(1)"),
+        message=r"new-pod>, line \d+: .* `import my_manager.pods` fails .*NameError",
+    ),
+    "the reader's own display": Case(
+        extended(
+            "new-pod", "def display(x):\n    return x\n\n\ndef show():\n    return display(4)"
+        ),
+        expression="pods.show()",
+        value="4",
+    ),
+    "a running event loop": Case(
+        extended("new-pod", "import asyncio\n\nLOOP = asyncio.get_running_loop()"),
+        message=r"new-pod>, line \d+: .*no running event loop",
+    ),
+    "an early version": Case(
+        changed(
+            "first-replica-set-sync",
+            "async def manage_replicas",
+            "@(lambda f: f)\nasync def manage_replicas",
+        ),
+        message="your edit to manage_replicas in .* is not in the package",
+    ),
+    "future annotations": Case(
+        extended("deletion-rank", BATCH, above=FUTURE),
+        expression="pods.Batch.doubled.__annotations__",
+        value="{'return': 'Batch'}",
+    ),
+    "future annotations in an answer": Case(
+        answer(FUTURE + ANSWER.replace("count: int", "count: Count")),
+        expression="pods.create_pods.__annotations__['count']",
+        value="'Count'",
+    ),
+    "a decorated answer": Case(
+        answer(f"{LOGGED}\n@logged\n{ANSWER}"),
+        expression="pods.create_pods.is_logged",
+        value="True",
+    ),
+    "an answer under another name": Case(
+        answer(ANSWER.replace("create_pods", "mine") + "\ncreate_pods = mine"),
+        expression="pods.create_pods.__name__",
+        value="'mine'",
+    ),
+    "a wrapped answer": Case(
+        answer(f"{LOGGED}\n{ANSWER}\ncreate_pods = logged(create_pods)"),
+        message="put `@logged` above it",
+    ),
+    "a counter": Case(
+        extended("new-pod", f"syncs = 0\n\n\n{COUNT}"),
+        expression="pods.count(), pods.count(), pods.syncs",
+        value="(1, 2, 2)",
+    ),
+    "a counter below an answer": Case(
+        answer(
+            ANSWER.replace("    batch = 1", "    global syncs\n    syncs += 1\n    batch = 1")
+            + "\nsyncs = 0"
+        ),
+        expression="pods.syncs",
+        value="0",
+    ),
+    "nested quotation marks": Case(
+        extended("new-pod", 'def name(pod):\n    return f"{pod["name"]}"'),
+        expression="pods.name({'name': 'web'})",
+        value="'web'",
+        needs_python=(3, 12),
+    ),
+    "a newer import": Case(
+        extended("new-pod", "from itertools import batched"),
+        expression="list(pods.batched('abc', 2))",
+        value="[('a', 'b'), ('c',)]",
+        needs_python=(3, 12),
+    ),
+    "a forward reference": Case(
+        extended("new-pod", BATCH),
+        expression="pods.Batch.__name__",
+        value="'Batch'",
+        needs_python=(3, 14),
+    ),
+}
+
+
+@pytest.fixture(autouse=True)
+def without_the_simulator(monkeypatch):
+    """Packing kcm-lite would take most of the time."""
+    monkeypatch.setattr(library, "build", bytes)
+
+
+def in_one_line(*texts):
+    return " ".join(" ".join(texts).split())
+
+
+def printed(output):
+    return in_one_line(*(output.get(key, "") for key in ("text", "warning", "traceback")))
+
+
+def load_in_kernel(kernel, folder, drafts):
+    cells = with_drafts(BOOK, drafts)
+    for number, name in enumerate(NOTEBOOKS, 1):
+        write(folder / f"{name}.ipynb", [cell for cell in cells if cell.chapter == number])
+    code = "from kcm_lite.notebook import load_package\n"
+    return in_one_line(kernel.quietly(f"{code}_ = load_package({str(folder)!r})"))
+
+
+@pytest.mark.parametrize("case", CASES.values(), ids=CASES)
+def test_edits_give_the_same_value_everywhere_or_a_message(case, kernel, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    wheel = run("closing-download", **case.drafts)
+    project = run("closing-project", **case.drafts)
+    messages = [printed(wheel), printed(project), load_in_kernel(kernel, tmp_path, case.drafts)]
+    expected = NEWER if sys.version_info < case.needs_python else case.message
+    if expected:
+        assert all(re.search(expected, message) for message in messages), messages
+        return
+    assert not re.search("Warning|Error|repeat", " ".join(messages)), messages
+
+    script = f"from my_manager import {case.module}\nprint(repr(({case.expression})))"
+    (path := tmp_path / wheel["file"]).write_bytes(base64.b64decode(wheel["content"]))
+    command = [sys.executable, "-I", "-c", f"import sys; sys.path[0] = {str(path)!r}\n{script}"]
+    values = [
+        run("closing-scratch", **case.drafts, **{"closing-scratch": script})["text"],
+        kernel.quietly(script),
+        subprocess.check_output(command, text=True),
+    ]
+    assert values == [f"{case.value}\n"] * 3
+
+
+@pytest.mark.parametrize("name", ["a cycle", "display outside a function", "a running event loop"])
+def test_a_package_that_cannot_be_imported_gives_no_download_but_still_loads(
+    name, kernel, tmp_path, monkeypatch
+):
+    monkeypatch.chdir(tmp_path)
+    drafts = CASES[name].drafts
+    assert "traceback" in run("closing-download", **drafts) and not list(tmp_path.iterdir())
+    assert "traceback" not in run("closing-scratch", **drafts)
+    assert load_in_kernel(kernel, tmp_path, drafts).startswith("Warning:")
+    assert kernel.quietly("import my_manager.job; display(); print('works')") == "works\n"
+
+
+@pytest.mark.parametrize(
+    "ids", [[], *([each] for each in [*FEATURES][:4]), [*FEATURES][4:]], ids=str
+)
+def test_the_book_and_each_solution_get_no_warning(ids, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    output = run(*ids[:1], "closing-project", **{each: FEATURES[each] for each in ids})
+    assert "file" in output and "Warning" not in output["text"] and "warning" not in output
+
+
+def test_an_authors_module_needs_no_import(monkeypatch):
+    added = Cell(len(NOTEBOOKS) + 1, "cleanup", "#| export mini.cleanup\nA = 1")
+    cells, warnings = [*BOOK, added], []
+    delivery.check(BOOK, cells, toolkit.FOLDER, warnings.append)
+    assert len(warnings) == 1
+    edition = editions.Edition("with-chapter", cells)
+    monkeypatch.setattr(editions, "current", lambda: edition)
+    delivery.check(BOOK, cells, toolkit.FOLDER, warnings.append)
+    assert len(warnings) == 1
+
+
+@pytest.mark.parametrize("function", [download.download_manager, download.download_project])
+def test_a_download_with_edits_names_a_newer_python(function, tmp_path, monkeypatch, capsys):
+    def output(drafts, oldest):
+        workbook = Workbook(with_drafts(BOOK, drafts), BOOK)
+        monkeypatch.setattr(download, "reader_workbook", lambda *_: workbook)
+        monkeypatch.setattr(download, "reader_notebooks", dict)
+        monkeypatch.setattr(pythons, "OLDEST_PYTHON", oldest)
+        function(tmp_path)
+        return in_one_line(capsys.readouterr().out)
+
+    sentence = f"Your edits ran on Python 3.{sys.version_info.minor}, and an older one may reject"
+    edits = extended("new-pod", "A = 1")
+    assert output(edits, oldest=(3, 10)).count(sentence) == 1
+    assert "ran on" not in output(edits, oldest=sys.version_info[:2])
+    assert "ran on" not in output({}, oldest=(3, 10))
