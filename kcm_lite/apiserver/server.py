@@ -258,7 +258,7 @@ class APIServer(Verbs):
         clock: The source of timestamps.
         trace: Records every write, including rejected ones.
         rng: The source of UIDs and generated names.
-        history: The number of changes to keep per kind, for resuming watches.
+        history: The number of changes to keep per kind for resuming watches, or None for all.
         admission: The admission plugins, in the order in which they run.
 
     Attributes:
@@ -271,10 +271,10 @@ class APIServer(Verbs):
         *,
         trace: Trace | None = None,
         rng: random.Random | None = None,
-        history: int = 10_000,
+        history: int | None = 10_000,
         admission: Sequence[Plugin] = ADMISSION,
     ) -> None:
-        self.store = new_store(history=int(history))
+        self.store = new_store(history=None if history is None else int(history))
         rng = rng or random.Random(0)
         self.registry = Registry(clock, self.store, rng, trace, tuple(admission))
         self.kinds = Kinds(in_process=True)

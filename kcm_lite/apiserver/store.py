@@ -47,7 +47,7 @@ class Table:
 class Tables(dict[type[Object], Table]):
     """The tables, keyed by kind. A kind that is registered later gets a table on first use."""
 
-    def __init__(self, history: int) -> None:
+    def __init__(self, history: int | None) -> None:
         self.history = history
         for resource in RESOURCES:
             self[resource.type]
@@ -70,7 +70,7 @@ class Store:
     on_change: Callable[[], object] | None = None
 
 
-def new_store(*, history: int = 10_000) -> Store:
+def new_store(*, history: int | None = 10_000) -> Store:
     """Return an empty store that remembers ``history`` changes of each kind."""
     return Store(Tables(history))
 

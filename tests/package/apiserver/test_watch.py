@@ -128,6 +128,13 @@ def test_what_history_has_lost_is_410_with_upstreams_words() -> None:
     assert caught.value.code == 410
 
 
+def test_a_history_of_none_has_no_limit() -> None:
+    box = Box(history=None)
+    versions = [box.server.create(config(n)).metadata.resource_version for n in "abcd"]
+    assert len(box.watch(ConfigMap, resource_version=versions[0])) == 3
+    assert box.server.store.tables[ConfigMap].history.maxlen is None
+
+
 def test_a_refused_watch_leaves_nothing_behind() -> None:
     box = Box(history=1)
     for name in "abc":
