@@ -283,7 +283,8 @@ def manage(completed: CompletedConfig, scenario: Scenario) -> tuple[Run, str]:
     """
     client, why = completed.config.client, ""
     release = text_of(completed.config.feature_gates.release)
-    scenario = replace(scenario, qps=client.qps, burst=client.burst, release=release)
+    qps = max(client.qps, 0.0)  # upstream disables the limit with a negative value; we use 0
+    scenario = replace(scenario, qps=qps, burst=client.burst, release=release)
     cluster = ManagedCluster(completed, scenario)
     try:
         play(cluster, scenario)
