@@ -90,6 +90,22 @@ def test_a_run_that_ends_during_a_hook_does_not_pass(event):
     assert "is still waiting for a hook" in report.err
 
 
+def test_an_upgrade_waits_for_the_installation_to_finish():
+    slow = hook(container(job(), command=["sleep", "40"]), "pre-install")
+    report = upgrade([OLD, slow], [NEW, slow, MIGRATE], "--at", "5")
+    assert report.code == 0, report.err
+    install, migration = helm(report)["hooks"]
+    assert migration["started"] >= install["ended"] > 40
+    (running,) = report.object("Deployment", "web")["spec"]["template"]["spec"]["containers"]
+    assert running["image"] == "app:2"
+
+
+def test_an_upgrade_that_fails_early_lists_even_the_unchanged_objects():
+    failing = hook(job("migrate", backoffLimit=0), "pre-upgrade")
+    report = upgrade([OLD, secret()], [NEW, secret(), config_map("b"), failing], "--exit-code", "1")
+    assert {*subjects(helm(report)["notApplied"])} == {"Deployment/web", "Secret/a", "ConfigMap/b"}
+
+
 def test_a_failed_install_hook_is_only_a_warning():
     failing = hook(container(job(backoffLimit=0), command=["false"]), "pre-install")
     report = upgrade([OLD, failing], [NEW, failing])
