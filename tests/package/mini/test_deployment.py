@@ -10,6 +10,7 @@ from kcm_lite.mini.pods import is_active, is_ready
 from kcm_lite.notebook import workload
 from kcm_lite.sim import Sandbox
 from kcm_lite.trace import ApiWrite
+from tests.support.library import cluster_after
 
 WEB = "deployment/web"
 
@@ -269,3 +270,16 @@ def test_deviations_recreate_does_not_wait_for_the_pods_of_a_pruned_replica_set(
         roll_out(sandbox, "app:3", seconds=10)
         pods = sandbox.read_all("pods")
     assert {pod["spec"]["containers"][0]["image"] for pod in pods} == running
+
+
+def test_a_switch_to_recreate_does_not_stall_as_in_1_34():
+    def duration(manager):
+        web = workload("Deployment", "web", replicas=3)
+        profile = {"terminationGrace": 20}
+        with cluster_after(web, 40, manager, release="1.34", profile=profile) as cluster:
+            cluster.set_image(WEB, "app:2")
+            cluster.run_for(1)
+            cluster.patch(WEB, {"spec": {"strategy": {"type": "Recreate", "rollingUpdate": None}}})
+            return cluster.wait(WEB, timeout=2000)
+
+    assert duration("small") < 30 < 300 < duration("full")
