@@ -22,6 +22,7 @@ from kcm_lite.reconcile.podutil import is_pod_active, is_pod_ready, is_pod_termi
 from kcm_lite.sim._analysis.exports import Exported, Remedies, exported_workloads
 from kcm_lite.sim._library.item import Item
 from kcm_lite.sim._library.sources import store
+from kcm_lite.sim._manifests.deleted import without_deleted
 from kcm_lite.sim._manifests.exported import (
     adapted,
     is_static,
@@ -63,7 +64,11 @@ class Dump:
         resumed = [obj for obj in saved if resume and not _stored_uid(cluster, obj)]
         exported = {key_of(obj) for obj in (*foreign, *resumed)}
         plan = _Plan(resume, exported, resumed=set(map(key_of, resumed)))
-        self.items, self._notes = _prepare(cluster, items, plan)
+        items, deletions = without_deleted(items) if resume else (items, [])
+        for note in deletions:
+            log_note(note)  # few programs print the result of apply
+        self.items, notes = _prepare(cluster, items, plan)
+        self._notes = [*deletions, *notes]
         self._restorer = Restorer(cluster, [item.obj for item in self.items if item.resumes])
         typed = [obj for obj in resumed if isinstance(obj, Object)]
         self._exported = {key_of(each.obj): each for each in exported_workloads(typed)}

@@ -32,6 +32,7 @@ from kcm_lite.sim._loader.whatif import (
     validate_what_if,
 )
 from kcm_lite.sim._manifests.acceptances import DEFAULT_FILE, read_acceptances
+from kcm_lite.sim._manifests.deleted import without_deleted
 from kcm_lite.sim._manifests.exported import adapted
 from kcm_lite.sim._manifests.files import read_files, skip_notes, without_test_hooks
 from kcm_lite.sim._manifests.kinds import custom_kinds
@@ -175,6 +176,10 @@ def read_input(options: Options) -> Scenario:
         running = [
             *zip(read_documents(plain, namespace, release=scenario.release), plain, strict=True)
         ]
+    # Even the pods of a deleted workload show which nodes exist.
+    node_evidence = [obj for obj, _ in running if isinstance(obj, Object)]
+    running, deletions = without_deleted(running)
+    skipped += deletions
     # Helm creates each hook at its event, if at all.
     installed = [(obj, d) for obj, d in running if not (helm and is_rendered_hook(d))]
     manifests, plain = [obj for obj, _ in installed], [d for _, d in installed]
@@ -192,7 +197,7 @@ def read_input(options: Options) -> Scenario:
     if not scenarios and options.nodes is None:
         if not described:
             least, where = scenario.nodes, scenario.namespace
-            named += nodes_of_pods(typed, least=least, namespace=where, shape=scenario.node)
+            named += nodes_of_pods(node_evidence, least=least, namespace=where, shape=scenario.node)
         if described or named:
             scenario = replace(scenario, nodes=0)  # use only the nodes from the manifests
     machines = {obj.metadata.name for obj in (*described, *named)}

@@ -1,5 +1,6 @@
 """What the output of ``kubectl get -o yaml`` means to simulate, a Cluster and a Sandbox."""
 
+import cProfile
 import json
 import re
 
@@ -12,9 +13,18 @@ from kcm_lite.sim import WaitError
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.report.deployments import measure
 from kcm_lite.sim.scenario.run import run_scenario
-from tests.support.library import JOB, WEB, cluster_after, job, new_cluster, web, with_pod_spec
+from tests.support.library import (
+    JOB,
+    WEB,
+    cluster_after,
+    cron_job,
+    job,
+    new_cluster,
+    web,
+    with_pod_spec,
+)
 from tests.support.manifests import pod_with
-from tests.support.simulate import container, save, simulate, simulate_scenario
+from tests.support.simulate import container, edited, save, simulate, simulate_scenario
 
 CRON_JOB = {"apiVersion": "batch/v1", "kind": "CronJob", "name": "nightly", "uid": "2"}
 
@@ -298,6 +308,21 @@ def test_saved_objects_do_not_each_scan_the_trace():
         meta = {"name": f"saved-{i}", "uid": i, "resourceVersion": "1"}
         cluster.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta})
     assert 200 <= Records.read < 2000
+
+
+def test_the_cost_of_a_saved_object_does_not_depend_on_the_pods():
+    def saved(name):
+        meta = {"name": name, "uid": name, "resourceVersion": "1"}
+        return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta}
+
+    def calls(pods):
+        with cluster_after(web(pods), 10, qps=0) as cluster:
+            cluster.apply(saved("first"))  # reads the trace so far
+            with cProfile.Profile() as profile:
+                cluster.apply(saved("second"))
+        return sum(entry.callcount for entry in profile.getstats())
+
+    assert calls(101) - calls(1) < 100
 
 
 # ---- the workloads keep their health
@@ -663,8 +688,8 @@ def test_a_pod_that_may_be_about_to_start_is_not_stuck():
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet"])
 def test_a_template_that_was_edited_in_the_dump_could_be_the_cure(kind):
     items = unschedulable_dump(workload(kind, "db"))
-    edited = [container(o, image="app:2") if o["kind"] == kind else o for o in items]
-    assert (stuck(items).code, stuck(edited).code) == (1, 0)
+    changed = [container(o, image="app:2") if o["kind"] == kind else o for o in items]
+    assert (stuck(items).code, stuck(changed).code) == (1, 0)
 
 
 # ---- a check does not fail on a dump that may be healthy
@@ -710,9 +735,9 @@ def test_a_rollout_without_its_owners_says_what_is_not_checked():
     for kinds in ["Pod"], ["Pod", "ReplicaSet"], ["Pod", "Deployment"]:
         report = stuck(only(items, *kinds))
         assert report.code == 0 and "unschedulable pods are not checked" in report.out
-    (edited,) = only(items, "Deployment")
-    edited = with_pod_spec(edited, nodeSelector={"disk": "none"})
-    assert stuck([*only(items, "Pod"), edited]).code == 1
+    (changed,) = only(items, "Deployment")
+    changed = with_pod_spec(changed, nodeSelector={"disk": "none"})
+    assert stuck([*only(items, "Pod"), changed]).code == 1
 
 
 def test_a_pod_that_waits_in_the_simulation_too_passes():
@@ -750,6 +775,32 @@ def test_a_pod_that_waits_for_its_ephemeral_volume_passes():
     assert report.code == 0 and "may only have been waiting" in differences(report)[0]
 
 
+def test_a_pod_that_the_scheduler_is_going_to_retry_passes():
+    items = unschedulable_dump(web(1))
+    error = {"reason": "SchedulerError", "message": 'running Bind plugin "DefaultBinder": timeout'}
+    items[0]["status"]["conditions"][0] |= error
+    report = stuck(items)
+    assert report.code == 0 and "may only have been waiting" in differences(report)[0]
+
+
+@pytest.mark.parametrize("seconds", [0.5, 6], ids=["terminating", "starting"])
+@pytest.mark.parametrize(
+    "reason",
+    [
+        'persistentvolumeclaim "data" not found',
+        "4 node(s) had untolerated taint(s)",
+        "4 node(s) didn't match pod topology spread constraints (missing required label)",
+        "4 Insufficient cpu. preemption: 0/4 nodes are available: 4 Preemption is not helpful",
+    ],
+)
+def test_a_rollout_is_stuck_if_deleting_an_old_pod_cannot_help(reason, seconds):
+    items = crowded_rollout(seconds, cpu="3")
+    for pod in only(items, "Pod"):
+        if not pod["spec"].get("nodeName"):
+            pod["status"]["conditions"][0]["message"] = f"0/4 nodes are available: {reason}."
+    assert stuck(items).code == 1
+
+
 def test_an_edited_object_passes_without_its_status():
     items = overdue_dump()
     assert "if you have edited this object, remove its status" in stuck(items).err
@@ -784,3 +835,67 @@ def test_a_skipped_pod_says_if_it_would_stall_a_rollout(strategy, release, stall
 
 def test_a_job_without_parallelism_names_the_cause():
     assert "spec.parallelism is 0" in stuck([job(parallelism=0)]).err
+
+
+# ---- objects that were being deleted
+
+
+def deleting(items, kind, finalizer="foregroundDeletion"):
+    """Return a dump from the moment before the garbage collector reacts to a deletion."""
+    fields = {"deletionTimestamp": "2026-01-01T00:00:20Z", "finalizers": [finalizer]}
+    return [edited(obj, "metadata", **fields) if obj["kind"] == kind else obj for obj in items]
+
+
+@pytest.mark.parametrize(
+    "manifest", [web(), job("sleep 100"), workload("StatefulSet", "db")], ids=lambda m: m["kind"]
+)
+def test_a_deleted_workload_is_skipped_with_its_dependents(load, manifest):
+    cluster = load(deleting(dump_of(manifest, 20), manifest["kind"]))
+    cluster.run_for(30)
+    assert cluster.created("pods") == cluster.created(manifest["kind"]) == 0
+
+
+def test_a_deleted_workload_gets_a_note_and_does_not_fail_the_check(caplog):
+    items = deleting(dump_of(web(), 20, profile={"neverPull": True}), "Deployment")
+    note = "skipped Deployment/web: it was being deleted"
+    report = stuck(items)
+    assert report.code == 0 and note in report.data["notes"]
+    with Cluster() as cluster:
+        assert note in str(cluster.apply(items)) and note in caplog.messages
+
+
+def test_a_deleted_cron_job_starts_no_job():
+    saved = edited(cron_job("true", "* * * * *"), "metadata", uid="1")
+    assert "Job/nightly-" in simulate([saved], "--until", "2m").out
+    assert "Job/nightly-" not in simulate(deleting([saved], "CronJob"), "--until", "2m").out
+
+
+def test_orphaned_pods_outlast_their_workload(load):
+    items = deleting(dump_of(web(), 20), "Deployment", "orphan")
+    cluster = load(items)
+    cluster.run_for(30)
+    assert ready_pods(cluster) == {pod["metadata"]["name"] for pod in only(items, "Pod")}
+    assert not cluster.read_all("deployments")
+
+
+def test_a_manifest_can_take_the_name_of_a_deleted_workload(load):
+    cluster = load([*deleting(dump_of(web(), 20), "Deployment"), web(1)])
+    cluster.run_for(30)
+    assert len(ready_pods(cluster)) == 1
+
+
+def test_a_deleted_workload_starts_again_unless_it_resumes():
+    items = deleting(dump_of(web(), 20), "Deployment")
+    for saved, resume in (items, False), (only(items, "Deployment"), None):
+        with Cluster() as cluster:
+            cluster.apply(saved, resume=resume)
+            cluster.wait(WEB)
+
+
+def test_an_object_outlasts_the_finished_pod_that_owns_it(load):
+    items = dump_of(job("true"), 20)
+    meta = items[0]["metadata"]
+    owner = {"apiVersion": "v1", "kind": "Pod", "name": meta["name"], "uid": meta["uid"]}
+    owned = {"name": "scratch", "uid": "1", "resourceVersion": "1", "ownerReferences": [owner]}
+    cluster = load([*items, {"apiVersion": "v1", "kind": "ConfigMap", "metadata": owned}], True)
+    assert "ownerReferences" not in cluster.read("configmap/scratch")["metadata"]

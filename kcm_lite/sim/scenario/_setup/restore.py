@@ -133,9 +133,10 @@ class Restorer:
         for pod in self._ready:
             _backdate(self._cluster, pod, since)
             self._cluster.kubelets._skip_startup(pod, since)
-        pods = grouped(self._cluster.objects(Pod, namespace=""), owner_uid)
-        for rs in self._replica_sets:
-            _count_pods(self._cluster, rs, pods.get(rs.metadata.uid, []))
+        if self._replica_sets:  # listing the pods of a large cluster is expensive
+            pods = grouped(self._cluster.objects(Pod, namespace=""), owner_uid)
+            for rs in self._replica_sets:
+                _count_pods(self._cluster, rs, pods.get(rs.metadata.uid, []))
 
 
 def _write_status(cluster: Cluster, obj: Object) -> Object:

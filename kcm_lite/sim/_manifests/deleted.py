@@ -1,0 +1,46 @@
+"""Skip the workloads of a dump that were being deleted, because they must not get new pods."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, TypeVar
+
+from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.core import ReplicationController
+from kcm_lite.api.validation.meta import ORPHAN
+from kcm_lite.sim._manifests.exported import metadata_of, owners_of
+from kcm_lite.sim._manifests.reading import Loaded
+
+_Entry = TypeVar("_Entry", bound=tuple[Any, ...])
+_WORKLOADS = (CronJob, DaemonSet, Deployment, Job, ReplicaSet, ReplicationController, StatefulSet)
+
+
+def without_deleted(entries: Sequence[_Entry]) -> tuple[list[_Entry], list[str]]:
+    """Remove those workloads and their dependents, and return a note for each workload.
+
+    Args:
+        entries: Tuples whose first item is an object.
+    """
+    gone = [obj for obj, *_ in entries if _is_deleted_workload(obj)]
+    kept = [entry for entry in entries if not _is_deleted_workload(entry[0])]
+    notes = [f"skipped {obj.KIND}/{obj.metadata.name}: it was being deleted" for obj in gone]
+
+    # The garbage collector deletes an object with its last owner, unless that owner orphans it.
+    owners: set[str] = set()
+    while gone:
+        owners.update(m.uid for m in map(metadata_of, gone) if ORPHAN not in m.finalizers)
+        gone = [obj for obj, *_ in kept if _has_only(owners, obj)]
+        kept = [entry for entry in kept if not _has_only(owners, entry[0])]
+    return kept, notes
+
+
+def _is_deleted_workload(obj: Loaded) -> bool:
+    if not isinstance(obj, _WORKLOADS):
+        return False
+    return bool(obj.metadata.uid and obj.metadata.deletion_timestamp)
+
+
+def _has_only(owners: set[str], obj: Loaded) -> bool:
+    references = owners_of(obj)
+    return bool(references) and all(ref.uid in owners for ref in references)
