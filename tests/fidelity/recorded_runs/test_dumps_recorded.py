@@ -1,0 +1,76 @@
+"""``--fail-on stuck`` on the dumps of a real control plane, against what that went on to do."""
+
+import gzip
+import json
+
+import pytest
+
+from tests.support.simulate import simulate
+from tests.support.tools import ROOT
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
+
+FOLDER = ROOT / "tests/data/dumps"
+TRUTH = json.loads((FOLDER / "truth.json").read_text(encoding="utf-8"))
+
+WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job", "Pod")
+SELECTIONS = {
+    "everything": lambda kind: True,
+    "no-nodes-or-claims": lambda kind: kind not in ("Node", "PersistentVolumeClaim"),
+    "workloads": lambda kind: kind in WORKLOADS,
+    "pods": lambda kind: kind == "Pod",
+}
+CASES = [(name, selection) for name in TRUTH for selection in SELECTIONS]
+
+# The reasons are model-labelled.
+KNOWN_ERRORS = [
+    (
+        "deploy-affinity-waits-for-db",
+        SELECTIONS,
+        "The pod that satisfies the affinity is another workload's, and is pending too.",
+    ),
+    (
+        "deploy-crashes-until-db",
+        SELECTIONS,
+        "A crash loop that is going to stop looks like one that is not.",
+    ),
+    (
+        "deploy-waits-for-job",
+        ["no-nodes-or-claims", "workloads", "pods"],
+        "Without the nodes, the simulation cannot show that the Job holds the room.",
+    ),
+    (
+        "deploy-quota-no-room",
+        ["pods"],
+        "The quota has rejected every new pod, so the dump has only the ready old ones.",
+    ),
+]
+REASONS = {(name, each): why for name, selections, why in KNOWN_ERRORS for each in selections}
+
+
+def test_every_dump_has_an_outcome():
+    assert {path.name.removesuffix(".json.gz") for path in FOLDER.glob("*.gz")} == set(TRUTH)
+    assert set(REASONS) <= set(CASES)
+
+
+@pytest.mark.parametrize(("name", "selection"), CASES)
+def test_the_verdict_is_right_unless_it_is_a_known_error(name, selection):
+    dump = json.loads(gzip.decompress((FOLDER / f"{name}.json.gz").read_bytes()))
+    items = [item for item in dump["items"] if SELECTIONS[selection](item["kind"])]
+    report = simulate([dump | {"items": items}], "--fail-on", "stuck")
+    right = int(TRUTH[name]["stuck"])
+    if why := REASONS.get((name, selection)):
+        assert report.code == 1 - right, f"this is no longer an error: {why}"
+    else:
+        assert report.code == right, report.err or TRUTH[name]["story"]
+
+
+def test_the_guide_has_the_current_counts():
+    def errors(*, stuck):
+        cases = [case for case in CASES if TRUTH[case[0]]["stuck"] == stuck]
+        return f"{sum(case in REASONS for case in cases)} of {len(cases)}"
+
+    guide = (ROOT / "book/guides/simulate_your_manifests.md").read_text(encoding="utf-8")
+    assert f"{len(TRUTH)} dumps" in guide
+    assert f"failed {errors(stuck=False)} healthy cases" in guide
+    assert f"passed {errors(stuck=True)} stuck ones" in guide
