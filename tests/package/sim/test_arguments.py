@@ -7,11 +7,13 @@ from decimal import Decimal
 import numpy as np
 import pytest
 
-from kcm_lite import Cluster, Sandbox
+from kcm_lite import Cluster, Sandbox, workload
 from kcm_lite.api.errors import Invalid
 from kcm_lite.apiserver.transport import Latency
+from kcm_lite.cli import main
 from kcm_lite.controllers.context import Gates
 from kcm_lite.sim.input.check import BadInput
+from tests.support.simulate import save
 
 # The types are those of 0.14, because programs may catch them.
 WRONG = [
@@ -108,3 +110,10 @@ def test_a_negative_number_runs_with_one_note(cls, options, name, caplog):
         cluster.run_for(1)
     (note,) = caplog.messages
     assert note.startswith(f"{name}: got -1")
+
+
+@pytest.mark.usefixtures("in_tmp_path")
+def test_the_flag_for_no_rate_limit_gets_no_note(caplog):
+    path = save("in.yaml", [workload("ReplicaSet", "web")])
+    assert main(["controller-manager", f"--cluster={path}", "--kube-api-qps=-1"]) == 0
+    assert "negative" not in caplog.text
