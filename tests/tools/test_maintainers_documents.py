@@ -18,6 +18,7 @@ PATTERNS = [
     "releases/README.md",
     "tests/**/README.md",
     "tools/README.md",
+    "tools/kcm_book/web/README.md",
 ]
 NAMES = [path.relative_to(ROOT).as_posix() for each in PATTERNS for path in sorted(ROOT.glob(each))]
 

@@ -6,4 +6,5 @@
 - ``lines``, ``sources``: the lines of Python that each call ran, and those that it skipped
 - ``recording``, ``tree``: their rows, and the lines of the tree
 - ``data``, ``page``: the interactive tree, which ``tree.js`` draws. ``pane.mjs`` shows the code.
+  ``page`` joins ``tree.js`` with the ``.mjs`` modules beside it.
 """

@@ -1,1 +1,20 @@
-"""Download, bundle and pack the files that the site serves beside its pages."""
+"""Download, bundle and pack the files that the site serves beside its pages.
+
+The build downloads these pinned files into ``_build/``. If one is unavailable, it prints a message
+and builds a site that can do less.
+
+Pyodide and msgspec's wheel for it, pinned in ``runtime.py``
+    Without them, cells cannot run in the page, and "Paste your Deployment" shows the equivalent
+    command. With ``KCM_LITE_REQUIRE_LIVE_CELLS=1``, which CI and the workflow that publishes the
+    site set, the build fails instead.
+CodeMirror, fflate and esbuild, pinned in ``../web/package-lock.json``
+    Their absence has the same effect. The cells' code and the finished files are still readable.
+A small build of plotly.js, pinned in ``plotly.json``
+    Without it, plots use the 4.8 MB script from the Python package. ``make pins`` takes the newest
+    Plotly whose script npm has.
+Temml, pinned in ``temml.py``, if a page has a formula
+    Without it, Docutils converts the formulas that it can, and the others appear as text.
+
+``bundle.py`` bundles the site's own scripts, ``light.py`` removes unused classes from the theme's
+style sheets, and ``licenses.py`` lists the licenses of everything that the site serves.
+"""

@@ -1,4 +1,16 @@
-"""Write the page with the licenses of what the site serves."""
+"""Write the page with the licenses of what the site serves, which the footer links to.
+
+The licenses of the Python packages that are listed here come from their installed files, and those
+of the bundled libraries from npm's packages. The others are copies in ``license_texts/``, so check
+them when you upgrade Pyodide, plotly.js or the theme. They were copied from these places:
+
+- ``site/``, and error-stack-parser: their npm packages
+- CPython, bzip2, libffi, Zstandard, and Emscripten with musl, MiniLZ4 and LLVM's libraries: their
+  conda-forge packages
+- Pyodide: the standard text of the Mozilla Public License 2.0
+- CPython's incorporated software: "History and License" in Python 3.14's documentation
+- HACL*: the notice in CPython's ``Modules/_hacl``
+"""
 
 from __future__ import annotations
 

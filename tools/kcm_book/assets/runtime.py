@@ -1,4 +1,18 @@
-"""Python for the reader's browser: download Pyodide, and pack the modules that run in it."""
+"""Python for the reader's browser: download Pyodide, and pack the modules that run in it.
+
+The modules that match ``RARE_IN_PACKAGE`` or ``RARE_IN_STDLIB`` are packed apart, so that a page
+starts sooner. The browser downloads them when one of them is imported. If the first part starts to
+import one, ``tests/browser/test_loading.py`` fails, and you should remove it from the pattern.
+
+The site, Binder and the operator's image use the same version of Python. If you upgrade Pyodide to
+another Python, also change these, or ``tests/tools/test_python_version.py`` fails:
+
+- ``binder/runtime.txt``
+- ``kcm_lite/notebook/_chapters/template/Dockerfile.txt``
+- ``SITE_PYTHON`` in ``kcm_lite/notebook/_chapters/pythons.py``
+
+After any upgrade of Pyodide, check the copied licenses that ``licenses.py`` describes.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Run a cell of the second part in the browser; `kcm_live_worker.mjs` imports this module."""
+"""Run a cell of the second part in the browser; `kcm_live_worker.mjs` imports this module.
+
+As in the first part, an example gets the definitions of the earlier examples on its page. The
+reader's edits to the exported cells above it are applied to ``kcm_lite`` itself.
+"""
 
 from __future__ import annotations
 

@@ -38,7 +38,7 @@ class ExplainWidgets(SphinxPostTransform):
             report(
                 f"Warning: {path}, cell {cell['cell_index'] + 1}: ipywidgets do not run on the "
                 "site, so the page links to the notebook. To accept that, tag the cell "
-                "needs-kernel. For controls that work there, see Figures in tools/README.md."
+                "needs-kernel. For controls that work there, see Figures in AUTHORING.md."
             )
         elif self.env.docname in part_one.PAGES or part_two.is_lesson(self.env.docname):
             return  # the cell's badge says where it runs
