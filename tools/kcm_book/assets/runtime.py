@@ -9,7 +9,7 @@ another Python, also change these, or ``tests/tools/test_python_version.py`` fai
 
 - ``binder/runtime.txt``
 - ``kcm_lite/notebook/_chapters/template/Dockerfile.txt``
-- ``SITE_PYTHON`` in ``kcm_lite/notebook/_chapters/pythons.py``
+- ``SITE_PYTHON`` in ``kcm_lite/_workbook/pythons.py``
 
 After any upgrade of Pyodide, check the copied licenses that ``licenses.py`` describes.
 """
