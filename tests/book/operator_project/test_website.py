@@ -2,11 +2,12 @@
 
 import asyncio
 import base64
+import random
 import secrets
 import textwrap
 import threading
 from contextlib import closing
-from itertools import cycle
+from itertools import chain, cycle, repeat
 from types import SimpleNamespace
 
 import pytest
@@ -18,6 +19,7 @@ from tests.book import guides
 from tests.book.operator_project.rig import loaded_names
 from tests.book.running_cells.support import edition, tried_operators
 from tests.package.mini.workloads import crd
+from tests.support.trials import trials
 
 POLICY = {
     "podSelector": {},
@@ -339,6 +341,105 @@ def test_a_new_reason_does_not_wait_for_a_long_backoff(reader, sandbox):
     sandbox.run_for(5)
     assert ready(reader, sandbox)["reason"] == "AlreadyExists"
     assert sandbox.created("events") == 3
+
+
+class FailingOperator:
+    """A supervised operator whose syncs fail with the next of `reasons`, after some seconds."""
+
+    def __init__(self, reader, sandbox, reasons, seconds=0):
+        self.reasons, self.seconds, self.syncs = reasons, seconds, 0
+
+        async def sync(controller, key):
+            async with reader.reporting(controller, controller.cache[key], reader.website_status):
+                self.syncs += 1
+                await asyncio.sleep(seconds)
+                raise reader.APIError({"reason": next(self.reasons), "message": "no"})
+
+        def build(client, informers):
+            controller = reader.Controller(client, informers, "Website", sync)
+            reader.watch_children(controller, "Deployment")
+            return controller
+
+        sandbox.apply(reader.CRD)
+        sandbox.apply(reader.EXAMPLE)
+        known = {"own": reader.supervised(build)}
+        sandbox.start(reader.run, reader.new_config("--leader-elect=false", known=known))
+
+
+EDITS = {
+    "spec": {"spec": {"replicas": 7}},
+    "label": {"metadata": {"labels": {"edited": "yes"}}},
+}
+
+
+@pytest.mark.parametrize("edit", EDITS)
+@pytest.mark.parametrize("transient", [1, 2, 3])
+def test_a_reason_that_follows_transient_ones_is_reported_in_five_seconds(
+    reader, sandbox, edit, transient
+):
+    def reasons():
+        yield from ["InternalError", "Timeout", "ServiceUnavailable"][:transient]
+        first_seen.append(sandbox.now)
+        yield from repeat("Invalid")
+
+    first_seen = []
+    operator = FailingOperator(reader, sandbox, repeat("Forbidden"))
+    sandbox.run_for(600)
+    operator.reasons = reasons()
+    sandbox.patch("website/blog", EDITS[edit])
+    sandbox.run_for(6)
+    sandbox.run_until(max(sandbox.now, first_seen[0] + 5.5))
+    assert ready(reader, sandbox)["reason"] == "Invalid"
+
+
+def test_a_retry_that_comes_too_soon_does_not_postpone_the_report(reader, sandbox):
+    operator = FailingOperator(reader, sandbox, repeat("Forbidden"))
+    sandbox.run_for(600)
+    before = operator.syncs
+    while operator.syncs == before:
+        sandbox.run_for(0.5)
+    sandbox.run_for(reader.MAX_BACKOFF - 4)  # the next retry is now under four seconds away
+    operator.reasons = chain(["InternalError"], repeat("Invalid"))
+    sandbox.patch("website/blog", EDITS["spec"])
+    sandbox.run_for(5.5)
+    assert ready(reader, sandbox)["reason"] == "Invalid"
+
+
+def random_reasons(rng):
+    """Yield runs of errors, from a few reasons or from ever new ones."""
+    names = [f"Reason{number}" for number in range(rng.choice([2, 3, 1000]))]
+    names += ["Conflict"] * rng.randrange(2)
+    lengths = rng.choice([[1], [1], [1, 2], [1, 1, 1, 1, 1, 1, 8]])
+    while True:
+        yield from [rng.choice(names)] * rng.choice(lengths)
+
+
+@pytest.mark.parametrize("seed", range(trials(12, full=200)))
+def test_random_errors_keep_the_backoff_and_a_later_reason_is_still_prompt(reader, sandbox, seed):
+    rng = random.Random(seed)
+    operator = FailingOperator(reader, sandbox, random_reasons(rng), rng.choice([0, 0, 6]))
+    sandbox.run_for(300)
+    writes, syncs = status_writes(sandbox), operator.syncs
+    retries = 60
+    sandbox.run_for(retries * reader.MAX_BACKOFF)
+    # Each retry can write the status, and that write triggers one more sync.
+    assert status_writes(sandbox) - writes <= retries + reader.PROMPT_REPORTS
+    assert operator.syncs - syncs <= 2 * (retries + reader.PROMPT_REPORTS)
+
+    operator.reasons = repeat("Forbidden")
+    sandbox.run_for(60 + rng.random() * 30)
+    operator.reasons = chain(["InternalError"], repeat("Invalid"))
+    sandbox.patch("website/blog", EDITS["spec"])
+    # The edit can arrive during a sync, or while the watch is reconnecting.
+    sandbox.run_for(7 + 3 * operator.seconds)
+    assert ready(reader, sandbox)["reason"] == "Invalid"
+
+
+def test_the_failures_of_deleted_objects_are_forgotten(reader):
+    controller = reader.Controller(None, {"Website": reader.Informer()}, "Website", None)
+    for number in range(3000):
+        reader.streaks_of(controller)[f"default/{number}"] = reader.Streak()
+    assert len(reader.streaks_of(controller)) <= 1001
 
 
 def test_a_periodic_sync_does_not_keep_an_outdated_message(reader, sandbox):

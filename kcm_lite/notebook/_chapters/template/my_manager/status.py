@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from dataclasses import dataclass
 from weakref import WeakKeyDictionary
 
 from .client import APIError, Client, ignoring, log_failure
@@ -15,15 +16,38 @@ from .objects import Object, changed, condition, key_of, timestamp
 Readiness = tuple[bool, str, str]  # whether an object is ready, the reason and the message
 StatusOf = Callable[[Controller, Object], tuple[Readiness, Object]]  # with other status fields
 MESSAGE_INTERVAL = 5  # seconds between two reports of a failure, unless the spec changes
-# The keys whose last sync has written a failure to the status.
-JUST_REPORTED: WeakKeyDictionary[Informer, set[str]] = WeakKeyDictionary()
+PROMPT_REPORTS = 3  # in a row; further failures are reported at the pace of the backoff
+STABLE_PERIOD = 120  # seconds without a report, after which the count starts again
+
+
+@dataclass(slots=True)
+class Streak:
+    """The failures that we have written to one object's status in a row."""
+
+    reports: int = 0
+    just_reported: bool = False  # whether the last sync wrote one, which triggers the next sync
+
+
+STREAKS: WeakKeyDictionary[Informer, dict[str, Streak]] = WeakKeyDictionary()
+
+
+def streaks_of(controller: Controller) -> dict[str, Streak]:
+    """Return the streak of each key whose last sync failed."""
+    streaks = STREAKS.setdefault(controller.informers[controller.kind], {})
+    if len(streaks) > 2 * len(controller.cache) + 1000:
+        for deleted in streaks.keys() - controller.cache.keys():
+            del streaks[deleted]
+    return streaks
 
 
 @asynccontextmanager
 async def reporting(
     controller: Controller, obj: Object, status_of: StatusOf
 ) -> AsyncIterator[None]:
-    """Write the status after a block. If the block raises an error, report that and raise it."""
+    """Write the status after a block. If the block raises an error, report that and raise it.
+
+    `status_of` also runs after an error, so it must not assume that a child exists.
+    """
 
     async def report(readiness: Readiness | None) -> None:
         computed, fields = status_of(controller, obj)
@@ -33,35 +57,40 @@ async def reporting(
         trimmed = changed(obj, "metadata", managedFields=None)
         await update_status(controller, trimmed, **(fields | common))
 
-    just_reported = JUST_REPORTED.setdefault(controller.informers[controller.kind], set())
-    follows_report = key_of(obj) in just_reported
-    just_reported.discard(key_of(obj))
+    key = key_of(obj)
     try:
         yield
     except Exception as error:
+        streak = streaks_of(controller).setdefault(key, Streak())
+        # Each status update triggers a sync. If that sync could always report another failure,
+        # or set a timer to do so, errors that keep changing would bypass the backoff.
+        must_back_off = streak.just_reported and streak.reports > PROMPT_REPORTS
+        streak.just_reported = False
         reason, message = describe_error(error)
         if reason == "Conflict":  # that is only a stale cache
             raise
-        history = history_of(controller.informers[controller.kind], key_of(obj))
+        history = history_of(controller.informers[controller.kind], key)
         old = condition(obj, "Ready")
         generation = obj["metadata"].get("generation")
         is_current = bool(old) and old.get("observedGeneration") == generation
         stored = old.get("status") == "True", old.get("reason", ""), old.get("message", "")
-        is_too_soon = controller.client.now() < history.reported_at + MESSAGE_INTERVAL
-        if is_current and stored == (False, reason, message):
+        since_report = controller.client.now() - history.reported_at
+        if is_current and (stored == (False, reason, message) or must_back_off):
             await report(stored)
-        elif is_current and is_too_soon:
-            # Each status update triggers a sync, so reporting every new failure immediately would
-            # bypass the backoff. So would a timer in the sync that our own update has triggered.
-            if not follows_report:
-                controller.queue.add_after(key_of(obj), MESSAGE_INTERVAL)
+        elif is_current and since_report < MESSAGE_INTERVAL:
+            remaining = MESSAGE_INTERVAL - since_report
+            controller.queue.add_after(key, remaining + 0.01)  # a timer can be slightly early
             await report(stored)
         else:
             await record_event(controller.client, obj, "Warning", reason, message)
             await report((False, reason, message))
             history.reported_at = controller.client.now()
-            just_reported.add(key_of(obj))
+            if not is_current or since_report > STABLE_PERIOD:
+                streak.reports = 0
+            streak.reports += 1
+            streak.just_reported = True
         raise
+    streaks_of(controller).pop(key, None)
     await report(None)
 
 
