@@ -74,14 +74,14 @@ def with_job_duration(profile: Profile, seconds: float) -> Profile:
     return replace(profile, overrides=(*profile.overrides, override))
 
 
-def warn(message: str) -> None:
+def warn(message: str, category: type[Warning] = SimulationWarning) -> None:
     """Issue a warning that points to the line from which the package was called."""
     frame = sys._getframe()
     level = 1
     while frame.f_back and frame.f_globals.get("__name__", "").startswith("kcm_lite."):
         frame = frame.f_back
         level += 1
-    warnings.warn(message, SimulationWarning, stacklevel=level)
+    warnings.warn(message, category, stacklevel=level)
 
 
 @contextmanager

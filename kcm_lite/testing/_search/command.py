@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 import sys
 import time
-import warnings
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
@@ -19,7 +18,7 @@ from kcm_lite._progress import ProgressLine
 from kcm_lite._values import plain_arguments
 from kcm_lite.api.meta import Object
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
-from kcm_lite.sim._arguments import profile_of
+from kcm_lite.sim._arguments import profile_of, warn
 from kcm_lite.sim.input.durations import START
 from kcm_lite.testing._search import report
 from kcm_lite.testing._search.faults import Fault, alternate
@@ -147,10 +146,10 @@ def assert_fault_tolerant(
         untested = report.skipped(outcomes) + (search.timetable.notes if search else [])
         raise AssertionError("\n\n".join(failures + unconfirmed + untested + gaps))
     if unconfirmed:  # a passing test does not show the summary
-        warnings.warn("kcm-lite: " + "\n\n".join(unconfirmed), stacklevel=2)
+        warn("kcm-lite: " + "\n\n".join(unconfirmed), UserWarning)
     if names is not None:
         tested = f"{', '.join(names)} {'were' if names[1:] else 'was'} tested"
-        warnings.warn(f"kcm-lite: only {tested}; remove replay", stacklevel=2)
+        warn(f"kcm-lite: only {tested}; remove replay", UserWarning)
     return "\n\n".join([report.summary(search, outcomes), *unconfirmed])
 
 

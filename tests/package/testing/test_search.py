@@ -109,8 +109,9 @@ def test_a_missing_object():
         "  node ports, pod status other than phase and readiness, bookkeeping metadata,\n"
         "  the order of finalizers and of list items with distinct types"
     )
-    with pytest.warns(UserWarning, match="only crash:1 was tested"):
+    with pytest.warns(UserWarning, match="only crash:1 was tested") as warnings:
         search(marks_last, replay="crash:1")
+    assert [(each.category, each.filename) for each in warnings] == [(UserWarning, __file__)]
 
 
 @pytest.mark.parametrize("generated_by", ["server", "operator"])

@@ -340,8 +340,9 @@ def test_a_failure_that_does_not_recur(run, cause):
             await super().start()
 
     runs = []
-    with pytest.warns(UserWarning, match="only"), pytest.warns(UserWarning, match="did not recur"):
+    with pytest.warns(UserWarning, match="only|did not recur") as warnings:
         summary = search(OpensAPort, setup=[runs.append], replay="crash:1")
+    assert [each.filename for each in warnings] == [search.__code__.co_filename] * 2
     passed, heading, details = summary.split("\n\n")
     assert passed.startswith("No fault changed") and "did not recur" in heading
     assert details.startswith(cause) and "OSError: address already in use" in details
