@@ -17,7 +17,7 @@ import json
 import math
 import os
 import traceback
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from html import escape
@@ -41,16 +41,20 @@ class Control:
     """A slider or dropdown for one parameter.
 
     Attributes:
-        values: The choices in order, or a mapping from labels to choices.
+        values: The choices in order, as any iterable, or a mapping from labels to choices.
         label: The control's label. Defaults to the parameter name.
         unit: A unit to display after each value.
         kind: ``slider`` or ``select``. Defaults to a slider for numbers and a dropdown otherwise.
     """
 
-    values: Sequence[Any] | Mapping[str, Any]
+    values: Iterable[Any] | Mapping[str, Any]
     label: str = ""
     unit: str = ""
     kind: Literal["slider", "select", ""] = ""
+
+    def __post_init__(self) -> None:
+        if not isinstance(self.values, Collection):  # an iterator can be read only once
+            object.__setattr__(self, "values", list(self.values))
 
     @property
     def options(self) -> list[tuple[str, Any]]:
@@ -93,7 +97,7 @@ class Explorer:
     def __init__(
         self,
         build: Callable[..., go.Figure] | None,
-        grid: Mapping[str, Sequence[Any] | Control],
+        grid: Mapping[str, Iterable[Any] | Control],
         *,
         start: Mapping[str, Any] | None = None,
         caption: str | Callable[..., str] = "",

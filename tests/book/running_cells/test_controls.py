@@ -178,3 +178,26 @@ def test_a_start_value_joins_the_numbers_of_its_control(monkeypatch, choices, st
 def test_any_other_start_value_must_be_a_choice(choices, start):
     with pytest.raises(ValueError, match=f"n: the start value '{start}' is not"):
         explore(lambda n: Plot.lines({}, ""), "Why?", {"n": choices}, {"n": start})
+
+
+ITERABLES = ["map(str, [2, 4])", "Control(n for n in '24')", "dict.fromkeys('24').keys()"]
+EXPLORE = """
+from kcm_lite.notebook import Control, Plot, explore
+explore(lambda n: Plot.lines({{}}, f"It is {{n}}."), "Why?", {{"n": {choices}}}, {start})"""
+
+
+@pytest.mark.parametrize("start", [None, {"n": "4"}], ids=["first", "chosen"])
+@pytest.mark.parametrize("choices", ITERABLES)
+def test_the_choices_can_be_any_iterable_on_the_site(choices, start):
+    output = run("job-widget", **{"job-widget": EXPLORE.format(choices=choices, start=start)})
+    (control,) = output["controls"]
+    assert (control["kind"], control["options"]) == ("select", ["2", "4"])
+    assert output["caption"] == ("It is 4." if start else "It is 2.")
+
+
+def test_the_choices_can_be_any_iterable_in_jupyter(kernel, tmp_path):
+    opened(kernel, tmp_path, "job-widget")
+    for choices in ITERABLES:
+        request = kernel.start(EXPLORE.format(choices=choices, start=None))
+        messages = str(list(kernel.messages(request)))
+        assert "'_options_labels': ['2', '4']" in messages and "It is 2." in messages

@@ -55,6 +55,11 @@ def test_every_static_point_is_the_figure_that_build_makes(explorer: Explorer) -
             assert static_figure(spec, n, i) == expected
 
 
+def test_a_static_page_has_every_choice_of_an_iterator() -> None:
+    spec = Explorer(build, {"n": map(int, "12"), "mode": Control(iter(["lines"]))}).static_spec()
+    assert spec == Explorer(build, {"n": [1, 2], "mode": ["lines"]}).static_spec()
+
+
 def test_what_points_have_in_common_is_listed_once(explorer: Explorer) -> None:
     spec = explorer.static_spec()
     assert len(spec["layouts"]) == 5  # the title is n's
