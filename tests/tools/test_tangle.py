@@ -83,6 +83,19 @@ def test_export_order_decides_the_order_in_a_module(
     assert "".join(line[0] for line in lines if line.endswith(" = 1")) == result
 
 
+@pytest.mark.parametrize("order", [["second", "first"], ["c1", "first"]], ids=["all", "one"])
+def test_nothing_is_written_after_the_ids_have_changed(
+    project: Project, order: list[str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    root = project(a=["#| export thing\nB = A", "#| export thing\nA = 1"])
+    assert run(with_export_order(root, order)) == 2
+    assert not (root / "kcm_lite/thing.py").exists()
+    errors = capsys.readouterr().err
+    assert "book/a.ipynb: add c0 to export_order in the notebook's metadata" in errors
+    assert "book/a.ipynb: remove first from export_order" in errors
+    assert "nbstripout" in errors
+
+
 def test_an_export_order_that_is_no_list_is_rejected(project: Project) -> None:
     root = with_export_order(project(a=["#| export thing\nA = 1"]), "c0")
     assert "book/a.ipynb: the export_order in its metadata must be a list" in refusal(root)

@@ -9,7 +9,8 @@ its docstring.
 
 A page shows a module's important functions first, and the rest at its end. The notebook's
 ``export_order`` metadata therefore lists the IDs of its exported cells in the order of their
-modules. A cell that is not listed follows all the cells of its module that are above it.
+modules. A cell that is not listed follows all the cells of its module that are above it. If the
+list also names a missing cell, an ID may have changed, so the notebook is refused.
 
 The cells of ``mini`` follow the rules of `kcm_lite._workbook.modules` instead, in which a later
 definition replaces an earlier one.
@@ -295,7 +296,21 @@ def export_cells(path: Path, notebook: str, problems: list[str]) -> list[Cell]:
                 )
         if match:
             exported.append(Cell(notebook, cell_id, match["module"], code))
+    listed, found = set(order), {cell.id for cell in exported}
+    if listed - found and found - listed:
+        problems.append(
+            f"{notebook}: its cell IDs differ from its export_order; if a tool such as nbstripout "
+            "has renumbered them, restore them from git"
+        )
+        problems += [f"{notebook}: {problem}" for problem in order_problems(listed, found)]
     return in_module_order(exported, order)
+
+
+def order_problems(listed: set[str], exported: set[str]) -> Iterator[str]:
+    """Yield the changes that make a page's ``export_order`` list the IDs of its exported cells."""
+    for cell_id in sorted(listed ^ exported):
+        change = f"remove {cell_id} from" if cell_id in listed else f"add {cell_id} to"
+        yield f"{change} export_order in the notebook's metadata, which orders the module's code"
 
 
 def in_module_order(cells: list[Cell], order: list[str]) -> list[Cell]:

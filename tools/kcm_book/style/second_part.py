@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import yaml
 
 from kcm_book.browser.in_lesson import as_example
-from kcm_book.export.tangle import files_of
+from kcm_book.export.tangle import files_of, order_problems
 from kcm_book.pages.part_two import is_lesson
 from kcm_book.reference import go_names
 from kcm_book.style import on_site
@@ -50,9 +50,7 @@ def _exporting_page(page: Page) -> Iterator[str]:
         yield "call enable_live_cells() in the first code cell, so that readers' edits take effect"
     listed = set(page.notebook["metadata"].get("export_order", ()))
     exported = {cell.id for cell in page.code if _module_of(cell)}
-    for cell_id in sorted(listed ^ exported):
-        change = f"remove {cell_id} from" if cell_id in listed else f"add {cell_id} to"
-        yield f"{change} export_order in the notebook's metadata, which orders the module's code"
+    yield from order_problems(listed, exported)
     cells = page.notebook["cells"]
     starts = [
         index
