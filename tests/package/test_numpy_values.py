@@ -7,6 +7,7 @@ import io
 import json
 import re
 from contextlib import redirect_stdout
+from unittest.mock import patch
 
 import numpy as np
 import pandas as pd
@@ -14,8 +15,9 @@ import pytest
 
 import kcm_lite as k
 from kcm_lite import Cluster, Sandbox, api, client, notebook, reconcile, sim, testing, viz, workload
-from kcm_lite._values import plain
+from kcm_lite._values import plain, plain_arguments
 from kcm_lite.api.apps import Deployment
+from kcm_lite.api.core import PodStatus
 from kcm_lite.apiserver import Latency
 from kcm_lite.client import leaderelection
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
@@ -79,6 +81,18 @@ def fields(*args, **more):
         return [getattr(result, name) for name in numbers]
 
     return read
+
+
+def as_sent(wrap=lambda obj: obj, **more):
+    """Return the JSON that `Cluster.create` sends for a typed object, or for one that has it."""
+
+    def call(function, numbers):
+        with small_cluster() as cluster, patch.object(cluster.server, "create") as create:
+            cluster.create(wrap(function(**more, **numbers)))
+        # The server would reset some of these fields, and so hide an unconverted value.
+        return json.dumps(api.to_wire(create.call_args.args[0]))
+
+    return call
 
 
 def as_cluster(function, numbers):
@@ -317,7 +331,6 @@ CALLS = [
     ),
     (sim.manager_config, as_manager_config, DURATIONS),
     (sim.Scenario, as_scenario, {**CLUSTER, "start_at_second": 9, "until": 4}),
-    (sim.Outcome, fields(None, ok=True, found=0), {"t": 2.5}),
     *fault_calls(),
     (testing.assert_converges, on_cluster(), {"within": 60}),
     (testing.assert_eventually, on_cluster(lambda: True), {"within": 5}),
@@ -386,12 +399,29 @@ CALLS = [
     (Latency, lambda f, n: as_cluster(Cluster, {"latency": f(**n)}), {"call": 0.1, "watch": 1}),
     (api.parse_quantity, built, {"value": 0.5}),
     (api.Quantity, lambda f, n: str(f(**n)), {"nanos": 10**9}),
-    (api.ObjectMeta, built, {"generation": 2, "deletion_grace_period_seconds": 5}),
-    (api.Condition, built, {"observed_generation": 2}),
-    (api.DeleteOptions, built, {"grace_period_seconds": 5}),
-    (api.Event, built, {"count": 2}),
-    (api.ControllerRevision, built, {"revision": 2}),
-    (api.PodSpec, built, dict.fromkeys(numeric_arguments(api.PodSpec), 5)),
+    (
+        api.ObjectMeta,
+        as_sent(lambda metadata: api.Pod(metadata=metadata)),
+        {"generation": 2, "deletion_grace_period_seconds": 5},
+    ),
+    (
+        api.Condition,
+        as_sent(lambda condition: api.Pod(status=PodStatus(conditions=(condition,)))),
+        {"observed_generation": 2},
+    ),
+    (api.Event, as_sent(), {"count": 2}),
+    (api.ControllerRevision, as_sent(), {"revision": 2}),
+    (
+        api.PodSpec,
+        as_sent(lambda spec: api.Pod(spec=spec)),
+        dict.fromkeys(numeric_arguments(api.PodSpec), 5),
+    ),
+]
+
+# No method of Cluster takes these, so nothing converts their fields.
+RECORDS = [
+    (sim.Outcome, fields(None, ok=True, found=0), {"t": 2.5}),
+    (api.DeleteOptions, fields(), {"grace_period_seconds": 5}),
     (api.Document, fields("file", raw={}), {"index": 1, "line": 2}),
     (api.ObjectList, fields(items=(), resource_version="1"), {"remaining_item_count": 2}),
     (api.StatusError, fields("message"), {"retry_after": 2}),
@@ -407,6 +437,14 @@ def test_a_numpy_argument_does_what_the_plain_one_does(function, call, numbers):
     # Also one at a time, because arithmetic with an int32 can hide a float32's rounding.
     for name, value in numbers.items():
         assert call(function, numbers | {name: from_numpy(value)}) == expected, name
+
+
+@pytest.mark.parametrize(
+    ("record", "read", "numbers"), RECORDS, ids=[each[0].__qualname__ for each in RECORDS]
+)
+def test_a_record_keeps_the_value_that_it_is_given(record, read, numbers):
+    values = from_numpy(numbers)
+    assert list(map(type, read(record, values))) == list(map(type, values.values()))
 
 
 def public_functions():
@@ -426,7 +464,7 @@ def identity(function):
 
 
 def test_every_public_argument_that_takes_a_number_is_among_those_calls():
-    tried = {(identity(function), name) for function, _, numbers in CALLS for name in numbers}
+    tried = {(identity(f), name) for f, _, numbers in CALLS + RECORDS for name in numbers}
     public = {(identity(f), name) for f in public_functions() for name in numeric_arguments(f)}
     assert not public - tried
 
@@ -501,3 +539,18 @@ def test_only_what_changes_is_copied():
     assert type(manifest["spec"]["replicas"]) is np.int64
     manifest["self"] = manifest
     assert plain(manifest) is manifest
+
+
+def test_no_function_that_converts_its_arguments_warns_at_a_fixed_depth():
+    """The decorator adds a frame, so a ``stacklevel`` of 2 would point to its file."""
+    decorated = [f for f in map(constructor_or_function, public_functions()) if converts(f)]
+    assert testing.assert_fault_tolerant in decorated and Cluster.scale in decorated
+    assert not [f for f in decorated if "stacklevel" in inspect.getsource(f)]
+
+
+def constructor_or_function(value):
+    return value.__init__ if inspect.isclass(value) else value
+
+
+def converts(function):
+    return getattr(function, "__code__", None) is plain_arguments(print).__code__
