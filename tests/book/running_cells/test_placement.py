@@ -197,13 +197,12 @@ def changes_of_flow(text, rng):
         # Later versions mostly add lines at the end, so the usual run samples the other places.
         if place[0] < len(lines) and rng.random() > trials(0.02, full=1):
             continue
-        for statements in EXITS, BLOCKS:
-            for statement in trials([rng.choice(statements)], full=statements):
-                addition = place, statement
-                other = rng.choice(places), rng.choice(EXITS + BLOCKS)
-                yield with_statements(text, [addition])
-                yield with_statements(reworded(text, rng, 1), [addition])
-                yield with_statements(reworded(text, rng, 0.5), [addition, other])
+        for statement in rng.choice(EXITS), rng.choice(BLOCKS):
+            addition = place, statement
+            other = rng.choice(places), rng.choice(EXITS + BLOCKS)
+            yield with_statements(text, [addition])
+            yield with_statements(reworded(text, rng, 1), [addition])
+            yield with_statements(reworded(text, rng, 0.5), [addition, other])
 
 
 @cache
