@@ -10,7 +10,7 @@ a line to ``manage_job`` in chapter 4:
    cells above it, and `package` imports them. In Jupyter, `kernel` does this before each cell.
 3. A later cell replaces ``manage_job``. ``_workbook/edits.py`` finds the version that is
    downloaded. If the reader asks, ``_workbook/later_versions.py`` merges their line into it, as
-   another ordinary edit, unless ``_workbook/placement.py`` finds that it could mean something else
+   another ordinary edit, unless ``_workbook/placement.py`` finds that it would not keep its place
    there.
 4. The download assembles all cells. ``_workbook/ordering.py`` moves only the book's statements into
    reading order. `delivery` then imports the files as a new process would.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
@@ -43,7 +43,7 @@ class Widget:
 def explore(
     experiment: Callable[..., Plot],
     question: str,
-    controls: Mapping[str, Control | Sequence[Any]],
+    controls: Mapping[str, Control | Iterable[Any]],
     start: Mapping[str, Any] | Callable[[], Mapping[str, Any]] | None = None,
 ) -> None:
     """Show a widget that repeats an experiment with your code whenever a control changes.
@@ -51,7 +51,7 @@ def explore(
     Args:
         experiment: Takes one keyword argument for each control, and returns the plot.
         question: What the reader can find out.
-        controls: The choices for each argument, as a list or as a `Control` with a label.
+        controls: The choices for each argument, as any iterable or as a `Control` with a label.
         start: The initial values. Defaults to the first choice of each control. A control with
             numbers also offers a number that is not among its choices. To follow later edits to
             your package, pass a function, such as ``lambda: {"base": BACKOFF_BASE}``.
