@@ -161,7 +161,7 @@ def test_a_line_at_any_place_of_any_replaced_definition_is_never_misplaced():
     assert counts["arrives"] > trials(0, full=2 * counts["by hand"])
 
 
-EXITS = ["return", "raise MINE", "continue", "break", "if MINE:\n    return"]
+EXITS = ["return", "raise MINE", "continue", "break", "if MINE:\n    return", "if MINE: return"]
 BLOCKS = [
     "if MINE:\n    MINE()",
     "for _ in MINE:\n    MINE()",
@@ -270,6 +270,12 @@ def test_exits_blocks_and_conditions_leave_the_books_lines_reachable_and_in_thei
             "remove_finalizer",
             lambda text: text.replace("    await ", "    return await "),
             id="a return would skip the expectation",
+        ),
+        pytest.param(
+            "first-job-sync",
+            "manage_job",
+            lambda text: text.replace("    active = ", "    if not pods: return\n    active = "),
+            id="a return on the line of its condition",
         ),
         pytest.param(
             "job-stops",
