@@ -32,6 +32,8 @@ if not FOLDER.is_dir():  # in a checkout or an editable install, the book is nex
 
 BOOK_VERSION = "book-version"
 """The tag of the cell below a blank, which has its solution."""
+SCRATCH = "scratch"
+"""The tag of the empty cell at the end of a chapter."""
 
 Json = dict[str, Any]
 

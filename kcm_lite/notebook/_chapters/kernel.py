@@ -27,6 +27,7 @@ from kcm_lite._workbook.cells import (
     CHAPTERS,
     NOTEBOOKS,
     OPERATOR_CHAPTERS,
+    SCRATCH,
     Cell,
     CellError,
     find_notebook,
@@ -47,8 +48,6 @@ from kcm_lite.notebook._live import NOT_APPLIED
 from kcm_lite.viz._plotting.jupyter import current_shell
 from kcm_lite.viz.show import is_static
 
-SCRATCH = "scratch"
-"""The tag of the empty cell at the end of a chapter."""
 MISSING_NAME = re.compile(
     rf"'(\w+)' is not defined|cannot import name '(\w+)'|No module named '{package.NAME}\.(\w+)'"
 )

@@ -62,6 +62,10 @@ class Notices:
                 f"Experiment: this {name} replaces the one in {module}.py {self.until(name)}."
             )
 
+    def explain_unshared(self, name: str, module: str) -> None:
+        """Say that one of the book's examples has assigned the name of a global variable."""
+        self._say(f"This example assigns its own {name}, so that is not {module}.{name}.")
+
     def remind(self, changes: Sequence[Change], running: Package) -> None:
         """Say which of some changes the package that is running has."""
         present: list[Change] = []

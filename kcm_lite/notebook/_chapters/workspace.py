@@ -20,7 +20,7 @@ from types import FunctionType, ModuleType
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
 
-from kcm_lite._workbook.cells import Cell, CellError
+from kcm_lite._workbook.cells import SCRATCH, Cell, CellError
 from kcm_lite._workbook.modules import names_in, split_blank
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import package, toolkit, uses
@@ -65,6 +65,8 @@ class Workspace:
         self._observed: WeakSet[_sandbox.Connection] = WeakSet()  # during the running cell
         self._elsewhere: list[Patch] = []
         self._warned: set[str] = set()
+        self._is_books_example = False
+        self._unshared: set[str] = set()  # the package's variables that it has assigned
 
     def load(self, workbook: Workbook, cells: tuple[Cell, ...], is_kept: bool = False) -> None:
         """Load some of a workbook's exported cells, and bind their names.
@@ -102,6 +104,9 @@ class Workspace:
         """
         self._running = cell
         self._warned = set()
+        self._is_books_example = is_example and not cell.module and SCRATCH not in cell.tags
+        self._unshared = set()
+        self._share_variables()
         self._observed.clear()
         self._elsewhere = list(elsewhere)
         found = self._patches(self._kept) + self._patches(self._package)
@@ -114,6 +119,7 @@ class Workspace:
         if earlier := self._earlier_changes():
             names = uses.reachable(names_read, self._namespace)
             self.notices.remind(self.notices.unmentioned(earlier, names), self._package)
+        self._is_books_example = False
         self._running = NO_CELL  # a thread's later change does not belong to this cell
         _sandbox.observer = None
 
@@ -196,12 +202,16 @@ class Workspace:
     def _share_variables(self) -> None:
         """Give a ``global`` variable of the package one value, whichever side has assigned it."""
         for name, module in self._package.variables.items():
-            if name not in self._seen or name not in module:
+            if name not in self._seen or name not in module or name in self._unshared:
                 continue
             value = self._namespace.get(name, MISSING)
             if value is not self._seen[name]:
                 if value is MISSING or self._is_change(name, value):
                     continue  # that starts or ends an experiment
+                if self._is_books_example:  # it has its own variables, such as `ready`
+                    self._unshared.add(name)
+                    self.notices.explain_unshared(name, module["__name__"])
+                    continue
                 module[name] = value
             self._namespace[name] = self._seen[name] = self._bound[name] = module[name]
 

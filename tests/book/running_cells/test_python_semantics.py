@@ -10,7 +10,7 @@ from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._grading import work
 from tests.book.running_cells import support
-from tests.book.running_cells.answers import BOOK
+from tests.book.running_cells.answers import BOOK, book_answer
 from tests.book.running_cells.front_end import Editor
 from tests.book.running_cells.on_site import run
 from tests.book.running_cells.test_three_uses import LOGGED, TEXTS, changed, extended
@@ -59,6 +59,16 @@ print(syncs == my_manager.job.syncs > 0)
 syncs = 0
 print(my_manager.job.syncs)"""
     assert run("job-scratch", **drafts)["text"] == "True\nTrue\n0\n"
+
+
+def test_the_books_example_keeps_a_variable_that_has_the_same_name():
+    def lines(name):
+        counter = f"    global {name}\n    {name} += 1\n"
+        text = f"{name} = 0\n" + book_answer(5).replace('"""\n', f'"""\n{counter}', 1)
+        return run("deployment-steps", **{"your-rolling-update": text})["text"].splitlines()
+
+    notice = "This example assigns its own ready, so that is not my_manager.rollout.ready."
+    assert lines("ready") == [notice, *lines("calls")]
 
 
 @pytest.mark.parametrize("name", ["syncs", "SYNCS"])
