@@ -174,13 +174,13 @@ class Module:
         """The imports, the body and the answers."""
         return [*self.all_imports, *self.body, *self.answers.values()]
 
-    def add_answer(self, answer: Statement) -> None:
+    def add_answer(self, answer: Statement, below: Cell) -> None:
         """Apply a blank, after the book's version. Its other statements precede that definition."""
         name = answer.cell.target.partition(".")[0]
         index = next((i for i, s in enumerate(self.body) if s.name == name), None)
         if index is None:
             raise CellError(
-                f"{answer.cell.filename} needs {name} in the next cell. Reset that cell."
+                f"{answer.cell.filename} needs {name} in {below.filename}. Reset that cell."
             )
         others = [s for s in split_blank(answer.cell)[0] if s.name not in (answer.name, "__doc__")]
         self.all_imports += [s for s in others if isinstance(s.node, Import)]
@@ -272,7 +272,7 @@ def assemble(cells: Iterable[Cell]) -> dict[str, Module]:
         elif cell.module and parse(cell):
             modules.setdefault(cell.module, Module()).add(cell)
             if BOOK_VERSION in cell.tags and cell.module in waiting:
-                modules[cell.module].add_answer(waiting.pop(cell.module))
+                modules[cell.module].add_answer(waiting.pop(cell.module), cell)
     return modules
 
 

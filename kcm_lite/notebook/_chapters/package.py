@@ -108,8 +108,7 @@ class Package:
             except BaseException as error:
                 _unload()
                 sys.modules.update(previous)
-                # Our own errors know their cause, unless they interpret a missing name.
-                if not isinstance(error, CellError) or isinstance(error.__context__, NameError):
+                if not isinstance(error, CellError):  # that one knows its cause
                     pythons.add_possible_cause(error)
                 raise
         self._publish()
@@ -349,6 +348,7 @@ class _Loader(importlib.abc.Loader):
             try:
                 exec(_compile(statement, flags)[0], namespace)
             except NameError as error:
+                traps.reject_use_of_book_version(statement, error.name)
                 traps.reject_use_of_replaced(statement, error.name, source)
                 raise
             if answer := source.answers.get(statement.name):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Sequence
 
-from kcm_lite._workbook import editions
+from kcm_lite._workbook import editions, pythons
 from kcm_lite._workbook.cells import Cell, CellError
 from kcm_lite._workbook.modules import Module, Statement, parse
 from kcm_lite.notebook._chapters.imports import own_modules, reached
@@ -15,27 +15,29 @@ def reject_use_of_replaced(statement: Statement, name: str | None, module: Modul
     """Raise a `CellError` if a statement has missed a name because it wants the earlier version."""
     for new, old in module.replaced.items():
         if new.name == name and new.cell == statement.cell:
-            raise CellError(
+            error = CellError(
                 f"{statement.cell.filename}, line {statement.node.lineno}: the earlier {name} does "
                 f"not exist here, because this cell's version takes its place in "
                 f"{new.cell.module}.py. Copy its code from {old.cell.filename}, and change the "
                 "copy or give it another name."
-            ) from None
+            )
+            pythons.add_possible_cause(error)  # an annotation may name the new class
+            raise error from None
 
 
-def reject_use_of_book_version(answer: Statement, name: str | None) -> None:
-    """Raise a `CellError` if an answer has missed a name because it wraps its own function."""
-    if name != answer.name:
+def reject_use_of_book_version(statement: Statement, name: str | None) -> None:
+    """Raise a `CellError` if a blank's statement has missed the function that the blank asks for."""
+    if not name or name != statement.cell.target.rpartition(".")[2]:
         return
-    match answer.node:
+    match statement.node:
         case ast.Assign(value=ast.Call(function, [ast.Name()], [])):
-            decorator = ast.unparse(function)
+            decorator = f"`@{ast.unparse(function)}`"
         case _:
-            decorator = "wrapper"
+            decorator = "a decorator"
     raise CellError(
-        f"{answer.cell.filename}, line {answer.node.lineno}: {name} does not exist yet, because "
-        f"only its last definition counts as your answer. To wrap your function, put "
-        f"`@{decorator}` above it instead."
+        f"{statement.cell.filename}, line {statement.node.lineno}: {name} does not exist yet, "
+        "because your package runs this line before it has your function. To wrap or change your "
+        f"function, put {decorator} above it instead."
     ) from None
 
 

@@ -34,6 +34,7 @@ def load_error(drafts):
         ("your-slow-start", f"{EMPTY}\ncreate_pods = create_pods"),
         ("your-slow-start", f"@(lambda mine: create_pods)\n{EMPTY}"),
         ("your-slow-start", "async def create_pods(*args, old=create_pods):\n    await old(*args)"),
+        ("your-slow-start", f"{EMPTY}    create_pods.calls += 1\n\ncreate_pods.calls = 0"),
         ("your-queue-add", "def add(self, key, old=WorkQueue.add):\n    old(self, key)"),
     ],
 )
@@ -41,7 +42,8 @@ def test_no_answer_passes_with_the_books_function(cell_id, text):
     output = run(cell_id, **{cell_id: text})
     assert "passed" not in output
     for error in output["traceback"], load_error({cell_id: text}):
-        assert f"cell {cell_id}>, line" in error and "To wrap your function, put `@" in error
+        assert f"cell {cell_id}>, line" in error and "your function, put " in error
+        assert "Python" not in error
 
 
 def test_an_example_on_the_site_shares_a_global_variable():

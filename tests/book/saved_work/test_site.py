@@ -462,7 +462,7 @@ def test_only_a_possible_cause_of_an_error_is_offered(site, origin, message, sus
     [
         ("manage-replicas", "'changed' is not defined in replicaset.py. Add", []),
         ("manage-replicas", "this import is circular.", []),
-        ("manage-replicas", "the earlier a does not exist. See <chapter 3, cell new-pod>", []),
+        ("manage-replicas", "it needs a in <chapter 3, cell new-pod>.", ["new-pod"]),
         ("new-pod", "this import is circular.", ["new-pod"]),
         ("ignoring", "'a' is not defined in client.py.", ["first-retry-queue", "new-pod"]),
     ],

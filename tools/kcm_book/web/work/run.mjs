@@ -19,7 +19,7 @@ export class Run {
   groups = {};
   /** @type {boolean | undefined} */
   passed;
-  /** @type {{ name: string, cell?: string, missing?: string, isDiagnosis: boolean, isUnavailable: boolean } | undefined} */
+  /** @type {{ name: string, cell?: string, missing?: string, diagnosed: string[], isUnavailable: boolean } | undefined} */
   error;
   /** @type {Set<string>} The earlier examples whose definitions it ran. */
   #uses = new Set();
@@ -47,13 +47,13 @@ export class Run {
     if (verdict !== undefined || groups) this.#usesOfCheck = [...this.#uses]; // a blank goes on to an example
     if (!traceback) return;
     const named = cellsIn(traceback.replace(/^This run used your edits.*/m, ""));
-    // Without frames, it is the book's own diagnosis, which names the cell to correct first.
+    // Without frames, it is the book's own diagnosis, which names the cells that can be wrong.
     const isDiagnosis = !/^\s+File "/m.test(traceback);
     this.error = {
       name: traceback.match(/^(?:[\w.]+\.)?([A-Z]\w+)(?::|$)/m)?.[1] ?? "error",
       cell: named.at(isDiagnosis ? 0 : -1),
       missing: traceback.match(/'(\w+)' is not defined/)?.[1],
-      isDiagnosis,
+      diagnosed: isDiagnosis ? named : [],
       isUnavailable: UNAVAILABLE.test(traceback),
     };
   }
@@ -100,10 +100,10 @@ export class Run {
       if (!entry) return named.includes(id); // the book has dropped it
       return this.#uses.has(id) || (work.positionOf(id) < work.positionOf(cell) && isExported(entry));
     });
-    const { name = "", cell: origin = "" } = this.error ?? {};
+    const { name = "", cell: origin = "", diagnosed = [] } = this.error ?? {};
     if (this.error?.isUnavailable) return earlier.filter((id) => id === origin);
-    const isCauseKnown = (this.error?.isDiagnosis || TYPOS.includes(name)) && this.drafts.has(origin);
-    const likely = earlier.filter((id) => id === origin || this.#hasRemovedName(id) || !(isCauseKnown || this.#hasPassed(id)));
+    const isCauseKnown = diagnosed.some((id) => this.drafts.has(id)) || (TYPOS.includes(name) && this.drafts.has(origin));
+    const likely = earlier.filter((id) => id === origin || diagnosed.includes(id) || this.#hasRemovedName(id) || !(isCauseKnown || this.#hasPassed(id)));
     // If one of the book's own examples fails, a check has missed something.
     const shouldWork = !this.drafts.has(cell) && ["example", "widget"].includes(work.entryOf(cell)?.kind ?? "");
     return likely.length || !shouldWork ? likely : earlier;
