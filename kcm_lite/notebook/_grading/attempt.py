@@ -26,6 +26,8 @@ def attempt(function: Callable[[], T]) -> T:
         error.release()
         raise Failure(_with_place(error, f"the code {error}.")) from None
     except (Exception, SystemExit) as error:
+        if isinstance(error, ImportError):  # in an exercise too
+            pythons.add_possible_cause(error)
         cause = pythons.possible_cause(error)
         raise Failure(f"{_describe(error)} ({cause})" if cause else _describe(error)) from None
 

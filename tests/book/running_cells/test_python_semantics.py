@@ -101,6 +101,14 @@ def test_only_an_older_python_is_a_possible_cause(text, monkeypatch):
             assert "cell new-pod>" in error and error.count("may need the site's Python") == count
 
 
+@pytest.mark.parametrize("cell_id", ["better", "late"])
+def test_the_running_cell_names_an_older_python_too(cell_id, kernel, tmp_path):
+    editor = Editor(kernel, "JupyterLab", tmp_path, support.BOOK, 1)
+    editor.run_all()
+    output = editor.run(editor.edit(cell_id, "batch(", "batch(("))
+    assert output.count("may need the site's Python") == (sys.version_info < pythons.SITE_PYTHON)
+
+
 def test_a_diagnosis_does_not_blame_python(monkeypatch):
     monkeypatch.setattr(pythons, "SITE_PYTHON", (3, 99))
     error = load_error(extended("new-pod", "def mine():\n    return changed"))
