@@ -190,7 +190,7 @@ def hidden_log_lines(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:
 
 
 def _log_calls(cells: Sequence[Cell], names: Collection[str]) -> set[str]:
-    levels = "debug", "info", "warning", "error", "critical"
+    levels = "debug", "info", "warning", "error", "exception", "critical", "log"
     functions = {f"{name}.{level}" for name in names for level in levels}
     statements = (s for cell in cells if cell.module for s in parse(cell) if s.uses & set(names))
     calls = (node for s in statements for node in ast.walk(s.node) if isinstance(node, ast.Call))

@@ -16,6 +16,7 @@ import builtins
 import importlib
 import importlib.abc
 import io
+import logging
 import sys
 import traceback
 from collections.abc import Callable, Iterator, Sequence
@@ -104,7 +105,8 @@ class _Files(importlib.abc.MetaPathFinder, importlib.abc.Loader):
     def uses_of_notebook_builtins(self, name: str) -> Iterator[str]:
         """Yield a warning for each line of a function that needs one of `NOTEBOOK_BUILTINS`."""
         statements = self._modules[name].statements
-        used = set(NOTEBOOK_BUILTINS) & set[str]().union(*(each.uses for each in statements))
+        unguarded = (each.uses for each in statements if "NameError" not in each.uses)
+        used = set(NOTEBOOK_BUILTINS) & set[str]().union(*unguarded)
         missing = used.difference(*(defined_names(each.node) for each in statements))
         if not missing:
             return
@@ -163,6 +165,9 @@ def _compile(source: str, name: str) -> CodeType:
 def _as_in_new_process(files: _Files) -> Iterator[None]:
     names = vars(builtins)
     hidden = {name: names.pop(name) for name in NOTEBOOK_BUILTINS if name in names}
+    # A cell that adds a log handler would otherwise add another one at each import.
+    loggers = logging.getLogger(), logging.getLogger("controller-manager")
+    handlers = {logger: list(logger.handlers) for logger in loggers}
     loop = asyncio._get_running_loop()
     asyncio._set_running_loop(None)
     sys.meta_path.insert(0, files)
@@ -174,3 +179,5 @@ def _as_in_new_process(files: _Files) -> Iterator[None]:
         sys.meta_path.remove(files)
         asyncio._set_running_loop(loop)
         names.update(hidden)
+        for logger in loggers:
+            logger.handlers = handlers[logger]

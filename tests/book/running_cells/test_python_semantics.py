@@ -119,6 +119,7 @@ def test_a_diagnosis_does_not_blame_python(monkeypatch):
     ("above", "line", "has_notice"),
     [
         ("from . import log\n", "log.warning('mine')", True),
+        ("from . import log\n", "log.exception('mine')", True),
         ("from my_manager import log as logger\n", "logger.info('%s', job)", True),
         ("import logging\n\nlog = logging.getLogger('mine')\n", "log.warning('mine')", False),
         ("from . import log\n", "print(log.name)", False),

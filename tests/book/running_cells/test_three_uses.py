@@ -2,6 +2,7 @@
 
 import base64
 import json
+import logging
 import re
 import subprocess
 import sys
@@ -40,6 +41,7 @@ BATCH = "class Batch:\n    def doubled(self) -> Batch:\n        return self\n"
 IN_ITS_OWN_CELL = REGISTRATION.replace(
     "ttl import new_ttl_controller", "options import CONTROLLERS"
 )
+GUARDED = "def show():\n    try:\n        display\n    except NameError:\n        pass"
 HAS_TTL = "'ttl-after-finished' in options.CONTROLLERS"
 NEWER = "it may need the site's Python 3.14"
 
@@ -125,6 +127,10 @@ CASES = {
         ),
         expression="pods.show()",
         value="4",
+    ),
+    "a guarded display": Case(
+        extended("new-pod", GUARDED),
+        expression="pods.show()",
     ),
     "a running event loop": Case(
         extended("new-pod", "import asyncio\n\nLOOP = asyncio.get_running_loop()"),
@@ -260,6 +266,13 @@ def test_the_book_and_each_solution_get_no_warning(ids, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     output = run(*ids[:1], "closing-project", **{each: FEATURES[each] for each in ids})
     assert "file" in output and "Warning" not in output["text"] and "warning" not in output
+
+
+def test_the_check_adds_no_log_handler():
+    drafts = extended("package", "log.addHandler(logging.NullHandler())")
+    handlers = list(logging.getLogger("controller-manager").handlers)
+    delivery.check(BOOK, with_drafts(BOOK, drafts), toolkit.FOLDER, pytest.fail)
+    assert logging.getLogger("controller-manager").handlers == handlers
 
 
 def test_an_authors_module_needs_no_import(monkeypatch):
