@@ -132,7 +132,10 @@ def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader,
 
 
 def test_released_drafts_survive_when_their_cells_move_or_change(reader, tmp_path):
-    edits = {"connect": ("4 * 2**20", "8 * 2**20"), "elector": ("DURATION = 15", "DURATION = 30")}
+    edits = {
+        "connect": ("4 * 2**20", "8 * 2**20"),
+        "elector": ("in the election", "in my election"),
+    }
     reader.open(7)
     for cell_id, (old, new) in edits.items():
         base = released_source(cell_id)
@@ -157,7 +160,7 @@ def test_released_drafts_survive_when_their_cells_move_or_change(reader, tmp_pat
         reader.cell("elector").code.input_value(),
         (project / "my_manager/leaderelection.py").read_text(),
     ):
-        assert "DURATION = 30" in text and "self.lease" in text
+        assert "in my election" in text and "self.lease" in text
 
 
 def test_a_draft_of_a_dropped_cell_stops_its_page_until_it_is_set_aside(reader, tmp_path):

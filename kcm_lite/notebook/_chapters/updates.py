@@ -25,6 +25,7 @@ from kcm_lite._workbook.cells import (
     chapters_up_to,
 )
 from kcm_lite._workbook.editions import Edition, released
+from kcm_lite._workbook.modules import names_in
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import lifecycle, toolkit, trial
 
@@ -194,10 +195,24 @@ def merged(work: Work, target: Edition, chapters: Sequence[int]) -> Workbook:
             )
     warnings = [
         f"{edit.cell.filename} lacks the book's changes to it, because you have edited the same "
-        f"lines. {work.remedy}"
+        f"lines. {work.remedy}{_moved_definitions(edit, target)}"
         for edit in conflicts
     ]
     return Workbook(cells, list(target.cells), [*work.warnings, *warnings], target)
+
+
+def _moved_definitions(edit: Edit, target: Edition) -> str:
+    """Say where an edition has the definitions that have left an edited cell."""
+    exported = [cell for cell in target.cells if cell.module == edit.cell.module]
+    homes = {name: cell for cell in exported for name in names_in(cell)}
+    staying = {name for cell in exported if cell.id == edit.cell.id for name in names_in(cell)}
+    moved: dict[Cell, list[str]] = {}
+    for name in sorted(names_in(edit.cell) & homes.keys() - staying):
+        moved.setdefault(homes[name], []).append(name)
+    return "".join(
+        f" Make an edit to {', '.join(names)} in {cell.filename} instead."
+        for cell, names in moved.items()
+    )
 
 
 def _regression(work: Work, target: Edition, cells: Sequence[Cell], chapters: Sequence[int]) -> str:

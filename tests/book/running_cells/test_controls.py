@@ -77,7 +77,12 @@ def test_an_edit_is_newer_than_a_position_unless_the_control_has_moved_since():
 @pytest.mark.parametrize(
     ("widget", "edit", "settings", "result"),
     [
-        ("startup-widget", Edit("elector", "DURATION = 15", "DURATION = 60"), {}, r"for 6\d sec"),
+        (
+            "startup-widget",
+            Edit("first-elector", "DURATION = 15", "DURATION = 60"),
+            {},
+            r"for 6\d sec",
+        ),
         (
             "startup-backoff-plot",
             Edit("first-retry-queue", "* 2.0", "* 30.0"),

@@ -361,7 +361,7 @@ def test_if_a_merge_fails_the_download_is_the_readers_edition_and_new_chapters_s
 ):
     released_notebooks(tmp_path, *(f"{name}.ipynb" for name in NOTEBOOKS[:2]))
     change(tmp_path, SIGNATURE, f"{SIGNATURE}  # Mine\n    ")
-    change(tmp_path, "DURATION = 15", "DURATION = 30")
+    change(tmp_path, "in the election", "in my election")
     output, files = download()
     assert "your earlier edition" in output and "edit to <chapter 2, cell parse-flags>," in output
     assert wheel.package_files(opened(tmp_path, 2)[0].cells).items() <= files.items()

@@ -248,10 +248,12 @@ def downloaded(output, name):
     + [("762398e2", 4), ("ad94f52", "unknown")],
 )
 def test_a_draft_of_any_edition_becomes_a_current_one(release, stamp):
-    output = run_old("job-scratch", {"elector": ("DURATION = 15", "DURATION = 30")}, release, stamp)
+    output = run_old(
+        "job-scratch", {"elector": ("in the election", "in my election")}, release, stamp
+    )
     draft = output["merged"]["elector"]
     assert draft["edition"] == editions.current().id and "warning" not in output
-    assert draft["code"] == draft["base"].replace("DURATION = 15", "DURATION = 30")
+    assert draft["code"] == draft["base"].replace("in the election", "in my election")
 
 
 def test_a_draft_that_does_not_fit_stops_its_chapter_and_downloads_its_own_edition(
@@ -260,7 +262,7 @@ def test_a_draft_that_does_not_fit_stops_its_chapter_and_downloads_its_own_editi
     monkeypatch.chdir(tmp_path)
     edits = {"parse-flags": ("def parse_flags(", "def parse_flags(  # Mine\n    ")}
     assert "traceback" not in run_old("startup-scratch", edits)
-    edits["elector"] = "DURATION = 15", "DURATION = 30"
+    edits["elector"] = "in the election", "in my election"
     output = run_old("job-scratch", edits)
     assert "edit to <chapter 2, cell parse-flags>," in output["traceback"]
     assert "choose Reset" in output["traceback"] and "merged" not in output
@@ -269,7 +271,7 @@ def test_a_draft_that_does_not_fit_stops_its_chapter_and_downloads_its_own_editi
     assert f'pip install {output["file"]} "{library.NAME}[viz]"' in output["text"]
     assert "# Mine" in downloaded(output, "my_manager/options.py")
     assert "log_level" not in downloaded(output, "my_manager/options.py")
-    assert "DURATION = 30" in downloaded(output, "my_manager/leaderelection.py")
+    assert "in my election" in downloaded(output, "my_manager/leaderelection.py")
 
 
 def run_released_answers(cell, *features):
@@ -305,7 +307,7 @@ def test_drafts_of_features_that_still_take_effect_become_current_ones():
 
 def test_a_draft_for_another_toolkit_keeps_its_edition():
     edits = {"website-crd": ("nginx:1.27", "nginx:2")}
-    edits["elector"] = "DURATION = 15", "DURATION = 30"
+    edits["elector"] = "in the election", "in my election"
     output = run_old("operator-scratch", edits, "762398e2", 4)
     assert list(output["merged"]) == ["elector"] and "own_edition=True" in output["warning"]
 

@@ -4,6 +4,7 @@ import base64
 import inspect
 import io
 import json
+import re
 import zipfile
 
 import pytest
@@ -41,7 +42,9 @@ def downloaded(drafts, module):
     old = {key: {i: each[field] for i, each in drafts.items()} for key, field in fields.items()}
     texts = {cell_id: each["code"] for cell_id, each in drafts.items()}
     output = on_site.run("closing-download", old=old, **texts)
-    assert "earlier edition" not in output["text"] and "not in the package" not in output["text"]
+    text = " ".join(output["text"].split())
+    assert "earlier edition" not in text and "not in the package" not in text
+    assert re.search(r"Make an edit to .* in <chapter 1, cell first-[\w-]+> instead", text)
     wheel = zipfile.ZipFile(io.BytesIO(base64.b64decode(output["content"])))
     return wheel.read(f"my_manager/{module}.py").decode()
 
