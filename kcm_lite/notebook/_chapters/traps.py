@@ -26,7 +26,7 @@ def reject_use_of_replaced(statement: Statement, name: str | None, module: Modul
 
 
 def reject_use_of_book_version(statement: Statement, name: str | None) -> None:
-    """Raise a `CellError` if a blank's statement has missed the function that the blank asks for."""
+    """Raise a `CellError` if a blank's statement has missed the function of that blank."""
     if not name or name != statement.cell.target.rpartition(".")[2]:
         return
     match statement.node:

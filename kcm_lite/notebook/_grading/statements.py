@@ -15,8 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from types import CodeType, MappingProxyType
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook import pythons
+from kcm_lite._workbook import editions, pythons
 from kcm_lite._workbook.cells import Cell
 from kcm_lite._workbook.modules import Import
 from kcm_lite._workbook.outlines import outline

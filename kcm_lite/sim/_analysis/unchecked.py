@@ -37,7 +37,7 @@ def _unjudged_workloads(run: Run) -> Iterator[str]:
     cluster = run.cluster
     objects = [obj for _, obj in accepted_writes(cluster.trace)]
     if not any(isinstance(obj, (*REPLICATED, Job, CronJob, Pod)) for obj in objects):
-        yield "no rollout was checked, because the input has no built-in workload or pod"
+        yield "no rollout was checked, because the input has no built-in workload or pod to run"
     halted = []
     for deployment in cluster.objects(Deployment, namespace=""):
         if deployment.spec.paused and verdict_of(deployment) == "progressing":
