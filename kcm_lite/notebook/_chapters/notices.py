@@ -63,7 +63,7 @@ class Notices:
             )
 
     def explain_unshared(self, name: str, module: str) -> None:
-        """Say that one of the book's examples has assigned the name of a global variable."""
+        """Say that one of the book's examples assigns the name of a global variable."""
         self._say(f"This example assigns its own {name}, so that is not {module}.{name}.")
 
     def remind(self, changes: Sequence[Change], running: Package) -> None:

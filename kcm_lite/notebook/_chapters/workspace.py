@@ -27,6 +27,7 @@ from kcm_lite.notebook._chapters import package, toolkit, uses
 from kcm_lite.notebook._chapters.notices import Change, Notices
 from kcm_lite.notebook._chapters.package import Experiment, Package
 from kcm_lite.notebook._chapters.patches import Patch
+from kcm_lite.notebook._live import source
 from kcm_lite.notebook._live.patching import MISSING, store
 from kcm_lite.sim import _sandbox
 
@@ -65,8 +66,7 @@ class Workspace:
         self._observed: WeakSet[_sandbox.Connection] = WeakSet()  # during the running cell
         self._elsewhere: list[Patch] = []
         self._warned: set[str] = set()
-        self._is_books_example = False
-        self._unshared: set[str] = set()  # the package's variables that it has assigned
+        self._unshared: set[str] = set()  # the running example has its own variables of these names
 
     def load(self, workbook: Workbook, cells: tuple[Cell, ...], is_kept: bool = False) -> None:
         """Load some of a workbook's exported cells, and bind their names.
@@ -104,7 +104,6 @@ class Workspace:
         """
         self._running = cell
         self._warned = set()
-        self._is_books_example = is_example and not cell.module and SCRATCH not in cell.tags
         self._unshared = set()
         self._share_variables()
         self._observed.clear()
@@ -113,13 +112,23 @@ class Workspace:
         patches = {each.target: each for each in found}
         self.notices.start([*self.experiments.values(), *patches.values()], is_example)
         _sandbox.observer = self._observe
+        if self._package.variables and is_example and not cell.module and SCRATCH not in cell.tags:
+            self._unshare_variables(cell)
+
+    def _unshare_variables(self, example: Cell) -> None:
+        """One of the book's examples may use a name such as ``ready`` for something else."""
+        with suppress(SyntaxError):  # it has IPython's syntax, or is about to fail
+            statements = source.parse(example.source, example.filename)
+            names = {name for statement in statements for name in statement.names}
+            self._unshared = {n for n in names & self._package.variables.keys() if not n.isupper()}
+        for name in sorted(self._unshared):
+            self.notices.explain_unshared(name, self._package.variables[name]["__name__"])
 
     def finish_cell(self, names_read: Iterable[str] = ()) -> None:
         """Name the earlier changes that the cell has used outside a sandbox."""
         if earlier := self._earlier_changes():
             names = uses.reachable(names_read, self._namespace)
             self.notices.remind(self.notices.unmentioned(earlier, names), self._package)
-        self._is_books_example = False
         self._running = NO_CELL  # a thread's later change does not belong to this cell
         _sandbox.observer = None
 
@@ -208,10 +217,6 @@ class Workspace:
             if value is not self._seen[name]:
                 if value is MISSING or self._is_change(name, value):
                     continue  # that starts or ends an experiment
-                if self._is_books_example:  # it has its own variables, such as `ready`
-                    self._unshared.add(name)
-                    self.notices.explain_unshared(name, module["__name__"])
-                    continue
                 module[name] = value
             self._namespace[name] = self._seen[name] = self._bound[name] = module[name]
 
