@@ -11,9 +11,9 @@ from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._grading import work
 from tests.book.running_cells import support
 from tests.book.running_cells.answers import BOOK, book_answer
+from tests.book.running_cells.drafts import LOGGED, TEXTS, changed, extended
 from tests.book.running_cells.front_end import Editor
 from tests.book.running_cells.on_site import run
-from tests.book.running_cells.test_three_uses import LOGGED, TEXTS, changed, extended
 
 pytestmark = pytest.mark.slow
 

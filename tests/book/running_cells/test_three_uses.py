@@ -12,16 +12,16 @@ import pytest
 
 from kcm_lite._workbook import editions, pythons
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell, book_notebook, source_of
-from kcm_lite._workbook.edits import header, with_drafts
+from kcm_lite._workbook.edits import with_drafts
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import delivery, download, library, toolkit
 from tests.book.running_cells.answers import BOOK, book_answer
+from tests.book.running_cells.drafts import LOGGED, changed, extended
 from tests.book.running_cells.front_end import write
 from tests.book.running_cells.on_site import run
 
 pytestmark = pytest.mark.slow
 
-TEXTS = {cell.id: cell.source[len(header(cell)) :] for cell in BOOK}
 SOLUTIONS = {
     cell["id"]: re.findall(r"(?s)```python\n#\| export \S+\n(.*?)\n```", source_of(cell))
     for cell in json.loads(book_notebook(7).read_bytes())["cells"]
@@ -35,7 +35,6 @@ FEATURES = {
 FEATURES |= {"closing-ttl": TTL, "closing-register": REGISTRATION}
 ANSWER = book_answer(3)
 COUNT = "def count():\n    global syncs\n    syncs += 1\n    return syncs\n"
-LOGGED = "def logged(function):\n    function.is_logged = True\n    return function\n"
 FUTURE = "from __future__ import annotations\n"
 BATCH = "class Batch:\n    def doubled(self) -> Batch:\n        return self\n"
 IN_ITS_OWN_CELL = REGISTRATION.replace(
@@ -44,15 +43,6 @@ IN_ITS_OWN_CELL = REGISTRATION.replace(
 GUARDED = "def show():\n    try:\n        display\n    except NameError:\n        pass"
 HAS_TTL = "'ttl-after-finished' in options.CONTROLLERS"
 NEWER = "it may need the site's Python 3.14"
-
-
-def changed(cell_id, old, new):
-    assert old in TEXTS[cell_id]
-    return {cell_id: TEXTS[cell_id].replace(old, new)}
-
-
-def extended(cell_id, text, above=""):
-    return {cell_id: f"{above}{TEXTS[cell_id]}\n\n\n{text}"}
 
 
 def answer(text):
