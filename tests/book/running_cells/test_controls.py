@@ -102,6 +102,15 @@ def test_a_caption_stays_true_if_an_edit_makes_the_run_longer(widget, edit, sett
     assert re.search(result, caption), caption
 
 
+@pytest.mark.parametrize(("duration", "is_taken"), [("7", True), ("7.5", False)])
+def test_a_failover_is_shown_only_if_the_api_server_accepts_the_lease(duration, is_taken):
+    edit = Edit("first-elector", "DURATION = 15", f"DURATION = {duration}")
+    output = run("startup-widget", **edit.draft())
+    assert ("Lease taken" in str(output["figure"])) == is_taken
+    assert ("No controller ran for" in output["caption"]) == is_taken
+    assert ("leaseDurationSeconds" in output["caption"]) != is_taken
+
+
 def test_a_plots_labels_have_the_readers_defaults():
     code = QPS._replace(cell_id="two-flags").draft()["two-flags"].replace(BURST.old, 'burst", 7,')
     figure = str(run("options-limited", **{"two-flags": code})["figure"])
