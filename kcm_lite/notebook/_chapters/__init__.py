@@ -13,7 +13,7 @@ a line to ``manage_job`` in chapter 4:
    another ordinary edit, unless ``_workbook/placement.py`` finds that it would not keep its place
    there.
 4. The download assembles all cells. ``_workbook/ordering.py`` moves only the book's statements into
-   reading order. `delivery` then imports the files as a new process would.
+   reading order. `delivery` then reads the modules for code that works only in a notebook.
 
 A cell that the reader has added gets the package as far as the chapter has run. `bindings` rewrites
 such cells, so that the ``Workspace`` can apply each change to a name of the package, and `notices`

@@ -2,7 +2,6 @@
 
 import base64
 import json
-import logging
 import re
 import subprocess
 import sys
@@ -14,7 +13,7 @@ from kcm_lite._workbook import editions, pythons
 from kcm_lite._workbook.cells import NOTEBOOKS, Cell, book_notebook, source_of
 from kcm_lite._workbook.edits import with_drafts
 from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import delivery, download, library, toolkit
+from kcm_lite.notebook._chapters import delivery, download, library
 from tests.book.running_cells.answers import BOOK, book_answer
 from tests.book.running_cells.drafts import LOGGED, changed, extended
 from tests.book.running_cells.front_end import write
@@ -109,7 +108,7 @@ CASES = {
     ),
     "display outside a function": Case(
         extended("new-pod", "display(1)"),
-        message=r"new-pod>, line \d+: .* `import my_manager.pods` fails .*NameError",
+        message=r"Warning: .*new-pod>, line \d+: display exists only in a notebook",
     ),
     "the reader's own display": Case(
         extended(
@@ -121,10 +120,6 @@ CASES = {
     "a guarded display": Case(
         extended("new-pod", GUARDED),
         expression="pods.show()",
-    ),
-    "a running event loop": Case(
-        extended("new-pod", "import asyncio\n\nLOOP = asyncio.get_running_loop()"),
-        message=r"new-pod>, line \d+: .*no running event loop",
     ),
     "an early version": Case(
         changed(
@@ -237,12 +232,9 @@ def test_edits_give_the_same_value_everywhere_or_a_message(case, kernel, tmp_pat
     assert values == [f"{case.value}\n"] * 3
 
 
-@pytest.mark.parametrize("name", ["a cycle", "display outside a function", "a running event loop"])
-def test_a_package_that_cannot_be_imported_gives_no_download_but_still_loads(
-    name, kernel, tmp_path, monkeypatch
-):
+def test_a_package_with_a_cycle_gives_no_download_but_still_loads(kernel, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    drafts = CASES[name].drafts
+    drafts = CASES["a cycle"].drafts
     assert "traceback" in run("closing-download", **drafts) and not list(tmp_path.iterdir())
     assert "traceback" not in run("closing-scratch", **drafts)
     assert load_in_kernel(kernel, tmp_path, drafts).startswith("Warning:")
@@ -258,21 +250,14 @@ def test_the_book_and_each_solution_get_no_warning(ids, tmp_path, monkeypatch):
     assert "file" in output and "Warning" not in output["text"] and "warning" not in output
 
 
-def test_the_check_adds_no_log_handler():
-    drafts = extended("package", "log.addHandler(logging.NullHandler())")
-    handlers = list(logging.getLogger("controller-manager").handlers)
-    delivery.check(BOOK, with_drafts(BOOK, drafts), toolkit.FOLDER, pytest.fail)
-    assert logging.getLogger("controller-manager").handlers == handlers
-
-
 def test_an_authors_module_needs_no_import(monkeypatch):
     added = Cell(len(NOTEBOOKS) + 1, "cleanup", "#| export mini.cleanup\nA = 1")
     cells, warnings = [*BOOK, added], []
-    delivery.check(BOOK, cells, toolkit.FOLDER, warnings.append)
+    delivery.check(BOOK, cells, warnings.append)
     assert len(warnings) == 1
     edition = editions.Edition("with-chapter", cells)
     monkeypatch.setattr(editions, "current", lambda: edition)
-    delivery.check(BOOK, cells, toolkit.FOLDER, warnings.append)
+    delivery.check(BOOK, cells, warnings.append)
     assert len(warnings) == 1
 
 
