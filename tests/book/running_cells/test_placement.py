@@ -272,10 +272,10 @@ def test_exits_blocks_and_conditions_leave_the_books_lines_reachable_and_in_thei
             id="a return would skip the expectation",
         ),
         pytest.param(
-            "first-job-sync",
-            "manage_job",
-            lambda text: text.replace("    active = ", "    if not pods: return\n    active = "),
-            id="a return on the line of its condition",
+            "finalizer",
+            "remove_finalizer",
+            lambda text: f"{text}\n    if not pod: return",
+            id="a guard at the end would skip only the expectation",
         ),
         pytest.param(
             "job-stops",
@@ -297,6 +297,38 @@ def test_an_edit_that_would_disturb_the_books_new_lines_is_left_to_the_reader(ce
     assert merge(old.text, edit(old.text), later[-1].text), "the lines themselves do not conflict"
     result = repeat_in_book(old, edit(old.text))
     assert not result.texts and [each.version for each in result.by_hand] == list(later)
+
+
+GUARD = 'if key.startswith("kube-system/"):'
+
+
+@pytest.mark.parametrize(
+    ("cell_id", "name", "old_text", "new_text"),
+    [
+        ("first-job-sync", "sync_job", "    job = con", f"    {GUARD} return\n    job = con"),
+        (
+            "first-job-sync",
+            "sync_job",
+            "    job = con",
+            f"    # Not ours\n    {GUARD}\n        print(key)\n        return\n\n    job = con",
+        ),
+        ("first-job-sync", "manage_job", "    active = ", "    if not pods: return\n    active = "),
+        ("job-stops", "manage_job", "[:surplus])", "[:surplus])\n        print(surplus)"),
+    ],
+    ids=["a guard", "a longer guard", "a guard above a new exit", "a line above a new else"],
+)
+def test_an_edit_that_leaves_the_books_new_lines_alone_is_repeated(
+    cell_id, name, old_text, new_text
+):
+    ((old, later),) = (
+        (old, later)
+        for old, later in replaced_definitions()
+        if (old.cell.id, old.name) == (cell_id, name)
+    )
+    result = repeat_in_book(old, old.text.replace(old_text, new_text))
+    assert not result.by_hand
+    for version in later:
+        assert result.texts[version.cell] == version.cell.source.replace(old_text, new_text)
 
 
 def function(body):
@@ -390,6 +422,18 @@ def function(body):
             "for b in a:;   go();   continue; two()",
             id="another kind of exit",
         ),
+        pytest.param(
+            "for b in a:;   go(); end()",
+            "for b in a:;   go();   if b:;     continue; end()",
+            "for b in a:;   go();   two(); end()",
+            id="a guard that ends its block",
+        ),
+        pytest.param(
+            "one(); two()",
+            "if a:;   return; else:;   print(); one(); two()",
+            "one(); two(); three()",
+            id="an exit in a statement with two branches",
+        ),
     ],
 )
 def test_a_merge_that_misplaces_a_line_is_left_to_the_reader(first, edited, later):
@@ -433,6 +477,18 @@ def test_a_merge_that_misplaces_a_line_is_left_to_the_reader(first, edited, late
             "if a:;   return 2; one(); two()",
             "if a:;   return 1; one(); two(); three()",
             id="an exit with another value",
+        ),
+        pytest.param(
+            "for b in a:;   go(); end()",
+            "for b in a:;   if b:;     continue;   go(); end()",
+            "for b in a:;   go();   two(); end()",
+            id="a guard above a line of its block",
+        ),
+        pytest.param(
+            "if a:;   go()",
+            "if a:;   go();   if b:;     print()",
+            "if a:;   go(); else:;   stop()",
+            id="a block inside the branch above a new else",
         ),
     ],
 )
