@@ -6,7 +6,7 @@ import pytest
 
 from kcm_lite._workbook.cells import CellError
 from kcm_lite._workbook.edits import header, lost_edits, reverted_definitions, with_drafts
-from kcm_lite._workbook.modules import assemble
+from kcm_lite._workbook.modules import assemble, split_blank
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook import download_manager
 from kcm_lite.notebook._chapters import blanks, download, package
@@ -232,6 +232,41 @@ async def sync_website(controller, key):
 @pytest.mark.parametrize("chapter", UNUSUAL)
 def test_an_unusual_answer_passes(chapter):
     assert (result := feedback(chapter, UNUSUAL[chapter])).passed, result.message
+
+
+COUNTING = book_answer(3).replace(
+    "    batch = 1", "    global calls\n    calls += 1\n    batch = 1"
+)
+TRIAL = "for seed in 1, 2:\n    calls = 0\n    Sandbox(seed=seed).start(run, new_config())"
+REPORT = "def report():\n    print(calls)"
+
+
+@pytest.mark.parametrize(
+    "parts",
+    [
+        ["calls = 0", COUNTING, TRIAL],
+        [COUNTING, "calls = 0", TRIAL],
+        [COUNTING, TRIAL, "calls: int", "calls: int = 0", "calls = Sandbox().created('pods')"],
+        ["calls = 0", REPORT, COUNTING, TRIAL],
+        ["calls = 0", f"{COUNTING}\n    print(calls)", TRIAL],
+    ],
+    ids=["above", "below", "annotated", "a helper reads it", "the answer reads it"],
+)
+def test_only_the_first_value_of_a_counter_joins_the_package(parts):
+    code = "\n\n".join(parts)
+    with package.loaded(answered(3, code)):
+        assert package.current["calls"] == 0
+        assert blanks.check_answer(BLANKS[3]).passed
+        assert package.namespace_of("pods")["calls"] > 0
+
+
+def test_every_assignment_to_a_value_that_the_answer_only_reads_joins_the_package():
+    setup = ["FIRST = {}", "FIRST['batch'] = 1"]
+    answer = book_answer(3).replace("batch = 1", "batch = FIRST['batch']")
+    cells = answered(3, "\n".join([answer, *setup, TRIAL]))
+    kept, trial = split_blank(cells[BOOK.index(BLANKS[3])])
+    assert [each.text for each in kept] == [answer, *setup]
+    assert [each.text for each in trial] == [TRIAL]
 
 
 def test_a_renamed_answer_is_an_error():
