@@ -1,7 +1,5 @@
 """A cell means what it would in Python, and an answer cannot lean on the book's version."""
 
-import sys
-
 import pytest
 
 from kcm_lite._workbook import pythons
@@ -93,20 +91,19 @@ def test_a_notebook_shares_a_global_variable(name, kernel, tmp_path):
 @pytest.mark.parametrize(
     "text", ["def broken(:", "from itertools import newer", "A: Missing = Missing", "A = int.newer"]
 )
-def test_only_an_older_python_is_a_possible_cause(text, monkeypatch):
+def test_an_error_says_nothing_about_versions(text, monkeypatch):
+    monkeypatch.setattr(pythons, "SITE_PYTHON", (3, 99))
     drafts = extended("new-pod", text)
-    for version, count in ((3, 99), 1), (sys.version_info[:2], 0):
-        monkeypatch.setattr(pythons, "SITE_PYTHON", version)
-        for error in run("new-pod", **drafts)["traceback"], load_error(drafts):
-            assert "cell new-pod>" in error and error.count("may need the site's Python") == count
+    for error in run("new-pod", **drafts)["traceback"], load_error(drafts):
+        assert "cell new-pod>" in error and "Python" not in error
 
 
 @pytest.mark.parametrize("cell_id", ["better", "late"])
-def test_the_running_cell_names_an_older_python_too(cell_id, kernel, tmp_path):
+def test_a_typo_in_the_running_cell_says_nothing_about_versions(cell_id, kernel, tmp_path):
     editor = Editor(kernel, "JupyterLab", tmp_path, support.BOOK, 1)
     editor.run_all()
     output = editor.run(editor.edit(cell_id, "batch(", "batch(("))
-    assert output.count("may need the site's Python") == (sys.version_info < pythons.SITE_PYTHON)
+    assert "SyntaxError" in output and "Python" not in output
 
 
 def test_a_diagnosis_does_not_blame_python(monkeypatch):

@@ -41,7 +41,7 @@ IN_ITS_OWN_CELL = REGISTRATION.replace(
 )
 GUARDED = "def show():\n    try:\n        display\n    except NameError:\n        pass"
 HAS_TTL = "'ttl-after-finished' in options.CONTROLLERS"
-NEWER = "it may need the site's Python 3.14"
+TOO_NEW = "(Syntax|Import|Name)Error"
 
 
 def answer(text):
@@ -215,7 +215,7 @@ def test_edits_give_the_same_value_everywhere_or_a_message(case, kernel, tmp_pat
     wheel = run("closing-download", **case.drafts)
     project = run("closing-project", **case.drafts)
     messages = [printed(wheel), printed(project), load_in_kernel(kernel, tmp_path, case.drafts)]
-    expected = NEWER if sys.version_info < case.needs_python else case.message
+    expected = TOO_NEW if sys.version_info < case.needs_python else case.message
     if expected:
         assert all(re.search(expected, message) for message in messages), messages
         return
