@@ -892,6 +892,16 @@ def test_a_deleted_workload_starts_again_unless_it_resumes():
             cluster.wait(WEB)
 
 
+@pytest.mark.parametrize("resume", [True, False, None])
+def test_the_clusters_own_terminating_workload_is_updated(resume, caplog):
+    with new_cluster([edited(web(), "metadata", finalizers=["example.com/hold"])]) as cluster:
+        cluster.wait(WEB)
+        cluster.delete(WEB)
+        cluster.apply(edited(cluster.read(WEB), "metadata", finalizers=[]), resume=resume)
+        cluster.run_for(60)
+        assert not cluster.read_all("deployments") and "skipped" not in caplog.text
+
+
 def test_an_object_outlasts_the_finished_pod_that_owns_it(load):
     items = dump_of(job("true"), 20)
     meta = items[0]["metadata"]
