@@ -1160,6 +1160,31 @@ def test_one_trace_under_every_hash_seed_and_python() -> None:
     assert len(lines) > 120 and any("late" in line for line in lines)
 
 
+WITH_NEST_ASYNCIO = """
+import nest_asyncio2
+from kcm_lite import Cluster, Sandbox, workload
+from kcm_lite.mini import manager, options
+
+if {is_applied}:
+    nest_asyncio2.apply()
+for cluster in Cluster(), Sandbox().start(manager.run, options.new_config()):
+    cluster.apply(workload("Deployment", "web", replicas=3))
+    cluster.wait("deployment/web")
+    print(cluster.created("pods"), cluster.now)
+    cluster.close()
+"""
+
+
+@pytest.mark.slow
+def test_nest_asyncio_after_the_import_does_not_change_a_run() -> None:
+    def output(is_applied: bool) -> str:
+        command = [sys.executable, "-c", WITH_NEST_ASYNCIO.format(is_applied=is_applied)]
+        return subprocess.check_output(command, text=True)
+
+    patched = output(is_applied=True)
+    assert patched.startswith("3 ") and patched == output(is_applied=False)
+
+
 @pytest.mark.parametrize(("outside", "inside"), [(700, 50_000), (90_000, 90_000), (0, 0)])
 def test_a_run_looks_for_cycles_less_often_and_puts_the_threshold_back(
     clock: VirtualClock, outside: int, inside: int
