@@ -106,6 +106,7 @@ parts:
           - file: book/reference/performance
       - file: book/reference/api/index
         sections:
+          - file: book/reference/api/small_manager
           - file: book/reference/api/simulation
           - file: book/reference/api/api_objects
           - file: book/reference/api/client

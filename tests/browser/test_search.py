@@ -134,5 +134,15 @@ def test_a_function_is_found_in_the_api_reference(watched):
     assert "reference/api/reconcile" in search(watched, "slow_start_batch")
 
 
+@pytest.mark.parametrize(
+    ("name", "chapter"),
+    [("sync_job", "4_job"), ("RetryQueue", "1_startup"), ("new_config", "2_options_to_config")],
+)
+def test_a_name_of_the_small_manager_finds_its_chapter_before_its_entry(ranking, name, chapter):
+    pages = ranking(name)
+    assert pages.index(chapter) < pages.index("reference/api/small_manager")
+    assert not pages[0].startswith("reference/api/")
+
+
 def test_an_unknown_word_has_no_results(watched):
     assert search(watched, "quuxfrobnicate") == []

@@ -50,7 +50,7 @@ def accidental_names():
     known_modules = {*released, *(getattr(value, "__module__", "") for _, value in documented)}
     found = []
     for module, entries in current_api().items():
-        if module.split(".")[1:2] == ["mini"]:  # the first part of the book documents all of it
+        if module.split(".")[1:2] == ["mini"]:  # its page in the reference is generated
             continue
         if module not in known_modules:
             found.append(module)

@@ -23,7 +23,7 @@ from sphinx.config import Config
 from sphinx.ext import napoleon
 from sphinx.ext.napoleon.docstring import GoogleDocstring
 
-from kcm_book.reference import go_names, scenario_format
+from kcm_book.reference import go_names, scenario_format, small_manager
 from kcm_book.reference.scenario_format import Key, Section
 from kcm_lite import cli
 from kcm_lite.cli._controllermanager import own_flag_help
@@ -255,6 +255,7 @@ GENERATORS: dict[str, Callable[..., Iterator[str]]] = {
     "assertion-functions": assertion_functions,
     "operator-toolkit": operator_toolkit,
     "go-names": go_names.tables,
+    "small-manager": small_manager.sections,
 }
 
 
@@ -272,7 +273,8 @@ def _expand_page(app: Sphinx, docname: str, source: list[str]) -> None:
     if MARKER.search(source[0]):
         source[0] = expand(source[0])
         # A change to the package already rebuilds every page.
-        for path in (__file__, scenario_format.__file__, scenario_format.DESCRIPTIONS):
+        generators = __file__, scenario_format.__file__, small_manager.__file__
+        for path in (*generators, scenario_format.DESCRIPTIONS):
             app.env.note_dependency(str(path))
 
 
@@ -283,4 +285,6 @@ def _publish_schema(app: Sphinx, config: Config) -> None:
 def setup(app: Sphinx) -> None:
     """Register the event handlers."""
     app.connect("source-read", _expand_page)
+    # Before napoleon, which would turn a line such as "Args:" into markup.
+    app.connect("autodoc-process-docstring", small_manager.escape_docstring, priority=400)
     app.connect("config-inited", _publish_schema)
