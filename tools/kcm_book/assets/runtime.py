@@ -7,6 +7,7 @@ import one, ``tests/browser/test_loading.py`` fails, and you should remove it fr
 The site, Binder and the operator's image use the same version of Python. If you upgrade Pyodide to
 another Python, also change these, or ``tests/tools/test_python_version.py`` fails:
 
+- ``.ci/run``, which stands in for Binder with that Python
 - ``binder/runtime.txt``
 - ``kcm_lite/notebook/_chapters/template/Dockerfile.txt``
 - ``SITE_PYTHON`` in ``kcm_lite/_workbook/pythons.py``
