@@ -26,7 +26,7 @@ class Grade:
     """The status of each answer and rule, by its name. A part that was not graded is empty.
 
     Attributes:
-        edits: Whether each of the other edited package cells loads.
+        edits: Whether each of the other edited exported cells loads.
         notes: Why answers have failed, and what the teacher must know about the files.
         error: Why the grade is incomplete.
         step: What is being checked, until the grade is complete.

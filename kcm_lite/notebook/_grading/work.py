@@ -60,7 +60,7 @@ class StudentFolder(Folder):
 
 
 def changed_cells(workbook: Workbook) -> list[Cell]:
-    """Return the package cells that are edited, new or gone, or whose directive has no effect."""
+    """Return the exported cells that are edited, new or gone, or whose directive has no effect."""
     plain = [cell for cell in workbook.cells if not cell.module]
     exported = {cell.id for cell in workbook.cells if cell.module}
     changed = [

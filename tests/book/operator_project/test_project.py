@@ -10,9 +10,10 @@ import sys
 import time
 import tomllib
 import zipfile
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from importlib.metadata import PathDistribution, distribution
+from itertools import groupby
 
 import pytest
 
@@ -156,15 +157,23 @@ def terminal(script, folder):
             process.send_signal(signal.SIGTERM)
 
 
-def follow(page, server, manager, folder):
+def needs_stopped_manager(step):
+    return getattr(step, "line", "").endswith(("pods -l app=web", "get deployment web"))
+
+
+def follow(steps, server, manager, folder):
     require("kubectl")
+    assert steps
     (kubeconfig := folder / "demo.kubeconfig").unlink(missing_ok=True)
     with terminal(server, folder) as process:
         while not kubeconfig.exists():
             assert process.poll() is None
             time.sleep(0.1)
-        with terminal(manager, folder):
-            guides.follow(page, folder, {"KUBECONFIG": str(kubeconfig)})
+        env = {"KUBECONFIG": str(kubeconfig)}
+        for is_stopped, group in groupby(steps, needs_stopped_manager):
+            with nullcontext() if is_stopped else terminal(manager, folder):
+                for step in group:
+                    step.run(folder, env)
 
 
 def test_the_kubectl_session_of_the_book(archive, folder, tmp_path):
@@ -176,7 +185,13 @@ def test_the_kubectl_session_of_the_book(archive, folder, tmp_path):
     shell(f"{unzip}\n{enter}\ntest -f README.md", tmp_path)
     assert sh_blocks(folder / "README.md")[0].splitlines()[:-1] == commands  # these have run
     assert sh_blocks(folder / "README.md")[1:3] == [server, manager]
-    follow(page, server, manager, folder)
+    steps = guides.steps(page)
+    stopped = [index for index, step in enumerate(steps) if needs_stopped_manager(step)]
+    restored = "kubectl wait --for=create pod -l app=web --timeout=120s"
+    steps.insert(stopped[-1] + 1, guides.Command(restored, "pod/web-... condition met"))
+    # A reader types more slowly than the rollback finishes.
+    steps.insert(stopped[0], guides.Command("kubectl rollout status deployment/web", ""))
+    follow(steps, server, manager, folder)
 
 
 def test_the_kubectl_session_of_the_readme(folder):
@@ -184,7 +199,7 @@ def test_the_kubectl_session_of_the_readme(folder):
     *_, server, operator, _ = sh_blocks(folder / "README.md")
     (restricted,) = sh_blocks(folder / "TOOLKIT.md")
     setup = operator.removesuffix("\n").rpartition("\n")[0]
-    follow(folder / "README.md", server, f"{setup}\n{restricted}", folder)
+    follow(guides.steps(folder / "README.md"), server, f"{setup}\n{restricted}", folder)
 
 
 def test_the_wheel_of_kcm_lite_is_complete(folder):

@@ -59,7 +59,7 @@ def _rearrangement(reading: Reading) -> str:
             return f"{_name(entries[cell_id])} was deleted, or has lost its first line"
     for cell in reading.code:
         if cell.module and cell.id not in entries and not is_unanswered(cell):
-            return f"a package cell was added ({header(cell).strip()})"
+            return f"an exported cell was added ({header(cell).strip()})"
     for cell, cell_id in zip(found, book, strict=True):
         directive = entries[cell_id].module, entries[cell_id].target
         if cell.id != cell_id or (cell.module and (cell.module, cell.target) != directive):
