@@ -260,9 +260,11 @@ def test_only_the_first_value_of_a_counter_joins_the_package(parts):
         assert package.namespace_of("pods")["calls"] > 0
 
 
-def test_every_assignment_to_a_value_that_the_answer_only_reads_joins_the_package():
-    setup = ["FIRST = {}", "FIRST['batch'] = 1"]
-    answer = book_answer(3).replace("batch = 1", "batch = FIRST['batch']")
+@pytest.mark.parametrize("declaration", ["", "global SIZES\n    "], ids=["read", "global"])
+@pytest.mark.parametrize("item", ["SIZES[0] = 1", "for index in 0, 1:\n    SIZES[index] = 1"])
+def test_the_items_of_a_variable_join_the_package_too(declaration, item):
+    setup = ["SIZES = {}", item]
+    answer = book_answer(3).replace("batch = 1", f"{declaration}batch = SIZES[0]")
     cells = answered(3, "\n".join([answer, *setup, TRIAL]))
     kept, trial = split_blank(cells[BOOK.index(BLANKS[3])])
     assert [each.text for each in kept] == [answer, *setup]
