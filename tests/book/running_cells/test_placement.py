@@ -313,9 +313,28 @@ GUARD = 'if key.startswith("kube-system/"):'
             f"    # Not ours\n    {GUARD}\n        print(key)\n        return\n\n    job = con",
         ),
         ("first-job-sync", "manage_job", "    active = ", "    if not pods: return\n    active = "),
+        (
+            "first-job-sync",
+            "sync_job",
+            "    job = con",
+            f"# Mine\n    {GUARD} return\n    job = con",
+        ),
+        (
+            "job-has-ended",
+            "sync_job",
+            "job=None)\n        return\n",
+            f"job=None)\n        return\n    {GUARD}\n        return\n",
+        ),
         ("job-stops", "manage_job", "[:surplus])", "[:surplus])\n        print(surplus)"),
     ],
-    ids=["a guard", "a longer guard", "a guard above a new exit", "a line above a new else"],
+    ids=[
+        "a guard",
+        "a longer guard",
+        "a guard above a new exit",
+        "a comment in the first column",
+        "below the book's guard",
+        "a line above a new else",
+    ],
 )
 def test_an_edit_that_leaves_the_books_new_lines_alone_is_repeated(
     cell_id, name, old_text, new_text
@@ -326,7 +345,7 @@ def test_an_edit_that_leaves_the_books_new_lines_alone_is_repeated(
         if (old.cell.id, old.name) == (cell_id, name)
     )
     result = repeat_in_book(old, old.text.replace(old_text, new_text))
-    assert not result.by_hand
+    assert old_text in old.text and not result.by_hand
     for version in later:
         assert result.texts[version.cell] == version.cell.source.replace(old_text, new_text)
 
@@ -427,6 +446,12 @@ def function(body):
             "for b in a:;   go();   if b:;     continue; end()",
             "for b in a:;   go();   two(); end()",
             id="a guard that ends its block",
+        ),
+        pytest.param(
+            "one(); if a:;   return",
+            "one(); if a:;   return; if b:;   return",
+            "one(); if a:;   return; two()",
+            id="a guard that ends its block below another",
         ),
         pytest.param(
             "one(); two()",
