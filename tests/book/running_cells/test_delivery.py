@@ -107,6 +107,10 @@ def test_a_cycle_fails_only_if_it_takes_a_name_from_an_unfinished_module(
         ("class Report:\n    display = print\n    display(1)", []),
         ("try:\n    get_ipython()\nexcept Exception:\n    pass", []),
         ("import sys\n\nif 'IPython' in sys.modules:\n    display(1)", []),
+        ("IN_NOTEBOOK = False\nshow = display if IN_NOTEBOOK else print", []),
+        ("IN_NOTEBOOK = False\nSHELL = IN_NOTEBOOK and get_ipython()", []),
+        ("import contextlib\n\nwith contextlib.suppress(Exception):\n    display(1)", []),
+        ("class Report:\n    def show(self):\n        if self:\n            display(self)", [5]),
     ],
 )
 def test_a_notebooks_builtin_gets_a_warning_unless_it_is_guarded_or_hidden(text, lines):
