@@ -103,6 +103,7 @@ def test_a_cycle_fails_only_if_it_takes_a_name_from_an_unfinished_module(
         ("display(1)", [2]),
         ("def show(pod):\n    print(pod)\n    display(pod)", [4]),
         ("class Report:\n    shell = get_ipython()", [3]),
+        ("for display in 'ab':\n    pass\nprint(display)", []),
         ("def show(display):\n    display(1)", []),
         ("class Report:\n    display = print\n    display(1)", []),
         ("try:\n    get_ipython()\nexcept Exception:\n    pass", []),
