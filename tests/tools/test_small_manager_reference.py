@@ -44,7 +44,7 @@ def test_a_module_links_to_the_chapter_that_starts_it(module, chapter, sections)
     [
         ("Pass *args, **kwargs or a name_ to |it|, as in [1]_ or C:\\temp.", []),
         ("Count the `Pod`s in ``job.status``, but not `this", ["Pod", "job.status"]),
-        ("1. Delete the pod::", []),
+        ("A. Delete the pod::", []),
         ("A title\n=======", []),
     ],
 )

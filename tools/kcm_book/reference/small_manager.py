@@ -72,7 +72,8 @@ def escape_docstring(
 
 
 def _escaped(paragraph: str) -> str:
-    if re.search(r"^[ -]", paragraph, re.MULTILINE):  # a list or an example keeps its layout
+    is_list_or_example = re.search(r"^( |[-*] |\d+\. |>>>)", paragraph, re.MULTILINE)
+    if is_list_or_example:
         return f".. code-block:: text\n\n{textwrap.indent(paragraph, '   ')}"
     parts = re.split(r"`+([^`\s](?:[^`]*[^`\s])?)`+", " ".join(paragraph.split()))
     parts[::2] = [re.sub(r"([^\w\s'\"]|_)", r"\\\1", text) for text in parts[::2]]
