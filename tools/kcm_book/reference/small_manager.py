@@ -22,8 +22,9 @@ def sections() -> Iterator[str]:
         path = f"{PACKAGE}.{name}".removesuffix(".__init__")
         chapter = min(cell.chapter for cell in cells if cell.module == name)
         yield f"## `{name}`"
+        yield f"This module starts in [](../../{NOTEBOOKS[chapter - 1]}.ipynb)."
+        # Directly below the heading, this would give it an ID with dots, which the search misses.
         yield _rst(f".. automodule:: {path}")
-        yield f"Starts in [](../../{NOTEBOOKS[chapter - 1]}.ipynb)."
         yield from _variables(module)
         yield _rst("\n\n".join(_definitions(path, module)))
 
