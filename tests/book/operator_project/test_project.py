@@ -214,8 +214,11 @@ def test_the_wheel_of_kcm_lite_is_complete(folder):
     assert "is complete" in shell(".venv/bin/kcm-lite simulate example:web", folder)
 
 
-def test_an_installed_kcm_lite_gives_the_same_download(folder, tmp_path):
-    code = f"from kcm_lite.notebook import download_project; download_project({str(tmp_path)!r})"
+def test_an_installed_kcm_lite_gives_the_same_download(folder, tmp_path, monkeypatch):
+    now = time.time()  # the project's files have the date of the download
+    monkeypatch.setattr(time, "time", lambda: now)
+    code = f"import time; time.time = lambda: {now}\n"
+    code += f"from kcm_lite.notebook import download_project; download_project({str(tmp_path)!r})"
     shell(f"{folder}/.venv/bin/python -c {shlex.quote(code)}", tmp_path)
     notebooks = saving.notebook_files(Folder(ROOT / "book"), None)
     here = project.build(read_cells(), tmp_path / "here", notebooks=notebooks)
