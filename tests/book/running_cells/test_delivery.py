@@ -8,6 +8,7 @@ import pytest
 
 from kcm_lite._workbook.cells import MANAGER_CHAPTERS, Cell, CellError
 from kcm_lite._workbook.edits import with_drafts
+from kcm_lite._workbook.modules import assemble
 from kcm_lite.notebook._chapters import delivery, wheel
 from tests.book.running_cells.answers import BOOK, book_answer
 from tests.book.running_cells.drafts import extended
@@ -17,7 +18,7 @@ from tests.support.trials import chosen
 pytestmark = pytest.mark.slow
 
 MANAGER = [cell for cell in BOOK if cell.module and cell.chapter in MANAGER_CHAPTERS]
-MODULES = sorted({cell.module for cell in MANAGER} - {"__init__", "__main__"})
+MODULES = sorted(assemble(MANAGER).keys() - {"__init__", "__main__"})
 
 # A file keeps the count, because the package's own variables start again at each load.
 RECORD_RUN = "with open({path!r}, 'a') as runs:\n    runs.write('run\\n')"
