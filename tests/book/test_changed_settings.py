@@ -7,7 +7,9 @@ from itertools import product
 import pytest
 
 from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
+from tests.book.running_cells.drafts import changed
 from tests.book.running_cells.front_end import Editor, started_kernel
+from tests.book.running_cells.on_site import run
 from tests.support.trials import CHECKS, chosen
 
 pytestmark = pytest.mark.slow
@@ -77,3 +79,18 @@ def test_every_example_runs(settings, page, kernel, tmp_path):
         output = editor.run(cell.id)
         assert "Traceback" not in output, f"{NOTEBOOKS[page - 1]}, cell {cell.id}:\n{output}"
         assert RESULTS.get((settings, cell.id), "") in output
+
+
+@pytest.mark.parametrize(
+    ("timeout", "outcome"),
+    [
+        ('float("inf")', "not replaced in 20 minutes"),
+        ("86400", "not replaced in 20 minutes"),
+        ("0", "replaced at 123 s"),
+        ("300", "replaced at 422 s"),
+    ],
+)
+def test_the_examples_of_a_lost_event_run_for_a_fixed_time(timeout, outcome):
+    drafts = changed("expect-creations", "TIMEOUT = 300", f"TIMEOUT = {timeout}")
+    assert run("expectations-gap", **drafts)["text"] == f"deleted at 123 s, {outcome}\n"
+    assert run("expectations-resumed", **drafts)["text"] == "deleted at 123 s, replaced at 123 s\n"
