@@ -1,9 +1,11 @@
 """A cell means what it would in Python, and an answer cannot lean on the book's version."""
 
+import logging
+
 import pytest
 
 from kcm_lite._workbook import pythons
-from kcm_lite._workbook.edits import with_drafts
+from kcm_lite._workbook.edits import log_notices, with_drafts
 from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook._chapters import package
 from kcm_lite.notebook._grading import work
@@ -18,6 +20,10 @@ pytestmark = pytest.mark.slow
 EMPTY = "async def create_pods(controller, pod, count):\n    pass\n"
 COUNTER = "syncs = 0\n\n\ndef batch():\n    global syncs\n    syncs += 1\n    return syncs"
 NOTICE = "goes to sandbox.log"
+HANDLER_NOTICE = "Call the logger's handlers.clear() first."
+OWN_LOGGER = 'import logging\n\nmine = logging.getLogger("with-handler")\n'
+ADD_HANDLER = "mine.addHandler(logging.StreamHandler())"
+CLEAR_FIRST = f"mine.handlers.clear()\n{ADD_HANDLER}"
 
 
 def load_error(drafts):
@@ -133,3 +139,62 @@ def test_only_the_readers_log_lines_get_the_notice_in_jupyter(kernel, tmp_path):
     editor.run("startup-setup")
     assert NOTICE not in editor.run(editor.edit("log-failure", "a routine race", "a race"))
     assert NOTICE in editor.run(editor.edit("log-failure", "log.debug", "log.info"))
+
+
+@pytest.mark.parametrize(
+    ("code", "has_notice"),
+    [
+        (ADD_HANDLER, True),
+        ("logging.getLogger().addHandler(logging.StreamHandler())", True),
+        ("mine.addHandler(logging.handlers.MemoryHandler(10))", True),
+        (CLEAR_FIRST, False),
+        (f"del mine.handlers[:]\n{ADD_HANDLER}", False),
+        (f"for old in list(mine.handlers):\n    mine.removeHandler(old)\n{ADD_HANDLER}", False),
+        (f"logging.config.dictConfig(SETTINGS)\n{ADD_HANDLER}", False),
+        (f"if not mine.handlers:\n    {ADD_HANDLER}", False),
+        (f"if not mine.hasHandlers():\n    {ADD_HANDLER}", False),
+        (f"def set_up_logging():\n    {ADD_HANDLER}", False),
+        (f'mine = logging.Logger("new")\n{ADD_HANDLER}', False),
+        ("mine.addHandler(logging.NullHandler())", False),
+    ],
+)
+def test_only_a_handler_that_each_load_adds_gets_a_notice(code, has_notice):
+    cells = [support.exported("mine", OWN_LOGGER + code)]
+    assert (HANDLER_NOTICE in "".join(log_notices([], cells))) == has_notice
+
+
+@pytest.mark.parametrize(("code", "has_notice"), [(ADD_HANDLER, True), (CLEAR_FIRST, False)])
+def test_the_books_own_lines_do_not_affect_the_notice_about_a_handler(code, has_notice):
+    for cell in (cell for cell in BOOK if cell.module):
+        edited = with_drafts([cell], extended(cell.id, OWN_LOGGER + code))
+        assert (HANDLER_NOTICE in "".join(log_notices(BOOK, edited))) == has_notice, cell.id
+
+
+def test_the_advice_about_a_handler_works_on_the_site(monkeypatch):
+    monkeypatch.setattr(logging.getLogger("with-handler"), "handlers", [])
+    example = {"job-scratch": 'logging.getLogger("with-handler").warning("my line")'}
+
+    drafts = extended("new-pod", OWN_LOGGER + ADD_HANDLER)
+    assert HANDLER_NOTICE in run("new-pod", **drafts)["warning"]
+    output = run("job-scratch", **drafts, **example)
+    assert output["text"].count("my line") > 1
+    assert "warning" not in output, "the notice belongs under the cell that adds the handler"
+
+    drafts = extended("new-pod", OWN_LOGGER + CLEAR_FIRST)
+    assert "warning" not in run("new-pod", **drafts)
+    assert run("job-scratch", **drafts, **example)["text"] == "my line\n"
+
+
+def test_the_advice_about_a_handler_works_in_jupyter(kernel, tmp_path):
+    editor = Editor(kernel, "JupyterLab", tmp_path, support.BOOK, 1)
+    editor.rewrite("naive", f"{editor.source('naive')}\n\n\n{OWN_LOGGER}{ADD_HANDLER}")
+    editor.add('mine.warning("my line")')
+    outputs = editor.run_all()
+    assert HANDLER_NOTICE in outputs[editor.index("naive")]
+    assert "".join(outputs).count(HANDLER_NOTICE) == 1
+    assert outputs[-1].count("my line") > 1
+
+    editor.edit("naive", ADD_HANDLER, CLEAR_FIRST)
+    outputs = editor.run_all()
+    assert HANDLER_NOTICE not in "".join(outputs)
+    assert outputs[-1].count("my line") == 1
