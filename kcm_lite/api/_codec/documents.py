@@ -40,6 +40,10 @@ class Part:
     def __len__(self) -> int:
         return self._end - self._start
 
+    def __getstate__(self) -> dict[str, Any]:
+        # The keys of `places` are the IDs of objects, so a copy must compute them again.
+        return {name: value for name, value in vars(self).items() if name != "places"}
+
     def line_in_file(self, line: int) -> int:
         """Convert a line number within this part to a line number in the file."""
         return self.line + line - 1

@@ -1,6 +1,7 @@
 """What Cluster and Sandbox say about an argument that is wrong or negative."""
 
 import inspect
+import multiprocessing
 from datetime import date, timedelta
 from decimal import Decimal
 
@@ -72,6 +73,15 @@ def test_every_argument_is_tested():
 def test_all_wrong_arguments_are_named_even_by_position():
     with pytest.raises(TypeError, match=r"^nodes: got 2\.5, .*\nrelease: got 1\.3, [^\n]*$"):
         Cluster(np.float64(2.5), release=1.30, qps=np.int32(5), namespace="team-a")
+
+
+def test_an_error_from_a_process_pool_still_names_the_argument():
+    options = {"faults": {"fault": "crashManager"}}
+    with pytest.raises(BadInput, match=r"^faults: got ") as local:
+        Cluster(**options)
+    with multiprocessing.get_context("spawn").Pool(1) as pool, pytest.raises(BadInput) as remote:
+        pool.apply_async(Cluster, kwds=options).get(120)  # a pool hangs if unpickling fails
+    assert str(remote.value) == str(local.value)
 
 
 def test_another_error_is_left_alone():
