@@ -4,17 +4,20 @@ import base64
 import csv
 import hashlib
 import random
+import re
 import sys
 import zipfile
 from importlib.metadata import PathDistribution
 
 import pytest
 
-from kcm_lite._workbook.cells import CellError, read_cells
+from kcm_lite._workbook.cells import CellError, read_cells, source_of
 from kcm_lite._workbook.edits import with_drafts
 from kcm_lite._workbook.modules import assemble, names_in, needed_at_load
-from kcm_lite.notebook._chapters import package, wheel
+from kcm_lite.notebook import download_manager
+from kcm_lite.notebook._chapters import library, package, wheel
 from tests.book.running_cells.support import BOOK, exported
+from tests.book.support import read
 from tests.support.tools import ROOT
 
 
@@ -81,6 +84,22 @@ def test_the_wheel_describes_itself(tmp_path):
     for entry, digest, size in rows:
         raw = base64.urlsafe_b64decode(digest.removeprefix("sha256=") + "=")
         assert (raw, int(size)) == (hashlib.sha256(files[entry]).digest(), len(files[entry]))
+
+
+def test_a_download_points_to_the_section_about_the_lease(tmp_path, monkeypatch, capsys):
+    """A command without its own Lease can stop the other controllers of a real cluster."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(library, "build", bytes)
+    path = download_manager()
+    output = capsys.readouterr().out.partition("There are two wheels")[2]
+    commands = [line.strip() for line in output.splitlines() if line.startswith(" ")]
+    assert commands == [f'pip install {path.name} "{library.NAME}[viz]"']
+
+    heading, title = re.search('read "(.+)" on the page "(.+)"', output).groups()
+    page = "\n".join(map(source_of, read("7_run_your_manager")["cells"]))
+    assert page.startswith(f"# {title}\n")
+    section = page.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+    assert "Keep `--leader-elect-resource-name`. Without it" in section
 
 
 def test_the_wheel_depends_on_the_code_alone(tmp_path, monkeypatch):
