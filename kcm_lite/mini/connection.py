@@ -244,7 +244,8 @@ def new_tls_context(settings: Object, folder: Path) -> ssl.SSLContext:
             return Path(folder, settings[name]).read_bytes()
         return base64.b64decode(settings.get(f"{name}-data", ""))
 
-    authority = read("certificate-authority").decode()
+    # ssl accepts only ASCII, but a bundle can have other characters in its comments.
+    authority = read("certificate-authority").decode("ascii", "backslashreplace")
     tls = ssl.create_default_context(cadata=authority or None)
     tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Go accepts what Python 3.13 rejects
     tls.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # it need not be a root authority

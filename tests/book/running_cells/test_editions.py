@@ -336,6 +336,14 @@ def test_an_edit_follows_its_cell_into_another_chapter(tmp_path, download):
     assert "8 * 2**20" in source and "def pod_settings" in source and "Warning" not in output
 
 
+def test_unedited_notebooks_get_the_fix_for_certificate_authorities(tmp_path, download):
+    released_notebooks(tmp_path, release="3c2120a3")
+    output, files = download()
+    assert b'.decode("ascii", "backslashreplace")' in files["my_manager/connection.py"]
+    assert "No cell is edited" in output
+    assert "Warning" not in output
+
+
 def test_edits_beside_the_fix_for_adopted_pods_merge_with_it(tmp_path, download):
     released_notebooks(tmp_path, release="c1e00257")
     lines = ["claimed = []", 'fields = ", ".join(unsupported_fields(job))']

@@ -65,6 +65,17 @@ async def serving(folder, handler, address="127.0.0.1"):
         await server.close()
 
 
+def write_kubeconfig(folder, cluster, user):
+    config = {
+        "current-context": "a",
+        "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
+        "clusters": [{"name": "a", "cluster": cluster}],
+        "users": [{"name": "a", "user": user}],
+    }
+    (folder / "config").write_text(json.dumps(config))
+    return folder / "config"
+
+
 @pytest.fixture
 def against(tmp_path):
     """Run ``test(client)`` with a kubeconfig that has some settings."""
@@ -73,14 +84,7 @@ def against(tmp_path):
         async with serving(tmp_path, handler, address) as server:
             authority = b64encode((tmp_path / "ca.crt").read_bytes()).decode()
             cluster |= {"server": str(server.make_url("")), "certificate-authority-data": authority}
-            config = {
-                "current-context": "a",
-                "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
-                "clusters": [{"name": "a", "cluster": cluster}],
-                "users": [{"name": "a", "user": user}],
-            }
-            (tmp_path / "config").write_text(json.dumps(config))
-            connection = connect(tmp_path / "config")
+            connection = connect(write_kubeconfig(tmp_path, cluster, user))
             async with connection.session:
                 return await test(Client(connection))
 
@@ -447,6 +451,38 @@ def test_the_certificate_authority_can_be_an_intermediate_one(tmp_path):
     run_and_disconnect(handshake("middle"))
     with pytest.raises(ssl.SSLCertVerificationError):
         run_and_disconnect(handshake("sibling"))
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "latin-1"])
+def test_a_bundle_with_a_non_ascii_comment_is_all_that_is_trusted(tmp_path, monkeypatch, encoding):
+    async def request(server, certificates):
+        (tmp_path / "bundle.crt").write_bytes("# Zürich\n".encode(encoding) + certificates)
+        cluster = {"server": str(server.make_url("")), "certificate-authority": "bundle.crt"}
+        connection = connect(write_kubeconfig(tmp_path, cluster, {"token": "abc"}))
+        async with connection.session:
+            return await get(Client(connection))
+
+    async def test():
+        async with serving(tmp_path, echo) as server:
+            response = await request(server, (tmp_path / "ca.crt").read_bytes())
+            assert response["user"] == "Bearer abc"
+
+            # The system now trusts the server, which must not help a bundle that does not.
+            monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.crt"))
+            other, _ = self_signed("other.example.test", [], datetime.now(UTC), elliptic=True)
+            with pytest.raises(ConnectionError, match="CERTIFICATE_VERIFY_FAILED"):
+                await request(server, other)
+
+    run_and_disconnect(test())
+
+
+# If nothing were left of a file after decoding it, the system's authorities would be trusted.
+@pytest.mark.parametrize("text", ["# Zurich\n", "# Zürich\n", "ü"])
+def test_a_bundle_without_a_certificate_is_an_error(tmp_path, text):
+    (tmp_path / "bundle.crt").write_text(text, encoding="utf-8")
+    cluster = {"server": "https://127.0.0.1", "certificate-authority": "bundle.crt"}
+    with pytest.raises(ValueError, match="invalid or encrypted certificate"):
+        connect(write_kubeconfig(tmp_path, cluster, {}))
 
 
 def printing(text):
