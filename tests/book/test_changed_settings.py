@@ -86,7 +86,7 @@ def test_every_example_runs(settings, page, kernel, tmp_path):
     [
         ('float("inf")', "not replaced in 20 minutes"),
         ("86400", "not replaced in 20 minutes"),
-        ("0", "replaced at 123 s"),
+        ("0", "replaced at 123 s"),  # by a duplicate that was created before the deletion
         ("300", "replaced at 422 s"),
     ],
 )
