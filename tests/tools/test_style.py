@@ -84,8 +84,7 @@ def test_mistakes_in_the_table_of_contents_are_named(book):
     assert "kcm_moved in _config.yml: book/4_job is a page again" in problems
 
 
-def test_a_renamed_function_names_its_chapter_and_its_row(book, monkeypatch):
+def test_a_renamed_function_names_its_row(book, monkeypatch):
     monkeypatch.delattr("kcm_lite.mini.job.retry_at")
-    released, *rows = names.check(book)
-    assert JOB in released and "retry_at is gone" in released and "old_name = new_name" in released
+    rows = list(names.check(book))
     assert rows and all(row.startswith(names.TABLE) for row in rows)

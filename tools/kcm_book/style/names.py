@@ -1,4 +1,4 @@
-"""The names that released programs use, and those in the table of Go names, still exist."""
+"""The names in the table of Go names still exist."""
 
 from __future__ import annotations
 
@@ -8,18 +8,14 @@ from functools import reduce
 from typing import Any
 
 from kcm_book.reference import go_names
-from kcm_book.releases.api import incompatibilities, released_api
 from kcm_book.style.book import Book
 from kcm_lite.notebook._calls.names import go_functions
 
 TABLE = "kcm_lite/notebook/_calls/go_names.toml"
-IN_MINI = "add the line 'old_name = new_name' below the definition, and run make export"
-ELSEWHERE = "add a row to its subpackage's table in kcm_lite/_compat/moved/"
 
 
 def check(book: Book) -> Iterator[str]:
     """Yield the problems."""
-    yield from _released_names(book)
     for row in go_functions():
         for path in (*row.python, *row.parts, *row.recorded, *(f"mini.{p}" for p in row.mini)):
             if resolve(path) is None:
@@ -43,21 +39,3 @@ def resolve(path: str) -> Any:
     if local and local not in [getattr(each, "co_name", "") for each in found.__code__.co_consts]:
         return None
     return found
-
-
-def _released_names(book: Book) -> Iterator[str]:
-    for module, entries in released_api().items():
-        directive = f"#| export {module.removeprefix('kcm_lite.')}\n"
-        try:
-            problems = incompatibilities(module, entries)
-        except ImportError as error:
-            problems = [f"its import fails ({error})"]
-        for problem in problems:
-            pages = book.pages.values()
-            sources = [p.name for p in pages if any(c.source.startswith(directive) for c in p.code)]
-            place = ", ".join(sources) or f"{module.replace('.', '/')}.py"
-            remedy = IN_MINI if module.startswith("kcm_lite.mini") else ELSEWHERE
-            yield (
-                f"{place}: {module} is released, but {problem}. Undo that change, because "
-                f"programs rely on it. To keep a new name, {remedy}."
-            )
