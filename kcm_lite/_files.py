@@ -6,8 +6,8 @@ import errno
 import os
 import shutil
 import tempfile
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import BinaryIO
 
@@ -97,29 +97,45 @@ def check_writable(path: str) -> None:
         raise OSError(code, os.strerror(code), path or '""')
 
 
-def write_file(path: str, text: str, mode: int = 0o666) -> None:
-    """Write a file atomically. A new file gets the permissions of ``mode`` that the umask allows.
+@contextmanager
+def replacing(path: str | Path, mode: int = 0o666) -> Iterator[Path]:
+    """Yield a new file, which takes the place of a path only if the block succeeds.
 
     Raises:
-        OSError: The file cannot be written.
+        OSError: The file cannot be written. The error names the path, and not the new file.
     """
-    data = text.encode("utf-8", "backslashreplace")  # a lone surrogate becomes its JSON escape
     try:
-        if is_stream(Path(path)):
-            with open_stream(Path(path)) as stream:
-                stream.write(data)
-            return
         target = Path(path).resolve()
         # In a new directory, the partial file cannot collide with one of the user's.
         with tempfile.TemporaryDirectory(prefix=".kcm-lite-", dir=target.parent) as directory:
             part = Path(directory, target.name)
             part.touch(mode)
-            part.write_bytes(data)
+            yield part
             if target.exists():
                 shutil.copymode(target, part)
             part.replace(target)
     except OSError as error:
-        raise OSError(error.errno, error.strerror, path) from None
+        raise OSError(error.errno, error.strerror, str(path)) from None
+
+
+def write_file(path: str | Path, content: str | bytes, mode: int = 0o666) -> None:
+    """Write a file atomically. A new file gets the permissions of ``mode`` that the umask allows.
+
+    Raises:
+        OSError: The file cannot be written.
+    """
+    if isinstance(content, str):
+        # A lone surrogate becomes its JSON escape.
+        content = content.encode("utf-8", "backslashreplace")
+    if not is_stream(Path(path)):
+        with replacing(path, mode) as part:
+            part.write_bytes(content)
+        return
+    try:
+        with open_stream(Path(path)) as stream:
+            stream.write(content)
+    except OSError as error:
+        raise OSError(error.errno, error.strerror, str(path)) from None
 
 
 def os_error(error: OSError) -> str:

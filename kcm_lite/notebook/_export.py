@@ -13,6 +13,7 @@ import tempfile
 from pathlib import Path
 
 from kcm_lite._edits import EDITED_MODULES
+from kcm_lite._files import write_file
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.notebook._live import SESSION
 from kcm_lite.notebook._live.modules import shipped_source
@@ -56,7 +57,8 @@ def build_wheel(directory: Path) -> tuple[Path, list[str]]:
         _python(copy, "The wheel cannot be built", "-c", build)
         directory.mkdir(parents=True, exist_ok=True)
         (wheel,) = (copy / "dist").glob("*.whl")
-        return Path(shutil.copy(wheel, directory)), edited
+        write_file(directory / wheel.name, wheel.read_bytes())
+        return directory / wheel.name, edited
 
 
 def check_modules() -> None:
