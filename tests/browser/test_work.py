@@ -12,7 +12,15 @@ from playwright.sync_api import expect
 
 from kcm_lite._workbook import images, transfer
 from tests.book.running_cells.answers import CREATIONS_SATISFIED
-from tests.book.saved_work.support import MINE, add_cell, book_images, chapter, images_in, text_of
+from tests.book.saved_work.support import (
+    MINE,
+    add_cell,
+    book_images,
+    chapter,
+    images_in,
+    text_of,
+    written,
+)
 from tests.book.saved_work.tools import several
 from tests.book.support import copy_repository, read
 from tests.browser.conftest import QuietHandler, Watched
@@ -154,6 +162,26 @@ def test_text_outlasts_a_reset_a_key_a_link_and_a_drop(reader):
     reader.page.reload()
     reader.choose("Undo the last load")
     assert cell.code.input_value() == answer
+
+
+def test_a_load_offers_the_unsaved_text_that_it_replaces_and_a_repeat_has_no_undo(reader, tmp_path):
+    reader.open(4)
+    cell = reader.edit("job-exercise-time", "raise NotImplementedError", "return 42")
+    answer = cell.code.input_value()
+    older = written(tmp_path / "older.ipynb", chapter(4, "job-exercise-time"))
+    undo = reader.panel.get_by_role("button", name="Undo the last load")
+    reader.load_work(older)
+    expect(undo).to_be_visible()
+    assert "Nothing was loaded" in reader.load_work(written(tmp_path / "empty.zip", b""))
+    expect(undo).to_be_hidden()
+    assert "no new edits" in reader.load_work(older)
+    expect(undo).to_be_hidden()
+    reader.page.reload()
+    expect(reader.choose()).to_contain_text("Loading has replaced 1 unsaved edit")
+    expect(reader.unsaved).to_be_visible()
+    reader.choose("Restore mine")
+    assert cell.code.input_value() == answer
+    expect(reader.panel).not_to_contain_text("Loading has replaced")
 
 
 @pytest.mark.parametrize(

@@ -339,6 +339,55 @@ def test_undoing_a_load_leaves_later_typing_alone(site, tmp_path):
     assert site.drafts() == {"job-scratch": later}
 
 
+def test_after_a_load_that_changes_nothing_there_is_nothing_to_undo(site, tmp_path):
+    site.load(path := written(tmp_path / "4.ipynb", chapter(4, "job-works", "job-scratch")))
+    assert site.can_undo_load()
+    site.load(path)
+    site.reload()
+    assert not site.can_undo_load()
+    site.undo_load()
+    assert len(site.drafts()) == 2
+
+
+@pytest.fixture
+def displaced(site, tmp_path):
+    """An unsaved text, over which the reader has loaded another."""
+    site.write("job-scratch", mine := draft("job-scratch", "\n# never saved"))
+    site.load(written(tmp_path / "4.ipynb", chapter(4, "job-scratch")))
+    return mine["code"]
+
+
+def test_a_replaced_text_is_unsaved_until_it_is_dismissed(site, displaced, tmp_path):
+    site.load(written(tmp_path / "other.ipynb", chapter(4, "job-scratch", text="\n# other")))
+    site.mark_saved()
+    site.reload()
+    assert site.displaced() == [displaced] and site.unsaved() == 1
+    site.dismiss_displaced(0)
+    site.reload()
+    assert site.unsaved() == 0 and displaced in site.versions("job-scratch")
+
+
+@pytest.mark.parametrize("way_back", [("restore_displaced", 0), ("undo_load",)])
+def test_a_replaced_text_that_is_back_counts_once_and_is_not_offered(site, displaced, way_back):
+    site.call(*way_back)
+    assert site.drafts()["job-scratch"]["code"] == displaced
+    site.write("job-scratch", draft("job-scratch", "\n# never saved, and longer"))
+    assert site.displaced() == [] and site.unsaved() == 1
+
+
+def test_restoring_a_replaced_text_offers_what_was_typed_since(site, displaced):
+    site.write("job-scratch", later := draft("job-scratch", f"{MINE}\n# later"))
+    site.restore_displaced(0)
+    assert site.displaced() == [later["code"]] and site.unsaved() == 2
+
+
+def test_a_replaced_text_that_was_saved_is_not_offered(site, tmp_path):
+    site.write("job-scratch", draft("job-scratch", "\n# saved"))
+    site.mark_saved()
+    site.load(written(tmp_path / "4.ipynb", chapter(4, "job-scratch")))
+    assert site.displaced() == [] and site.unsaved() == 0
+
+
 def test_full_storage_rejects_a_load_and_keeps_the_answer_and_can_still_save(site, tmp_path):
     site.write("job-exercise-time", draft("job-exercise-time", "# answer" * 99))
     site.set_reset("job-exercise-time", True)

@@ -69,6 +69,7 @@ export function addControls(context, notify) {
 
   const resume = element("p", "kcm-continue");
   function update() {
+    work.displaced.forgetRestored();
     const unsaved = work.countUnsaved();
     opener.classList.toggle("kcm-unsaved", unsaved > 0);
     opener.title = unsaved ? counted(unsaved, "unsaved edit") : "";

@@ -3,7 +3,7 @@
 import { EditList } from "./edits.mjs";
 import { announceReplacement, button, counted, element } from "./elements.mjs";
 import { listProgress } from "./progress.mjs";
-import { describeLoad, offerOlder } from "./report.mjs";
+import { describeLoad, offerDisplaced, offerOlder } from "./report.mjs";
 
 /**
  * @typedef {object} Context
@@ -33,10 +33,13 @@ export class Panel {
   #tabs;
   #tab = "Progress";
   #isScheduled = false;
+  /** While a load runs, or if it has failed, the button would undo the load before it. */
+  #isLoadIncomplete = false;
   /** @type {Element | null} */
   #returnTo = null;
   #root = element("aside", "kcm-panel d-print-none");
   #unsaved = element("p", "kcm-saved-state");
+  #displaced = element("div", "kcm-displaced");
   #report = element("div", "kcm-report");
   #list = element("div", "kcm-panel-list");
   #files = element("div", "kcm-panel-files");
@@ -63,6 +66,7 @@ export class Panel {
       element("div", "kcm-panel-title", element("h2", "", "My manager"), button("Close", () => this.#close())),
       element("div", "kcm-actions", save, button("Load", () => picker.click()), this.#undo),
       this.#unsaved,
+      this.#displaced,
       this.#report,
       element("div", "kcm-tabs", ...this.#tabs),
       this.#list,
@@ -106,6 +110,8 @@ export class Panel {
       const lines = [`Saved the notebooks with ${counted(count, "edit")} as my-work.zip, in your downloads.`];
       const leftOut = this.#context.work.countLeftOut();
       if (leftOut) lines.push(`Only this browser has the ${counted(leftOut, "edit")} that you have reset or set aside.`);
+      const displaced = this.#context.work.displaced.list().length;
+      if (displaced) warnings.push(`The file lacks the ${counted(displaced, "edit")} that loading has replaced. To save such an edit, restore it first.`);
       return { lines, warnings };
     });
   }
@@ -113,9 +119,11 @@ export class Panel {
   /** @param {import("./python.mjs").Chosen[]} files */
   load(files) {
     const { work } = this.#context;
+    this.#isLoadIncomplete = true;
     this.open("Edits");
     return this.#transfer("Loading …", "Nothing was loaded.", async ({ loadWork }) => {
       const { taken, offered, warnings } = await loadWork(work, files, (text) => this.#show({ lines: [text], warnings: [] }));
+      this.#isLoadIncomplete = false;
       if (taken.length) announceReplacement();
       else document.dispatchEvent(new Event("kcm-drafts")); // fewer of them may be unsaved
       return this.#reportLoad(taken, offered, warnings);
@@ -199,7 +207,9 @@ export class Panel {
     const unsaved = work.countUnsaved();
     this.#unsaved.textContent = unsaved ? `${counted(unsaved, "unsaved edit")}. A browser can delete its storage, so save before you leave.` : "No unsaved edits.";
     this.#unsaved.classList.toggle("kcm-unsaved", unsaved > 0);
-    this.#undo.hidden = !work.canUndoLoad;
+    if (this.#displaced.contains(document.activeElement)) this.#root.focus({ preventScroll: true }); // its buttons are replaced
+    this.#displaced.replaceChildren(...offerDisplaced(work));
+    this.#undo.hidden = this.#isLoadIncomplete || !work.canUndoLoad;
     for (const tab of this.#tabs) tab.setAttribute("aria-pressed", String(tab.textContent === this.#tab));
     this.#files.hidden = this.#tab !== "Files";
     this.#list.hidden = this.#tab === "Files";

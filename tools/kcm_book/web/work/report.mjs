@@ -1,4 +1,4 @@
-// What the panel says after a load, and its offers of the texts that the load has left out.
+// What the panel says after a load, and its offers of the texts that a load has left out or replaced.
 import { announceReplacement, button, counted, element, listing } from "./elements.mjs";
 
 /**
@@ -47,4 +47,31 @@ export function offerOlder(work, offered, used) {
   const summary = element("p", "", `For ${counted(offered.length, "cell")}, the file has code that this browser had before. Your current code stays, unless you restore the file's.`);
   const all = offered.length > 1 ? [button("Restore all from the file", () => use(offered))] : [];
   return element("div", "kcm-offers", summary, problem, ...all, element("ul", "", ...rows));
+}
+
+/** Returns an offer of the unsaved texts that loads have replaced, if there are any. @param {Work} work */
+export function offerDisplaced(work) {
+  const texts = work.displaced.list();
+  const problem = element("p", "kcm-notice");
+
+  /** @param {string} label @param {() => void} change */
+  const action = (label, change) => button(label, () => {
+    try {
+      change();
+    } catch (error) {
+      problem.textContent = /** @type {Error} */ (error).message;
+      return;
+    }
+    announceReplacement();
+  });
+
+  const rows = texts.map((text) => {
+    const title = work.titleOf(text.key.slice(text.key.lastIndexOf("#") + 1), text.draft);
+    const code = element("details", "", element("summary", "", title), listing(text.draft.code));
+    const restore = action("Restore mine", () => work.restoreDisplaced(text));
+    const dismiss = action("Dismiss", () => work.displaced.dismiss(text));
+    return element("li", "", code, element("div", "kcm-actions", restore, dismiss));
+  });
+  const summary = element("p", "", `Loading has replaced ${counted(texts.length, "unsaved edit")}, which only this browser has.`);
+  return texts.length ? [element("div", "kcm-offers", summary, problem, element("ul", "", ...rows))] : [];
 }

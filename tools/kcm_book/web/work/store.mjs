@@ -29,6 +29,9 @@ const resultsKey = (key) => `kcm-results:${key}`;
 /** @param {any} value @returns {value is Draft} */
 const isDraft = (value) => typeof value?.code === "string";
 
+/** Returns whether a draft is neither empty nor the book's text. @param {Draft} draft */
+export const hasOwnText = ({ code, base }) => ![base?.trim(), ""].includes(code.trim());
+
 /**
  * Returns whether one change removes most of a text, as pasting over all of it does.
  * @param {string} before
@@ -140,7 +143,7 @@ export class Store {
   replace(key, draft) {
     const old = this.#current(key);
     const dated = draft && this.#dated(key, draft);
-    if (old && old.code !== draft?.code && old.code.trim() && old.code.trim() !== old.base?.trim()) {
+    if (old && old.code !== draft?.code && hasOwnText(old)) {
       const others = this.#replaced(key).filter(({ code }) => code !== old.code && code !== draft?.code);
       this.#stage(versionsKey(key), [{ ...old, reset: false }, ...others].slice(0, MAX_VERSIONS));
     }

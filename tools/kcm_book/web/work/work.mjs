@@ -1,7 +1,9 @@
 // A reader's work on the first part: their drafts and notes, and which of them are in a saved file.
 import { changedDefinitions } from "./definitions.mjs";
 import { digest } from "./digest.mjs";
+import { Displaced } from "./displaced.mjs";
 import { digestOf, Seen } from "./seen.mjs";
+import { hasOwnText } from "./store.mjs";
 
 /**
  * @import { Draft, Store } from "./store.mjs"
@@ -47,6 +49,7 @@ export class Work {
     this.folder = folder;
     this.book = book;
     this.seen = new Seen(store, folder);
+    this.displaced = new Displaced(store, folder);
     /** @type {Entry[]} */
     this.index = book.cells.map(([id, number, kind]) => ({ id, number, kind }));
     this.#positions = new Map(this.index.map(({ id }, position) => [id, position]));
@@ -184,8 +187,17 @@ export class Work {
   }
 
   countUnsaved() {
+    return this.#unsavedKeys().length + this.displaced.list().length;
+  }
+
+  #unsavedKeys() {
     const saved = this.store.get(`kcm-saved:${this.folder}`) ?? {};
-    return [...this.digests()].filter(([key, value]) => saved[key] !== value).length;
+    return [...this.digests()].filter(([key, value]) => saved[key] !== value).map(([key]) => key);
+  }
+
+  /** Puts back an unsaved text that a load has replaced. @param {import("./displaced.mjs").Text} text */
+  restoreDisplaced({ key, draft }) {
+    this.#replaceAll(new Map([[key, draft]]));
   }
 
   /** @param {Iterable<[string, number]>} digests All that the reader's newest file has. */
@@ -201,7 +213,10 @@ export class Work {
   load(loaded) {
     const older = new Set([...loaded].filter(([key, draft]) => this.seen.isOlder(key, draft)).map(([key]) => key));
     this.#lastLoad = [];
-    return { older, changed: this.addToLoad(new Map([...loaded].filter(([key]) => !older.has(key)))) };
+    const changed = this.addToLoad(new Map([...loaded].filter(([key]) => !older.has(key))));
+    // Otherwise, undoing the last load would undo an earlier one.
+    if (!changed.size) this.store.set(`kcm-before-load:${this.folder}`, undefined);
+    return { older, changed };
   }
 
   /** Stores drafts as a part of the last load, whatever their age. @param {Map<string, Draft>} loaded */
@@ -254,10 +269,16 @@ export class Work {
     return edited.length;
   }
 
-  /** @param {Map<string, Draft | undefined>} drafts */
+  /** Replaces drafts, and remembers the unsaved texts among them. @param {Map<string, Draft | undefined>} drafts */
   #replaceAll(drafts) {
-    if (this.store.replaceAll(drafts)) return;
-    throw new Error("This browser's storage for the site is full or blocked. Use another browser, or continue in Jupyter.");
+    const unsaved = this.#unsavedKeys().flatMap((key) => {
+      const draft = this.store.read(key);
+      return draft && drafts.has(key) && hasOwnText(draft) && drafts.get(key)?.code !== draft.code ? [{ key, draft }] : [];
+    });
+    if (!this.store.replaceAll(drafts)) {
+      throw new Error("This browser's storage for the site is full or blocked. Use another browser, or continue in Jupyter.");
+    }
+    this.displaced.add(unsaved);
   }
 
   /** @param {string} prefix */
