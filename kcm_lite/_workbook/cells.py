@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
@@ -13,6 +13,7 @@ from typing import Any
 
 from kcm_lite._workbook.directives import BLANK, MINI_EXPORT
 from kcm_lite._workbook.images import restore_markdown
+from kcm_lite._workbook.saves import saved_content
 
 CHAPTER_LIST = Path(__file__).parents[1] / "_editions/chapters.json"
 """``make export`` derives it from the book's files, which a reader can later move or rename."""
@@ -34,6 +35,9 @@ BOOK_VERSION = "book-version"
 """The tag of the cell below a blank, which has its solution."""
 SCRATCH = "scratch"
 """The tag of the empty cell at the end of a chapter."""
+
+UNREADABLE = 0
+"""Takes the place of a chapter's number for a file that is not a valid notebook."""
 
 Json = dict[str, Any]
 
@@ -104,9 +108,36 @@ def find_notebook(folder: Path, chapter: int) -> Path | None:
     """Return the file with a chapter's name, or else the only renamed copy of that chapter."""
     if (path := folder / f"{NOTEBOOKS[chapter - 1]}.ipynb").exists():
         return path
-    others = (path for path in folder.glob("*.ipynb") if path.stem not in NOTEBOOKS)
-    copies = [path for path in others if is_chapter(path, chapter)]
+    copies = [path for path in _renamed_notebooks(folder) if is_chapter(path, chapter)]
     return copies[0] if len(copies) == 1 else None
+
+
+def find_unreadable(folder: Path, chapter: int) -> Path | None:
+    """Return a damaged notebook that could be a renamed chapter."""
+    damaged = (path for path in _renamed_notebooks(folder) if _chapter_of(path) == UNREADABLE)
+    return next((path for path in damaged if _could_be(path, chapter)), None)
+
+
+def _could_be(damaged: Path, chapter: int) -> bool:
+    """An unrelated file must not stop the reader, so use whatever is left of this one."""
+    text = ""
+    with suppress(OSError):
+        text = damaged.read_text(encoding="utf-8", errors="replace")
+    if call := re.search(r"open_chapter\(\s*(\d{1,3})\s*\)", text):
+        return int(call[1]) == chapter
+    if named := [n for n, name in enumerate(NOTEBOOKS, 1) if name in damaged.stem]:
+        return chapter in named
+    has_its_end = '"nbformat"' in text
+    return not has_its_end and not damaged.stem.startswith("Untitled")
+
+
+def notebooks_in(folder: Path) -> list[Path]:
+    """Return a folder's notebooks. During a save, Jupyter keeps a hidden copy, which is not one."""
+    return sorted(path for path in folder.glob("[!.]*.ipynb") if path.is_file())
+
+
+def _renamed_notebooks(folder: Path) -> list[Path]:
+    return [path for path in notebooks_in(folder) if path.stem not in NOTEBOOKS]
 
 
 def book_notebook(chapter: int) -> Path:
@@ -116,25 +147,25 @@ def book_notebook(chapter: int) -> Path:
 
 def is_chapter(path: Path, chapter: int) -> bool:
     """Return whether a file is a notebook that opens a chapter and exports code."""
-    return path.is_file() and _chapter_of(path, path.stat().st_mtime_ns) == chapter
+    return path.is_file() and _chapter_of(path) == chapter
 
 
 def unknown_chapters(folder: Path) -> list[Path]:
     """Return the notebooks that are chapters only in a longer copy of the book."""
-    others = (path for path in sorted(folder.glob("*.ipynb")) if path.stem not in NOTEBOOKS)
-    return [
-        path
-        for path in others
-        if path.is_file() and (_chapter_of(path, path.stat().st_mtime_ns) or 0) > len(CHAPTERS)
-    ]
+    return [path for path in _renamed_notebooks(folder) if (_chapter_of(path) or 0) > len(CHAPTERS)]
+
+
+def _chapter_of(path: Path) -> int | None:
+    status = path.stat()
+    return _chapter_of_version(path, (status.st_mtime_ns, status.st_ctime_ns, status.st_size))
 
 
 @lru_cache(maxsize=1000)
-def _chapter_of(path: Path, _saved_at: int) -> int | None:
+def _chapter_of_version(path: Path, _version: object) -> int | None:
     try:
-        return chapter_of(parse_notebook(path.read_bytes()), path.stem)
-    except (OSError, ValueError):  # an unrelated file must not stop the reader
-        return None
+        return chapter_of(parse_notebook(saved_content(path)), path.stem)
+    except (OSError, ValueError):
+        return UNREADABLE
 
 
 def chapter_of(notebook: Json, name: str) -> int | None:

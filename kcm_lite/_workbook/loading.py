@@ -19,8 +19,13 @@ from kcm_lite._workbook.recognition import Reading, shape_of
 
 def is_edited(reading: Reading) -> bool:
     """Return whether a notebook has edits, or its exported cells were moved or deleted."""
+    return is_rearranged(reading) or bool(reading.edited)
+
+
+def is_rearranged(reading: Reading) -> bool:
+    """Return whether a notebook's exported cells were added, moved or deleted."""
     book = [entry.id for entry in reading.outline if entry.module]
-    return [cell.id for cell in reading.code if cell.module] != book or bool(reading.edited)
+    return [cell.id for cell in reading.code if cell.module] != book
 
 
 def conflict_in(readings: Iterable[Reading]) -> list[str]:

@@ -34,7 +34,9 @@ class Page:
         self.position = ""
         self._has_real_ids = self._has_assumed = False
         self._handles: dict[str, str] = {}
-        self._new_ids = (f"unsaved-{number}" for number in count(1))
+        # A cell keeps such an ID if it goes into a saved file, which the reader can load again.
+        new_ids = (f"unsaved-{chapter}-{number}" for number in count(1))
+        self._new_ids = (each for each in new_ids if each not in _ids(self.cells))
 
     def follow(self, saved: Notebook) -> bool:
         """Start again from the file if it has been saved, and return whether it has."""

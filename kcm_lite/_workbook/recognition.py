@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 
 from kcm_lite._workbook import editions
@@ -29,6 +29,7 @@ from kcm_lite._workbook.directives import LOOKS_LIKE_DIRECTIVE
 from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.matching import Matching
 from kcm_lite._workbook.outlines import Entry, outline
+from kcm_lite._workbook.saves import read_after_save
 from kcm_lite._workbook.shapes import shape
 
 
@@ -112,13 +113,17 @@ def read_notebook(path: Path, chapter: int) -> Notebook:
     """
     current = editions.current()  # a kernel can outlive git pull
     with reporting_damage(path):
-        saved_at = path.stat().st_mtime_ns
-        content = path.read_bytes()
-        key = content, current.id, current.stamp
-        last = _last_read.get(chapter)
-        reading = (
-            last[1] if last and last[0] == key else recognize(parse_notebook(content), chapter)
-        )
+        return read_after_save(path, partial(_read_once, path, chapter, current))
+
+
+def _read_once(path: Path, chapter: int, current: Edition) -> Notebook:
+    saved_at = path.stat().st_mtime_ns
+    content = path.read_bytes()
+    if path.stat().st_mtime_ns != saved_at:
+        raise ValueError("it has changed while it was read")
+    key = content, current.id, current.stamp
+    last = _last_read.get(chapter)
+    reading = last[1] if last and last[0] == key else recognize(parse_notebook(content), chapter)
     _last_read[chapter] = key, reading
     return Notebook(path, saved_at, stamp_of(reading.original), reading.code, reading)
 

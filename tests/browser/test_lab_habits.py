@@ -119,6 +119,27 @@ def test_a_saved_edit_is_downloaded_after_a_change_of_directory(notebook):
     assert EDIT[1] in zipfile.Path(download.value.path(), "my_manager/pods.py").read_text()
 
 
+def test_an_edit_that_has_run_in_a_closed_tab_is_downloaded_from_another(notebook):
+    tab = notebook.tab
+    name = tab.evaluate("jupyterapp.shell.currentWidget.context.path")
+    tab.evaluate(OPEN, "4_job.ipynb")
+    tab.wait_for_function(READY, arg="4_job.ipynb")
+    notebook.run("job-setup")
+    (backoff,) = (i for i, source in tab.evaluate(CELLS) if "\nBACKOFF_BASE = 10" in source)
+    notebook.run(backoff, "BACKOFF_BASE = 10", "BACKOFF_BASE = 71")
+    tab.evaluate("jupyterapp.shell.currentWidget.dispose()")
+    tab.evaluate(OPEN, name)
+    tab.wait_for_function(READY, arg=name)
+    new = tab.evaluate(ADD, [notebook.example, DOWNLOAD])
+    assert f"not saved:\n  <chapter 4, cell {backoff}> in 4_job.ipynb" in notebook.run(new)
+    with tab.expect_download() as download:
+        tab.get_by_role("link", name="Download my_manager-").click()
+    job = zipfile.Path(download.value.path(), "my_manager/job.py").read_text()
+    assert "BACKOFF_BASE = 71" in job
+    tab.evaluate("jupyterapp.serviceManager.sessions.stopIfNeeded('4_job.ipynb')")
+    assert "No cell is edited" in notebook.run(new)
+
+
 def test_a_saved_blank_asks_for_a_run_of_all_cells_instead_of_showing_an_error(notebook):
     notebook.run("your-slow-start")
     notebook.tab.evaluate(TRUST)  # as Run All would

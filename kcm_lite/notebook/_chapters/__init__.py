@@ -5,7 +5,7 @@ a line to ``manage_job`` in chapter 4:
 
 1. The edit joins a ``Workbook``, the list of the reader's cells. The site makes that from the book
    and the browser's drafts. In Jupyter, ``Folder`` reads the saved notebooks, and the ``Page`` adds
-   the text that has run since the last save.
+   the text that has run since the last save. `unsaved` passes that text on to other kernels.
 2. A run loads the package as it stands at its cell. ``_workbook/modules.py`` assembles the exported
    cells above it, and `package` imports them. In Jupyter, `kernel` does this before each cell.
 3. A later cell replaces ``manage_job``. ``_workbook/edits.py`` finds the version that is

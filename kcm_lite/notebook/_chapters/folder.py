@@ -17,8 +17,10 @@ from kcm_lite._workbook.cells import (
     book_notebook,
     chapters_up_to,
     find_notebook,
+    find_unreadable,
     headings_of,
     is_chapter,
+    notebooks_in,
     unknown_chapters,
 )
 from kcm_lite._workbook.editions import Edition
@@ -31,7 +33,7 @@ from kcm_lite._workbook.recognition import (
     read_notebook,
 )
 from kcm_lite._workbook.workbook import Workbook, check_directives
-from kcm_lite.notebook._chapters import blanks, updates
+from kcm_lite.notebook._chapters import blanks, unsaved, updates
 
 REMEDY = (
     "To move on, keep a copy of that notebook in another folder, replace it with the book's "
@@ -58,9 +60,17 @@ class Folder:
             return self.named
         return find_notebook(self.path, chapter)
 
+    def has(self, chapter: int) -> bool:
+        """Return whether the reader has a file for a chapter, even if it is damaged."""
+        return bool(self.find(chapter) or find_unreadable(self.path, chapter))
+
+    def file_of(self, chapter: int) -> Path:
+        """Return the file that counts for a chapter. The book supplies one that the folder lacks."""
+        return self.find(chapter) or find_unreadable(self.path, chapter) or book_notebook(chapter)
+
     def read(self, chapter: int) -> Notebook:
-        """Return a chapter as it is saved now. The book supplies one that the folder lacks."""
-        path = self.find(chapter) or book_notebook(chapter)
+        """Return a chapter as it is saved now."""
+        path = self.file_of(chapter)
         return read_notebook(path, chapter) if path.exists() else _stand_in(chapter)
 
     def place_of(self, cell: Cell) -> str:
@@ -71,32 +81,50 @@ class Folder:
 
     def for_run(self, page: Page, position: str) -> Workbook:
         """Return the workbook on which a cell of the open chapter runs."""
-        work, edition_of = self._work(page, chapters_up_to(page.chapter)[:-1])
+        work, edition_of = self._work(page, chapters_up_to(page.chapter)[:-1], with_unsaved=True)
         is_download = any(cell.id == position and "download" in cell.tags for cell in page.cells)
         return updates.for_run(work, edition_of[page.chapter], page.chapter, is_download)
 
     def for_download(
         self, page: Page | None, chapters: Sequence[int], own_edition: bool = False
     ) -> Workbook:
-        """Return the workbook for a download of some chapters."""
-        return updates.for_download(self._work(page, chapters)[0], chapters, own_edition)
+        """Return the workbook for a download of some chapters, with the edits that have run."""
+        work, _ = self._work(page, chapters, with_unsaved=True)
+        return updates.for_download(work, chapters, own_edition)
+
+    def as_saved(self, chapters: Sequence[int]) -> Workbook:
+        """Return what a download of some chapters would have if no kernel were running."""
+        work, _ = self._work(None, chapters, with_unsaved=False)
+        return updates.for_download(work, chapters)
+
+    def unsaved_cells(self, page: Page | None, chapters: Sequence[int]) -> list[Cell]:
+        """Return the cells of some chapters that have run with another text than the saved one."""
+        found = []
+        for chapter in chapters:
+            notebook = self._read(chapter, is_needed=False)
+            edits = unsaved.edits_in(unsaved.as_run(self.path, notebook, page).cells, notebook)
+            found += [Cell(chapter, edit.id, edit.source) for edit in edits]
+        return found
 
     def _work(
-        self, page: Page | None, chapters: Sequence[int]
+        self, page: Page | None, chapters: Sequence[int], with_unsaved: bool
     ) -> tuple[updates.Work, dict[int, Edition]]:
-        """Read the saved cells, with those of the open page in place of its file.
+        """Read the cells of all chapters. The open page has just followed its own file.
 
         Raises:
-            CellError: The open chapter is damaged, or one of ``chapters`` is.
+            CellError: One of ``chapters`` is damaged, or would lack an edit that has run.
         """
         needed = {*chapters, page.chapter} if page else set(chapters)
-        saved = {chapter: self._read(chapter, chapter in needed) for chapter in CHAPTERS}
-        cells = {
-            chapter: blanks.without_unused_answers(
-                page.cells if page and page.chapter == chapter else notebook.cells
-            )
-            for chapter, notebook in saved.items()
-        }
+        saved: dict[int, Notebook] = {}
+        cells: dict[int, list[Cell]] = {}
+        for n in CHAPTERS:
+            saved[n] = page.saved if page and page.chapter == n else self._read(n, n in needed)
+            as_run = unsaved.AsRun(saved[n].cells)
+            if with_unsaved:
+                as_run = unsaved.as_run(self.path, saved[n], page)
+            if as_run.problem and n in needed:
+                raise CellError(f"{as_run.problem} Then run this cell again.")
+            cells[n] = blanks.without_unused_answers(as_run.cells)
         current = editions.current()
 
         def cells_of(edition: Edition) -> list[Cell]:
@@ -128,7 +156,7 @@ class Folder:
 
     def unused_copies(self, chapter: int) -> list[Path]:
         """Return the other files for a chapter."""
-        used, paths = self.find(chapter), sorted(self.path.glob("*.ipynb"))
+        used, paths = self.find(chapter), notebooks_in(self.path)
         return [path for path in paths if path != used and is_chapter(path, chapter)]
 
     def describe(self, chapters: Sequence[int]) -> list[str]:
@@ -145,7 +173,9 @@ class Folder:
                 f"  {path.name} is a chapter that the installed kcm-lite lacks, so your package "
                 "does not have its code. Install kcm-lite from that copy of the book."
             )
-        missing = [f"  {NOTEBOOKS[chapter - 1]}.ipynb" for chapter in found if not found[chapter]]
+        missing = [
+            f"  {NOTEBOOKS[chapter - 1]}.ipynb" for chapter in found if not self.has(chapter)
+        ]
         if missing:
             lines.append("These chapters are the book's. To use yours, put them in that folder:")
         return lines + missing

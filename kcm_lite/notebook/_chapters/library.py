@@ -10,6 +10,7 @@ import kcm_lite
 from kcm_lite._outputs import file_without_outputs
 from kcm_lite._workbook import images
 from kcm_lite._workbook.cells import CHAPTERS, FOLDER, book_notebook
+from kcm_lite._workbook.saves import saved_content
 from kcm_lite.notebook._chapters import archives, wheel
 from kcm_lite.sim._loader import examples
 
@@ -45,7 +46,10 @@ def build() -> bytes:
 
     files = _read(PACKAGE, "", _sources(PACKAGE))
     files |= _read(examples.FOLDER, "examples/", _sources(examples.FOLDER))
-    chapters = _read(FOLDER, "chapters/", filter(Path.exists, map(book_notebook, CHAPTERS)))
+    chapters = {
+        f"{PACKAGE.name}/chapters/{path.name}": saved_content(path)
+        for path in filter(Path.exists, map(book_notebook, CHAPTERS))
+    }
     files |= {name: file_without_outputs(content) for name, content in chapters.items()}
     for path, content in images.files_for(chapters.values(), FOLDER).items():
         files[f"{PACKAGE.name}/chapters/{path}"] = content

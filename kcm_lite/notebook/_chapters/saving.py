@@ -1,68 +1,110 @@
-"""Collect a reader's notebooks in Jupyter, as text. Nothing here runs their code."""
+"""Collect a reader's notebooks in Jupyter, as text. Nothing here runs their code.
+
+Saving is the reader's rescue, so no problem with one chapter stops it. What cannot go into a
+notebook goes into the folder `LEFT_OUT`, under a name that loading ignores.
+"""
 
 from __future__ import annotations
 
+import re
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+
 from kcm_lite._outputs import file_without_outputs, without_outputs
 from kcm_lite._workbook import images, transfer
-from kcm_lite._workbook.cells import (
-    CHAPTERS,
-    FOLDER,
-    CellError,
-    Json,
-    book_notebook,
-    unknown_chapters,
-)
+from kcm_lite._workbook.cells import CHAPTERS, FOLDER, Cell, CellError, Json, unknown_chapters
 from kcm_lite._workbook.page import Page
+from kcm_lite._workbook.recognition import Notebook
+from kcm_lite._workbook.saves import saved_content
 from kcm_lite._workbook.transfer import UNUSED_ANSWERS
+from kcm_lite.notebook._chapters import unsaved
 from kcm_lite.notebook._chapters.folder import Folder
 
+LEFT_OUT = "left-out"
 
-def notebook_files(folder: Folder, page: Page | None) -> dict[str, bytes]:
+Files = dict[str, bytes]
+Warn = Callable[[str], None]
+
+
+def notebook_files(folder: Folder, page: Page | None, warn: Warn) -> Files:
     """Return the chapters without outputs, their images and the unused answers, by their paths.
 
     Args:
         folder: The reader's notebooks. The book supplies those that it lacks.
         page: The open chapter, whose cells may have run since it was saved.
+        warn: Receives a warning for each thing that the chapters lack.
     """
-    files = {}
+    files: Files = {}
     for chapter in CHAPTERS:
-        path = folder.find(chapter) or book_notebook(chapter)
-        if not path.exists():
-            continue
-        content = path.read_bytes()
-        if notebook := transfer.decode(content):
-            if page and page.chapter == chapter and _is_newer(page, folder):
-                _add_unsaved_edits(notebook, page)
-            content = transfer.encode(without_outputs(notebook))
-        else:
-            print(f"Warning: {path.name} is damaged. Repair or remove it before you load the file.")
-        files[transfer.file_name(chapter)] = content
+        try:
+            files |= _files_of(folder.read(chapter), folder, page, warn)
+        except CellError:
+            files |= _files_of_unreadable(chapter, folder, page, warn)
     for path in unknown_chapters(folder.path):
-        files[path.name] = file_without_outputs(path.read_bytes())
+        files[path.name] = file_without_outputs(saved_content(path))
     files |= images.files_for(files.values(), folder.path, FOLDER)
     for path in sorted((folder.path / UNUSED_ANSWERS).glob("*.txt")):
         files[f"{UNUSED_ANSWERS}/{path.name}"] = path.read_bytes()
     return files
 
 
-def _is_newer(page: Page, folder: Folder) -> bool:
-    """Return whether the notebook is unchanged since the kernel last read it."""
-    try:
-        return page.saved == folder.read(page.chapter)
-    except CellError:
-        return False
+def _files_of(notebook: Notebook, folder: Folder, page: Page | None, warn: Warn) -> Files:
+    if not notebook.reading.original["cells"] and not notebook.path.exists():
+        return {}  # a clone can lack even the book's file
+    chapter = notebook.reading.chapter
+    as_run = unsaved.as_run(folder.path, notebook, page)
+    texts = _texts(chapter, as_run.left_out)
+    if as_run.problem:
+        copies = f" Each version is in its folder {LEFT_OUT}." if texts else ""
+        warn(f"the file lacks an edit to chapter {chapter}.{copies} {as_run.problem}")
+    content = transfer.encode(_with_cells(notebook, as_run.cells))
+    return {transfer.file_name(chapter): content, **texts}
 
 
-def _add_unsaved_edits(notebook: Json, page: Page) -> None:
-    cells = notebook["cells"]
-    saved = [cell for cell in cells if cell["cell_type"] == "code"]
-    by_id = {ours.id: cell for ours, cell in zip(page.saved.cells, saved, strict=True)}
-    position = 0
-    for cell in page.cells:
-        if cell.id not in by_id:
-            by_id[cell.id] = {"cell_type": "code", "metadata": {}}
-            if page.saved.reading.ids:  # earlier formats do not allow IDs
-                by_id[cell.id]["id"] = cell.id
-            cells.insert(position, by_id[cell.id])
-        by_id[cell.id]["source"] = cell.source.splitlines(keepends=True)
-        position = next(i + 1 for i, each in enumerate(cells) if each is by_id[cell.id])
+def _files_of_unreadable(chapter: int, folder: Folder, page: Page | None, warn: Warn) -> Files:
+    """A damaged notebook under its own name would make loading reject the other chapters too."""
+    path = folder.file_of(chapter)
+    files: Files = {}
+    with suppress(OSError):
+        if content := path.read_bytes():
+            files[f"{LEFT_OUT}/{path.name}.damaged"] = content
+    if page and page.chapter == chapter:
+        outcome = f"has chapter {chapter} as this kernel last ran it"
+        chapter_files = _files_of(page.saved, folder, page, warn)
+    else:
+        outcome = f"lacks chapter {chapter}"
+        files |= _texts(chapter, unsaved.recorded_edits(folder.path, chapter, path))
+        chapter_files = {}
+    remains = f" What remains of it is in the file's folder {LEFT_OUT}." if files else ""
+    warn(
+        f"{path.name} cannot be read, so the file {outcome}.{remains} If that notebook is open, "
+        "save it. Otherwise repair it. Then run this cell again."
+    )
+    return files | chapter_files
+
+
+def _texts(chapter: int, edits: Iterable[unsaved.Edit]) -> Files:
+    files = {}
+    for number, edit in enumerate(edits, 1):
+        cell = re.sub(r"[^\w-]", "_", edit.id)
+        name = f"{LEFT_OUT}/chapter-{chapter}-{cell}-{number}.txt"
+        files[name] = edit.source.encode(errors="backslashreplace")
+    return files
+
+
+def _with_cells(notebook: Notebook, cells: Sequence[Cell]) -> Json:
+    """Return a notebook without outputs, and with the text of some code cells."""
+    content = without_outputs(notebook.reading.original)  # its code cells are copies
+    entries = content["cells"]
+    code = [entry for entry in entries if entry["cell_type"] == "code"]
+    by_id = {cell.id: entry for cell, entry in zip(notebook.cells, code, strict=True)}
+    for edit in unsaved.edits_in(cells, notebook):
+        if edit.id not in by_id:
+            by_id[edit.id] = {"cell_type": "code", "metadata": {}}
+            if notebook.reading.ids:  # earlier formats do not allow IDs
+                by_id[edit.id]["id"] = edit.id
+            above = by_id.get(edit.below)
+            position = next((i + 1 for i, entry in enumerate(entries) if entry is above), 0)
+            entries.insert(position, by_id[edit.id])
+        by_id[edit.id]["source"] = edit.source.splitlines(keepends=True)
+    return without_outputs(content)

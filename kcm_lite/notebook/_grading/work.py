@@ -52,9 +52,9 @@ class StudentFolder(Folder):
         """Return the cells of all chapters, or raise a `Failure`."""
         blanks.folder = self.path
         try:
-            return attempt(lambda: self.for_download(None, CHAPTERS))
+            return attempt(lambda: self.as_saved(CHAPTERS))
         except Failure as failure:
-            workbook = attempt(lambda: self.for_download(None, MANAGER_CHAPTERS))
+            workbook = attempt(lambda: self.as_saved(MANAGER_CHAPTERS))
             workbook.warnings.append(f"The operator is not graded. {failure}")
             return workbook
 

@@ -22,7 +22,7 @@ def load(folder: Folder) -> Workbook:
     """Load the manager without the operator, whose mistakes are not the subject."""
     print(*folder.describe(MANAGER_CHAPTERS), "", sep="\n")
     blanks.folder = folder.path
-    workbook = folder.for_download(None, MANAGER_CHAPTERS).only(MANAGER_CHAPTERS)
+    workbook = folder.as_saved(MANAGER_CHAPTERS).only(MANAGER_CHAPTERS)
     for warning in workbook.warnings:
         print(f"Warning: {warning}")
     cells = workbook.exported(len(workbook.cells) - 1)
@@ -47,7 +47,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser("make check", description="Check a reader's manager.")
     parser.add_argument("folder", metavar="NOTEBOOKS", type=Path, help="the saved notebooks")
     folder = Folder(parser.parse_args(arguments).folder.expanduser().resolve())
-    if not any(map(folder.find, MANAGER_CHAPTERS)):
+    if not any(map(folder.has, MANAGER_CHAPTERS)):
         remedy = f"pass the folder that has {NOTEBOOKS[0]}.ipynb, or use kcm-lite check-notebooks"
         print(f"NOTEBOOKS: {folder.path} has no chapter; {remedy}", file=sys.stderr)
         return 2

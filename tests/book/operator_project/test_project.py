@@ -220,7 +220,7 @@ def test_an_installed_kcm_lite_gives_the_same_download(folder, tmp_path, monkeyp
     code = f"import time; time.time = lambda: {now}\n"
     code += f"from kcm_lite.notebook import download_project; download_project({str(tmp_path)!r})"
     shell(f"{folder}/.venv/bin/python -c {shlex.quote(code)}", tmp_path)
-    notebooks = saving.notebook_files(Folder(ROOT / "book"), None)
+    notebooks = saving.notebook_files(Folder(ROOT / "book"), None, pytest.fail)
     here = project.build(read_cells(), tmp_path / "here", notebooks=notebooks)
     # In CI, pytest would take more than half an hour to show how megabytes differ.
     assert filecmp.cmp(here, tmp_path / "my-operator.zip", shallow=False)

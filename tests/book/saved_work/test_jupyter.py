@@ -14,7 +14,6 @@ from kcm_lite._workbook.modules import assemble
 from kcm_lite._workbook.recognition import recognize
 from kcm_lite._workbook.starters import functions_to_replace, starter
 from kcm_lite.notebook import download_work, load_work
-from kcm_lite.notebook._chapters import kernel
 from tests.book.running_cells.front_end import Editor, started_kernel
 from tests.book.running_cells.support import BOOK, released_notebooks, tried_editions
 from tests.book.saved_work.support import (
@@ -31,16 +30,6 @@ from tests.book.saved_work.support import (
     written,
     zipped,
 )
-
-
-@pytest.fixture
-def folder(tmp_path, monkeypatch):
-    path = tmp_path / "notebooks"
-    path.mkdir()
-    monkeypatch.chdir(path)
-    monkeypatch.setattr(kernel, "opened", None)
-    written(path / "4_job.ipynb", chapter(4))
-    return path
 
 
 def contents(folder):

@@ -17,7 +17,19 @@ from jupyter_client.connect import KernelConnectionInfo
 from jupyter_client.manager import AsyncKernelManager
 from jupyter_client.provisioning.local_provisioner import LocalProvisioner
 
+from kcm_lite.notebook._chapters.unsaved import SAVED_ONLY
+
 TEMPLATE = Path(__file__).parents[1] / "kernel/kernel_template.py"
+ISOLATED = {SAVED_ONLY: "1"}
+"""The outputs come from the files, even if an author has run an edit in an open notebook."""
+
+
+class IsolatedKernelManager(AsyncKernelManager):
+    """Starts a kernel as a new process."""
+
+    async def start_kernel(self, **options: Any) -> None:  # type: ignore[override]
+        """Start it with `ISOLATED` in its environment."""
+        await super().start_kernel(**options | {"env": os.environ | ISOLATED})
 
 
 class ForkedProcess:
@@ -51,7 +63,7 @@ class ForkedProcess:
 def kernel_managers() -> Iterator[Callable[[], AsyncKernelManager]]:
     """Yield a function that returns a new kernel's manager. Forking is safe only on Linux."""
     if sys.platform != "linux":
-        yield AsyncKernelManager
+        yield IsolatedKernelManager
         return
     lock = threading.Lock()
     with subprocess.Popen(
@@ -59,7 +71,8 @@ def kernel_managers() -> Iterator[Callable[[], AsyncKernelManager]]:
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
-        env={**os.environ, "OPENBLAS_NUM_THREADS": "1"},  # a fork would lose NumPy's threads
+        # A fork would lose NumPy's threads.
+        env={**os.environ, **ISOLATED, "OPENBLAS_NUM_THREADS": "1"},
         start_new_session=True,  # Ctrl-C is for the build, which then stops the kernels
     ) as template:
 

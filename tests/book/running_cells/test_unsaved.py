@@ -1,0 +1,246 @@
+"""An edit that has run in one chapter's kernel reaches the other chapters and the downloads."""
+
+import os
+import shutil
+import signal
+import subprocess
+import zipfile
+
+import nbformat
+import psutil
+import pytest
+
+from kcm_book.execution.as_reader import execute, printed
+from kcm_lite._workbook import transfer
+from kcm_lite._workbook.cells import CHAPTERS, read_cells
+from kcm_lite.notebook import download_project, download_work
+from kcm_lite.notebook._chapters import blanks, kernel, library
+from kcm_lite.notebook._chapters.folder import Folder
+from tests.book.running_cells.front_end import KINDS, Editor, started_kernel
+from tests.book.running_cells.support import BOOK
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def kernels():
+    with started_kernel() as first, started_kernel() as second, started_kernel() as third:
+        yield first, second, third
+
+
+class Tabs:
+    """Chapter 1 in two kernels, and chapter 2 in a third."""
+
+    def __init__(self, kernels, folder, kind="JupyterLab"):
+        self.folder = folder
+        self.first, self.again, self.second = (
+            Editor(each, kind, folder, BOOK, chapter)
+            for each, chapter in zip(kernels, (1, 1, 2), strict=True)
+        )
+        for editor in self.first, self.again, self.second:
+            editor.run_all()
+
+    def change(self, value, editor=None):
+        editor = editor or self.first
+        source = BOOK[3].source.replace("return 2", f"return {value}")
+        return editor.run(editor.rewrite("better", source))
+
+    def saved_work(self):
+        """Return what saving says, and the text of all files that it has written."""
+        output = self.second.evaluate("from kcm_lite.notebook import *\ndownload_work()")
+        with zipfile.ZipFile(self.folder / "dist/my-work.zip") as archive:
+            files = {name: archive.read(name).decode() for name in archive.namelist()}
+        return " ".join(output.split()), files
+
+
+@pytest.fixture
+def tabs(kernels, tmp_path):
+    return Tabs(kernels, tmp_path)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_runs_and_downloads_have_an_edit_and_a_new_cell(kernels, tmp_path, kind):
+    tabs = Tabs(kernels, tmp_path, kind)
+    assert "not saved" not in tabs.second.download("pods")[0]
+    tabs.change(7)
+    tabs.first.run(tabs.first.add("#| export mini.pods\nFIRST = 1"))
+    tabs.second.run(tabs.second.add("#| export mini.pods\nSECOND = FIRST + 1"))
+    assert tabs.second.evaluate("print(total(), SECOND)") == "70 2\n"
+    output, pods = tabs.second.download("pods")
+    assert "return 7" in pods and "FIRST = 1" in pods and "SECOND =" in pods
+    saving, files = tabs.saved_work()
+    for text in output, saving:
+        assert "not saved: <chapter 1, cell better> in 1_startup.ipynb" in text
+        assert "Shutting down a notebook's kernel drops them" in text
+    first = files["my-work/1_startup.ipynb"]
+    assert first.index("return 7") < first.index("FIRST = 1")
+    assert "SECOND =" in files["my-work/2_options_to_config.ipynb"]
+
+
+def test_an_edit_that_has_run_wins_over_an_earlier_save_but_not_over_a_later_one(tabs):
+    tabs.change(5)
+    tabs.first.save()
+    tabs.change(7)
+    assert tabs.second.run("sum") == "70\n"
+    tabs.first.edit("better", "return 7", "return 5")
+    tabs.first.save()  # the same text as before
+    assert tabs.second.run("sum") == "50\n"
+
+
+def test_an_undone_a_rejected_and_a_deleted_edit_do_not_count(tabs):
+    tabs.change(7)
+    assert "SyntaxError" in tabs.change("(")
+    assert tabs.second.run("sum") == "70\n"
+    tabs.change(2)
+    tabs.first.run(copy := tabs.first.add(BOOK[3].source.replace("2", "3"), below="better"))
+    assert tabs.second.run("sum") == "30\n"
+    tabs.first.delete(copy)
+    tabs.first.run("late")
+    assert tabs.second.run("sum") == "20\n"
+    assert "not saved" not in tabs.second.download("pods")[0]
+
+
+def test_an_edit_ends_with_its_kernel_even_if_that_is_killed(tabs):
+    tabs.change(7)
+    assert tabs.second.run("sum") == "70\n"
+    pid = int(tabs.first.evaluate("import os\nprint(os.getpid())"))
+    os.kill(pid, signal.SIGKILL)
+    os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
+    assert psutil.Process(pid).status() == psutil.STATUS_ZOMBIE
+    try:
+        assert tabs.second.run("sum") == "20\n"
+    finally:
+        tabs.first.kernel.restart()
+    assert [path.name for path in tabs.folder.glob(".unsaved-edits/*")] == [".gitignore"]
+
+
+def test_a_record_does_not_count_for_another_process_with_its_pid(tabs):
+    tabs.change(7)
+    (record,) = tabs.folder.glob(".unsaved-edits/1.*")
+    record.rename(record.with_name(f"{record.stem}.{os.getpid()}_{record.name.split('_')[1]}"))
+    assert tabs.second.run("sum") == "20\n"
+
+
+def test_a_kernel_ignores_its_own_chapter_and_a_copy(tabs):
+    tabs.change(7)
+    assert tabs.again.run("late") == "late 2\n"
+    assert "return 2" in tabs.again.download("pods")[1]
+    tabs.change(2)
+    tabs.first.path = shutil.copy2(tabs.first.path, tabs.folder / "1_startup-Copy1.ipynb")
+    tabs.first.connect(tabs.folder)
+    assert "is a copy" in tabs.first.run("setup-1")
+    tabs.change(9)
+    assert tabs.second.run("sum") == "20\n"
+
+
+def test_an_edit_follows_a_renamed_notebook_but_not_a_copied_folder(tabs, tmp_path_factory):
+    tabs.change(7)
+    tabs.first.path.rename(tabs.folder / "mine.ipynb")
+    assert tabs.second.run("sum") == "70\n"
+    tabs.second.path = shutil.copytree(tabs.folder, tmp_path_factory.mktemp("other") / "copy")
+    tabs.second.path /= "2_options_to_config.ipynb"
+    tabs.second.connect(tabs.second.path.parent)
+    assert tabs.second.run_all()[-1] == "20\n"
+
+
+def test_two_kernels_can_agree_or_edit_different_cells(tabs):
+    tabs.change(7)
+    tabs.change(7, tabs.again)
+    tabs.again.run(tabs.again.add("#| export mini.pods\nNEW = 1"))
+    assert tabs.second.evaluate("print(total(), NEW)") == "70 1\n"
+
+
+def test_a_disagreement_stops_only_what_needs_the_chapter_and_saving_keeps_both(tabs):
+    tabs.change(7)
+    tabs.change(8, tabs.again)
+    tabs.again.run(tabs.again.edit("early", "early", "earlier"))
+    message = "Two kernels of 1_startup.ipynb have run different edits to <chapter 1, cell better>"
+    assert message in tabs.second.run("sum")
+    output, pods = tabs.second.download("pods")
+    assert message in output and not pods
+    assert tabs.first.run("late") == "late 7\n"
+    output, files = tabs.saved_work()
+    assert message in output and "earlier" in files["my-work/1_startup.ipynb"]
+    texts = "".join(text for name, text in files.items() if "/left-out/" in name)
+    assert "return 7" in texts and "return 8" in texts
+    assert list(transfer.read_work(tabs.folder / "dist/my-work.zip").notebooks) == [1, 2]
+    tabs.first.save()
+    assert tabs.second.run("sum") == "70\n"
+
+
+def test_a_problem_in_a_later_chapter_does_not_stop_an_earlier_one(tabs):
+    tabs.second.run(tabs.second.edit("total", "10", "30"))
+    (record,) = tabs.folder.glob(".unsaved-edits/2.*")
+    record.write_bytes(b"")
+    assert tabs.first.run("late") == "late 2\n"
+    assert "2_options_to_config.ipynb, but its kernel could not" in tabs.first.download("job")[0]
+
+
+def test_on_a_full_disk_no_chapter_silently_uses_an_earlier_edit(tabs):
+    tabs.change(5)
+    limit = "import resource\nresource.setrlimit(resource.RLIMIT_FSIZE, ({}, -1))"
+    tabs.first.kernel.quietly("get_ipython().history_manager.db_cache_size = 10**6")
+    tabs.first.kernel.quietly(limit.format(10))
+    try:
+        assert "other chapters do not get your edits until you save" in tabs.change(7)
+    finally:
+        tabs.first.kernel.quietly(limit.format(-1))
+    assert "its kernel could not pass it on" in tabs.second.run("sum")
+    assert "the file lacks an edit to chapter 1" in tabs.saved_work()[0]
+    tabs.first.run("late")
+    assert tabs.second.run("sum") == "70\n"
+
+
+def test_saving_rescues_what_has_run_in_notebooks_that_are_damaged(tabs):
+    tabs.change(7)
+    tabs.second.run(tabs.second.edit("total", "10", "30"))
+    for editor in tabs.first, tabs.second:
+        editor.path.write_bytes(b"")
+    output, files = tabs.saved_work()
+    assert "1_startup.ipynb cannot be read, so the file lacks chapter 1" in output
+    assert "return 7" in files["my-work/left-out/chapter-1-better-1.txt"]
+    assert "30 * batch()" in files["my-work/2_options_to_config.ipynb"]
+
+
+def test_a_damaged_copy_does_not_give_way_to_the_original(tabs):
+    tabs.first.path = shutil.copy(tabs.first.path, tabs.folder / "mine.ipynb")
+    tabs.first.connect(tabs.folder)
+    tabs.first.run_all()
+    tabs.first.path.write_bytes(b"")
+    assert "mine.ipynb is not a valid notebook" in tabs.first.run("late")
+
+
+def test_only_saved_files_count_for_a_package_a_grade_and_the_build(tabs, monkeypatch):
+    tabs.change(7)
+    monkeypatch.setattr(blanks, "folder", tabs.folder)
+    assert not any("return 7" in c.source for c in Folder(tabs.folder).as_saved(CHAPTERS).cells)
+    tabs.again.connect(tabs.folder)
+    load = "from kcm_lite.notebook import load_package\nprint(load_package().job.total())"
+    assert tabs.again.kernel.quietly(load).endswith("20\n")
+    cells = [nbformat.v4.new_code_cell(cell.source) for cell in BOOK if cell.chapter == 2]
+    built = execute(nbformat.v4.new_notebook(cells=cells), cwd=tabs.folder)
+    assert printed(built.cells[-1]) == "20\n"
+
+
+def test_records_stay_out_of_any_repository(tabs):
+    tabs.change(7)
+    subprocess.run(["git", "init", "-q"], cwd=tabs.folder, check=True)
+    status = subprocess.check_output(["git", "status", "--short"], cwd=tabs.folder, text=True)
+    assert "1_startup.ipynb" in status and "unsaved" not in status
+
+
+def test_a_project_has_the_edit_in_its_package_and_its_notebooks(kernels, tmp_path, monkeypatch):
+    job = Editor(kernels[0], "JupyterLab", tmp_path, read_cells(), 4)
+    job.run(job.cells[0].id)
+    (cell,) = (cell for cell in job.cells if "\nBACKOFF_BASE = 10" in cell.source)
+    job.run(job.edit(cell.id, "BACKOFF_BASE = 10", "BACKOFF_BASE = 71"))
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(kernel, "opened", None)
+    monkeypatch.setattr(library, "build", bytes)
+    project = download_project()
+    for archive, name in (
+        (project, "my-operator/my_manager/job.py"),
+        (project, "my-operator/notebooks/4_job.ipynb"),
+        (download_work(), "my-work/4_job.ipynb"),
+    ):
+        assert b"BACKOFF_BASE = 71" in zipfile.Path(archive, name).read_bytes()

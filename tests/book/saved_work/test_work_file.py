@@ -1,0 +1,136 @@
+"""A download never loses what an earlier one, or a load, has kept."""
+
+import errno
+import resource
+import zipfile
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from kcm_lite._workbook import transfer
+from kcm_lite.notebook import download_manager, download_project, download_work, load_work
+from kcm_lite.notebook._chapters import library
+from tests.book.saved_work.support import MINE, add_cell, cell_of, chapter, text_of, written
+
+
+def downloads():
+    return sorted(path.name for path in Path("dist").iterdir())
+
+
+def moved():
+    notebook = chapter(4)
+    cells = notebook["cells"]
+    cells.append(cells.pop(cells.index(cell_of(notebook, "first-count"))))
+    return notebook
+
+
+def with_note(cell_id="note", text="My note"):
+    return add_cell(chapter(4), 3, cell_id, text)
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        (chapter(4, "job-works"), chapter(4)),
+        (chapter(4, "job-works", "job-scratch"), chapter(4, "job-scratch")),
+        (with_note(), chapter(4, "job-scratch")),
+        (moved(), chapter(4, "job-scratch")),
+    ],
+    ids=["reset", "one of two", "added", "moved"],
+)
+def test_a_file_with_an_edit_that_the_new_one_lacks_is_kept(folder, capsys, before, after):
+    written(folder / "4_job.ipynb", before)
+    earlier = download_work().read_bytes()
+    taken = written(folder / "dist/my-work-1.zip", b"another file")
+    written(folder / "4_job.ipynb", after)
+    for _ in range(2):
+        assert download_work() == Path("dist/my-work.zip")
+    assert downloads() == ["my-work-1.zip", "my-work-2.zip", "my-work.zip"]
+    assert Path("dist/my-work-2.zip").read_bytes() == earlier
+    assert taken.read_bytes() == b"another file"
+    assert capsys.readouterr().out.count("so it is now dist/my-work-2.zip") == 1
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        (chapter(4), chapter(4, "job-works")),
+        (chapter(4, "job-works"), chapter(4, "job-works", "job-scratch", text="\n# revised")),
+        (with_note(), with_note(text="Revised")),
+        (with_note(), with_note("another-id")),
+    ],
+    ids=["first edit", "revised", "revised note", "new ID"],
+)
+def test_a_revised_edit_makes_no_extra_file(folder, before, after):
+    for notebook in before, after:
+        written(folder / "4_job.ipynb", notebook)
+        download_work()
+    assert downloads() == ["my-work.zip"]
+
+
+def test_a_file_that_cannot_be_read_is_kept(folder):
+    stub = download_work().read_bytes()[:-300]
+    written(folder / "dist/my-work.zip", stub)
+    download_work()
+    assert Path("dist/my-work-1.zip").read_bytes() == stub
+
+
+@contextmanager
+def full_disk():
+    limits = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (20_000, limits[1]))
+    try:
+        yield
+    finally:
+        resource.setrlimit(resource.RLIMIT_FSIZE, limits)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("download", [download_work, download_manager, download_project])
+def test_a_full_disk_leaves_the_earlier_files(folder, download, monkeypatch):
+    monkeypatch.setattr(library, "build", lambda: bytes(30_000))
+    written(folder / "4_job.ipynb", chapter(4, "job-scratch"))
+    download()
+    before = {path: path.read_bytes() for path in Path("dist").iterdir()}
+    written(folder / "4_job.ipynb", chapter(4))
+    with pytest.raises(OSError, match="dist/my") as failure, full_disk():
+        download()
+    assert failure.value.errno == errno.EFBIG
+    assert {path: path.read_bytes() for path in Path("dist").iterdir()} == before
+
+
+def load_over(folder, text):
+    """Load an older answer over a newer one."""
+    written(folder / "4_job.ipynb", chapter(4, "job-scratch", text=text))
+    load_work(written(folder.parent / "older.ipynb", chapter(4, "job-scratch")))
+
+
+def test_the_file_has_the_replaced_notebooks_and_loading_ignores_them(folder):
+    load_over(folder, "\n# newer")
+    path = download_work()
+    content = zipfile.Path(path, "my-work/replaced-notebooks/1/4_job.ipynb").read_bytes()
+    replaced = transfer.decode(content)
+    assert text_of(replaced, "job-scratch").endswith("# newer")
+    assert not any(cell.get("outputs") for cell in replaced["cells"])
+    assert text_of(transfer.read_work(path).notebooks[4], "job-scratch").endswith(MINE)
+
+    (folder / "replaced-notebooks/1/4_job.ipynb").unlink()
+    download_work()
+    assert downloads() == ["my-work-1.zip", "my-work.zip"]
+
+
+def test_the_newest_replaced_notebooks_get_the_room(folder, monkeypatch, capsys):
+    (folder / "replaced-notebooks").mkdir()
+    for number in range(1, 9):
+        (folder / f"replaced-notebooks/{number}").mkdir()
+    load_over(folder, "\n# nine")
+    load_over(folder, "\n# ten")
+    with zipfile.ZipFile(download_work()) as archive:
+        size = sum(entry.file_size for entry in archive.infolist())
+    assert "Warning" not in capsys.readouterr().out
+    monkeypatch.setattr(transfer, "MAX_BYTES", size - 1)
+    with zipfile.ZipFile(download_work("smaller")) as archive:
+        replaced = [name for name in archive.namelist() if "replaced" in name]
+    assert replaced == ["my-work/replaced-notebooks/10/4_job.ipynb"]
+    assert "lacks replaced-notebooks/9/4_job.ipynb" in " ".join(capsys.readouterr().out.split())
