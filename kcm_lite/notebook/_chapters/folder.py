@@ -65,7 +65,7 @@ class Folder:
         return bool(self.find(chapter) or find_unreadable(self.path, chapter))
 
     def file_of(self, chapter: int) -> Path:
-        """Return the file that counts for a chapter. The book supplies one that the folder lacks."""
+        """Return the file that counts for a chapter, which is the book's if the folder has none."""
         return self.find(chapter) or find_unreadable(self.path, chapter) or book_notebook(chapter)
 
     def read(self, chapter: int) -> Notebook:

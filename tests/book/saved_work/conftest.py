@@ -1,9 +1,8 @@
 import pytest
 
 from kcm_lite.notebook._chapters import kernel
-from tests.book.saved_work.support import chapter, written
-
 from tests.book.saved_work.site import Site, started_site
+from tests.book.saved_work.support import chapter, written
 
 
 @pytest.fixture(scope="package")
