@@ -10,7 +10,6 @@ from __future__ import annotations
 import random
 import socket
 from collections.abc import Callable
-from datetime import timedelta
 
 from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.errors import NotFound, StatusError
@@ -61,12 +60,13 @@ async def find_conflict(
     clock, name = client.clock, f"{election.resource_namespace}/{election.resource_name}"
     if spec.holder_identity and election.leader_elect:
         say(f"waiting for the lease {name}, which {spec.holder_identity} holds")
+    elif spec.holder_identity:
+        say(f"checking whether {spec.holder_identity} is still renewing the lease {name}")
     renewals, changed = 0, clock.time()
     while holder := spec.holder_identity:
         duration = spec.lease_duration_seconds or 0
-        expired = clock.time() - changed > duration or (
-            spec.renew_time is None or clock.now() - spec.renew_time > timedelta(seconds=duration)
-        )
+        # The holder's clock can differ from ours, so only a change of its renewTime has meaning.
+        expired = spec.renew_time is None or clock.time() - changed > duration
         # Without leader election, this process cannot be the standby of another kcm-lite either.
         if expired or (f"{MARKER}_" in holder and election.leader_elect):
             break

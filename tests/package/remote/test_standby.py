@@ -47,6 +47,11 @@ class Holder:
         ("node_1234", 0, 0, True, False),
         ("node_1234", 2, 0, True, False),  # it renews once more while it shuts down
         ("node_1234", 0, 3600, False, False),  # its clock is ahead of ours
+        ("node_1234", 99, 3600, True, True),
+        ("node_1234", 99, -60, True, True),  # its clock is behind ours
+        ("node_1234", 99, -60, False, True),
+        ("node_1234", 0, -60, True, False),
+        ("node_1234", 0, -60, False, False),
         ("", 0, 0, True, False),
         (OURS, 99, 0, True, False),
         (OURS, 99, 0, False, True),
@@ -60,6 +65,22 @@ def test_only_a_lease_that_is_being_renewed_is_refused(identity, stops, skew, el
     conflict = holder.clock.run(find_conflict(holder, election, holder.spec(), lambda line: None))
     assert ("is renewing it: stop that manager first" in conflict) == refused
     assert holder.clock.time() < 20
+
+
+@pytest.mark.parametrize("duration", [15, 2**31 - 1])
+def test_a_lease_without_a_renew_time_has_expired(duration):
+    holder, election = Holder("node_1234", 0, 0), new_options().generic.leader_election
+    spec = LeaseSpec(holder_identity="node_1234", lease_duration_seconds=duration)
+    assert holder.clock.run(find_conflict(holder, election, spec, lambda line: None)) == ""
+    assert holder.clock.time() == 0
+
+
+def test_a_manager_without_leader_election_says_why_it_waits():
+    holder, election = Holder("node_1234", 0, -3600), new_options().generic.leader_election
+    election.leader_elect, lines = False, []
+    holder.clock.run(find_conflict(holder, election, holder.spec(), lines.append))
+    lease = "kube-system/kube-controller-manager"
+    assert lines == [f"checking whether node_1234 is still renewing the lease {lease}"]
 
 
 def test_a_second_replica_waits_and_takes_over():
