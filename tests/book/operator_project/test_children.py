@@ -140,7 +140,7 @@ async def test_another_programs_children_of_the_same_owner_are_not_deleted(rig):
 
 
 @with_rig
-async def test_prune_rejects_an_iterator_that_may_have_lost_desired_children(rig):
+async def test_prune_rejects_every_iterator(rig):
     def desired(names):
         return (child_of(rig, rig.owner, name) for name in names)
 
@@ -149,14 +149,14 @@ async def test_prune_rejects_an_iterator_that_may_have_lost_desired_children(rig
         await rig.reader.ensure(rig.controller, child)
     await catch_up(rig)
     next(partly_used := desired("abc"))
-    for keep in used, partly_used, map(dict, used), (child for child in used):
-        with pytest.raises(TypeError, match="in a list"):
+    next(filtered := filter(None, list(desired("abc"))))
+    unused = desired("ab"), map(dict, desired("a")), iter(list(desired("a")))
+    for keep in filtered, used, partly_used, map(dict, used), *unused:
+        with pytest.raises(TypeError, match=r"keep is an iterator .* in a list"):
             await rig.reader.prune(rig.controller, rig.owner, "ConfigMap", keep)
     assert len(await stored(rig)) == 3
-    for keep, left in (desired("ab"), "ab"), (map(dict, desired("a")), "a"):
-        with pytest.warns(UserWarning, match="keep is an iterator") as warnings:
-            await rig.reader.prune(rig.controller, rig.owner, "ConfigMap", keep)
-        assert warnings[0].filename == __file__
+    for keep, left in (list(desired("ab")), "ab"), (tuple(desired("a")), "a"):
+        await rig.reader.prune(rig.controller, rig.owner, "ConfigMap", keep)
         assert (await stored(rig)).keys() == set(left)
     await rig.reader.prune(rig.controller, rig.owner, "ConfigMap", {}.values())
     assert not await stored(rig)

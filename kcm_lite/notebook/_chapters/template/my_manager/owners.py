@@ -1,8 +1,6 @@
 """The steps that every operator repeats for an object and its children."""
 
-import warnings
-from collections.abc import Awaitable, Callable, Collection, Iterable
-from inspect import GEN_CREATED, getgeneratorstate, isgenerator
+from collections.abc import Awaitable, Callable, Collection, Iterator
 from typing import Any
 from urllib.parse import urlencode
 from weakref import WeakKeyDictionary
@@ -122,16 +120,12 @@ async def prune(controller: Controller, owner: Object, kind: str, keep: Collecti
             await delete_unchanged(controller.client, child)
 
 
-def kept_keys(owner: Object, kind: str, keep: Iterable[Object]) -> set[str]:
+def kept_keys(owner: Object, kind: str, keep: Collection[Object]) -> set[str]:
     """Return the keys of the desired children of one kind, which must all name their owner."""
-    if not isinstance(keep, Collection):  # an earlier loop may have taken the desired children
-        has_started = isgenerator(keep) and getgeneratorstate(keep) != GEN_CREATED
-        keep = list(keep)
-        if has_started or not keep:
-            problem = "keep is an iterator that is empty or has been used, so nothing was deleted"
-            raise TypeError(f"{problem}; put the desired children in a list before you use them")
-        problem = "keep is an iterator, so prune will raise a TypeError when it is empty"
-        warnings.warn(f"{problem}; pass a list of the desired children", stacklevel=3)
+    if isinstance(keep, Iterator) or not isinstance(keep, Collection):
+        # An earlier loop may have taken some of the desired children, and we cannot tell.
+        problem = "keep is an iterator or is not a collection, so nothing was deleted"
+        raise TypeError(f"{problem}; put the desired children in a list before you use them")
     keys = set()
     for child in keep:
         if not isinstance(child, dict):
