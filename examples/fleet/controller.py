@@ -229,7 +229,7 @@ async def update_status(c: FleetController, fleet: Fleet) -> None:
         await c.client.update_status(replace(fleet, status=status))
 
 
-NAMESPACE = "fleet-system"
+NAMESPACE = "kcm-lite-fleet"
 DIRECTORY = "fleet-directory"
 
 

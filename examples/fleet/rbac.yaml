@@ -1,14 +1,14 @@
 apiVersion: v1
 kind: Namespace
-metadata: {name: fleet-system}
+metadata: {name: kcm-lite-fleet}
 ---
 apiVersion: v1
 kind: ServiceAccount
-metadata: {name: fleet-controller, namespace: fleet-system}
+metadata: {name: fleet-controller, namespace: kcm-lite-fleet}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
-metadata: {name: fleet-controller}
+metadata: {name: kcm-lite-fleet}
 rules:
 # The informer lists and watches. Changing a finalizer updates the Fleet.
 - apiGroups: [example.com]
@@ -32,7 +32,7 @@ rules:
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata: {name: fleet-controller, namespace: fleet-system}
+metadata: {name: kcm-lite-fleet, namespace: kcm-lite-fleet}
 rules:
 # The service directory.
 - apiGroups: [""]
@@ -45,20 +45,20 @@ rules:
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
-metadata: {name: fleet-controller}
+metadata: {name: kcm-lite-fleet}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
-  name: fleet-controller
+  name: kcm-lite-fleet
 subjects:
-- {kind: ServiceAccount, name: fleet-controller, namespace: fleet-system}
+- {kind: ServiceAccount, name: fleet-controller, namespace: kcm-lite-fleet}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata: {name: fleet-controller, namespace: fleet-system}
+metadata: {name: kcm-lite-fleet, namespace: kcm-lite-fleet}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
-  name: fleet-controller
+  name: kcm-lite-fleet
 subjects:
-- {kind: ServiceAccount, name: fleet-controller, namespace: fleet-system}
+- {kind: ServiceAccount, name: fleet-controller, namespace: kcm-lite-fleet}

@@ -26,6 +26,7 @@ from kcm_lite.testing.assertions import assert_never_fewer, assert_never_more
 from kcm_lite.testing.podcounts import pod_counts
 from kcm_lite.trace import ApiWrite
 from tests.fidelity.apiserver.client import Client
+from tests.support.controlplane import control_plane as start_control_plane
 from tests.support.programs import require
 
 pytestmark = pytest.mark.slow
@@ -110,7 +111,7 @@ def cluster(registered):
 
 
 def entries(cluster):
-    directories = cluster.objects(ConfigMap, namespace="fleet-system")
+    directories = cluster.objects(ConfigMap, namespace="kcm-lite-fleet")
     return dict(directories[0].data) if directories else {}
 
 
@@ -177,7 +178,7 @@ def test_a_conflict_in_the_directory_loses_no_address(registered):
 
 
 def test_the_delayed_requeue_restores_a_deleted_directory(cluster):
-    cluster.delete("configmap/fleet-directory", namespace="fleet-system")
+    cluster.delete("configmap/fleet-directory", namespace="kcm-lite-fleet")
     cluster.run_for(60)
     assert_converged(cluster, 3)
 
@@ -275,7 +276,7 @@ def test_the_finalizer_stays_until_cleanup_succeeds_and_others_are_kept(cluster)
 
 
 def test_cleanup_succeeds_without_a_directory(cluster):
-    cluster.delete("configmap/fleet-directory", namespace="fleet-system")
+    cluster.delete("configmap/fleet-directory", namespace="kcm-lite-fleet")
     cluster.delete("fleet/web")
     cluster.run_for(1)
     assert str(cluster.get("fleets")) == "No resources found."
@@ -286,7 +287,7 @@ def test_cleanup_succeeds_without_a_directory(cluster):
 NAMESPACE = "fleet-test"
 CORE = f"/api/v1/namespaces/{NAMESPACE}"
 FLEET = f"/apis/example.com/v1/namespaces/{NAMESPACE}/fleets/web"
-DIRECTORY = "/api/v1/namespaces/fleet-system/configmaps/fleet-directory"
+DIRECTORY = "/api/v1/namespaces/kcm-lite-fleet/configmaps/fleet-directory"
 MERGE = {"Content-Type": "application/merge-patch+json"}
 
 
@@ -333,6 +334,27 @@ def mark_ready(api, pod, address):
     assert api.request("PATCH", path, patch, MERGE).status == 200
 
 
+@pytest.fixture
+def own_cluster(tmp_path_factory):
+    with start_control_plane(tmp_path_factory.mktemp("rancher")) as api:
+        yield api
+
+
+def test_installing_and_uninstalling_leave_rancher_fleet_alone(own_cluster, tmp_path):
+    install, *_, uninstall = re.findall(r"```sh\n(.*?)```", CHAPTER, re.DOTALL)
+    terminal = Terminal(tmp_path, own_cluster.kubeconfig)
+    terminal.run(
+        "kubectl create namespace fleet-system\n"
+        "kubectl create clusterrole fleet-controller --verb=get --resource=secrets\n"
+        "kubectl create clusterrolebinding fleet-controller --clusterrole=fleet-controller --user=a"
+    )
+    names = "ns/fleet-system clusterrole/fleet-controller clusterrolebinding/fleet-controller"
+    before = terminal.run(f"kubectl get -o yaml {names}")
+    for commands in install, uninstall:
+        terminal.run(commands)
+        assert terminal.run(f"kubectl get -o yaml {names}") == before
+
+
 def test_the_chapters_commands_work_with_only_the_rbac_rules_shown(control_plane, tmp_path):
     install, launch, use, delete, uninstall = re.findall(r"```sh\n(.*?)```", CHAPTER, re.DOTALL)
     api, terminal = control_plane, Terminal(tmp_path, control_plane.kubeconfig)
@@ -340,7 +362,7 @@ def test_the_chapters_commands_work_with_only_the_rbac_rules_shown(control_plane
     terminal.run(install)
     account = Client(terminal.folder / "fleet.kubeconfig")
     denied = account.request("GET", f"{CORE}/configmaps")
-    assert denied.status == 403 and f"system:serviceaccount:fleet-system:{NAME}" in denied.text
+    assert denied.status == 403 and f"system:serviceaccount:kcm-lite-fleet:{NAME}" in denied.text
 
     with ThreadPoolExecutor() as pool, terminal.running(launch):
         output = pool.submit(terminal.run, use)
@@ -367,7 +389,7 @@ def test_the_chapters_commands_work_with_only_the_rbac_rules_shown(control_plane
         assert api.request("GET", FLEET).status == 404
         assert "data" not in api.request("GET", DIRECTORY).json()
         assert "system:serviceaccount" not in api.request("GET", f"{CORE}/events").text
-    lease = f"/apis/coordination.k8s.io/v1/namespaces/fleet-system/leases/{NAME}"
+    lease = f"/apis/coordination.k8s.io/v1/namespaces/kcm-lite-fleet/leases/{NAME}"
     assert not api.request("GET", lease).json()["spec"].get("holderIdentity")
     terminal.run(uninstall)
     crd = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/fleets.example.com"
