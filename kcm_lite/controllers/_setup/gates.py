@@ -12,13 +12,16 @@ class DaemonSetGates:
     Attributes:
         stale_controller_consistency: A sync waits until the caches reflect the previous sync's
             writes (StaleControllerConsistencyDaemonSet).
+        omit_creation_timestamp: A new revision's template has no ``creationTimestamp: null``,
+            since v1.34.
     """
 
     stale_controller_consistency: bool = True
+    omit_creation_timestamp: bool = True
 
 
 DAEMON_SET = DaemonSetGates()
-DAEMON_SET_1_22 = DaemonSetGates(stale_controller_consistency=False)
+DAEMON_SET_1_22 = DaemonSetGates(stale_controller_consistency=False, omit_creation_timestamp=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,6 +84,8 @@ class StatefulSetGates:
             only RollingUpdate, since v1.37.
         keep_conditions: A status update keeps the existing conditions, since v1.37.
         recreate: Support the Recreate update strategy (StatefulSetRecreateStrategy).
+        omit_creation_timestamp: A new revision's template has no ``creationTimestamp: null``,
+            since v1.34.
     """
 
     max_unavailable: bool = False
@@ -90,10 +95,13 @@ class StatefulSetGates:
     any_strategy_completes: bool = False
     keep_conditions: bool = False
     recreate: bool = False
+    omit_creation_timestamp: bool = True
 
 
 STATEFUL_SET = StatefulSetGates()
-STATEFUL_SET_1_22 = StatefulSetGates(stale_controller_consistency=False)
+STATEFUL_SET_1_22 = StatefulSetGates(
+    stale_controller_consistency=False, omit_creation_timestamp=False
+)
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,6 +15,7 @@ from kcm_lite.api.errors import AlreadyExists
 from kcm_lite.api.meta import controller_of, object_key, replace
 from kcm_lite.api.selectors import Selector
 from kcm_lite.controllers.daemonset.types import DaemonSetController, decide
+from kcm_lite.reconcile._sync.revisions import holds_template, revision_data
 from kcm_lite.reconcile.refmanager import (
     ControllerRefManager,
     claim_objects,
@@ -29,7 +30,6 @@ from kcm_lite.reconcile.revisions import (
     of_owner,
     renumber,
     revision_hash,
-    template_data,
 )
 
 
@@ -53,10 +53,10 @@ async def construct_history(
     dsc: DaemonSetController, ds: DaemonSet, revisions: Revisions
 ) -> tuple[ControllerRevision, list[ControllerRevision]]:
     """Return the current revision, created or renumbered if necessary, and the old revisions."""
-    data = template_data(ds.spec.template)
+    template = ds.spec.template
     revisions = [await _labeled(dsc, revision) for revision in revisions]
-    current = [revision for revision in revisions if revision.data == data]
-    old = [revision for revision in revisions if revision.data != data]
+    current = [revision for revision in revisions if holds_template(revision, template)]
+    old = [revision for revision in revisions if not holds_template(revision, template)]
     number = max((revision.revision for revision in old), default=0) + 1
     if not current:
         return await snapshot(dsc, ds, number), old
@@ -83,8 +83,9 @@ async def snapshot(dsc: DaemonSetController, ds: DaemonSet, number: int) -> Cont
     Raises:
         AlreadyExists: The name collides with another revision. The next sync uses a new hash.
     """
-    digest = revision_hash(template_data(ds.spec.template), ds.status.collision_count or 0)
-    new = new_revision(ds, number, digest, REVISION_LABEL)
+    data = revision_data(ds.spec.template, dsc._gates.omit_creation_timestamp)
+    digest = revision_hash(data, ds.status.collision_count or 0)
+    new = replace(new_revision(ds, number, digest, REVISION_LABEL), data=data)
     if (found := await create_or_find(dsc.client, new)) is not None:
         return found
     meta = ds.metadata

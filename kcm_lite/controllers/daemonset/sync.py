@@ -289,12 +289,12 @@ def build(context: ControllerContext) -> Run:
     """Build the DaemonSet controller."""
     loop = ControlLoop(context, AGENT, queue="daemonset", event_source=COMPONENT)
     sets, pods = loop.informer(DaemonSet), loop.informer(Pod)
-    guarded = context.gates.of(DaemonSetGates).stale_controller_consistency
+    gates = context.gates.of(DaemonSetGates)
     caches = {
         "pods": lambda: pods.last_resource_version,
         "daemonsets.apps": lambda: sets.last_resource_version,
     }
-    consistency = ConsistencyStore(caches if guarded else {})
+    consistency = ConsistencyStore(caches if gates.stale_controller_consistency else {})
     dsc = DaemonSetController(
         client=loop.client,
         recorder=loop.recorder,
@@ -310,6 +310,7 @@ def build(context: ControllerContext) -> Run:
         clock=loop.clock,
         trace=loop.trace,
     )
+    dsc._gates = gates
     if context.metrics is not None:
         dsc.stale_syncs = context.metrics.counter(
             "daemonset_controller_stale_sync_skips_total",

@@ -19,6 +19,7 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Counter, Family
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
+from kcm_lite.controllers._setup.gates import DAEMON_SET, DaemonSetGates
 from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.expectations import ControllerExpectations
@@ -100,6 +101,7 @@ class DaemonSetController:
     backoff: Backoff = field(default_factory=Backoff)
     trace: Trace | None = None
     stale_syncs: Family[Counter] | None = None
+    _gates: DaemonSetGates = field(default=DAEMON_SET, init=False, repr=False)
     # The `NodeTracker` for each key. Its module imports this one.
     _trackers: dict[str, Any] = field(default_factory=dict, init=False, repr=False)
 

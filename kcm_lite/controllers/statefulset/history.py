@@ -12,9 +12,10 @@ from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._kinds.defaults import default_pod_template
 from kcm_lite.api.apps import ControllerRevision, StatefulSet
 from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import controller_of
+from kcm_lite.api.meta import controller_of, replace
 from kcm_lite.controllers.statefulset.identity import revision_of
 from kcm_lite.controllers.statefulset.types import StatefulSetController, SyncState, decide
+from kcm_lite.reconcile._sync.revisions import holds_template, revision_data
 from kcm_lite.reconcile.refmanager import adoption_patch, recheck_deletion_timestamp
 from kcm_lite.reconcile.revisions import (
     Revisions,
@@ -57,9 +58,9 @@ async def get_revisions(
     ssc: StatefulSetController, sts: StatefulSet, revisions: Revisions, now: datetime
 ) -> SyncState:
     """Find the current revision, and find or create the update revision."""
-    data, collisions = template_data(sts.spec.template), sts.status.collision_count or 0
+    collisions = sts.status.collision_count or 0
     number = revisions[-1].revision + 1 if revisions else 1
-    equal = [revision for revision in revisions if revision.data == data]
+    equal = [revision for revision in revisions if holds_template(revision, sts.spec.template)]
     if equal and equal[-1] is revisions[-1]:
         update = equal[-1]
     elif equal:
@@ -93,9 +94,10 @@ async def create_revision(
     ssc: StatefulSetController, sts: StatefulSet, number: int, collisions: int
 ) -> tuple[ControllerRevision, int]:
     """Create a revision for the pod template, retrying with a new hash on name collisions."""
-    data = template_data(sts.spec.template)
+    data = revision_data(sts.spec.template, ssc.gates.omit_creation_timestamp)
     while True:
-        new = new_revision(sts, number, revision_hash(data, collisions), HASH_LABEL)
+        digest = revision_hash(data, collisions)
+        new = replace(new_revision(sts, number, digest, HASH_LABEL), data=data)
         if (found := await create_or_find(ssc.client, new)) is not None:
             return found, collisions
         collisions += 1

@@ -18,8 +18,8 @@ BROKEN = {"overrides": [{"match": {"image": "app:bad"}, "neverReady": True}]}
 
 
 @pytest.fixture
-def cluster() -> Iterator[Cluster]:
-    made = Cluster(profile=BROKEN)
+def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
+    made = Cluster(profile=BROKEN, release=getattr(request, "param", "1.36"))
     made.apply([stateful_set(2), daemon_set()])
     made.run_for(10)
     yield made
@@ -30,6 +30,7 @@ REFS = pytest.mark.parametrize("ref", ["sts/db", "ds/agent"])
 
 
 @REFS
+@pytest.mark.parametrize("cluster", ["1.33", "1.36"], indirect=True)
 def test_a_rollout_is_undone(cluster: Cluster, ref: str) -> None:
     assert verdict_of(cluster.object(ref)) == "complete"
     cluster.set_image(ref, {"*": "app:bad"})

@@ -15,7 +15,8 @@ from kcm_lite.api.core import PodTemplateSpec
 from kcm_lite.api.meta import Object, controller_of, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.controllers.deployment.templates import HASH_LABEL, equal_ignore_hash
-from kcm_lite.reconcile.revisions import REVISION_LABEL, template_data
+from kcm_lite.reconcile._sync.revisions import holds_template
+from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim._manifests.reading import Key
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes.profile import Override
@@ -76,7 +77,7 @@ def describe_new_pods(
 def _holds(revision: Any, template: PodTemplateSpec) -> bool:
     if isinstance(revision, ReplicaSet):
         return equal_ignore_hash(revision.spec.template, template)
-    return bool(revision.data == template_data(template))
+    return holds_template(revision, template)
 
 
 def _narrowed(overrides: Iterable[Override], revision: Object) -> list[Override]:
