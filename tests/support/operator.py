@@ -21,6 +21,10 @@ def eventually(condition, timeout=120, interval=0.05):
 def install(api, project, extra_rules=()):
     """Create the CRD and the RBAC rules, and return a kubeconfig for the ServiceAccount."""
     roles = []
+    deployment = yaml.safe_load((project / "manifests/3-deployment.yaml").read_text())
+    if "kind: Namespace" not in (project / "manifests/2-rbac.yaml").read_text():
+        metadata = {"name": deployment["metadata"]["namespace"]}
+        api.create({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}, "")
     for name in ("1-crd", "2-rbac"):
         for obj in yaml.safe_load_all((project / f"manifests/{name}.yaml").read_text()):
             if obj["kind"] == "ClusterRole":
