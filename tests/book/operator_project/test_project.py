@@ -180,9 +180,9 @@ def test_the_kubectl_session_of_the_book(archive, folder, tmp_path):
     page = tmp_path / "page.md"
     page.write_text("\n".join(cell.source for cell in PAGE.cells), encoding="utf-8")
     install, server, manager = sh_blocks(page)
-    unzip, enter, *commands = install.splitlines()
+    create, unzip, enter, *commands = (each.strip() for each in install.split("&&"))
     shutil.copy(archive, tmp_path)
-    shell(f"{unzip}\n{enter}\ntest -f README.md", tmp_path)
+    shell(f"{create}\n{unzip}\n{enter}\ntest -f README.md", tmp_path)
     assert sh_blocks(folder / "README.md")[0].splitlines()[:-1] == commands  # these have run
     assert sh_blocks(folder / "README.md")[1:3] == [server, manager]
     steps = guides.steps(page)
