@@ -54,6 +54,7 @@ def test_the_controller_manager_connects_and_creates_pods(kcm_served):
 @pytest.mark.kcm_served("example:web", controllers="-*")
 def test_the_small_manager_connects_and_creates_pods(kcm_served):
     command = [sys.executable, "-m", "kcm_lite.mini", f"--kubeconfig={kcm_served.kubeconfig}"]
+    command.append("--leader-elect-resource-name=my-manager")
     with subprocess.Popen(command) as manager:
         try:
             wait_for_replicas(kcm_served)

@@ -19,6 +19,17 @@ from .options import Config, ConfigError, new_config
 Run = Callable[[Connection, Config], Awaitable[None]]
 
 
+def check_lease(config: Config) -> None:
+    """Reject the cluster's own Lease, because taking it stops its other controllers."""
+    if config.leader_elect and config.lease["name"] == "kube-controller-manager":
+        raise ConfigError(
+            "the Lease kube-controller-manager is for the cluster's own manager.\n"
+            "Put -replicaset,-deployment,-job at the front of that manager's\n"
+            "--controllers, and keep its entries (or * if it has none).\n"
+            "Then add --leader-elect-resource-name=my-manager to this command."
+        )
+
+
 def explain_failure(config: Config, error: Exception) -> str:
     """Say why we could not connect, and what to try."""
     if not config.kubeconfig:
@@ -48,6 +59,7 @@ async def open_connection(config: Config, cleanup: AsyncExitStack) -> Connection
 
     if not config.kubeconfig and not pod_settings():
         raise ConfigError("--kubeconfig is required; it selects the cluster to manage")
+    check_lease(config)
 
     try:
         connection = connect(Path(config.kubeconfig) if config.kubeconfig else None)

@@ -24,7 +24,8 @@ For an edit from an earlier edition, start with `updates`. ``_workbook/carry.py`
 and rejects an edit that would no longer take effect. `trial` then runs each controller, and
 `lifecycle` compares a merged operator with the reader's own. No code knows what an edition
 contains, except that a few checkers adapt their feedback to the first one, and that the trial calls
-the manager's public functions.
+the manager's public functions. `lease_guard` and `shared_namespace` also repair an earlier
+edition's download, where it could harm a cluster.
 
 ``template/`` has the operator's toolkit, and the other files of the downloaded project.
 """

@@ -27,7 +27,7 @@ from kcm_lite._workbook.cells import (
 from kcm_lite._workbook.editions import Edition, released
 from kcm_lite._workbook.modules import names_in
 from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import lifecycle, toolkit, trial
+from kcm_lite.notebook._chapters import lease_guard, lifecycle, toolkit, trial
 
 
 @dataclass
@@ -105,7 +105,7 @@ def for_download(work: Work, chapters: Sequence[int], own_edition: bool = False)
     """
     if own_edition:
         if own := _own_editions(work, chapters):
-            return merged(work, own[0], chapters)
+            return lease_guard.guarded(merged(work, own[0], chapters))
         raise Obstacle(
             "You have no edits to an earlier edition of the book that has an operator. "
             "Remove own_edition=True."
@@ -119,7 +119,7 @@ def for_download(work: Work, chapters: Sequence[int], own_edition: bool = False)
         return workbook
     for edition in _own_editions(work, chapters):
         with suppress(Obstacle):
-            workbook = merged(work, edition, chapters)
+            workbook = lease_guard.guarded(merged(work, edition, chapters))
             workbook.warnings.append(
                 "this download is your earlier edition of the book, with your edits, because "
                 f"they do not fit the current edition. {obstacle}\n{work.remedy}"

@@ -4,8 +4,10 @@ import json
 import random
 import shutil
 import subprocess
+import sys
 import zipfile
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
@@ -452,6 +454,41 @@ def test_an_edit_that_moves_to_another_toolkit_has_a_warning_and_a_way_back(tmp_
     assert "can delete other people's" in output and "my_manager/belonging.py" not in files
     assert b"# Mine" in files["my_manager/website.py"]
     assert "Warning" not in download()[0]
+
+
+def run_command(files, folder, *arguments):
+    """Run a download's module, with a kubeconfig that does not exist."""
+    for name, content in files.items():
+        if name.startswith("my_manager/"):
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_bytes(content)
+    command = [sys.executable, "-B", "-m", *arguments, "--kubeconfig=missing"]
+    result = subprocess.run(command, cwd=folder, capture_output=True, text=True)
+    assert result.returncode == 2, result.stderr
+    return result.stderr
+
+
+@pytest.mark.parametrize("release", evenly_spaced(RELEASES[1:], usual=2))
+@pytest.mark.parametrize("own_edition", [False, True])
+def test_no_download_can_take_the_clusters_lease(tmp_path, download, release, own_edition):
+    released_notebooks(tmp_path, release=release)
+    change(tmp_path, "    except KeyboardInterrupt:", "    except KeyboardInterrupt:  # Mine")
+    _, files = download(download_project, own_edition=own_edition)
+    assert b"# Mine" in files["my_manager/__main__.py"]
+    run = partial(run_command, files, tmp_path / "project")
+    current = run_command(wheel.package_files(read_cells()), tmp_path / "current", "my_manager")
+    assert run("my_manager") == current and "at the front" in current
+    assert "cannot use the kubeconfig" in run("my_manager", "--leader-elect-resource-name=mine")
+    assert "cannot use the kubeconfig" in run("my_manager.operator")
+
+
+def test_a_wheel_that_falls_back_to_its_edition_cannot_take_the_clusters_lease(tmp_path, download):
+    released_notebooks(tmp_path, release="ad94f52")
+    change(tmp_path, '"--kubeconfig is required;', '"My flag --kubeconfig is required;')
+    change(tmp_path, '"Connected to %s"', '"My server is %s"')
+    output, files = download()
+    assert "your earlier edition" in output
+    assert "at the front" in run_command(files, tmp_path / "wheel", "my_manager")
 
 
 def test_in_a_clone_an_unreadable_notebook_can_be_moved_away(tmp_path, monkeypatch, download):

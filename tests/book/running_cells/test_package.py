@@ -87,7 +87,7 @@ def test_the_wheel_describes_itself(tmp_path):
 
 
 def test_a_download_points_to_the_section_about_the_lease(tmp_path, monkeypatch, capsys):
-    """A command without its own Lease can stop the other controllers of a real cluster."""
+    """The command needs its own Lease, and kube-controller-manager needs a flag too."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(library, "build", bytes)
     path = download_manager()
@@ -99,7 +99,7 @@ def test_a_download_points_to_the_section_about_the_lease(tmp_path, monkeypatch,
     page = "\n".join(map(source_of, read("7_run_your_manager")["cells"]))
     assert page.startswith(f"# {title}\n")
     section = page.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
-    assert "Keep `--leader-elect-resource-name`. Without it" in section
+    assert "--leader-elect-resource-name=my-manager" in section
 
 
 def test_the_wheel_depends_on_the_code_alone(tmp_path, monkeypatch):

@@ -60,6 +60,7 @@ MINI_RULES = (
     ("apps", "replicasets/status deployments/status", "update"),
     ("batch", "jobs", "get list watch"),
     ("batch", "jobs/status", "update"),
+    ("coordination.k8s.io", "leases", "get update"),
 )
 """What the small manager needs in addition, because it uses no service accounts."""
 
@@ -70,6 +71,7 @@ class Managers:
     def __init__(self, api, folder, implementation, flags):
         self.api, self.folder, self.implementation = api, folder, implementation
         self.flags = (*KUBEADM_FLAGS, *TEST_FLAGS, *flags)
+        self.lease = LEASE | {"name": "my-manager"} if implementation == MINI else LEASE
         self.log = folder / "controller-manager.log"
         self.processes = []
         self.companions = []
@@ -99,6 +101,8 @@ class Managers:
             command = [sys.executable, "-m", "kcm_lite.mini", *known]
         else:
             command = [sys.executable, "-m", "kcm_lite", "controller-manager", *self.flags]
+        if self.lease != LEASE:  # upstream's replicas too, so that a story can hand it over
+            command.append(f"--leader-elect-resource-name={self.lease['name']}")
         self.processes.append(process := self._spawn([*command, *flags], self.log))
         return process
 
@@ -130,15 +134,15 @@ class Managers:
     def restart(self, *flags, implementation=None):
         """Replace all replicas with a new one, without waiting for the lease to expire."""
         self.stop()
-        if self.api.get(**LEASE):
-            self.api.delete(**LEASE)
+        if self.api.get(**self.lease):
+            self.api.delete(**self.lease)
         process = self.start(*flags, implementation=implementation)
         self.wait_for_leader()
         return process
 
     def leader(self):
         """Return the identity that holds the lease, or an empty string."""
-        lease = self.api.get(**LEASE)
+        lease = self.api.get(**self.lease)
         return lease["spec"].get("holderIdentity", "") if lease else ""
 
     def wait_for_leader(self, other_than=""):

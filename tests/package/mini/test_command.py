@@ -23,7 +23,7 @@ from kcm_lite.mini.__main__ import main
 from kcm_lite.mini.controller import Controller
 from kcm_lite.mini.options import new_config
 from tests.fidelity.controllers.managers import write_certificates
-from tests.support.manifests import deployment
+from tests.support.manifests import deployment, manifest
 from tests.support.serveprocess import serve
 from tests.support.tools import ROOT
 
@@ -48,7 +48,7 @@ def fails(monkeypatch, capsys, caplog, in_tmp_path):
 
     def run(*flags, **options):
         monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)  # the tests may be in a pod
-        monkeypatch.setattr(sys, "argv", ["mini", *flags])
+        monkeypatch.setattr(sys, "argv", ["mini", "--leader-elect-resource-name=mine", *flags])
         monkeypatch.setattr("logging.basicConfig", lambda **_: None)
         try:
             status = main(**options)
@@ -246,14 +246,18 @@ def test_a_copy_rolls_a_deployment_out_and_back(cluster, tmp_path):
         assert "Traceback" not in wait_for("")
 
 
-def test_it_stands_by_while_the_servers_own_controllers_hold_the_lease(cluster, tmp_path):
+def test_it_stands_by_while_another_manager_holds_its_lease(cluster, tmp_path):
     config = yaml.safe_load((cluster.folder / "kubeconfig").read_bytes())
     user = config["users"][0]["user"]
     user |= {"client-certificate": "client.crt", "client-key": "client.key"}
     (folder := tmp_path / "elsewhere").mkdir()  # the paths are relative to the kubeconfig
     write_certificates(folder)
-    with running(tmp_path, edited(cluster, folder, user)) as (process, wait_for):
-        wait_for("Standing by, because kcm-lite-serve holds the Lease")
+    spec = {"holderIdentity": "another", "leaseDurationSeconds": 3600}
+    lease = manifest("coordination.k8s.io/v1", "Lease", "held", spec=spec)
+    cluster("kubectl create -n kube-system -f -", stdin=json.dumps(lease))
+    flags = edited(cluster, folder, user), "--leader-elect-resource-name=held"
+    with running(tmp_path, *flags) as (process, wait_for):
+        wait_for("Standing by, because another holds the Lease")
         process.terminate()
         assert process.wait(30) == 0
         assert "Caches" not in wait_for("")

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import logging
+import re
 import signal
 import sys
 import threading
@@ -17,6 +18,7 @@ from kcm_lite.mini.__main__ import main
 from kcm_lite.mini.client import UnknownKindError
 
 NOT_FOUND = {"status": "Failure", "reason": "NotFound"}
+OWN_LEASE = "--leader-elect-resource-name=mine"
 
 
 @pytest.fixture
@@ -31,7 +33,7 @@ def connection(monkeypatch, caplog):
     monkeypatch.setattr(connection_module, "pod_settings", lambda: {"server": connection.server})
     monkeypatch.setattr(connection_module, "connect", lambda path: connection)
     monkeypatch.setattr(logging, "basicConfig", lambda **_: None)
-    monkeypatch.setattr(sys, "argv", ["mini"])
+    monkeypatch.setattr(sys, "argv", ["mini", OWN_LEASE])
     caplog.set_level("INFO", log.name)  # this also restores the level afterward
     return connection
 
@@ -42,11 +44,41 @@ def test_it_connects_runs_and_exits_with_status_1_after_losing_the_lease(connect
     given, config = run.await_args.args
     assert given is connection and config.leader_elect
     assert connection.request.await_args_list[0].args == ("GET", "/api", None)
-    assert caplog.messages == [
-        "Connected to https://api.test",
-        "Note that this manager has no garbage collector",
-    ]
+    assert caplog.messages == ["Connected to https://api.test"]
     connection.session.close.assert_awaited_once()
+
+
+@pytest.mark.parametrize(
+    "flags",
+    [
+        [],
+        ["--kubeconfig=config"],
+        ["--leader-elect-resource-name=kube-controller-manager"],
+        ["--leader-elect-resource-namespace=default"],
+    ],
+)
+def test_the_clusters_own_lease_is_rejected_before_connecting(connection, capsys, flags):
+    sys.argv[1:] = flags
+    assert main(run=(run := AsyncMock())) == 2
+    assert not connection.request.called and not run.called
+    message = " ".join(capsys.readouterr().err.split())
+    assert re.search(
+        r"-replicaset,-deployment,-job at the front .* --controllers, and keep its entries "
+        r"\(or \* if it has none\)\. Then add --leader-elect-resource-name=my-manager",
+        message,
+    )
+
+
+def test_a_reader_can_choose_another_default_lease(connection, monkeypatch):
+    monkeypatch.setitem(leaderelection.LEASE, "name", "theirs")
+    sys.argv[1:] = []
+    assert main(run=AsyncMock()) == 1
+
+
+def test_without_leader_election_the_lease_does_not_matter(connection, caplog):
+    sys.argv[1:] = ["--leader-elect=false"]
+    assert main(run=AsyncMock()) == 1
+    assert caplog.messages[1:] == ["Note that this manager has no garbage collector"]
 
 
 def test_sigterm_looks_for_its_own_lease_to_release_and_exits_with_status_0(connection, caplog):
@@ -55,7 +87,6 @@ def test_sigterm_looks_for_its_own_lease_to_release_and_exits_with_status_0(conn
         signal.raise_signal(signal.SIGTERM)
         await asyncio.Event().wait()
 
-    sys.argv += ["--leader-elect-resource-name=mine"]
     assert main(run=run) == 0
     assert connection.request.await_args.args[1].endswith("/kube-system/leases/mine")
     assert caplog.messages == ["Connected to https://api.test"]
@@ -114,7 +145,7 @@ def test_an_exiting_manager_renews_the_lease_only_as_its_holder(connection, monk
 
 
 def test_ctrl_c_exits_with_status_130(connection):
-    def configure():
+    def configure(*flags):
         raise KeyboardInterrupt
 
     assert main(configure) == 130
@@ -155,7 +186,7 @@ def test_an_unsupported_setting_is_not_ignored(monkeypatch, tmp_path, capsys, ca
         "users": [{"name": "a", "user": {setting: "value"}}],
     }
     (tmp_path / "config").write_text(json.dumps(config))
-    monkeypatch.setattr(sys, "argv", ["mini", f"--kubeconfig={tmp_path / 'config'}"])
+    monkeypatch.setattr(sys, "argv", ["mini", OWN_LEASE, f"--kubeconfig={tmp_path / 'config'}"])
     monkeypatch.setattr(logging, "basicConfig", lambda **_: None)
     caplog.set_level("INFO", log.name)
     assert main() == 2
@@ -187,7 +218,7 @@ def test_a_thread_that_outlasts_the_wait_leaves_the_lease_to_expire(
     monkeypatch.setattr(leaderelection, "RETRY_PERIOD", 0)
     monkeypatch.setattr(leaderelection, "renew_if_held", renew)
     assert main(run=run) == 1
-    assert caplog.messages[2:] == [
+    assert caplog.messages[1:] == [
         "Waiting for a call in a thread to finish",
         "Renewing the Lease failed: no route",
         "A thread is still running, so the Lease is left to expire",

@@ -6,7 +6,7 @@ Under upstream's manager, these stories replace it with itself, which shows what
 import time
 
 from tests.fidelity.controllers.cluster import status_is
-from tests.fidelity.controllers.managers import LEASE, UPSTREAM
+from tests.fidelity.controllers.managers import UPSTREAM
 from tests.fidelity.controllers.story import story
 from tests.fidelity.controllers.workloads import (
     images,
@@ -139,7 +139,7 @@ def lease_of_upstream_expires(cluster):
     managers.wait_for_leader(other_than=previous)
     cluster.create(deployment(1))
     rolled_out(cluster, "Deployment", "web", 1)
-    return {"lease transitions": cluster.get(**LEASE)["spec"]["leaseTransitions"]}
+    return {"lease transitions": cluster.get(**managers.lease)["spec"]["leaseTransitions"]}
 
 
 @story("deployment-controller", "replicaset-controller", exclusive=True)
@@ -158,5 +158,5 @@ def failover(cluster):
     managers.kill(leader)
     managers.wait_for_leader(other_than=identity)
     rolled_out(cluster, "Deployment", "web", 4)
-    transitions = cluster.get(**LEASE)["spec"].get("leaseTransitions")
+    transitions = cluster.get(**managers.lease)["spec"].get("leaseTransitions")
     return pod_writes(cluster), revisions(cluster), {"lease transitions": transitions}
