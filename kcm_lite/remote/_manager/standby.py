@@ -62,11 +62,12 @@ async def find_conflict(
         say(f"waiting for the lease {name}, which {spec.holder_identity} holds")
     elif spec.holder_identity:
         say(f"checking whether {spec.holder_identity} is still renewing the lease {name}")
-    renewals, changed = 0, clock.time()
+    renewals = 0
+    changed = observed = clock.time()
     while holder := spec.holder_identity:
         duration = spec.lease_duration_seconds or 0
         # The holder's clock can differ from ours, so only a change of its renewTime has meaning.
-        expired = spec.renew_time is None or clock.time() - changed > duration
+        expired = spec.renew_time is None or observed - changed > duration
         # Without leader election, this process cannot be the standby of another kcm-lite either.
         if expired or (f"{MARKER}_" in holder and election.leader_elect):
             break
@@ -78,8 +79,9 @@ async def find_conflict(
         try:
             latest = await read_lease(client, election)
         except (StatusError, OSError):
-            continue
+            continue  # a Lease that we cannot read may still be renewed
+        observed = clock.time()
         if latest.renew_time != spec.renew_time:
-            renewals, changed = renewals + 1, clock.time()
+            renewals, changed = renewals + 1, observed
         spec = latest
     return ""

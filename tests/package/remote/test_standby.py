@@ -75,6 +75,19 @@ def test_a_lease_without_a_renew_time_has_expired(duration):
     assert holder.clock.time() == 0
 
 
+@pytest.mark.parametrize(("stops", "refused"), [(999, True), (0, False)])
+def test_a_lease_does_not_expire_while_it_cannot_be_read(stops, refused):
+    class Unreachable(Holder):
+        async def get(self, *key):
+            if self.clock.time() < 60:
+                raise ConnectionRefusedError
+            return await super().get(*key)
+
+    holder, election = Unreachable("node_1234", stops, 0), new_options().generic.leader_election
+    conflict = holder.clock.run(find_conflict(holder, election, holder.spec(), lambda line: None))
+    assert bool(conflict) == refused
+
+
 def test_a_manager_without_leader_election_says_why_it_waits():
     holder, election = Holder("node_1234", 0, -3600), new_options().generic.leader_election
     election.leader_elect, lines = False, []
