@@ -60,8 +60,8 @@ class IsolatedTest:
     def teardown_of(self, fixture: Any) -> AbstractContextManager[None]:
         """Return the isolation for the teardown of a fixture that stays cached after this test."""
         if isinstance(self._result, Served) and self._outlives_test(fixture):
-            return isolated_teardown(self._result.kubeconfig, self._ca_file)
-        return isolated_teardown()
+            return isolated_teardown(isolated(self._result.kubeconfig, ca_file=self._ca_file))
+        return isolated_teardown(isolated(None))
 
     @contextmanager
     def setting_up(self, fixture: Any, request: pytest.FixtureRequest) -> Iterator[None]:

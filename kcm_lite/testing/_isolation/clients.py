@@ -6,16 +6,17 @@ changing the environment is not enough.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
+from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import wraps
 from pathlib import Path
 from typing import Any
-
-import pytest
+from unittest.mock import patch
 
 from kcm_lite.client._kubeconfig import Access
-from kcm_lite.testing._isolation.network import check_url
+from kcm_lite.testing._isolation.network import Check, address_of
 
 MODULES = {
     f"{package}.{module}": module
@@ -35,24 +36,20 @@ _LOCATION = "KUBE_CONFIG_DEFAULT_LOCATION"
 
 
 @dataclass
-class ClientPatcher:
+class ClientGuard:
     """Patches the modules in `MODULES`. Names that a client version lacks are skipped.
 
     Attributes:
-        patch: Records the changes, so that they can be undone.
+        patches: Undoes the changes.
         kubeconfig: The file that clients load by default.
         own_kubeconfig: The file that clients would load if they were not patched.
-        access: The served cluster, if one is running.
-        ca_file: Its CA bundle.
-        on_use: Called when a kubeconfig is loaded, a client is created, or a request is sent.
+        check: Checks the address of each request.
     """
 
-    patch: pytest.MonkeyPatch
+    patches: ExitStack
     kubeconfig: str
     own_kubeconfig: str
-    access: Access | None
-    ca_file: Path
-    on_use: Callable[[], None]
+    check: Check
 
     def __call__(self, module: Any) -> None:
         """Patch one module."""
@@ -62,22 +59,72 @@ class ClientPatcher:
             case "config.kube_config":
                 self._set_location(module)
                 self._intercept(module.KubeConfigLoader, "__init__")
-            case "client.configuration":
-                default = self._configuration(module.Configuration)
-                self.patch.setattr(module.Configuration, "_default", default, raising=False)
-            case "client.api_client":
-                self.patch.setattr(module.ApiClient, "_default", None, raising=False)
             case "client.rest":
                 self._intercept(module.RESTClientObject, "__init__")
                 self._intercept(module.RESTClientObject, "request", url_index=2)
             case "stream.ws_client":  # exec, attach and port forwarding bypass client.rest
                 self._intercept(module, "get_websocket_url", url_index=0)
 
+    def _set(self, owner: Any, name: str, value: Any) -> None:
+        self.patches.enter_context(patch.object(owner, name, value, create=True))
+
     def _set_location(self, module: Any) -> None:
         if getattr(module, _LOCATION, None) == self.kubeconfig:
             # It was imported during the test, and must not keep our path afterwards.
             setattr(module, _LOCATION, self.own_kubeconfig)
-        self.patch.setattr(module, _LOCATION, self.kubeconfig, raising=False)
+        self._set(module, _LOCATION, self._location())
+
+    def _location(self) -> str:
+        return os.environ.get("KUBECONFIG") or self.kubeconfig  # the test may have set it
+
+    def _used(self) -> None:
+        """Observe that a kubeconfig is loaded, a client is created, or a request is sent."""
+
+    def _intercept(self, owner: Any, name: str, url_index: int | None = None) -> None:
+        """Report calls of a function, and check its ``url`` argument if it has one."""
+        original = getattr(owner, name, None)
+        if original is None:
+            return
+
+        @wraps(original)
+        def intercepted(*args: Any, **kwargs: Any) -> Any:
+            self._used()
+            if url_index is not None:
+                self.check(*address_of(kwargs["url"] if "url" in kwargs else args[url_index]))
+            return original(*args, **kwargs)
+
+        self._set(owner, name, intercepted)
+
+
+@dataclass
+class ClientPatcher(ClientGuard):
+    """Also makes the served cluster the clients' default.
+
+    Attributes:
+        access: The served cluster, if one is running.
+        ca_file: Its CA bundle.
+        on_use: Called when a kubeconfig is loaded, a client is created, or a request is sent.
+    """
+
+    access: Access | None
+    ca_file: Path
+    on_use: Callable[[], None]
+
+    def __call__(self, module: Any) -> None:
+        """Patch one module."""
+        super().__call__(module)
+        match MODULES[module.__name__]:
+            case "client.configuration":
+                default = self._configuration(module.Configuration)
+                self._set(module.Configuration, "_default", default)
+            case "client.api_client":
+                self._set(module.ApiClient, "_default", None)
+
+    def _location(self) -> str:
+        return self.kubeconfig
+
+    def _used(self) -> None:
+        self.on_use()
 
     def _configuration(self, cls: type) -> Any:
         """Build what ``load_kube_config`` would, which is a coroutine in the asyncio clients."""
@@ -90,18 +137,3 @@ class ClientPatcher:
         keys = ("authorization", "BearerToken")  # which one is read depends on the version
         configuration.api_key = dict.fromkeys(keys, f"Bearer {self.access.token}")
         return configuration
-
-    def _intercept(self, owner: Any, name: str, url_index: int | None = None) -> None:
-        """Report calls of a function, and check its ``url`` argument if it has one."""
-        original = getattr(owner, name, None)
-        if original is None:
-            return
-
-        @wraps(original)
-        def intercepted(*args: Any, **kwargs: Any) -> Any:
-            self.on_use()
-            if url_index is not None:
-                check_url(kwargs["url"] if "url" in kwargs else args[url_index])
-            return original(*args, **kwargs)
-
-        self.patch.setattr(owner, name, intercepted)

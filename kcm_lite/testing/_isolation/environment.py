@@ -5,29 +5,24 @@ If no cluster is being served, the clients cannot reach any cluster.
 
 from __future__ import annotations
 
+import json
 import os
 import tempfile
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from pathlib import Path
 
-import pytest
-
 from kcm_lite.client._kubeconfig import read_access
-from kcm_lite.testing._isolation.clients import MODULES, ClientPatcher
+from kcm_lite.testing._isolation.clients import MODULES, ClientGuard, ClientPatcher
 from kcm_lite.testing._isolation.imports import when_imported
-from kcm_lite.testing._isolation.network import block_configured_servers, cluster_variables
+from kcm_lite.testing._isolation.network import (
+    block_configured_servers,
+    cluster_variables,
+    rejecting_own_clusters,
+    require_served,
+)
 
-# Invalid on purpose: with a missing or empty kubeconfig, kubectl connects to localhost:8080.
-# Go clients quote the kind in their error, and Python clients the context.
-_NO_CLUSTER = """\
-apiVersion: v1
-kind: TheKcmServedClusterIsNotRunning
-current-context: the-kcm_served-cluster-is-not-running
-clusters: []
-contexts: []
-users: []
-"""
+_NOT_RUNNING = "The kcm_served cluster is not running."
 
 _our_kubeconfigs: set[str] = set()
 
@@ -50,40 +45,64 @@ def isolated(
         on_use: Called whenever the official Python client is used.
         ca_file: Where to write the CA bundle, if clients need it after the block.
     """
-    saved = cluster_variables()
-    own = saved.get("KUBECONFIG", os.path.expanduser("~/.kube/config"))
-    with (
-        tempfile.TemporaryDirectory(prefix="kcm-lite-") as directory,
-        pytest.MonkeyPatch.context() as patch,
-    ):
+    with tempfile.TemporaryDirectory(prefix="kcm-lite-") as directory, ExitStack() as patches:
         ca_file, access = ca_file or Path(directory, "ca.crt"), None
         if kubeconfig is None:
-            kubeconfig = Path(directory, "kubeconfig")
-            kubeconfig.write_text(_NO_CLUSTER, encoding="utf-8")
+            kubeconfig = _write_unusable_kubeconfig(directory, _NOT_RUNNING)
         else:
             access = read_access(kubeconfig)
             if not ca_file.exists():  # a client in another thread may be reading it
                 ca_file.write_bytes(access.authority)
-        _our_kubeconfigs.add(path := str(kubeconfig))
-        block_configured_servers(patch)
-        set_cluster_variables({"KUBECONFIG": path})
-        try:
-            with when_imported(MODULES, ClientPatcher(patch, path, own, access, ca_file, on_use)):
-                yield
-        finally:
-            set_cluster_variables(saved)
+        paths = str(kubeconfig), _own_kubeconfig()
+        _confine(ClientPatcher(patches, *paths, require_served, access, ca_file, on_use))
+        yield
 
 
 @contextmanager
-def isolated_teardown(
-    kubeconfig: Path | None = None, ca_file: Path | None = None
-) -> Iterator[None]:
-    """Isolate the teardown of a fixture that outlives its test. See `isolated`.
+def without_cluster(reason: str) -> Iterator[None]:
+    """Give clients a kubeconfig without a cluster until the block ends.
+
+    Unlike with `isolated`, the block can choose any cluster by setting ``KUBECONFIG``.
+
+    Args:
+        reason: The sentences that a client's error quotes.
+    """
+    with tempfile.TemporaryDirectory(prefix="kcm-lite-") as directory, ExitStack() as patches:
+        paths = str(_write_unusable_kubeconfig(directory, reason)), _own_kubeconfig()
+        _confine(ClientGuard(patches, *paths, rejecting_own_clusters(reason)))
+        yield
+
+
+def _own_kubeconfig() -> str:
+    return os.environ.get("KUBECONFIG", os.path.expanduser("~/.kube/config"))
+
+
+def _write_unusable_kubeconfig(directory: str, reason: str) -> Path:
+    # Invalid on purpose: with a missing or empty kubeconfig, kubectl connects to localhost:8080.
+    # Go clients quote the kind in their error, and Python clients the context.
+    config = {"apiVersion": "v1", "kind": reason, "current-context": reason}
+    path = Path(directory, "kubeconfig")
+    path.write_text(json.dumps(config | {"clusters": [], "contexts": [], "users": []}), "utf-8")
+    return path
+
+
+def _confine(guard: ClientGuard) -> None:
+    """Point all clients to the guard's kubeconfig, until its patches are undone."""
+    _our_kubeconfigs.add(guard.kubeconfig)
+    block_configured_servers(guard.patches, guard.check)
+    guard.patches.callback(set_cluster_variables, cluster_variables())
+    set_cluster_variables({"KUBECONFIG": guard.kubeconfig})
+    guard.patches.enter_context(when_imported(MODULES, guard))
+
+
+@contextmanager
+def isolated_teardown(isolation: AbstractContextManager[None]) -> Iterator[None]:
+    """Apply `isolated` or `without_cluster` to the teardown of a fixture that outlives its test.
 
     Its changes to the environment are kept, because they usually undo those of its setup.
     """
     saved = cluster_variables()
-    with isolated(kubeconfig, ca_file=ca_file):
+    with isolation:
         # Emptied instead of removed, so that the fixture can still delete them.
         os.environ.update(dict.fromkeys(saved.keys() - {"KUBECONFIG"}, ""))
         yield

@@ -5,15 +5,17 @@ from __future__ import annotations
 import os
 import re
 import socket
-from contextlib import suppress
+from collections.abc import Callable, Iterable
+from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
+from unittest.mock import patch
 from urllib.parse import urlsplit
 
 from kcm_lite.testing._server.process import served_ports
 
-if TYPE_CHECKING:  # the search for crash bugs works without pytest
-    import pytest
+Check = Callable[[str, int], None]
+"""Raises an error if a client must not reach a host and port: no OSError, which it would retry."""
 
 _Address = tuple[str, int]
 _VARIABLES = (
@@ -29,13 +31,34 @@ def cluster_variables() -> dict[str, str]:
     return {k: v for k, v in os.environ.items() if k in _VARIABLES or k.startswith("HELM_KUBE")}
 
 
-def check_url(url: str) -> None:
-    """Raise `RuntimeError` unless the URL belongs to a running served cluster."""
-    _check(*_address(url))
+def require_served(host: str, port: int) -> None:
+    """Raise `RuntimeError` unless the address belongs to a running served cluster."""
+    if not _is_served(host, port):
+        raise RuntimeError(
+            f"kcm_served blocked a request to {host}:{port}, which is not a running served "
+            "cluster. Create the client in the test, or in a fixture that requests kcm_served, "
+            "from the default kubeconfig."
+        )
 
 
-def block_configured_servers(patch: pytest.MonkeyPatch) -> None:
-    """Block new connections to the API servers that are configured in the current environment.
+def rejecting_own_clusters(reason: str) -> Check:
+    """Return a check that rejects the API servers that are configured in the current environment.
+
+    It accepts one of them again if the caller puts it into ``KUBECONFIG``.
+    """
+    own = _configured_servers()
+
+    def check(host: str, port: int) -> None:
+        if (host, port) not in own or _is_served(host, port):
+            return
+        if (host, port) not in _servers_in(os.environ.get("KUBECONFIG", "").split(os.pathsep)):
+            raise RuntimeError(f"kcm-lite blocked a request to {host}:{port}. {reason}")
+
+    return check
+
+
+def block_configured_servers(patches: ExitStack, check_server: Check) -> None:
+    """Check new connections to the API servers that are configured in the current environment.
 
     This covers the client libraries that we do not patch. Other connections are left alone.
     """
@@ -45,7 +68,7 @@ def block_configured_servers(patch: pytest.MonkeyPatch) -> None:
     def check(host: Any, port: Any) -> None:
         address = (host.decode() if isinstance(host, bytes) else host, port)
         if address in servers:
-            _check(*address)
+            check_server(*address)
 
     def checked_getaddrinfo(host: Any, port: Any, *args: Any, **kwargs: Any) -> Any:
         check(host, port)
@@ -56,21 +79,16 @@ def block_configured_servers(patch: pytest.MonkeyPatch) -> None:
             check(*address[:2])
         connect(self, address)
 
-    patch.setattr(socket, "getaddrinfo", checked_getaddrinfo)
-    patch.setattr(socket.socket, "connect", checked_connect)
+    patches.enter_context(patch.object(socket, "getaddrinfo", checked_getaddrinfo))
+    patches.enter_context(patch.object(socket.socket, "connect", checked_connect))
 
 
-def _check(host: str, port: int) -> None:
-    if host not in ("127.0.0.1", "localhost") or port not in served_ports:
-        # Not an OSError, which clients would retry.
-        raise RuntimeError(
-            f"kcm_served blocked a request to {host}:{port}, which is not a running served "
-            "cluster. Create the client in the test, or in a fixture that requests kcm_served, "
-            "from the default kubeconfig."
-        )
+def _is_served(host: str, port: int) -> bool:
+    return host in ("127.0.0.1", "localhost") and port in served_ports
 
 
-def _address(url: str) -> _Address:
+def address_of(url: str) -> _Address:
+    """Return the host and the port of a URL."""
     parts = urlsplit(url if "://" in url else f"http://{url}")
     return parts.hostname or "", parts.port or (443 if parts.scheme in ("https", "wss") else 80)
 
@@ -80,14 +98,24 @@ def _configured_servers() -> set[_Address]:
     if host := os.environ.get("KUBERNETES_SERVICE_HOST"):
         port = os.environ.get("KUBERNETES_SERVICE_PORT", "")
         urls.append(f"https://[{host}]:{port}" if ":" in host else f"https://{host}:{port}")
-    for name in (*os.environ.get("KUBECONFIG", "").split(os.pathsep), "~/.kube/config"):
+    kubeconfigs = (*os.environ.get("KUBECONFIG", "").split(os.pathsep), "~/.kube/config")
+    return _addresses(urls) | _servers_in(kubeconfigs)
+
+
+def _servers_in(kubeconfigs: Iterable[str]) -> set[_Address]:
+    urls = []
+    for name in kubeconfigs:
         path = Path(os.path.expanduser(name))
         with suppress(OSError):
             # No YAML parser: a kubeconfig that ours rejects may still work with other clients.
             text = path.read_text("utf-8", "replace") if path.is_file() else ""
             urls += re.findall(r"""\bserver["']?:\s*["']?([^\s"',}]+)""", text)
+    return _addresses(urls)
+
+
+def _addresses(urls: Iterable[str]) -> set[_Address]:
     servers = set()
     for url in urls:
         with suppress(ValueError):
-            servers.add(_address(url))
+            servers.add(address_of(url))
     return servers

@@ -23,6 +23,7 @@ from kcm_lite.sim.input.durations import START
 from kcm_lite.testing._search import report
 from kcm_lite.testing._search.faults import Fault, alternate
 from kcm_lite.testing._search.fields import Ignored
+from kcm_lite.testing._search.isolation import isolated_steps
 from kcm_lite.testing._search.runs import Run, VirtualRun
 from kcm_lite.testing._search.search import Inconclusive, Map, Outcome, Search
 from kcm_lite.testing._search.workload import Limits, OutOfTime, Step
@@ -55,7 +56,8 @@ def assert_fault_tolerant(
     operator's writes, status 500 for each of them, an outage during each step, and each of its
     watches dropped, expired, lagging or stale. Each crash and each stale cache is also combined
     with each later step. Every run has a new cluster, and must reach the same state after each
-    step.
+    step. During the search, this process has a kubeconfig without a cluster, so kubectl in a step
+    fails instead of reaching your own cluster.
 
     Args:
         operator: A command as a list, which runs in real time with ``KUBECONFIG`` set. Or, in
@@ -127,7 +129,7 @@ def assert_fault_tolerant(
     # On a busy machine, a short search in virtual time must not add lines to a notebook's output.
     progress, unfinished = _Progress(time.process_time if virtual else time.monotonic), ""
     try:
-        with _workers(parallel, limits.cancelled) as run_all:
+        with isolated_steps(), _workers(parallel, limits.cancelled) as run_all:
             progress.show("recording two runs without faults")
             search = Search(new_run, *steps, ignored, limits, run_all)
             outcomes = {fault: Outcome() for fault in _selected(search.faults, names)}

@@ -134,7 +134,7 @@ def test_kubectl_in_fixtures(run):
     def wide():
         assert "node-1" in kubectl().stdout
         yield
-        assert "TheKcmServedClusterIsNotRunning" in kubectl().stderr
+        assert "The kcm_served cluster is not running" in kubectl().stderr
 
     @pytest.fixture(scope="session", autouse=True)
     def own_cluster():
@@ -191,3 +191,135 @@ def test_fixtures_that_prepare_or_replace_the_cluster(run):
             assert "KUBECONFIG" not in os.environ
     """
     assert run(source) == 0
+
+
+def test_the_marker_without_the_fixture_gives_no_cluster(run):
+    require("kubectl")
+    source = """
+    from kubernetes import config
+
+    pytestmark = pytest.mark.kcm_served(speed=10)
+    config.load_kube_config()
+
+    def assert_no_cluster():
+        error = kubectl().stderr
+        assert "kcm_served fixture" in error and "kcm_real_cluster marker" in error
+
+    @pytest.fixture(scope="module")
+    def wide():
+        assert_no_cluster()
+        yield
+        assert_no_cluster()
+
+    @pytest.fixture
+    def unsets(monkeypatch):
+        monkeypatch.delenv("KUBECONFIG")
+        yield
+        assert_no_cluster()
+
+    @pytest.fixture
+    def earlier():
+        yield
+        assert "node-1" in kubectl().stdout
+
+    @pytest.fixture(scope="module")
+    def needs_a_cluster():
+        kubectl().check_returncode()
+
+    def test_without_fixtures():
+        assert_no_cluster()
+        for use in (nodes, config.load_kube_config):
+            with pytest.raises(Exception, match="kcm_real_cluster"):
+                use()
+
+    def test_with_fixtures(wide, unsets, kcm_cluster):
+        assert_no_cluster()
+
+    def test_late(earlier, request):
+        assert_no_cluster()
+        request.getfixturevalue("kcm_served")
+        assert nodes() == SERVED
+
+    def test_forgot(request):
+        with pytest.raises(subprocess.CalledProcessError):
+            request.getfixturevalue("needs_a_cluster")
+
+    def test_remembered(needs_a_cluster, kcm_served):
+        pass
+
+    @pytest.mark.kcm_real_cluster
+    def test_real():
+        assert "KUBECONFIG" not in os.environ and nodes() == DECOY
+    """
+    assert run(source) == 1
+
+
+@pytest.mark.parametrize("first", ["marked", "lambda test: test"], ids=["marked", "unmarked"])
+def test_a_fixture_of_a_marked_test_can_choose_its_cluster(run, first):
+    source = f"""
+    import shutil
+
+    marked, setups = pytest.mark.kcm_served, []
+
+    class TestChosen:
+        @pytest.fixture(scope="class", autouse=True)
+        def chosen(self):
+            setups.append(shutil.copy(os.path.expanduser("~/.kube/config"), "chosen"))
+            with pytest.MonkeyPatch.context() as patch:
+                patch.setenv("KUBECONFIG", "chosen")
+                from kubernetes import config
+                config.load_kube_config()
+                yield
+                assert os.environ["KUBECONFIG"] == "chosen"
+
+        @({first})
+        def test_first(self):
+            assert os.environ["KUBECONFIG"] == "chosen" and nodes() == DECOY
+
+        def test_unmarked(self):
+            assert os.environ["KUBECONFIG"] == "chosen"
+
+        @marked
+        def test_cached(self):
+            assert os.environ["KUBECONFIG"] == "chosen" and nodes() == DECOY and len(setups) == 1
+
+    def test_after():
+        assert "KUBECONFIG" not in os.environ and "HELM_KUBEAPISERVER" in os.environ
+    """
+    assert run(source) == 2
+
+
+def test_the_steps_of_a_search_have_no_cluster(run):
+    require("kubectl")
+    source = """
+    from concurrent.futures import ThreadPoolExecutor
+    from threading import Event
+    from kubernetes import config
+    from kcm_lite.testing import assert_fault_tolerant
+
+    config.load_kube_config()
+
+    def step(cluster):
+        assert "Use the Cluster that the step receives" in kubectl().stderr
+        with pytest.raises(RuntimeError, match="assert_fault_tolerant"):
+            nodes()
+        raise ZeroDivisionError
+
+    def search(*setup):
+        with pytest.raises(ZeroDivisionError):
+            assert_fault_tolerant("replicaset", [], setup=setup)
+
+    def test_it():
+        before = dict(os.environ)
+        search(step)
+        assert dict(os.environ) == before and nodes() == DECOY
+
+    def test_a_search_outlasts_one_that_began_earlier():
+        before, first_began, second_began = dict(os.environ), Event(), Event()
+        with ThreadPoolExecutor(1) as pool:
+            first = pool.submit(search, lambda _: (first_began.set(), second_began.wait()), step)
+            first_began.wait()
+            search(lambda _: (second_began.set(), first.result()), step)
+        assert dict(os.environ) == before
+    """
+    assert run(source) == 1

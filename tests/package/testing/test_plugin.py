@@ -93,11 +93,12 @@ pytest.hookimpl = old
 def test_an_old_version_fails_only_the_tests_that_request_a_fixture(tmp_path, old):
     fixtures = ["tmp_path", "kcm_cluster", "kcm_faults", "kcm_served", "kcm_namespace"]
     tests = (f"def test_{name}({name}): pass\n" for name in fixtures)
-    (tmp_path / "test_it.py").write_text("".join(tests))
+    marked = "import pytest\n@pytest.mark.kcm_served\ndef test_marked(): pass\n"
+    (tmp_path / "test_it.py").write_text(marked + "".join(tests))
     (tmp_path / "old.py").write_text(OLD_VERSIONS[old])
     _, output = run_pytest(tmp_path, "-Werror", "-rN", PYTEST_ADDOPTS="-p old")
-    assert "1 passed, 4 errors" in output
-    assert len(re.findall(r"(?m)^E .*require pytest>=7 and pluggy>=1", output)) == 4
+    assert "1 passed, 5 errors" in output
+    assert len(re.findall(r"(?m)^E .*require pytest>=7 and pluggy>=1", output)) == 5
 
 
 def test_an_unrelated_run_passes_without_dependencies_and_with_warnings_as_errors(tmp_path):
