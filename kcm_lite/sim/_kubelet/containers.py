@@ -13,7 +13,7 @@ from kcm_lite.api.meta import replace
 from kcm_lite.sim._kubelet.shell.assumed import assumed_result
 from kcm_lite.sim._kubelet.shell.commands import Result, interpret, script_of
 from kcm_lite.sim._kubelet.shell.expansion import expand_references, variables_of
-from kcm_lite.sim._kubelet.shell.mistakes import Verdict, is_command_line, verdict_of
+from kcm_lite.sim._kubelet.shell.mistakes import Verdict, is_builtin, is_command_line, verdict_of
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
 SIDECAR_NAME = re.compile(
@@ -73,10 +73,13 @@ def _shares_processes(spec: PodSpec) -> bool:
     return bool(spec.extra.get("shareProcessNamespace") or spec.extra.get("hostPID"))
 
 
-def unsplit_program(container: Container, argv: Sequence[str] | None) -> str:
-    """Return the program of a container's command, probe or hook if it is a whole command line."""
+def missing_program(container: Container, argv: Sequence[str] | None) -> str:
+    """Return the program of a container's command, probe or hook if no image has it.
+
+    That is a whole command line, or a shell builtin.
+    """
     program = "".join(expand_references((argv or ())[:1], variables_of(container, "")) or ())
-    if not is_command_line(program):
+    if not (is_command_line(program) or is_builtin(program)):
         return ""
     # A volume on the PATH may well have a program with an unusual name.
     env, mounts = (container.extra.get(field) or () for field in ("env", "volumeMounts"))

@@ -15,6 +15,7 @@ from functools import lru_cache, partial
 from math import inf
 from typing import NamedTuple
 
+from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.core import (
     Container,
     ContainerState,
@@ -37,6 +38,7 @@ from kcm_lite.sim._kubelet.containers import (
     init_exit_of,
     is_scripted,
     is_sidecar,
+    missing_program,
     post_start_result,
     stop_of,
     stop_without_handler,
@@ -494,7 +496,11 @@ class PodRuntime:
     def _startup_kill(self, run: ContainerRun) -> probes.ProbeKill | None:
         """Return the probe that kills a starting container. One that cannot run has no result."""
         kill = probes.startup_kill(run.spec, self.behaviour.ready_after)
-        return None if kill is None or run.has("startup", kill.probe) else kill
+        if kill is None or run.has("startup", kill.probe):
+            return None
+        # Only the first defect is recorded, which can be that of the readiness probe.
+        command = value_at(probes.probe_of(run.spec, kill.probe), "exec.command")
+        return None if run.defect and missing_program(run.spec, command) else kill
 
     def _run(self, run: ContainerRun, stamp: datetime) -> None:
         """Put a container into the running state, and plan the steps of this run."""

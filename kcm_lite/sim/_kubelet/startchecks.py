@@ -20,10 +20,11 @@ from kcm_lite.api.core import Container, PersistentVolumeClaim, Pod, PodSpec
 from kcm_lite.api.golang import quote
 from kcm_lite.apiserver._plugins.podsecuritystandards import SAFE_SYSCTLS
 from kcm_lite.sim._kubelet.config import Reference
-from kcm_lite.sim._kubelet.containers import post_start_result, runs_own_command, unsplit_program
+from kcm_lite.sim._kubelet.containers import missing_program, post_start_result, runs_own_command
 from kcm_lite.sim._kubelet.mountchecks import mount_error
 from kcm_lite.sim._kubelet.probes import probe_of
 from kcm_lite.sim._kubelet.shell.expansion import REFERENCE, expand_references, variables_of
+from kcm_lite.sim._kubelet.shell.mistakes import is_builtin
 from kcm_lite.sim._storage.mounts import used_volumes
 from kcm_lite.sim.nodes.profile import Behaviour
 
@@ -90,8 +91,8 @@ def _first_defect(
         probe = probe_of(container, kind)
         if port := _unknown_port(probe, container):
             error, why = f"strconv.Atoi: parsing {quote(port)}: invalid syntax", _uses(port)
-        elif program := unsplit_program(container, value_at(probe, "exec.command")):
-            error, why = _not_found(program), _unsplit(program)
+        elif program := missing_program(container, value_at(probe, "exec.command")):
+            error, why = _not_found(program), _looks_for(program)
         else:
             continue
         message = f"{kind.capitalize()} probe errored and resulted in unknown state: {error}"
@@ -111,9 +112,9 @@ def start_error(
         return Defect(
             START_ERROR, f"{prefix}: {why.partition(';')[0]}", f"in container {name}, {why}"
         )
-    program = unsplit_program(container, container.extra.get("command"))
+    program = missing_program(container, container.extra.get("command"))
     if program and runs_own_command(container, behaviour, spec):
-        cause = f"container {name} {_unsplit(program)}"
+        cause = f"container {name} {_looks_for(program)}"
         return Defect(START_ERROR, f"{prefix}: {_not_found(program)}", cause)
     return None
 
@@ -122,8 +123,10 @@ def _not_found(program: str) -> str:
     return f"exec: {quote(program)}: executable file not found"
 
 
-def _unsplit(program: str) -> str:
+def _looks_for(program: str) -> str:
     shown = quote(program if len(program) <= 60 else f"{program[:57]}...")
+    if is_builtin(program):
+        return f'looks for a program named {shown}, which is a shell builtin; run it with "sh -c"'
     return f"looks for a program named {shown}; make each word of the command a separate list item"
 
 
@@ -191,8 +194,8 @@ def _hook_error(container: Container) -> str:
         return "uses tcpSocket, which hooks do not support"
     if port := _unknown_port(hook, container):
         return _uses(port)
-    if program := unsplit_program(container, value_at(hook, "exec.command")):
-        return _unsplit(program)
+    if program := missing_program(container, value_at(hook, "exec.command")):
+        return _looks_for(program)
     result = post_start_result(container)
     return "runs a command that always fails" if result and result.code else ""
 

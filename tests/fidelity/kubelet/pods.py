@@ -137,6 +137,24 @@ PODS = {
     "space-on-the-path": mounting(
         ("spaced", "/opt"), command=["my app"], env=[{"name": "PATH", "value": "/opt:/bin"}]
     ),
+    # ---- a shell builtin without a shell
+    "builtin-exit": once(["exit", "0"]),
+    "builtin-source": pod(["source", "/env"]),
+    "builtin-dot": once([".", "/env"]),
+    "builtin-colon": once([":"]),
+    "builtin-cd": once(["cd", "/tmp", "&&", "true"]),
+    "builtin-exec": once(["exec", "true"]),
+    "builtin-with-a-path": once(["/bin/exit", "0"]),
+    "builtin-init": with_init(["exit", "0"]),
+    "builtin-post-start": hooked(["exit", "0"]),
+    "builtin-readiness": probed("readiness", ["exit", "0"]),
+    "builtin-startup": probed("startup", ["exit", "0"]),
+    "builtin-liveness": probed("liveness", ["exit", "1"]),
+    "builtin-in-two-probes": pod(
+        readinessProbe={"exec": {"command": ["exit", "0"]}, "periodSeconds": 2},
+        livenessProbe={"exec": {"command": ["exit", "1"]}, "periodSeconds": 2},
+    ),
+    "builtin-that-is-a-program": once(["test", "1", "-eq", "1"]),
     # ---- a shell that has nothing to do
     "script-split-into-words": pod(["sh", "-c", "sleep", "3600"]),
     "tail-split-into-words": pod(["sh", "-c", "tail", "-f", "/dev/null"]),

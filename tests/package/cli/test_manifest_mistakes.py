@@ -22,6 +22,10 @@ def running(workload, name):
     [
         ("one-word-command", "a separate list item"),
         ("one-word-init", "a separate list item"),
+        ("builtin-source", "is a shell builtin"),
+        ("builtin-init", "is a shell builtin"),
+        ("builtin-startup", "is a shell builtin"),
+        ("builtin-in-two-probes", "is a shell builtin"),
         ("one-word-post-start", "a separate list item"),
         ("one-word-readiness", "a separate list item"),
         ("script-split-into-words", "put its arguments in the same item"),

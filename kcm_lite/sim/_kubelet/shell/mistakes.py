@@ -27,6 +27,17 @@ _COMMAND_LINE = re.compile(
     | ^(/usr(/local)?)?/s?bin/[^/\s]+\s[^/]*$""",
     re.VERBOSE,
 )
+_BUILTIN = re.compile(
+    r"""[.:] | alias | break | builtin | cd | continue | declare | eval | exec | exit | export | let
+    | local | logout | popd | pushd | readonly | return | set | shift | shopt | source | times
+    | trap | typeset | ulimit | umask | unalias | unset""",
+    re.VERBOSE,
+)
+"""Matches the builtins that act on the shell itself, which no program can do.
+
+Red Hat's images have scripts for a few, such as ``cd``, but those cannot have the intended effect.
+Builtins such as ``echo`` and ``test`` are programs too, and an image may have its own ``wait``.
+"""
 _CAN_END_SHELL = re.compile(
     r"""\b(break|exit|return|logout|exec|eval|source|trap|alias|shift|shopt|readonly
     |p?kill|killall5?|reboot|halt|poweroff)\b | \$\{[^}]*\?
@@ -57,6 +68,11 @@ def is_command_line(program: str) -> bool:
     if first == program or "\\" in first or "$(" in first:  # a Windows path, or an unknown value
         return False
     return len(program) <= MAX_LENGTH and _COMMAND_LINE.search(program) is not None
+
+
+def is_builtin(program: str) -> bool:
+    """Return whether the name of a program is really a command that only a shell has."""
+    return _BUILTIN.fullmatch(program_of([program])) is not None
 
 
 def verdict_of(argv: Sequence[str], variables: Variables, *, has_input: bool) -> Verdict | None:
