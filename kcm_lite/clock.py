@@ -113,13 +113,25 @@ class Driven(Loop):
         super().__init__(start)
         self._limit_ns, self._limit_steps = round(limit_seconds * SECOND), limit_steps
 
+    def _reject_if_interrupted(self) -> None:
+        if self._interrupt is not None:
+            raise RuntimeError(
+                f"this simulation cannot continue after the KeyboardInterrupt at t={self.time():g} "
+                "s; create a new cluster"
+            )
+
     def _advance(self, end: int, *, settle: bool = False) -> bool:
+        self._reject_if_interrupted()
         if end < self._ns:
             raise ValueError(
                 f"t={end / SECOND} s is in the past; the clock is at t={self.time()} s"
             )
-        with entered(self):
-            return spin(self, end, self._allowance, settle=settle)
+        try:
+            with entered(self):
+                return spin(self, end, self._allowance, settle=settle)
+        except KeyboardInterrupt as interrupt:
+            self._interrupt = interrupt
+            raise
 
     def _allowance(self) -> Iterator[None]:
         return chain(repeat(None, self._limit_steps), _accuse(self, self._limit_steps))
@@ -153,6 +165,9 @@ def _leave(task: asyncio.Task[Any]) -> None:
 
 def _run(clock: VirtualClock, coro: Coroutine[Any, Any, T]) -> T:
     """Implement ``VirtualClock.run``."""
+    if clock._interrupt is not None:
+        coro.close()  # otherwise, Python warns that it was never awaited
+        clock._reject_if_interrupted()
     main: asyncio.Task[T] = clock.create_task(coro, name="main")
     main.add_done_callback(_leave)
     end = clock._ns + clock._limit_ns
@@ -204,9 +219,24 @@ class VirtualClock(Driven):
             try:
                 for task in self._tasks:
                     task.cancel()
-                spin(self, self._ns, self._allowance)
+                self._clean_up()
             finally:
                 self._closed = True
+
+    def _clean_up(self) -> None:
+        """Run what is due now. After an interrupt, ignore the errors that it has left behind."""
+        steps = self._allowance()
+        while True:
+            try:
+                spin(self, self._ns, lambda: steps)
+            except RunLimit:
+                raise
+            except BaseException as error:
+                is_new = isinstance(error, KeyboardInterrupt) and error is not self._interrupt
+                if self._interrupt is None or is_new:
+                    raise
+            else:
+                return
 
 
 def _ended(clock: RealClock, task: asyncio.Task[Any]) -> None:

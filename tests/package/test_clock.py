@@ -599,7 +599,11 @@ class TestCrash:
         with pytest.raises(stop):
             clock.run(wait_for_ever())
         assert isinstance(task.exception(), stop)
-        clock.run_for(1)
+        if stop is SystemExit:
+            clock.run_for(1)
+        else:
+            with pytest.raises(RuntimeError, match="KeyboardInterrupt at t=1 s"):
+                clock.run_for(1)
 
     def test_an_error_in_a_callback_leaves_the_run(self, clock: VirtualClock) -> None:
         seen: list[str] = []

@@ -73,6 +73,7 @@ def wait(
     cluster: Cluster, ref: str, condition: Condition, timeout: Duration | None, namespace: str
 ) -> float:
     """Implement `Cluster.wait`."""
+    cluster.clock._reject_if_interrupted()
     target, obj = look_up(cluster, ref, namespace)
     goal = Goal(cluster, target[0], obj, condition)
     if obj is None and (goal.is_deletion or not _may_be_created(cluster, target)):
