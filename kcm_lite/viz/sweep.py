@@ -13,8 +13,10 @@ per core. A small grid therefore never waits for a pool, and a large one is dela
 second. The constants `LOOK`, `LEAST` and `WORTH` determine when the pool is started.
 
 Worker processes must be able to import the function. A function defined in a notebook is available
-only to forked workers (on Linux). If workers cannot load the function or cannot be started, as in a
-browser, the sweep continues in the current process and issues a warning.
+only to forked workers (on Linux), and so are your edits to exported cells and the package from
+``load_package``. If workers lack any of these or cannot be started, as in a browser, the sweep
+continues in the current process and issues a warning. It does the same if the workers of your own
+executor lack your edits or your package.
 
 The function's result must depend only on its arguments. If it needs random numbers, pass a seed in
 the grid and create the generator inside the function.
@@ -49,6 +51,7 @@ Point = Mapping[str, Any]
 Grid = Mapping[str, Any] | Iterable[Point]
 
 _CGROUP = Path("/sys/fs/cgroup")
+_OTHER_CODE = "the workers lack the exported cells that you have loaded or edited in this process"
 
 LOOK = 0.5
 """Seconds to run in the current process before considering a process pool."""
@@ -100,17 +103,17 @@ def sweep(fn: Callable[..., Any], grid: Grid, executor: Executor | None = None) 
         raise BadInput([Problem("executor", got)])
     points = points_of(grid)
     check_points(fn, points)
-    if executor is not None and _edits.EDITED_MODULES:
-        warnings.warn(
-            "an executor's processes might not have your edits to exported cells; "
-            "call sweep() without an executor to use them",
-            stacklevel=2,
-        )
     with meter(len(points), after=LOOK) as on_progress:
         if executor is None:
             values = _run_adaptively(fn, points, on_progress)
-        else:
+        elif _has_our_code(executor):
             values = _run_on_executor(executor, fn, points, on_progress)
+        else:
+            warnings.warn(f"the sweep runs in this process: {_OTHER_CODE}", stacklevel=2)
+            values = []
+            for point in points:
+                values.append(_run_in_process(fn, point))
+                on_progress()
     return _frame(points, values)
 
 
@@ -339,7 +342,16 @@ def _start_pool(fn: Callable[..., Any], points: list[Point]) -> Executor:
         raise _PoolUnavailable(f"the workers exited immediately ({method}: {hint})") from None
     except (AssertionError, ImportError, NotImplementedError, OSError) as error:
         raise _PoolUnavailable(f"no worker process can be started ({error})") from None
+    if not _has_our_code(pool):
+        pool.shutdown()
+        raise _PoolUnavailable(_OTHER_CODE)
     return pool
+
+
+def _has_our_code(executor: Executor) -> bool:
+    """Return whether the workers have the code that exists only in this process's memory."""
+    ours = _edits.code_in_memory()
+    return not ours or executor.submit(_edits.code_in_memory).result() == ours
 
 
 def _start_method(*, needs_main: bool) -> str:
@@ -348,7 +360,8 @@ def _start_method(*, needs_main: bool) -> str:
     method = multiprocessing.get_start_method(allow_none=True) or every[0]
     main = sys.modules["__main__"]
     is_file = getattr(main, "__spec__", None) or getattr(main, "__file__", None)
-    if method == "fork" or (not _edits.EDITED_MODULES and (is_file or not needs_main)):
+    is_importable = is_file or not needs_main
+    if method == "fork" or (is_importable and not _edits.code_in_memory()):
         return method
     if sys.platform == "linux" and "fork" in every:
         return "fork"
@@ -356,6 +369,8 @@ def _start_method(*, needs_main: bool) -> str:
         raise _PoolUnavailable(
             f"a new process ({method}) would not have your edits to exported cells"
         )
+    if is_importable:  # a script can call load_package in its workers too
+        return method
     raise _PoolUnavailable(
         f"a new process ({method}) cannot import code defined in a notebook or REPL; "
         "put the function into a module, or use an executor that serializes functions, like Dask's"

@@ -19,7 +19,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from kcm_lite._edits import EDITED_MODULES, MODULES_WITH_EDITED_CODE
+from kcm_lite._edits import EDIT_COUNTS, EDITED_MODULES, MODULES_WITH_EDITED_CODE
 from kcm_lite._workbook.directives import EXPORT
 from kcm_lite.notebook._live.modules import (
     Change,
@@ -96,6 +96,7 @@ class Session:
         MODULES_WITH_EDITED_CODE.discard(module.__name__)
         if edits := self.edits(module):
             EDITED_MODULES.add(module.__name__)
+            EDIT_COUNTS[module.__name__] += 1
             shipped = {canonical(statement.node) for statement in shipped_statements(module)}
             if any(canonical(statement.node) not in shipped for statement in edits):
                 MODULES_WITH_EDITED_CODE.add(module.__name__)

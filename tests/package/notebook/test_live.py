@@ -6,7 +6,7 @@ import inspect
 import multiprocessing
 import sys
 import traceback
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
@@ -292,8 +292,20 @@ def test_a_sweep_does_not_lose_edits_silently(monkeypatch):
     grow = sys.modules["kcm_lite.sample"].grow
     with pytest.warns(UserWarning, match="would not have your edits"):
         assert list(sweep.sweep(grow, {"size": [1, 2]})["value"]) == [7, 14]
-    with ThreadPoolExecutor() as pool, pytest.warns(UserWarning, match="might not have your edits"):
-        sweep.sweep(grow, {"size": [1]}, pool)
+    with ThreadPoolExecutor() as pool:
+        assert list(sweep.sweep(grow, {"size": [1]}, pool)["value"]) == [7]
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux forks its workers")
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a_sweep_does_not_use_workers_that_lack_the_last_edit():
+    with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as pool:
+        edit("size + limit", "size * 7")
+        pool.submit(int).result()
+        edit("size + limit", "size * 8")
+        with pytest.warns(UserWarning, match="runs in this process"):
+            frame = sweep.sweep(sys.modules["kcm_lite.sample"].grow, {"size": [1]}, pool)
+    assert list(frame["value"]) == [8]
 
 
 def test_live_cells_need_a_kernel():

@@ -4,6 +4,7 @@ import io
 import multiprocessing
 import os
 import pickle
+import re
 import subprocess
 import sys
 import threading
@@ -455,3 +456,48 @@ def test_which_workload_matters_must_be_clear() -> None:
 
 def test_points_of_combines_with_the_last_name_fastest() -> None:
     assert points_of({"a": [1, 2], "b": ["x"]}) == [{"a": 1, "b": "x"}, {"a": 2, "b": "x"}]
+
+
+# ---- the reader's package
+
+
+WITH_PACKAGE = """
+import multiprocessing, os, sys
+from concurrent.futures import ProcessPoolExecutor
+from kcm_lite.notebook import load_package
+from kcm_lite.viz import sweep as module
+def f(a):
+    from my_manager import job
+    return {"base": job.BACKOFF_BASE, "pid": os.getpid()}
+if __name__ == "__main__":
+    load_package()
+    module.is_worth = lambda spent, done, left: True
+    module.cores = lambda: 2
+    multiprocessing.set_start_method("spawn")
+    def show(executor=None):
+        frame = module.sweep(f, {"a": range(4)}, executor)
+        print("rows", set(frame["base"]), set(frame["pid"]) != {os.getpid()})
+    show()
+    for method in "fork", "spawn":
+        with ProcessPoolExecutor(1, multiprocessing.get_context(method)) as executor:
+            show(executor)
+    multiprocessing.get_all_start_methods = lambda: ["spawn"]
+    show()
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux forks its workers")
+def test_every_row_comes_from_the_loaded_package(tmp_path: Path) -> None:
+    chapter = (Path(__file__).parents[3] / "book/4_job.ipynb").read_text("utf-8")
+    edited = re.sub(r'"BACKOFF_BASE = \d+', '"BACKOFF_BASE = 71', chapter)
+    (tmp_path / "4_job.ipynb").write_text(edited, "utf-8")
+    (tmp_path / "my_manager").mkdir()  # an earlier download
+    (tmp_path / "my_manager/__init__.py").touch()
+    (tmp_path / "my_manager/job.py").write_text("BACKOFF_BASE = 10")
+    (tmp_path / "script.py").write_text(WITH_PACKAGE)
+    command = [sys.executable, "script.py"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
+    rows = re.findall(r"rows \{71(?:\.0)?\} (\w+)", done.stdout)
+    assert rows == ["True", "True", "False", "False"], done.stdout
+    assert done.stderr.count("the workers lack the exported cells") == 2
