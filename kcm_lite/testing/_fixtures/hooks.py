@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import pytest
 
+from kcm_lite.testing._fixtures.faults import FaultHooks
+
 if TYPE_CHECKING:  # imported on first use, so that other projects do not pay for them
     from kcm_lite.testing._fixtures.marked import MarkedTest
     from kcm_lite.testing._fixtures.tests import IsolatedTest, ServedTest, SharedTest
@@ -28,6 +30,7 @@ class ServedHooks:
     """Tracks the current test and the active fixtures of one pytest run."""
 
     def __init__(self) -> None:
+        self.faults = FaultHooks()
         self._item: pytest.Item
         self._pending: Callable[[pytest.FixtureRequest], object] | None = None
         self._test: IsolatedTest | MarkedTest | None = None

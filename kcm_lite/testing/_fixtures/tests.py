@@ -174,7 +174,7 @@ class SharedTest(IsolatedTest):
             item.add_report_section("setup", "kcm_shared", str(shared))
             self._isolate(None)
 
-    def in_namespace(self, faults: Sequence[Fault]) -> Served:
+    def in_namespace(self) -> Served:
         """Create the test's namespace, and return the value of the ``kcm_namespace`` fixture."""
         self._handed_out = True
         shared = self.result()
@@ -186,8 +186,6 @@ class SharedTest(IsolatedTest):
         self._isolate(path)
         cluster = Served(path, shared.process)
         self._running.enter_context(cluster._files)
-        if faults:
-            cluster._inject(faults, later=True)
         return cluster
 
     def raise_if_died(self) -> None:

@@ -9,6 +9,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
+from typing import Any
 
 from kcm_lite.serve.kubeconfig import write_private
 from kcm_lite.sim.faults._runtime.plans import (
@@ -72,12 +73,19 @@ class Served:
         """
         self._inject(read_plan(fault), later=False)
 
-    def _inject(self, faults: Sequence[Fault], *, later: bool) -> None:
+    def _inject(self, faults: Sequence[Fault], *, later: bool) -> list[dict[str, Any]]:
         plan = [entry_of(fault) for fault in faults]
         for fault, entry in zip(faults, plan, strict=True):
             if isinstance(fault, PodChaos):  # the server does not know the test's namespace
                 entry.setdefault("namespace", self.namespace)
-        self._admin.request("POST", "/kcm-lite/faults", {"plan": plan, "later": later})
+        return list(self._admin.request("POST", "/kcm-lite/faults", {"plan": plan, "later": later}))
+
+    def _unfired(self) -> Mapping[str, Sequence[str]]:
+        """Return the server's report of faults, which is empty if the test has stopped it."""
+        report: dict[str, list[str]] = {"unfired": []}
+        with self.process.tolerating_exit():
+            report = self._admin.request("GET", "/kcm-lite/faults", timeout=SHUTDOWN_SECONDS)
+        return dict(report)
 
     def fail_pod(self, name: str, namespace: str | None = None, *, exit_code: int = 1) -> None:
         """Terminate a pod's containers and set its phase to Failed, whatever its restart policy.

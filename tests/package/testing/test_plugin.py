@@ -146,6 +146,52 @@ def test_the_example_fails_a_change_whose_rollout_dips(tmp_path: Path) -> None:
     assert "available pods, expected at least 8" in said
 
 
+UNFIRED = """
+import pytest
+
+IDLE = {"fault": "callError", "error": "internal", "resource": "jobs", "verb": "patch", "at": 1}
+CRASH = {"fault": "crashManager", "at": 500}
+
+def advance(cluster, seconds):
+    (getattr(cluster, "advance", None) or cluster.run_for)(seconds)
+
+@pytest.fixture
+def runs_afterward(CLUSTER):
+    yield
+    advance(CLUSTER, 600)
+
+@pytest.mark.kcm_faults(
+    fails_idle=IDLE,
+    fails_late=[{"fault": "crashManager"}, CRASH | {"restartAfter": "5s"}],
+    fails_chaos={"fault": "podChaos", "every": [5, 9]},
+    may=[IDLE | {"rate": "5%"}, {"fault": "crashManager", "afterWrite": 9000}],
+)
+def test_plan(CLUSTER):
+    advance(CLUSTER, 10)
+
+@pytest.mark.kcm_faults(fires=CRASH, errs=IDLE)
+def test_teardown(runs_afterward):
+    pass
+
+@pytest.mark.kcm_faults(skips=IDLE)
+def test_skipped(runs_afterward):
+    pytest.skip()
+"""
+
+
+@pytest.mark.parametrize("fixture", ["kcm_cluster", "kcm_served", "kcm_namespace"])
+def test_a_test_fails_if_a_certain_fault_never_fires(tmp_path, fixture):
+    (tmp_path / "test_it.py").write_text(UNFIRED.replace("CLUSTER", fixture))
+    _, said = run_pytest(tmp_path)
+    assert re.findall(r"(?m)^(FAILED|ERROR) .*\[(\w+)\]", said) == [
+        ("FAILED", "fails_idle"),
+        ("FAILED", "fails_late"),
+        ("FAILED", "fails_chaos"),
+        ("ERROR", "errs"),
+    ], said
+    assert "a fault of kcm_faults never fired" in said
+
+
 def test_a_served_cluster_is_where_kubeconfig_leads(tmp_path: Path) -> None:
     (tmp_path / "test_it.py").write_text(
         """

@@ -198,7 +198,7 @@ def test_simulated(kcm_cluster):
 """
     )
     _, output = run_pytest(tmp_path)
-    assert "3 passed, 2 warnings, 1 error" in output, output
+    assert "2 failed, 1 passed, 2 warnings, 1 error" in output, output
     assert '"afterWrite": 30000}: it never started' in output
     assert '"resource": "jobs"}: it affected nothing' in output
     assert output.count('\n  {"fault": ') == 2

@@ -40,7 +40,7 @@ def test_each_test_has_its_own_namespace_faults_and_reports(tmp_path):
     @pytest.mark.kcm_faults(plan=[
         {"fault": "crashManager", "restartAfter": None},
         {"fault": "callError", "error": "internal", "resource": "configmaps"},
-        {"fault": "callError", "error": "internal", "resource": "jobs", "verb": "patch"},
+        {"fault": "callError", "error": "internal", "resource": "jobs", "verb": "patch", "rate": 1},
     ])
     def test_first(api, kcm_namespace):
         seen.append(kcm_namespace.namespace)

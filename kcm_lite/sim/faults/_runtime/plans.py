@@ -88,6 +88,12 @@ def unfired(injection: Injection) -> dict[str, list[str]]:
     return {"unfired": lines, "unknown": unknown}
 
 
+def reason_unfired(fault: Mapping[str, Any], report: Mapping[str, Sequence[str]]) -> str:
+    """Return the line that `unfired` has for a fault from `entry_of`, or an empty string."""
+    lines = report["unfired"]
+    return next((line for line in lines if json.loads(line.rpartition(": ")[0]) == fault), "")
+
+
 def report_unfired(report: Mapping[str, Sequence[str]]) -> None:
     """Warn of the faults from `unfired`, so that a test does not pass for no reason.
 
