@@ -9,6 +9,7 @@ MANIFESTS=deploy BASE=origin/main pytest test_rollouts.py
 import io
 import math
 import os
+import re
 import subprocess
 import tarfile
 from pathlib import Path
@@ -44,13 +45,18 @@ def render(folder: Path) -> list[Document]:
     return load_documents(subprocess.check_output(["kubectl", "kustomize", folder], text=True))
 
 
-def apply(cluster: Cluster, folder: Path) -> dict[tuple[str, str], int]:
-    """Apply a directory, wait for convergence and return each Deployment's desired replicas.
-
-    ``strategy: Recreate`` asks for a gap, so such a Deployment is left out.
-    """
+def apply(cluster: Cluster, folder: Path) -> str:
+    """Apply a directory, wait for convergence and return what is broken, if anything."""
     cluster.apply(document.raw for document in render(folder))
-    assert_converges(cluster, within=900)
+    try:
+        assert_converges(cluster, within=900)
+    except AssertionError as error:
+        return str(error)
+    return ""
+
+
+def desired_replicas(cluster: Cluster) -> dict[tuple[str, str], int]:
+    """Return each Deployment's replicas, unless its ``strategy: Recreate`` asks for a gap."""
     found = cluster.objects(Deployment, namespace="")
     found = tuple(d for d in found if d.spec.strategy.type != "Recreate")
     return {(d.metadata.namespace, d.metadata.name): d.spec.replicas or 0 for d in found}
@@ -58,10 +64,18 @@ def apply(cluster: Cluster, folder: Path) -> dict[tuple[str, str], int]:
 
 @pytest.mark.kcm_faults(calm=[], crash={"fault": "crashManager", "afterWrite": 30})
 def test_no_deployment_dips(kcm_cluster: Cluster, running: Path) -> None:
-    before = apply(kcm_cluster, running) if running.exists() else {}
-    start = kcm_cluster.now
-    after = apply(kcm_cluster, Path(MANIFESTS))
-    for namespace, name in before.keys() & after.keys():
+    old_problems = apply(kcm_cluster, running) if running.exists() else ""
+    before, start = desired_replicas(kcm_cluster), kcm_cluster.now
+    problems = apply(kcm_cluster, Path(MANIFESTS))
+    if problems and old_problems:  # the change may have removed what was broken
+        with Cluster() as empty:
+            problems = apply(empty, Path(MANIFESTS))
+    if problems:
+        pytest.fail(problems)
+    after = desired_replicas(kcm_cluster)
+    for namespace, name in sorted(before.keys() & after.keys()):
+        if re.search(rf"(?m)^Deployment/{re.escape(name)}[ :]", old_problems):
+            continue  # its old pods are unavailable whatever the change does
         wanted = min(before[namespace, name], after[namespace, name])
         least = math.ceil(LEAST * wanted)
         assert_never_fewer(

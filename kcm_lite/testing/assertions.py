@@ -26,7 +26,12 @@ from kcm_lite._values import plain_arguments
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.apps import DaemonSet
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.sim._library.convergence import convergence_notes, is_converged, why_not_converged
+from kcm_lite.sim._library.convergence import (
+    convergence_failures,
+    convergence_notes,
+    is_converged,
+    why_not_converged,
+)
 from kcm_lite.sim._library.lookup import is_custom
 from kcm_lite.sim._library.waiting import trusted_from
 from kcm_lite.sim._manifests.kinds import custom_kinds
@@ -55,9 +60,9 @@ WATCH_LAG = 0.1
 def assert_converges(cluster: Cluster, within: float) -> float:
     """Run until every workload has reached its desired state and no pod is terminating.
 
-    A workload has reached it when `Cluster.wait` would return. A Job only has to finish, and to be
-    deleted if it sets ``ttlSecondsAfterFinished``. A failed Job, a crash loop, and an unready pod
-    that belongs to no built-in workload pass with a note.
+    A workload has reached it when `Cluster.wait` would return. A Job must also have been deleted if
+    it sets ``ttlSecondsAfterFinished``. If a Job is meant to fail, wait for that and delete it.
+    An unready pod that belongs to no built-in workload passes with a note.
 
     Args:
         within: The time limit, in simulated seconds from now.
@@ -66,8 +71,9 @@ def assert_converges(cluster: Cluster, within: float) -> float:
         The time taken to converge. Convergence is checked once per simulated second.
 
     Raises:
-        AssertionError: The time limit was exceeded. The message lists the unfinished workloads and
-            explains why they have not converged.
+        AssertionError: The time limit was exceeded, a Job has failed, or a pod outside a Job is in
+            a crash loop or is going to exit with a nonzero status. Of a CronJob's Jobs, only the
+            last counts. The message lists the workloads and the causes.
     """
     __tracebackhide__ = True
     start = cluster.now
@@ -81,6 +87,8 @@ def assert_converges(cluster: Cluster, within: float) -> float:
             lines = why_not_converged(cluster)
             raise AssertionError("\n".join([f"not converged within {within:g} s", *lines]))
         cluster.run_until(min(math.floor(cluster.now) + 1.0, end))
+    if failures := list(convergence_failures(cluster)):
+        raise AssertionError("\n".join(["converged, but with failures", *failures]))
     for note in convergence_notes(cluster):
         log_note(f"assert_converges: {note}")
     return cluster.now - start

@@ -283,13 +283,21 @@ class PodRuntime:
         return any(self._loops(run, run.failures) for run in self.runs)
 
     @property
+    def coming_kill(self) -> str:
+        """Why the kubelet is going to kill a running container each time, or an empty string."""
+        for run in self.runs:
+            if run.state.running and (kill := self._startup_kill(run)):
+                return f"container {run.spec.name} fails its {kill.probe} probe"
+        return ""
+
+    @property
     def coming_crash(self) -> str:
         """Why a running container is going to be in a crash loop, or an empty string."""
         for run in self.runs if self.behaviour.restarts <= 0 else ():
             if not run.state.running or self._exit_policy(run) != "Always":
                 continue
-            if kill := self._startup_kill(run):
-                return f"container {run.spec.name} fails its {kill.probe} probe"
+            if self._startup_kill(run):
+                return self.coming_kill
             if (end := self._exit_of(run)) and end.after <= BACKOFF_RESET:
                 return (
                     f"container {run.spec.name} exits with status {end.code} after {end.after:g} s"

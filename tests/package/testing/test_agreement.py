@@ -74,15 +74,15 @@ HEALTH = {
         [CRASH, LOSE_POD],
         "fail fail note fail",
     ),
-    # assert_converges needs a Job only to finish, and does not wait for a standalone pod.
-    "a failed Job": (job("false"), [], "note fail fail fail"),
-    "an expired failed Job": (job("false", ttlSecondsAfterFinished=1), [], "note fail fail fail"),
+    "a failed Job": (job("false"), [], "fail fail fail fail"),
+    "an expired failed Job": (job("false", ttlSecondsAfterFinished=1), [], "fail fail fail fail"),
+    # assert_converges does not wait for a standalone pod.
     "a Pod fits on no node": (pod_with(**NOWHERE), [], "note fail fail fail"),
-    # Only --fail-on looks beyond the moment at which the pods are ready.
+    # wait only warns about what follows the moment at which the pods are ready.
     "a crash loop": (
         workload("Deployment", "web", replicas=1, command="sleep 8; exit 1"),
         [],
-        "note note fail fail",
+        "fail note fail fail",
     ),
     # --fail-on accepts what the user has halted.
     "a suspended Job": (job("true", suspend=True), [], "fail fail fail note"),

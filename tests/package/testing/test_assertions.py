@@ -18,8 +18,8 @@ from kcm_lite.testing.assertions import (
     assert_never_fewer,
     assert_never_more,
 )
-from tests.support.library import cluster_after, new_cluster, scheduled, web
-from tests.support.manifests import crd, service, widget
+from tests.support.library import cluster_after, job, new_cluster, scheduled, web, with_pod_spec
+from tests.support.manifests import crd, pod_with, service, widget
 
 pytestmark = pytest.mark.usefixtures("intended_notes")
 
@@ -248,9 +248,7 @@ def test_a_status_that_nobody_updates_does_not_converge():
     ("manifests", "note"),
     [
         ([], "nothing was checked"),
-        (workload("Job", "report", command="false", backoffLimit=0), 'call wait("job/report")'),
-        (scheduled(workload("Job", "a", command="false", backoffLimit=0)), 'wait("cronjob/a")'),
-        (web(command="sleep 30; exit 1"), "Deployment/web is ready now, but"),
+        (web(command="sleep 300"), "Deployment/web is ready now, but"),
     ],
 )
 def test_a_note_of_converges_names_its_subject(manifests, note, caplog):
@@ -267,3 +265,71 @@ def test_a_deleted_workload_converges_without_a_note(caplog):
         cluster.delete("job/report")
         assert_converges(cluster, within=60)
         assert cluster.read_all("pods") == caplog.messages == []
+
+
+FAILING = job("false", backoffLimit=0)
+DYING = {"name": "app", "image": "app:1", "command": ["sh", "-c", "sleep 50; exit 3"]}
+UNHEALTHY = {"name": "app", "image": "app:1", "livenessProbe": {"exec": {"command": ["false"]}}}
+
+
+@pytest.mark.parametrize(
+    ("manifests", "seconds", "message"),
+    [
+        (FAILING, 0, "Job/report has failed: BackoffLimitExceeded: .* exited with status 1"),
+        (job("false", backoffLimit=0, ttlSecondsAfterFinished=5), 60, "Job/report has failed"),
+        (scheduled(FAILING), 70, r"Job/report-\d+ has failed"),
+        (scheduled(FAILING, failedJobsHistoryLimit=0), 70, r"Job/report-\d+ has failed"),
+        (web(command="sleep 30; exit 1"), 0, "web is going to fail: .* status 1 after 30 s"),
+        (web(command="sleep 3600; exit 2"), 0, "web is going to fail: .* status 2"),
+        (web(command="sleep 30"), 200, "Deployment/web is in a crash loop: .* container restarts"),
+        (with_pod_spec(web(), containers=[UNHEALTHY]), 0, "fails its liveness probe"),
+        (
+            with_pod_spec(web(), initContainers=[DYING | {"name": "a", "restartPolicy": "Always"}]),
+            0,
+            "status 3",
+        ),
+        (pod_with(containers=[DYING]), 0, "Pod/.* is going to fail"),
+        (pod_with(containers=[DYING], restartPolicy="Never"), 60, "Pod/.* has failed"),
+    ],
+)
+def test_a_failure_is_no_convergence(manifests, seconds, message):
+    with cluster_after(manifests, seconds) as cluster, pytest.raises(AssertionError, match=message):
+        assert_converges(cluster, within=600)
+
+
+CRASHES = {"version": 2, "exit": {"after": 5, "code": 1}}
+
+
+@pytest.mark.parametrize(
+    ("manifests", "seconds", "options"),
+    [
+        (web(command="sleep 600"), 0, {}),
+        (web(command="sleep 600"), 2500, {}),
+        (web(), 200, {"profile": CRASHES | {"restarts": 4}}),
+        (job(), 0, {"profile": {"version": 2, "exit": {"after": 5}}}),
+        (web(1), 200, {"faults": [{"fault": "podChaos", "every": 20, "until": 150}]}),
+    ],
+)
+def test_a_sleep_or_a_recovery_converges(manifests, seconds, options):
+    with cluster_after(manifests, seconds, **options) as cluster:
+        assert_converges(cluster, within=600)
+
+
+@pytest.mark.parametrize("cure", ["its Job", "the CronJob", "a later success"])
+def test_the_failure_of_a_cron_job_can_be_dealt_with(cure):
+    with cluster_after(scheduled(FAILING), 70) as cluster:
+        if cure == "a later success":
+            cluster.apply(scheduled(job("true")))
+            cluster.run_for(60)
+        else:
+            name = cluster.read_all("jobs")[0]["metadata"]["name"]
+            cluster.delete(f"job/{name}" if cure == "its Job" else "cronjob/report")
+        assert_converges(cluster, within=30)
+
+
+def test_a_failed_job_with_a_ttl_is_deleted_with_its_namespace():
+    with Cluster() as cluster:
+        cluster.apply(job("false", backoffLimit=0, ttlSecondsAfterFinished=600), namespace="a")
+        cluster.wait("job/report", "Failed")
+        cluster.delete("namespace/a")
+        assert_converges(cluster, within=60)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import subprocess
 import sys
@@ -9,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from kcm_lite import workload
 from tests.support.plugin import run_pytest
 from tests.support.programs import require
 
@@ -144,6 +146,25 @@ def test_the_example_fails_a_change_whose_rollout_dips(tmp_path: Path) -> None:
     code, said = run_pytest(tmp_path, BASE="HEAD")
     assert code == 1
     assert "available pods, expected at least 8" in said
+
+
+@pytest.mark.parametrize("cure", ["command", "name", "nothing"])
+def test_the_example_passes_a_change_that_cures_its_base(tmp_path, cure):
+    def write(command, name):
+        job = workload("Job", name, command=command, backoffLimit=0, ttlSecondsAfterFinished=1)
+        web = workload("Deployment", name, command=f"sleep 8; {command} && sleep inf")
+        (tmp_path / "deploy" / "all.yaml").write_text(f"{json.dumps(job)}\n---\n{json.dumps(web)}")
+
+    (tmp_path / "deploy").mkdir()
+    (tmp_path / "test_it.py").write_text((CHECK / "test_rollouts.py").read_text())
+    write("false", "a")
+    git = [require("git"), "-c", "user.name=test", "-c", "user.email=test@example.com"]
+    for words in ["init", "-q"], ["add", "."], ["commit", "-qm", "first"]:
+        subprocess.run([*git, *words], cwd=tmp_path, check=True, capture_output=True)
+    write("false" if cure == "nothing" else "true", "b" if cure == "name" else "a")
+    code, said = run_pytest(tmp_path, BASE="HEAD")
+    assert code == (cure == "nothing"), said
+    assert ("Job/a has failed" in said) == (cure == "nothing")
 
 
 UNFIRED = """
