@@ -11,7 +11,7 @@ from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.sim.report._common.podhistory import PodHistory
 
 
-def counts_of(cluster: Cluster, target: Target, *, min_ready: bool) -> list[tuple[float, int, int]]:
+def counts_of(cluster: Cluster, target: Target) -> list[tuple[float, int, int]]:
     """Return the time, the active pods and the available pods after each change."""
     resource, namespace, name = target
     created: dict[str, float] = {}
@@ -24,7 +24,7 @@ def counts_of(cluster: Cluster, target: Target, *, min_ready: bool) -> list[tupl
         hint = nearest(f"{namespace}/{name}", sorted(names))
         raise LookupError(f"no {resource.kind} {namespace}/{name} in this run{hint}")
     counts = [(min(created.values()), 0, 0)]
-    history = PodHistory(cluster.trace, cluster.now, min_ready=min_ready)
+    history = PodHistory(cluster.trace, cluster.now)
     for t, pods, _, available in history.totals(created):
         if (pods, available) == counts[-1][1:]:
             continue

@@ -23,7 +23,6 @@ from typing import Any, TypeVar
 
 from kcm_lite._notes import log_note
 from kcm_lite._values import plain_arguments
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.apps import DaemonSet
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.sim._library.convergence import (
@@ -39,14 +38,11 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.fields import COMPARISONS
-from kcm_lite.sim.report._common.history import accepted_writes
-from kcm_lite.sim.report._common.podhistory import REPLICA_CONTROLLERS
 from kcm_lite.sim.report.timeline import around, timeline
 from kcm_lite.sim.scenario._evidence.notes import assertion_notes
 from kcm_lite.sim.scenario._placeholders import substituted
 from kcm_lite.sim.scenario.expect import check_expect, evaluate
 from kcm_lite.sim.scenario.parse import expected_too_late
-from kcm_lite.testing._counts import counts_of
 from kcm_lite.testing.podcounts import Count, pod_counts
 from kcm_lite.testing.served import Served
 
@@ -149,8 +145,7 @@ def assert_never_fewer(
 ) -> None:
     """Check that a workload's available pod count never fell below a minimum (``least``).
 
-    `pod_counts` says which pods count. If the check passes only because ``minReadySeconds`` is
-    ignored for the workload's kind, you get a note.
+    `pod_counts` says which pods count.
 
     Args:
         ref: ``kind/name``, such as ``deployment/web``.
@@ -173,17 +168,6 @@ def assert_never_fewer(
                 f"{ref}: never had {least} available pods, only {shortage.available}"
             )
         raise AssertionError(_with_timeline(cluster, text, shortage.t))
-    target = resource, where, name = cluster.locate(ref, namespace)
-    if resource.type not in REPLICA_CONTROLLERS:
-        return
-    writes = accepted_writes(cluster.trace, resource=resource.name, namespace=where, name=name)
-    if any(value_at(obj, "spec.minReadySeconds") for _, obj in writes):
-        strict = [Count(*count) for count in counts_of(cluster, target, min_ready=True)]
-        if _first_shortage(strict, least, start):
-            log_note(
-                f"assert_never_fewer: {ref} passes only because its ready pods count as available "
-                "before minReadySeconds; to be strict, check its status with assert_expected"
-            )
 
 
 def _first_shortage(counts: list[Count], least: int, start: float | None) -> Count | None:

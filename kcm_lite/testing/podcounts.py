@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.podhistory import REPLICA_CONTROLLERS
 from kcm_lite.testing._counts import counts_of
 
 
@@ -23,13 +22,11 @@ def pod_counts(cluster: Cluster, ref: str, namespace: str = "") -> list[Count]:
     The pods of its descendants count too, such as those of a CronJob's Jobs or of a custom
     resource's Deployment. So do the pods of an earlier object with the same name.
 
-    A pod is available once it has been ready for ``minReadySeconds``. If you name a StatefulSet,
-    DaemonSet, ReplicaSet or ReplicationController, it counts as soon as it is ready.
+    A pod is available once it has been ready for ``minReadySeconds``.
 
     Raises:
         LookupError: The workload never existed.
         ValueError: ``ref`` is not in the form ``kind/name``, or its kind has no pods.
     """
     target = cluster.locate(ref, namespace)
-    min_ready = target[0].type not in REPLICA_CONTROLLERS
-    return [Count(*count) for count in counts_of(cluster, target, min_ready=min_ready)]
+    return [Count(*count) for count in counts_of(cluster, target)]

@@ -163,19 +163,13 @@ def test_a_suspended_job_does_not_converge():
         assert_converges(cluster, within=10)
 
 
-def test_min_ready_seconds_counts_only_for_a_deployment(caplog):
-    workloads = [
-        workload(kind, "web", minReadySeconds=99) for kind in ("Deployment", "StatefulSet")
-    ]
-    with cluster_after(workloads, 5) as cluster:
-        assert_never_fewer(cluster, "sts/web", 1)
-        assert "before minReadySeconds" in caplog.messages.pop()
-        with pytest.raises(AssertionError):
-            assert_never_fewer(cluster, "deploy/web", 1)
-        cluster.run_for(400)
-        caplog.clear()
-        assert_never_fewer(cluster, "sts/web", 1)
-        assert caplog.messages == []
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet", "ReplicaSet"])
+def test_a_pod_is_available_only_after_min_ready_seconds(kind):
+    with cluster_after(workload(kind, "web", minReadySeconds=99), 5) as cluster:
+        with pytest.raises(AssertionError, match="never had 1 available"):
+            assert_never_fewer(cluster, f"{kind}/web", 1)
+        cluster.run_for(100)
+        assert_never_fewer(cluster, f"{kind}/web", 1)
 
 
 @pytest.mark.parametrize(("policy", "most"), [("Allow", 2), ("Forbid", 1), ("Replace", 1)])
