@@ -8,7 +8,6 @@ from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Container, Pod
 from kcm_lite.api.meta import controller_of
 from kcm_lite.sim._analysis.blockers import FinalState
-from kcm_lite.sim._analysis.containers import statuses_of
 from kcm_lite.sim._kubelet.containers import exit_of, init_exit_of, is_sidecar
 from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
@@ -73,7 +72,7 @@ def _exits(state: PodState, version: int) -> Iterator[tuple[Container, Exit]]:
 def _crash_loop(final: FinalState, state: PodState) -> str:
     """Describe the restarts of a pod's workload, if the pod is in a crash loop."""
     # Finding a crash loop takes a pass over the trace, which a healthy run does not need.
-    if state.runtime is None or not any(s.restart_count for s in statuses_of(state.pod)):
+    if state.runtime is None or not any(run.failures for run in state.runtime.runs):
         return ""
     owner, name = controller_of(state.pod), state.pod.metadata.name
     uid = (owner or state.pod.metadata).uid

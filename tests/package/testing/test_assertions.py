@@ -291,6 +291,7 @@ def test_a_failure_is_no_convergence(manifests, seconds, message):
         assert_converges(cluster, within=600)
 
 
+SETUP = {"name": "setup", "image": "setup:1"}
 CRASHES = {"version": 2, "exit": {"after": 5, "code": 1}}
 
 
@@ -300,6 +301,7 @@ CRASHES = {"version": 2, "exit": {"after": 5, "code": 1}}
         (web(command="sleep 600"), 0, {}),
         (web(command="sleep 600"), 2500, {}),
         (web(), 200, {"profile": CRASHES | {"restarts": 4}}),
+        (with_pod_spec(web(), initContainers=[SETUP]), 0, {"profile": {"initialRestartCount": 9}}),
         (job(), 0, {"profile": {"version": 2, "exit": {"after": 5}}}),
         (web(1), 200, {"faults": [{"fault": "podChaos", "every": 20, "until": 150}]}),
     ],
