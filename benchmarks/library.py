@@ -35,7 +35,7 @@ def new_cluster(kind: str, pods: int) -> Cluster:
         "resources": {"requests": {"cpu": "100m", "memory": "128Mi"}},
         "readinessProbe": {"httpGet": {"port": 8080}, "periodSeconds": 5},
     }
-    cluster = Cluster(nodes=20, job_duration=10, profile={"version": 2, "overrides": [FAILURES]})
+    cluster = Cluster(nodes=20, job_duration=10, profile={"overrides": [FAILURES]})
     cluster.apply(manifest)
     return cluster
 

@@ -22,6 +22,7 @@ AIM = 120.0
 
 SCENARIO = """
 id: sweep
+managerFlags: [--kube-api-qps=1000, --kube-api-burst=1000]
 objects:
 - apiVersion: apps/v1
   kind: Deployment

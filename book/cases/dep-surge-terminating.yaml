@@ -17,7 +17,9 @@ objects:
     selector: {matchLabels: {app: web}}
     template:
       metadata: {labels: {app: web}}
-      spec: {containers: [{name: c, image: 'app:1'}]}
+      spec:
+        terminationGracePeriodSeconds: 60
+        containers: [{name: c, image: 'app:1'}]
 actions:
 - {at: 100, do: setImage, kind: Deployment, name: web, image: 'app:2'}
 until: 200

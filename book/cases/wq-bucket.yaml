@@ -8,6 +8,7 @@ lesson: >-
   per second. A single failing key is initially retried within milliseconds. When many keys fail
   together, the first 100 retries empty the bucket, which then limits the whole queue to 10 retries
   per second.
+managerFlags: [--kube-api-qps=1000, --kube-api-burst=1000]  # So that only the queue limits retries
 objects:
 - apiVersion: v1
   kind: ResourceQuota

@@ -32,7 +32,7 @@ from kcm_lite.sim.input.releases import api_note
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.nodes.profile import Behaviour, Profile
 from kcm_lite.sim.scenario._setup.restore import location_of
-from kcm_lite.sim.scenario.parse import DEFAULT, VERSION, Scenario
+from kcm_lite.sim.scenario.parse import VERSION, Scenario
 
 EXTRA = "kcm-lite serve needs the serve extra"
 
@@ -48,7 +48,7 @@ def scenario_of(args: argparse.Namespace) -> Scenario:
         OSError: A file cannot be read.
     """
     nodes = 3 if args.nodes is None else args.nodes
-    found = Scenario("default", nodes=nodes, seed=args.seed or 0, qps=DEFAULT[0], burst=DEFAULT[1])
+    found = Scenario("default", nodes=nodes, seed=args.seed or 0)
     found = replace(found, release=args.release or found.release)
     if args.paths or args.scenario:
         options = Options(tuple(args.paths), args.scenario, seed=args.seed, nodes=args.nodes)

@@ -16,6 +16,7 @@ from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite, SyncEnd
 from tests.support.manifests import deployment, job, replica_set
 from tests.support.sim import run
+from tests.support.simulate import pod_spec
 from tests.support.tools import ROOT
 
 pytestmark = pytest.mark.slow
@@ -164,7 +165,7 @@ def test_ignored_disruptions_lengthen_the_back_off(evicted: int) -> None:
 @pytest.mark.parametrize("policy", ["Foreground", "Background", "Orphan"])
 def test_when_the_owner_and_its_pods_are_gone(grace: int, policy: str) -> None:
     done = run(
-        objects=[replica_set(2)],
+        objects=[pod_spec(replica_set(2), terminationGracePeriodSeconds=grace)],
         kubelet={"terminationGrace": grace},
         actions=[{"at": 50, "do": "delete", "kind": "rs", "name": "web", "propagation": policy}],
         until=50 + grace + 20,

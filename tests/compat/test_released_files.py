@@ -13,7 +13,7 @@ from kcm_book.releases import archive
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.parse import VERSION, is_scenario, parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
-from tests.compat.released_files import COMMANDS, ROOT, WRITTEN, flags_of, form_of, written
+from tests.compat.released_files import COMMANDS, WRITTEN, flags_of, form_of, written
 
 pytestmark = pytest.mark.slow
 
@@ -25,20 +25,28 @@ RELEASED: dict[str, dict[str, Any]] = json.loads(
 SCENARIO = "{id: a, until: 1, version: %s}"
 
 
-def test_released_scenarios_are_read_and_their_expectations_hold() -> None:
-    """Those that the repository still has as they were run in other tests."""
-    count = 0
-    for name, text in RELEASED["scenarios"].items():
-        documents = load_documents(text)
-        if not is_scenario(documents[0].raw):
-            continue
-        count += 1
-        scenario = parse_scenario(documents[0])
-        today = ROOT / name
-        if not today.exists() or today.read_text("utf-8") != text:
-            failed = [o.expectation.text for o in run_scenario(scenario).outcomes if not o.ok]
-            assert not failed, name
-    assert count > 45
+def released_scenarios() -> dict[str, str]:
+    texts = RELEASED["scenarios"].items()
+    return {name: text for name, text in texts if is_scenario(load_documents(text)[0].raw)}
+
+
+def test_released_scenarios_open_whole() -> None:
+    assert len(released_scenarios()) > 45
+    for name, text in released_scenarios().items():
+        (document,) = load_documents(text)
+        scenario = parse_scenario(document)
+        assert (scenario.id, scenario.profile.version) == (document.raw["id"], 2), name
+        for key in ("objects", "actions", "faults", "expect"):
+            assert len(getattr(scenario, key)) == len(document.raw.get(key) or ()), (name, key)
+
+
+@pytest.mark.parametrize("name", released_scenarios())
+def test_a_released_scenario_holds_once_it_names_version_1(name: str) -> None:
+    scenario = parse_scenario(load_documents(f"version: 1\n{RELEASED['scenarios'][name]}")[0])
+    assert scenario.profile.version == 1
+    run = run_scenario(scenario, detail=False)
+    run.cluster.close()
+    assert not [o.expectation.text for o in run.outcomes if not o.ok]
 
 
 @pytest.mark.parametrize("command", COMMANDS)

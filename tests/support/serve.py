@@ -21,7 +21,7 @@ from kcm_lite.serve._cluster.live import NO_LATENCY, GuardedLive, Live
 from kcm_lite.serve._http.handler import ApiHandler
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.faults.wire import FaultyWire
-from kcm_lite.sim.scenario.parse import DEFAULT, Scenario
+from kcm_lite.sim.scenario.parse import Scenario
 
 TOKEN = "secret"
 
@@ -76,7 +76,7 @@ async def served(server: APIServer | None = None) -> AsyncIterator[Wire]:
 
 def served_cluster(speed=1.0):
     """Serve a whole cluster, with its controllers and nodes."""
-    cluster = begin(Scenario("default", qps=DEFAULT[0], burst=DEFAULT[1]))
+    cluster = begin(Scenario("default"))
     return _listening(GuardedLive(cluster, speed))
 
 

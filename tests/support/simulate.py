@@ -63,4 +63,4 @@ def pod_spec(workload, **fields):
 
 def simulate_scenario(*manifests, **keys):
     """Run the manifests with a scenario, which by default has one node and lasts ten seconds."""
-    return simulate([*manifests, {"version": 2, "id": "demo", "nodes": 1, "until": 10} | keys])
+    return simulate([*manifests, {"id": "demo", "nodes": 1, "until": 10} | keys])

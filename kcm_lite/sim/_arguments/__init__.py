@@ -14,15 +14,12 @@ from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import replace
 from kcm_lite.api.scheme import Resource
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.sim._manifests.reading import SCENARIO_VERSION
 from kcm_lite.sim.input.check import BadInput, Check, Problem
 from kcm_lite.sim.input.durations import duration
-from kcm_lite.sim.nodes.profile import Exit, Match, Override, Profile, parse_profile
+from kcm_lite.sim.nodes.profile import Exit, Match, Override, Profile
 from kcm_lite.sim.nodes.shape import NodeShape, check_shape
 
 Duration = float | str | timedelta
-
-VERSION_2_REMEDY = 'add "version": 2 to the profile'
 
 
 def checked(check: Check, value: object, argument: str) -> Any:
@@ -47,20 +44,6 @@ def seconds_of(value: Duration, argument: str) -> float:
 def node_shape(node: NodeShape | Mapping[str, Any]) -> NodeShape:
     """Return the settings that a scenario's ``node`` section would give."""
     return node if isinstance(node, NodeShape) else checked(check_shape, node, "node")
-
-
-def profile_of(settings: Mapping[str, Any] | None) -> Profile:
-    """Parse a profile. Without a version, only its own settings mean what they do in version 1."""
-    profile = parse_profile(settings)
-    if settings and "version" in settings:
-        return profile
-    default = replace(profile.default, _unversioned=bool(settings))
-    return replace(profile, default=default, version=SCENARIO_VERSION)
-
-
-def for_a_profile(hint: str) -> str:
-    """Reword one of the kubelets' hints, which are written for a scenario file."""
-    return hint.replace("add version: 2 to the scenario", VERSION_2_REMEDY)
 
 
 def with_job_duration(profile: Profile, seconds: float) -> Profile:

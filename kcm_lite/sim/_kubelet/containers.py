@@ -119,11 +119,6 @@ def is_scripted(container: Container, behaviour: Behaviour) -> bool:
     return behaviour.exit is not None or container.name in behaviour.exits
 
 
-def has_version_1_settings(behaviour: Behaviour, version: int) -> bool:
-    """Return whether ``exit`` and ``terminationGrace`` mean what they do in format version 1."""
-    return version == 1 or behaviour._unversioned
-
-
 def runs_own_command(container: Container, behaviour: Behaviour, spec: PodSpec) -> bool:
     """Return whether a container's command decides how it ends, because the profile does not."""
     if container in spec.init_containers:
@@ -207,7 +202,7 @@ def stop_of(
     of the scenario format, ``terminationGrace`` can exceed the grace period.
     """
     hook = min(max((_pre_stop_seconds(c, version) for c in containers), default=0.0), grace)
-    if behaviour.termination_grace > grace and not has_version_1_settings(behaviour, version):
+    if behaviour.termination_grace > grace and version > 1:
         return Exit(after=grace, code=KILLED)
     return Exit(after=max(hook, behaviour.termination_grace), code=behaviour.termination_exit_code)
 

@@ -28,7 +28,6 @@ from kcm_lite.reconcile.podutil import TERMINAL, is_pod_ready, is_pod_terminal
 from kcm_lite.sim._kubelet.config import ConfigSources
 from kcm_lite.sim._kubelet.containers import (
     KILLED,
-    has_version_1_settings,
     stop_of,
     stop_without_handler,
     with_job_index,
@@ -62,18 +61,17 @@ from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Exit, Profile, behaviou
 TOO_LONG = "Pod was active on the node longer than the specified deadline"
 _ENDS_POD = (
     "exit ended a pod whose restartPolicy is Always, but a real kubelet restarts the container; "
-    "add version: 2 to the scenario to simulate that"
+    "set version: 2 to simulate that"
 )
 _SKIPS_BACKOFF = (
     "a failing exit in a pod whose restartPolicy is OnFailure was retried without a backoff or "
     "counted as a success, but a real kubelet restarts the container with a backoff; "
-    "add version: 2 to the scenario to simulate that"
+    "set version: 2 to simulate that"
 )
 _IGNORES_GRACE = (
     "terminationGrace exceeded a pod's grace period, but a real kubelet kills the pod when that "
-    "period ends; add version: 2 to the scenario to simulate that"
+    "period ends; set version: 2 to simulate that"
 )
-EXIT_HINTS = (_ENDS_POD, _SKIPS_BACKOFF)
 
 MAX_REJECTIONS = 10
 """A controller replaces rejected pods forever. After this many, its pods stay Pending instead.
@@ -495,8 +493,7 @@ class Kubelets:
         if runtime.skipped_backoff:
             self.hints[_SKIPS_BACKOFF] = None
         if (code := runtime.exit_code) is not None:
-            is_old = has_version_1_settings(state.behaviour, self.profile.version)
-            if state.pod.spec.restart_policy == "Always" and is_old:
+            if state.pod.spec.restart_policy == "Always" and self.profile.version == 1:
                 self.hints[_ENDS_POD] = None
             # Only sidecars can still be running.
             slow = self._slow_stop(state, due, state.pod.spec.termination_grace_period_seconds)

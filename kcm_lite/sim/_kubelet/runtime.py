@@ -33,7 +33,6 @@ from kcm_lite.sim._kubelet.config import ConfigSources, env_references, volume_r
 from kcm_lite.sim._kubelet.containers import (
     cannot_pull,
     exit_of,
-    has_version_1_settings,
     ignores_sigterm,
     init_exit_of,
     is_scripted,
@@ -680,8 +679,7 @@ class PodRuntime:
 
     def _is_version_1(self, run: ContainerRun) -> bool:
         """Return whether a container's exit has the meaning that it had in format version 1."""
-        is_old = has_version_1_settings(self.behaviour, self.env.version)
-        return is_old and not run.init and is_scripted(run.spec, self.behaviour)
+        return self.env.version == 1 and not run.init and is_scripted(run.spec, self.behaviour)
 
     def _wait(self, run: ContainerRun, reason: str, message: str) -> None:
         if run.state.terminated:

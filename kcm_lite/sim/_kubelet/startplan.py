@@ -10,7 +10,6 @@ from kcm_lite.sim._kubelet import probes
 from kcm_lite.sim._kubelet.config import Reference, references
 from kcm_lite.sim._kubelet.containers import (
     exit_of,
-    has_version_1_settings,
     ignores_sigterm,
     is_scripted,
     post_start_result,
@@ -98,7 +97,7 @@ def _is_simple(container: Container, spec: PodSpec, behaviour: Behaviour, versio
     end = exit_of(container, behaviour, spec, version)
     if end is None or policy == "Never" or (policy == "OnFailure" and not end.code):
         return True
-    if not has_version_1_settings(behaviour, version) or not is_scripted(container, behaviour):
+    if version > 1 or not is_scripted(container, behaviour):
         return False
     # A restart in place does not cancel the transition to ready that the previous run planned.
     restarts = policy == "OnFailure" and behaviour.restarts

@@ -13,9 +13,6 @@ from kcm_lite.api.apps import DaemonSet, Deployment, StatefulSet
 from kcm_lite.api.core import Pod
 from kcm_lite.sim._analysis.assumptions import assumptions_of
 from kcm_lite.sim._analysis.workloads import outdated_pods
-from kcm_lite.sim._arguments import VERSION_2_REMEDY
-from kcm_lite.sim._kubelet.containers import exit_of, is_scripted
-from kcm_lite.sim._kubelet.kubelet import EXIT_HINTS
 from kcm_lite.sim._library.goals import is_canary, is_overdue, pods_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report.verdicts import verdict_of
@@ -50,16 +47,6 @@ def _coming_exits(cluster: Cluster, pods: list[Pod]) -> Iterator[str]:
         if state.runtime and (why := state.runtime.coming_crash):
             yield f"is ready now, but will be in a crash loop: {why}"
             return
-        behaviour = state.behaviour
-        is_unreported = behaviour._unversioned and kubelets.hints.keys().isdisjoint(EXIT_HINTS)
-        for container in pod.spec.containers if is_unreported else ():
-            end = exit_of(container, behaviour, pod.spec, kubelets.profile.version)
-            if end and is_scripted(container, behaviour):
-                yield (
-                    f"is ready now, but container {container.name} will exit for good, whereas a "
-                    f"real kubelet restarts it; {VERSION_2_REMEDY} to simulate that"
-                )
-                return
 
 
 def _rollout_caveats(cluster: Cluster, obj: Any) -> Iterator[str]:

@@ -14,7 +14,6 @@ from kcm_lite._notes import log_note
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.core import Pod
 from kcm_lite.sim._analysis.workloads import autoscaler_outcomes
-from kcm_lite.sim._arguments import for_a_profile
 from kcm_lite.sim._library.causes import causes, main_causes
 from kcm_lite.sim._library.caveats import caveats
 from kcm_lite.sim._library.durations import assumed_durations, expired_durations, unknown_durations
@@ -68,8 +67,6 @@ def _assumptions(cluster: Cluster, target: Target, obj: Any) -> Iterator[str]:
     yield from unknown_durations(cluster, target) or expired_durations(cluster, obj)
     yield from assumed_durations(cluster, obj)
     yield from _autoscaling(cluster, target)
-    if cluster.kubelets.profile.default._unversioned:
-        yield from map(for_a_profile, cluster.kubelets.hints)
 
 
 def _autoscaling(cluster: Cluster, target: Target) -> Iterator[str]:

@@ -96,7 +96,6 @@ def wait(
         waiter.is_over = True
         waiter.cancel_recheck()
         unsubscribe()
-    cluster._warn_about_version_1()
     if goal.means_health:
         warn_about_caveats(cluster, waiter.obj)
     else:
@@ -248,9 +247,7 @@ class _Waiter:
         lines += filter(None, [self.goal.discarded, self.goal.remark])
         is_healthy = has_finished(self.obj) or unknown_durations(self.cluster, self.target)
         if str(self.goal.condition).lower() == "failed" and is_healthy:
-            lines.append(
-                'to make pods fail, pass profile={"version": 2, "exit": {"after": 5, "code": 1}}'
-            )
+            lines.append('to make pods fail, pass profile={"exit": {"after": 5, "code": 1}}')
         kind = TimedOutWaitError if timed_out else WaitError
         return kind("\n  ".join([f"{heading}:", *lines]))
 

@@ -49,7 +49,6 @@ from kcm_lite.sim.scenario._actions.helm import (
 from kcm_lite.sim.scenario._actions.release import last_applied
 from kcm_lite.sim.scenario._setup.arguments import release_arguments
 from kcm_lite.sim.scenario.parse import (
-    DEFAULT,
     Scenario,
     expected_too_late,
     is_scenario,
@@ -153,7 +152,7 @@ def read_input(options: Options) -> Scenario:
             scenario = parse_scenario(scenarios[0], release=options.release)
     elif plain or options.apply:
         source = plain[0].source if plain else ", ".join(options.paths)
-        scenario = Scenario("default", qps=DEFAULT[0], burst=DEFAULT[1], source=source)
+        scenario = Scenario("default", source=source)
         plain, hooks = without_test_hooks(plain)
         skipped += hooks
     else:

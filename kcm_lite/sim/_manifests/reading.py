@@ -62,6 +62,9 @@ Key = tuple[str, str, str, str]  # apiVersion, kind, namespace, name
 SCENARIO_VERSION = 2
 """The latest version of the scenario format."""
 
+DEFAULT_VERSION = 2
+"""The version of a scenario or profile that names none. A later format must not change it."""
+
 SIMULATED_KINDS = ("PersistentVolume", "StorageClass", "CSIDriver", "PriorityClass")
 """The kinds that have no class, although controllers or the scheduler act on them."""
 

@@ -17,7 +17,7 @@ from typing import Any
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Condition, Struct, controller_of, object_key, replace
-from kcm_lite.sim._manifests.reading import SCENARIO_VERSION
+from kcm_lite.sim._manifests.reading import DEFAULT_VERSION, SCENARIO_VERSION
 from kcm_lite.sim.input.chance import Chance, Range, share, span
 from kcm_lite.sim.input.check import (
     BadInput,
@@ -74,7 +74,6 @@ class Behaviour(Struct, frozen=True, kw_only=True):
     default_exit: Exit | None = None
     implicit_probe: bool = True
     _job_index: str = ""
-    _unversioned: bool = False  # exit and terminationGrace mean what they do in version 1
     _sets_termination: bool = False  # the profile says how pods stop, whatever their commands
     _endless_helpers: bool = False  # default_exit spares the containers that look like sidecars
 
@@ -121,7 +120,7 @@ class Profile(Struct, frozen=True, kw_only=True):
     ranges: Mapping[str, Range] = {}
     overrides: tuple[Override, ...] = ()
     gap: float = 0.0
-    version: int = 1
+    version: int = DEFAULT_VERSION
 
 
 def behaviour_of(profile: Profile, pod: Pod, index: int, chance: Chance) -> Behaviour:
@@ -303,7 +302,7 @@ def parse_profile(value: Mapping[str, Any] | None) -> Profile:
         BadInput: The profile has unknown keys or invalid values. The error lists them all.
     """
     problems: list[Problem] = []
-    version = 1
+    version = DEFAULT_VERSION
     if isinstance(value, Mapping) and "version" in value:
         value = dict(value)
         version = integer(1, SCENARIO_VERSION)(value.pop("version"), "profile.version", problems)

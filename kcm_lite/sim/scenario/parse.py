@@ -54,7 +54,13 @@ from kcm_lite.sim._manifests.acceptances import DEFAULT_FILE, Acceptance
 from kcm_lite.sim._manifests.files import Skipped
 from kcm_lite.sim._manifests.files import is_scenario as is_scenario
 from kcm_lite.sim._manifests.kinds import custom_kinds
-from kcm_lite.sim._manifests.reading import SCENARIO_VERSION, Inert, Loaded, check_manifest
+from kcm_lite.sim._manifests.reading import (
+    DEFAULT_VERSION,
+    SCENARIO_VERSION,
+    Inert,
+    Loaded,
+    check_manifest,
+)
 from kcm_lite.sim.faults.types import Fault, check_fault
 from kcm_lite.sim.input.check import (
     BadInput,
@@ -125,8 +131,8 @@ class Scenario:
     nodes: int = 3
     start_at_second: int = 0
     seed: int = 0
-    qps: float = FAST[0]
-    burst: int = FAST[1]
+    qps: float = DEFAULT[0]
+    burst: int = DEFAULT[1]
     release: str = text_of(TODAY)
     reference: str = ""
     lesson: str = ""
@@ -248,7 +254,7 @@ def parse_scenario(document: Document, *, release: str | None = None) -> Scenari
     raw = {k: substituted(v, name) if k in written else v for k, v in raw.items()}
     qps, burst, settings, notes = _flags(raw, problems)
     profile = check_profile(raw.get("kubelet"), "kubelet", problems)
-    profile = changed(profile, version=raw.get("version", 1))
+    profile = changed(profile, version=raw.get("version", DEFAULT_VERSION))
     node = check_shape(raw.get("node"), "node", problems)
     now = release or raw.get("release", text_of(TODAY))
     manifests, check = raw.get("objects", ()), partial(check_manifest, namespace=name, release=now)
@@ -332,11 +338,19 @@ def expected_too_late(expect: Iterable[Expectation], until: float) -> list[Probl
     return [Problem(f"{e.where}.{e.mode}", text) for e in expect if until < e.start < math.inf]
 
 
+def _preset_limits(raw: Mapping[str, Any]) -> tuple[float, int]:
+    """Return the QPS and the burst that apply unless ``managerFlags`` sets them."""
+    batch = raw.get("batch", "default")
+    if batch == "default":
+        return FAST if raw.get("version") == 1 else DEFAULT
+    return DEFAULT if batch == "qps" else FAST
+
+
 def _flags(
     raw: Mapping[str, Any], problems: list[Problem]
 ) -> tuple[float, int, dict[str, Any], tuple[str, ...]]:
     """Return the QPS, the burst, the controller settings and notes about ignored flags."""
-    qps, burst = DEFAULT if raw.get("batch") == "qps" else FAST
+    qps, burst = _preset_limits(raw)
     written = raw.get("managerFlags")
     if not written:
         return qps, burst, {}, ()

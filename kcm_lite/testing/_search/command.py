@@ -18,8 +18,9 @@ from kcm_lite._progress import ProgressLine
 from kcm_lite._values import plain_arguments
 from kcm_lite.api.meta import Object
 from kcm_lite.controllers._setup.builtin import ALL_BUILDS
-from kcm_lite.sim._arguments import profile_of, warn
+from kcm_lite.sim._arguments import warn
 from kcm_lite.sim.input.durations import START
+from kcm_lite.sim.nodes.profile import parse_profile
 from kcm_lite.testing._search import report
 from kcm_lite.testing._search.faults import Fault, alternate
 from kcm_lite.testing._search.fields import Ignored
@@ -118,7 +119,7 @@ def assert_fault_tolerant(
             " operator as an async function, or check the service in a step"
         )
     new_run = _run_factory(
-        operator, outside or {}, controllers=controllers, profile=profile_of(profile)
+        operator, outside or {}, controllers=controllers, profile=parse_profile(profile)
     )
     steps = _steps("setup", setup), _steps("workload", workload)
     ignored = Ignored([ignore] if isinstance(ignore, str) else ignore)

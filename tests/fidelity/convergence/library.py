@@ -92,5 +92,5 @@ def read_sample(path: Path, source: str) -> Sample:
     return Sample(
         name,
         source,
-        {"id": name, "batch": "qps", "objects": objects, "until": MANIFEST_SECONDS},
+        {"version": 1, "id": name, "batch": "qps", "objects": objects, "until": MANIFEST_SECONDS},
     )

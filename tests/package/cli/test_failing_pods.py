@@ -107,11 +107,11 @@ def test_old_manifests_may_rely_on_objects_that_only_the_new_ones_contain():
     assert "not found" not in report.out and "rejected" not in report.out
 
 
-@pytest.mark.parametrize(("version", "hint"), [({}, True), ({"version": 2}, False)])
+@pytest.mark.parametrize(("version", "hint"), [({"version": 1}, True), ({}, False)])
 def test_an_unrealistic_exit_gets_a_hint(version, hint):
     scenario = {"id": "a", "until": 20, "kubelet": {"exit": {"after": 5}}, **version}
     report = simulate([scenario | {"objects": [deployment()]}])
-    assert ("add version: 2" in report.out) is hint
+    assert ("set version: 2" in report.out) is hint
 
 
 def served_pod(manifest, seconds):

@@ -95,7 +95,7 @@ def test_a_scenario_goes_with_manifests(tmp_path: Path, capsys: Capture) -> None
     plan = scenario(tmp_path, actions=[scale], nodes=1, seed=3)
     code, out, _ = call(capsys, manifest, "--scenario", plan)
     assert code == 0
-    assert "s  (1 node, seed 3, QPS 1000, burst 1000)" in out
+    assert "s  (1 node, seed 3, QPS 20, burst 30)" in out
     assert "user sets spec.replicas 3 -> 1" in out
     code, _, err = call(capsys, plan, "--scenario", manifest)
     assert (
@@ -517,7 +517,7 @@ def test_a_pod_security_level_that_is_not_enforced_is_reported(tmp_path, capsys,
         "kind": "Namespace",
         "metadata": {"name": "default", "labels": labels},
     }
-    scenario = {"id": "default", "until": 10, "objects": [namespace, deployment()]}
+    scenario = {"version": 1, "id": "default", "until": 10, "objects": [namespace, deployment()]}
     _, out, _ = call(capsys, write(tmp_path / "all.yaml", scenario), "--fail-on=any")
     note = f"ignored: the Pod Security level {level} that namespace default enforces"
     assert (note in out) == (level == "restricted")

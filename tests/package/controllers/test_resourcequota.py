@@ -178,6 +178,7 @@ def test_a_pod_that_outlives_its_deletion_is_given_back_at_the_next_full_count(
 ) -> None:
     cluster = run(
         objects=[quota({"pods": "1"}), pod()],
+        version=1,  # in which a pod can outlive its grace period
         kubelet={"terminationGrace": 1000},
         actions=[{"at": 5, "do": "delete", "kind": "Pod", "name": "lone"}],
         managerFlags=flags,
@@ -204,7 +205,7 @@ def test_secrets_stay_counted_until_they_are_deleted(name: str) -> None:
 
 
 def test_periodic_counts_find_an_overdue_pod_and_then_rest() -> None:
-    cluster = Cluster(profile={"terminationGrace": 10**6})
+    cluster = Cluster(profile={"version": 1, "terminationGrace": 10**6})
     cluster.apply([quota({"pods": "1"}), pod("a")])
     cluster.run_until(1000)
     cluster.delete("pod/a", grace_period_seconds=500)  # it counts for twice as long

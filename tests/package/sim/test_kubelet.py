@@ -252,7 +252,7 @@ def test_a_termination_may_succeed() -> None:
 
 
 def test_restarts_come_before_the_good_end() -> None:
-    lab = Lab(exit={"after": 4, "code": 1}, restarts=2, initialRestartCount=1)
+    lab = Lab(exit={"after": 4, "code": 1}, restarts=2, initialRestartCount=1, version=1)
     lab.pods(policy="OnFailure")
     lab.clock.run_until(30)
     assert [s for s in lab.steps() if s[0] > 1] == [
@@ -267,7 +267,7 @@ def test_restarts_come_before_the_good_end() -> None:
 
 
 def test_minus_one_restarts_for_ever() -> None:
-    lab = Lab(exit={"after": 4, "code": 1}, restarts=-1)
+    lab = Lab(exit={"after": 4, "code": 1}, restarts=-1, version=1)
     lab.pods(policy="OnFailure")
     lab.clock.run_until(90)
     assert lab.restarts() == 22 and lab.pod().status.phase == "Running"
@@ -326,7 +326,7 @@ def test_the_grid_counts_an_exit_from_running_not_from_its_slot() -> None:
 
 
 def test_a_restart_counts_from_the_slot_that_it_got() -> None:
-    lab = Lab(gap=1.0, exit={"after": 4, "code": 1}, restarts=1)
+    lab = Lab(gap=1.0, exit={"after": 4, "code": 1}, restarts=1, version=1)
     lab.pods(1, policy="OnFailure")
     lab.clock.run_until(20)
     assert [s for s in lab.steps(1) if s[0] > 2] == [

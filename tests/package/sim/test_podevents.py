@@ -77,7 +77,7 @@ def test_a_pod_has_the_events_of_its_life(cluster: Cluster) -> None:
 
 
 def test_a_container_that_fails_again_and_again_backs_off() -> None:
-    profile = parse_profile({"exit": {"after": 20, "code": 1}, "restarts": -1})
+    profile = parse_profile({"exit": {"after": 20, "code": 1}, "restarts": -1, "version": 1})
     cluster = begin(Scenario("default", profile=profile), ())
     cluster.apply(manifest(restartPolicy="OnFailure"))
     cluster.run_for(30)

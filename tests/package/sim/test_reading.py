@@ -112,6 +112,7 @@ def test_restarts_and_readiness_are_told() -> None:
     told = lines(
         run(
             objects=[{**pod(), "spec": {**pod()["spec"], "restartPolicy": "OnFailure"}}],
+            version=1,
             kubelet={"exit": {"after": 3, "code": 1}, "restarts": 1},
             actions=[{"at": 2.5, "do": "setPodReady", "pick": "oldest", "ready": False}],
         ).cluster
@@ -134,6 +135,7 @@ def test_around_a_moment() -> None:
 def test_the_pods_table_is_kubectls() -> None:
     cluster = run(
         objects=[pod("a"), pod("b"), pod("c"), pod("d"), pod("e")],
+        version=1,
         kubelet={
             "overrides": [
                 {"match": {"index": 1}, "neverReady": True},

@@ -86,7 +86,7 @@ def test_a_long_run_resets_the_backoff():
 def test_version_1_ends_the_pod_and_gives_a_hint():
     cluster = started(pod_with(), seconds=60, exit={"after": 5, "code": 1}, version=1)
     assert status_of(cluster).phase == "Failed"
-    assert "add version: 2" in next(iter(cluster.kubelets.hints))
+    assert "set version: 2" in next(iter(cluster.kubelets.hints))
 
 
 def test_a_container_recovers_after_the_given_number_of_restarts():
@@ -347,8 +347,8 @@ def pre_stop(**handler):
         (pre_stop(exec=sh("sleep 99")), {}, 30, 143),
         (pre_stop(exec=sh("nginx -s quit")), {}, 1, 143),
         (pre_stop(sleep={"seconds": 12}), {"terminationGrace": 20}, 20, 143),
-        ({}, {"terminationGrace": 300, **V2}, 30, 137),
-        ({}, {"terminationGrace": 300}, 300, 143),
+        ({}, {"terminationGrace": 300}, 30, 137),
+        ({}, {"terminationGrace": 300, "version": 1}, 300, 143),
     ],
 )
 def test_the_time_to_stop(container, profile, seconds, code):

@@ -140,7 +140,7 @@ def test_a_dry_run_is_not_stored(sandbox):
     assert sandbox.read_all("configmaps") == []
 
 
-@pytest.mark.parametrize(("version", "left"), [({}, 1), ({"version": 2}, 0)])
+@pytest.mark.parametrize(("version", "left"), [({"version": 1}, 1), ({}, 0)])
 def test_the_grace_period_is_a_limit_in_version_2(version, left):
     with Sandbox(profile={"terminationGrace": 15} | version) as sandbox:
         sandbox.apply(pod_with({"command": ["sleep", "20"]}, terminationGracePeriodSeconds=3))

@@ -27,7 +27,7 @@ WEB = workload("Deployment", "web", replicas=2)
 
 def test_defaults() -> None:
     s = scenario()
-    assert (s.nodes, s.seed, s.qps, s.burst, s.until) == (3, 0, 1000, 1000, 20)
+    assert (s.nodes, s.seed, s.qps, s.burst, s.until) == (3, 0, 20, 30, 20)
     assert s.namespace == s.id == "test"
     assert (s.objects, s.actions, s.expect) == ((), (), ())
 
@@ -42,7 +42,7 @@ def test_other_flags_of_the_manager_are_read_and_named() -> None:
     s = scenario(
         managerFlags=["--node-monitor-period=1s", "--kube-api-burst=7", "--profiling=false"]
     )
-    assert (s.qps, s.burst) == (1000, 7)
+    assert (s.qps, s.burst) == (20, 7)
     assert s.notes == ("flags with no effect on the simulation: --profiling",)
     assert s.settings == {"node-monitor-period": 1.0}
 

@@ -13,7 +13,7 @@ scenario:
     about the result.
   keys:
     version: >-
-      Version of the file format. Use 2 in new files; see
+      Version of the file format; see
       [Scenario versions](../guides/how_pods_behave.md#scenario-versions).
     id: >-
       Name of the scenario and of the namespace that it runs in. Use at most 63 lowercase letters,
@@ -37,8 +37,8 @@ scenario:
       have no effect on the simulation.
     batch: >-
       Preset for the controllers' client rate limits. `qps` selects the Kubernetes defaults of 20
-      requests per second with a burst of 30. Any other value sets both the rate and the burst to
-      1000. Limits that you set in `managerFlags` override the preset.
+      requests per second with a burst of 30. So does `default`, except in version 1. Otherwise, both
+      the rate and the burst are 1000. Limits that you set in `managerFlags` override the preset.
     heartbeat: Interval between node heartbeats, in seconds. Must be greater than 0.
     release: >-
       Kubernetes version to emulate. The controllers follow its
@@ -59,9 +59,9 @@ scenario:
     load: Metrics for HorizontalPodAutoscalers.
     until: How long to run, in simulated time.
     expect: Assertions about the run.
-  defaults: {version: 1, batch: default}
+  defaults: {version: 2, batch: default}
   example: |
-    version: 1
+    version: 2
     title: Default rate limits on 1.30
     controller: deployment
     reference: incident 42
