@@ -64,7 +64,7 @@ class CheckResult(NamedTuple):
 
 
 def check(run: Run, found: Sequence[WorkloadOutcome]) -> CheckResult:
-    """Evaluate the checks of ``--fail-on``. For an upgrade, the default is ``regression``."""
+    """Evaluate the checks of ``--fail-on``. An upgrade without any still reports regressions."""
     checks = run.scenario._checks or ((REGRESSION,) if is_upgrade(run) else ())
     if not checks:
         return CheckResult(run.ok, "", [], [], [], {}, [])
@@ -84,7 +84,7 @@ def check(run: Run, found: Sequence[WorkloadOutcome]) -> CheckResult:
     headline = f"{'FAILED' if reasons else 'PASSED'} ({', '.join(checks)})"
     headline += f": {', '.join(counts)}" if counts else ""
     if failed and not run.scenario._checks:
-        headline += f"; to exit with status 1, add --fail-on {REGRESSION}"
+        headline += "; ignored because of --fail-on none"
     acceptable = failed if is_upgrade(run) and run.scenario._checks else ()
     entries = [*dict.fromkeys(entry_for(f.name, f.ref) for f in acceptable)]
     unused = [*_unused_acceptances(run, failed, accepted)]

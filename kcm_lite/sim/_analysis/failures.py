@@ -40,7 +40,7 @@ BAD_STATES = ("stuck", "unfinished", "progressing", "failing", "Failed")
 
 
 def failures_of(run: Run, found: Sequence[WorkloadOutcome]) -> list[Finding]:
-    """Return what fails ``--fail-on any``, given the outcomes of the run's workloads."""
+    """Return what fails these three checks, given the outcomes of the run's workloads."""
     cluster = run.cluster
     since = upgrade_time(cluster) or 0.0
     return [

@@ -13,6 +13,7 @@ from kcm_lite.api.meta import replace as changed
 from kcm_lite.sim._loader import examples
 from kcm_lite.sim._loader.assumednodes import with_assumed_nodes
 from kcm_lite.sim._loader.defaultload import assumed_load
+from kcm_lite.sim._loader.failon import selected_checks
 from kcm_lite.sim._loader.snapshot import broken_pods, failing_jobs, nodes_of_pods
 from kcm_lite.sim._loader.upgrade import (
     duplicate_warnings,
@@ -76,7 +77,7 @@ class Options:
         node_label: Node label keys, each with values to assign round-robin.
         apply: The paths of the manifests to apply once those in ``paths`` have settled.
         apply_with: The tool that applies them: ``kubectl`` (the default), ``helm`` or ``helm3``.
-        fail_on: The checks that decide the exit code.
+        fail_on: The values of ``--fail-on``, which select the checks that decide the exit code.
         accept: The file that lists the accepted findings.
     """
 
@@ -119,10 +120,7 @@ def read_input(options: Options) -> Scenario:
     for flag, value in (("--apply-with", options.apply_with), ("--accept", options.accept)):
         if value is not None and not options.apply:
             raise BadInput([Problem(flag, "this option requires --apply")])
-    for name in () if options.apply else ("regression", "damage"):
-        if name in options.fail_on:
-            text = f"the check {name} compares two versions, so it requires --apply"
-            raise BadInput([Problem("--fail-on", text)])
+    checks = selected_checks(options.fail_on, is_upgrade=bool(options.apply))
     # A check must not block what kubectl and Helm accept, or the first version of an application.
     repeats: list[str] = []
     documents, unread = read_files(
@@ -252,7 +250,7 @@ def read_input(options: Options) -> Scenario:
             *secret_warnings([*plain, *(upgrade.documents if upgrade else ())]),
             *tool_warnings([d for _, d in running], upgrade),
         ),
-        _checks=tuple(dict.fromkeys(options.fail_on)),
+        _checks=checks,
         _has_other_nodes=has_other_nodes,
         _accepted=read_acceptances(options.accept) if options.apply else (),
         _accept_file=options.accept or DEFAULT_FILE,

@@ -65,7 +65,7 @@ def test_a_field_that_the_new_manifest_drops_is_removed():
 def test_a_rollout_that_hangs_fails_only_its_check():
     old = [container(deployment(), resources={"requests": {"cpu": "1"}})]
     new = [container(deployment(), resources={"requests": {"cpu": "100"}})]
-    assert upgrade(old, new).code == upgrade(old, new, "--fail-on", "outage,rejected").code == 0
+    assert upgrade(old, new, "--fail-on", "outage,rejected").code == 0
     report = upgrade(old, new, "--fail-on", "stuck")
     assert report.code == 1
     assert report.err.startswith("kcm-lite: --fail-on stuck: Deployment/web is stuck: Progress")

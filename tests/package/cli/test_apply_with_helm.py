@@ -115,7 +115,7 @@ def test_a_failed_install_hook_is_only_a_warning():
 
 def test_an_old_object_that_is_rejected_after_a_hook_is_a_warning():
     taken = [edited(service(name), "spec", clusterIP="10.96.0.50") for name in "ab"]
-    report = upgrade([hook(job(), "pre-install"), *taken], [NEW])
+    report = upgrade([hook(job(), "pre-install"), *taken], [NEW, taken[0]])
     assert report.code == 0
     assert "is invalid, so it is treated as absent: in.yaml: document 3" in report.out
 

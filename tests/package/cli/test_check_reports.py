@@ -116,7 +116,7 @@ class Page(HTMLParser):
 def test_a_manifests_text_stays_text_in_the_summary(text):
     upgrade([deployment()], [deployment(image=f"a {text} a")], "--markdown", "out.md")
     page = Page(Path("out.md").read_text())
-    assert page.tags == {"h3", "p", "ul", "li", "code", "details", "summary"}
+    assert page.tags == {"h3", "p", "ul", "li", "pre", "code", "details", "summary"}
     assert text in page.text
     assert not any(link in page.prose for link in ("@", "#", "GH-", ":tada", "$", "://", "www."))
 

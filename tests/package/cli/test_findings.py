@@ -41,8 +41,8 @@ def test_fail_on_checks_a_rejected_action(options, code):
     assert simulate([JOB, {"id": "demo", "until": 2, "actions": [action]}], *options).code == code
 
 
-@pytest.mark.parametrize(("options", "printed"), [([], False), (["--fail-on=stuck"], True)])
-def test_only_fail_on_prints_the_line_to_accept(options, printed):
+@pytest.mark.parametrize(("options", "printed"), [(["--fail-on=none"], False), ([], True)])
+def test_only_a_failed_check_prints_the_line_to_accept(options, printed):
     report = upgrade([WEB], [container(JOB, command=["false"])], *options)
     assert ("finding: stuck" in report.out + report.err) == printed
 

@@ -233,12 +233,6 @@ def test_a_rollout_that_needs_a_spare_node_fails_only_if_the_nodes_are_known():
     assert upgrade([old], [pod_spec(old, nodeSelector={"a": "b"})], *REGRESSION).code == 1
 
 
-def test_without_the_option_the_report_gives_the_answer_but_the_exit_code_is_zero():
-    report = upgrade([deployment()], [deployment(image="app:")])
-    assert (report.code, report.err, report.data["passed"]) == (0, "", True)
-    assert report.out.startswith("FAILED (regression): 1 finding; to exit with status 1, add --")
-
-
 @pytest.mark.parametrize("name", ["regression", "damage"])
 def test_a_check_that_compares_versions_requires_apply(name):
     report = simulate([deployment()], "--fail-on", f"any,{name}")

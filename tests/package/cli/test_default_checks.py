@@ -1,0 +1,57 @@
+"""Which checks decide the exit code of an upgrade, and which tool's rules it follows."""
+
+import pytest
+
+from tests.support.manifests import deployment
+from tests.support.simulate import simulate, upgrade
+
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
+
+OLD, NEW, BROKEN = (deployment(image=image) for image in ("app:1", "app:2", "app:"))
+CLAIM = {
+    "apiVersion": "v1",
+    "kind": "PersistentVolumeClaim",
+    "metadata": {"name": "data", "labels": {"app.kubernetes.io/managed-by": "Helm"}},
+    "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
+}
+STRICT_BUDGET = {
+    "apiVersion": "policy/v1",
+    "kind": "PodDisruptionBudget",
+    "metadata": {"name": "web"},
+    "spec": {"maxUnavailable": 0, "selector": OLD["spec"]["selector"]},
+}
+
+
+def test_a_regression_fails_by_default():
+    report = upgrade([OLD], [BROKEN])
+    assert (report.code, report.data["passed"], report.data["ok"]) == (1, False, True)
+    assert report.out.startswith("FAILED (regression): 1 finding\n")
+    assert report.err.startswith("kcm-lite: --fail-on regression: Deployment/web is stuck")
+    assert upgrade([OLD], [NEW]).code == 0
+
+
+def test_none_reports_a_regression_without_failing():
+    report = upgrade([OLD], [BROKEN], "--fail-on", "none")
+    assert (report.code, report.data["passed"], report.err) == (0, True, "")
+    assert report.out.startswith(
+        "FAILED (regression): 1 finding; ignored because of --fail-on none"
+    )
+    assert report.data["regressions"]
+    assert simulate([BROKEN], "--fail-on", "none") == simulate([BROKEN])
+
+
+@pytest.mark.parametrize("names", [["none,stuck"], ["stuck", "--fail-on", "none"]])
+def test_none_stands_alone(names):
+    report = simulate([OLD], "--fail-on", *names)
+    assert report.code == 2
+    assert "none cannot be combined with stuck" in report.err
+
+
+def test_any_includes_regressions_but_not_old_damage():
+    dropped = [OLD, CLAIM], [NEW], "--apply-with", "helm", "--fail-on"
+    report = upgrade(*dropped, "any")
+    assert report.code == 1
+    assert "--fail-on regression: " in report.err and "PersistentVolumeClaim/data" in report.err
+    assert upgrade(*dropped, "stuck,rejected,outage").code == 0
+    report = upgrade([OLD, STRICT_BUDGET], [NEW, STRICT_BUDGET], "--fail-on", "any")
+    assert report.code == 0 and report.data["damage"]
