@@ -5,13 +5,13 @@ Rendered manifests do not always show enough, so such a problem may only be a wa
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 
 from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.server import NAMESPACES
+from kcm_lite.sim._loader.rendered import source_folder
 from kcm_lite.sim._manifests.reading import key_of
 from kcm_lite.sim.scenario._actions.helm import (
     annotations_of,
@@ -24,7 +24,6 @@ from kcm_lite.sim.scenario._actions.helm import (
 from kcm_lite.sim.scenario._actions.release import Item, Obstacle, is_export
 
 _INSTALL = "pre-install", "post-install"
-_SOURCE = re.compile(r"^# Source: [^/\n]+/(charts/[^/\n]+/)*templates/", re.MULTILINE)
 
 
 def unknown_kinds(old: Sequence[Item], new: Sequence[Item]) -> Iterator[Obstacle]:
@@ -42,7 +41,7 @@ def unknown_kinds(old: Sequence[Item], new: Sequence[Item]) -> Iterator[Obstacle
         ):
             continue  # Helm looks up the kind of a hook only when it runs
         del added[api_version, kind]
-        certain = complete and _is_template(crd) and not is_hook(crd)
+        certain = complete and source_folder(crd) == "templates" and not is_hook(crd)
         text = f'no matches for kind "{kind}" in version "{api_version}"'
         if certain:
             text += (
@@ -65,11 +64,6 @@ def _served(items: Sequence[Item]) -> dict[tuple[str, str], Document]:
         for version in d.raw["spec"]["versions"]
         if version.get("served")
     }
-
-
-def _is_template(document: Document) -> bool:
-    """Return whether the comment that ``helm template`` adds names a file in ``templates``."""
-    return bool(document._node and _SOURCE.search(str(document._node.part)))
 
 
 def unowned_namespaces(old: Sequence[Item], new: Sequence[Item]) -> Iterator[Obstacle]:

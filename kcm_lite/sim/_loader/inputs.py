@@ -14,6 +14,7 @@ from kcm_lite.sim._loader import examples
 from kcm_lite.sim._loader.assumednodes import with_assumed_nodes
 from kcm_lite.sim._loader.defaultload import assumed_load
 from kcm_lite.sim._loader.failon import selected_checks
+from kcm_lite.sim._loader.rendered import default_tool
 from kcm_lite.sim._loader.snapshot import broken_pods, failing_jobs, nodes_of_pods
 from kcm_lite.sim._loader.upgrade import (
     duplicate_warnings,
@@ -76,7 +77,7 @@ class Options:
         node_pods: Maximum number of pods per node.
         node_label: Node label keys, each with values to assign round-robin.
         apply: The paths of the manifests to apply once those in ``paths`` have settled.
-        apply_with: The tool that applies them: ``kubectl`` (the default), ``helm`` or ``helm3``.
+        apply_with: The tool that applies them: ``kubectl``, ``helm`` or ``helm3``.
         fail_on: The values of ``--fail-on``, which select the checks that decide the exit code.
         accept: The file that lists the accepted findings.
     """
@@ -164,7 +165,9 @@ def read_input(options: Options) -> Scenario:
     if late := expected_too_late(scenario.expect, scenario.until):
         raise BadInput(late)
     paths = tuple(map(_resolve_example, options.apply))
-    files, helm = read_files(paths, repeats), options.apply_with in ("helm", "helm3")
+    files = read_files(paths, repeats)
+    tool = options.apply_with or default_tool(files[0])
+    helm = tool in ("helm", "helm3")
     namespace = (helm and release_namespace(plain, files[0])) or scenario.namespace
     if options.apply:
         running, invalid = valid_only(plain, namespace, scenario.release)
@@ -209,7 +212,7 @@ def read_input(options: Options) -> Scenario:
         upgrade = read_upgrade(paths, files, manifests, scenario, namespace) if paths else None
         targets = [obj for obj in objects if isinstance(obj, Object)]
         if upgrade and helm:
-            upgrade = with_helm(upgrade, running, server_side=options.apply_with == "helm")
+            upgrade = with_helm(upgrade, running, server_side=tool == "helm")
             targets += [o for o, d in running if is_rendered_hook(d) and isinstance(o, Object)]
             if any(isinstance(o, Pod) and is_hook(d) for o, d in (*running, *upgrade.items)):
                 overrides = (*scenario.profile.overrides, ONE_OFF_PODS_SUCCEED)

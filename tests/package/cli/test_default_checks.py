@@ -1,7 +1,11 @@
 """Which checks decide the exit code of an upgrade, and which tool's rules it follows."""
 
+import json
+from pathlib import Path
+
 import pytest
 
+from kcm_lite.cli import main
 from tests.support.manifests import deployment
 from tests.support.simulate import simulate, upgrade
 
@@ -55,3 +59,29 @@ def test_any_includes_regressions_but_not_old_damage():
     assert upgrade(*dropped, "stuck,rejected,outage").code == 0
     report = upgrade([OLD, STRICT_BUDGET], [NEW, STRICT_BUDGET], "--fail-on", "any")
     assert report.code == 0 and report.data["damage"]
+
+
+TEMPLATE = "# Source: shop/templates/all.yaml"
+
+
+@pytest.mark.parametrize(
+    ("comments", "options", "is_helm"),
+    [
+        ([TEMPLATE, TEMPLATE], [], True),
+        ([TEMPLATE, "# Source: shop/charts/db/crds/a.yaml"], [], True),
+        ([TEMPLATE, TEMPLATE], ["--apply-with", "kubectl"], False),
+        ([TEMPLATE, ""], [], False),
+        (["# Source: https://example.com/templates/a.yaml"] * 2, [], False),
+    ],
+)
+def test_a_rendered_chart_follows_helms_rules(comments, options, is_helm, capsys):
+    def write(name, *documents):
+        Path(name).write_text("".join(f"---\n{c}\n{json.dumps(raw)}\n" for c, raw in documents))
+        return name
+
+    other = CLAIM | {"metadata": CLAIM["metadata"] | {"name": "logs"}}
+    old = write("old.yaml", *((TEMPLATE, raw) for raw in (OLD, other, CLAIM)))
+    new = write("new.yaml", *zip(comments, (NEW, other), strict=True))
+    code = main(["simulate", old, "--apply", new, "--fail-on", "regression", *options])
+    out = capsys.readouterr().out
+    assert (code, "with Helm" in out) == (int(is_helm), is_helm)
