@@ -1,7 +1,7 @@
 """The ``kcm-lite`` command.
 
-It exits with status 0 on success, 1 if an assertion or a check of ``--fail-on`` fails, and 2 if the
-input is invalid.
+It exits with status 0 on success, 1 if an assertion or a check of ``--fail-on`` fails, 2 if the
+input is invalid, and 3 if the check ``stuck`` cannot tell how a dump's workloads will end.
 """
 
 from __future__ import annotations

@@ -36,7 +36,7 @@ def summary(run: Run) -> str:
     found = verdicts(run)
     result = check(run, found)
     changes = changes_of(run.cluster)
-    reasons = [failure.line for failure in result.failed]
+    reasons = result.reasons
     reasons += [f"assertion: {failure_line(o)}" for o in run.outcomes if not o.ok]
     reported = {failure.message for failure in result.failed} | {*input_warnings(run)}
     reported |= {f.message for own in result.excused.values() for f in own}

@@ -159,7 +159,7 @@ def _result_lines(run: Run, result: CheckResult, every_line: bool, style: Output
     """Return whether the checks passed and the reasons, followed by an empty line."""
     if not result.headline:
         return []
-    lines = truncate([f"  {f.line}" for f in result.failed], every_line)
+    lines = truncate([f"  {reason}" for reason in result.reasons], every_line)
     if result.entries:  # at the margin, so that the lines can be pasted
         lines += [f"{how_to_accept(run)}:", *truncate(result.entries, every_line)]
     for heading, texts in result.acceptances.items():
@@ -167,8 +167,8 @@ def _result_lines(run: Run, result: CheckResult, every_line: bool, style: Output
     for heading, others in result.excused.items():
         shown = (f.line for f in others) if every_line else summarized_findings(others)
         lines += [f"{heading}:", *(f"  {text}" for text in shown)]
-    headline = style.paint(result.headline, GREEN if result.passed else RED)
-    return [headline, *_wrap_all(lines, style), ""]
+    color = YELLOW if result.undecided else GREEN if result.passed else RED
+    return [style.paint(result.headline, color), *_wrap_all(lines, style), ""]
 
 
 def _upgrade_report(

@@ -38,6 +38,8 @@ from kcm_lite.sim.scenario._setup.restore import location_of
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
 
+CANNOT_TELL = 3  # the exit code
+
 
 def options_of(args: argparse.Namespace) -> Options:
     """Convert the parsed arguments of ``kcm-lite simulate`` to options."""
@@ -79,11 +81,10 @@ def main(args: argparse.Namespace) -> int:
         if error.filename is None:  # standard output, which main handles
             raise
         return print_error(f"{error.filename}: {error.strerror}")
-    failed = failed_checks(run)
-    if failed and sys.stdout is not None:
+    code, reasons = _exit_status(run)
+    if reasons and sys.stdout is not None:
         sys.stdout.flush()  # keep the reasons below the report in a CI log
-    code = 0 if run.ok and not failed else 1
-    return code if style.terminal else print_error(*failed, code=code)
+    return code if style.terminal else print_error(*truncate(reasons, False), code=code)
 
 
 def _give_up(errors: list[str], markdown: str | None) -> int:
@@ -95,13 +96,19 @@ def _give_up(errors: list[str], markdown: str | None) -> int:
     return print_error(*errors)
 
 
-def failed_checks(run: Run) -> list[str]:
-    """Return a message for each finding that fails one of the checks of ``--fail-on``."""
-    checks = run.scenario._checks
-    found = check(run, verdicts(run)).failed if checks else []
-    names = (f.check if f.check in checks else REGRESSION for f in found)
-    lines = [f"--fail-on {name}: {f.message}" for name, f in zip(names, found, strict=True)]
-    return truncate(lines, False)
+def _exit_status(run: Run) -> tuple[int, list[str]]:
+    """Return the exit code, and a message for each reason that ``--fail-on`` has for it."""
+    if not (checks := run.scenario._checks):
+        return int(not run.ok), []
+    result = check(run, verdicts(run))
+    if result.undecided:
+        lines = [f"--fail-on stuck: cannot tell: {each.message}" for each in result.undecided]
+        return CANNOT_TELL, lines
+    lines = [
+        f"--fail-on {f.check if f.check in checks else REGRESSION}: {f.message}"
+        for f in result.failed
+    ]
+    return int(not result.passed), lines
 
 
 def read_and_simulate(options: Options) -> Run:

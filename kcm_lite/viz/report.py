@@ -90,7 +90,7 @@ def _check_result(run: Run, found: Sequence[WorkloadOutcome]) -> list[str]:
     result, out = check(run, found), []
     if result.headline:
         out.append(f'<h2 class="{"good" if result.passed else "bad"}">{result.headline}</h2>')
-        out.append(_list(f"{failure.check}: {failure.message}" for failure in result.failed))
+        out.append(_list(result.reasons))
     assumed = [line for paragraph in notes(run, brief=True) for line in paragraph]
     for heading, lines in {**result.others, "assumptions and notes": assumed}.items():
         out += [f"<h3>{heading[0].upper()}{heading[1:]}</h3>", _list(lines)] if lines else []

@@ -7,7 +7,7 @@ from collections import defaultdict
 import pytest
 
 from kcm_book.reference import manual, scenario_format
-from kcm_lite import cli
+from kcm_lite import cli, workload
 from kcm_lite.cli._controllermanager import OwnFlags
 from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.options import new_options
@@ -168,4 +168,8 @@ def test_the_json_reference_matches_real_output(tmp_path, capsys):
     ):
         assert cli.main(["simulate", *arguments, "--json", "-"]) == 0
         compare(json.loads(capsys.readouterr().out), "Top-level keys")
+    dump = workload("Job", "work") | {"metadata": {"name": "work", "uid": "1"}, "status": {}}
+    (tmp_path / "dump.json").write_text(json.dumps(dump), encoding="utf-8")
+    assert cli.main(["simulate", str(tmp_path / "dump.json"), "--fail-on=stuck", "--json=-"]) == 3
+    compare(json.loads(capsys.readouterr().out), "Top-level keys")
     assert seen == {title: set(keys) for title, keys in documented.items()}

@@ -33,7 +33,7 @@ def save(name, documents):
 def simulate(documents, *options, name="in.yaml"):
     with redirect_stdout(io.StringIO()) as out, redirect_stderr(io.StringIO()) as err:
         code = main(["simulate", save(name, documents), *options, "--json", "out.json"])
-    data = json.loads(Path("out.json").read_text(encoding="utf-8")) if code < 2 else {}
+    data = json.loads(Path("out.json").read_text(encoding="utf-8")) if code != 2 else {}
     return Report(code, out.getvalue(), err.getvalue(), data)
 
 

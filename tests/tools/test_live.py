@@ -173,6 +173,14 @@ def test_a_before_and_an_after_are_an_upgrade() -> None:
     assert problem.startswith("after.yaml: document 1, line 2")
 
 
+def test_the_page_names_the_unsettled_objects_of_a_dump() -> None:
+    dump = stateful_set() | {"status": {}}
+    dump["metadata"]["uid"] = "1"
+    found = json.loads(in_page.answer(json.dumps(dump), "[]", "--fail-on stuck"))
+    headline, reason, _ = found["changes"][0]
+    assert headline.startswith("CANNOT TELL") and reason.startswith("StatefulSet/")
+
+
 def test_the_page_names_the_option_that_selects_a_newer_release() -> None:
     strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 2}}
     manifest = json.dumps(stateful_set(updateStrategy=strategy))

@@ -21,12 +21,17 @@ from kcm_lite.sim._analysis.reruns import calm_steps, rerun, restart_steps
 from kcm_lite.sim._analysis.versions import Upgrade
 from kcm_lite.sim._analysis.workloads import WorkloadOutcome, workload_outcomes
 from kcm_lite.sim._manifests.acceptances import entry_for
+from kcm_lite.sim._manifests.exported import Unsettled
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.report._common.wording import counted
 from kcm_lite.sim.scenario.run import Run
 
 REGRESSION = "regression"
+UNDECIDED_REMEDY = (
+    "a dump cannot show how these will end; once they have settled, export them with their owners "
+    "(kubectl get all -o yaml), or use kubectl rollout status or kubectl wait"
+)
 PLANNED = "strategy: Recreate plans this gap for a single writer"
 
 
@@ -40,6 +45,7 @@ class CheckResult(NamedTuple):
         unused: A warning for each acceptance that has no effect.
         excused: The remaining findings, grouped under headings that say why they pass.
         entries: The lines that would accept the findings in ``failed``.
+        undecided: The objects of a dump that keep a run without failures from passing.
     """
 
     passed: bool
@@ -49,6 +55,14 @@ class CheckResult(NamedTuple):
     unused: list[str]
     excused: dict[str, list[Finding]]
     entries: list[str]
+    undecided: tuple[Unsettled, ...] = ()
+
+    @property
+    def reasons(self) -> list[str]:
+        """The lines that say why the checks have not passed."""
+        if self.undecided:
+            return [*(each.message for each in self.undecided), UNDECIDED_REMEDY]
+        return [finding.line for finding in self.failed]
 
     @property
     def acceptances(self) -> dict[str, list[str]]:
@@ -80,6 +94,10 @@ def check(run: Run, found: Sequence[WorkloadOutcome]) -> CheckResult:
     reasons = [counted(len(failed), "finding")] if failed else []
     if not run.ok:
         reasons.append(counted(sum(not o.ok for o in run.outcomes), "failed assertion"))
+    if not reasons and (undecided := _undecided(run)):
+        count = counted(len(undecided), "unsettled object")
+        headline = f"CANNOT TELL ({', '.join(checks)}): the dump has {count}"
+        return CheckResult(False, headline, [], [], [], excused, [], undecided)
     counts = [*reasons, f"{len(accepted)} accepted"] if accepted else [*reasons]
     headline = f"{'FAILED' if reasons else 'PASSED'} ({', '.join(checks)})"
     headline += f": {', '.join(counts)}" if counts else ""
@@ -89,6 +107,16 @@ def check(run: Run, found: Sequence[WorkloadOutcome]) -> CheckResult:
     entries = [*dict.fromkeys(entry_for(f.name, f.ref) for f in acceptable)]
     unused = [*_unused_acceptances(run, failed, accepted)]
     return CheckResult(not reasons, headline, failed, accepted, unused, excused, entries)
+
+
+def _undecided(run: Run) -> tuple[Unsettled, ...]:
+    """Return the objects for which the check ``stuck`` could only repeat an assumption.
+
+    A run with an action or an upgrade asks about that change, and not about the dump's cluster.
+    """
+    scenario = run.scenario
+    has_actions = any(step.at <= scenario.until for step in scenario.actions)
+    return scenario._unsettled if "stuck" in scenario._checks and not has_actions else ()
 
 
 def is_upgrade(run: Run) -> bool:

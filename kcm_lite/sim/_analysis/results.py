@@ -260,6 +260,7 @@ def as_json(run: Run) -> dict[str, Any]:
         **{name: getattr(run.scenario, name) for name in SCENARIO_FIELDS},
         "ok": run.ok,
         "passed": result.passed if run.scenario._checks else run.ok,
+        "undecided": [each._asdict() for each in result.undecided],
         "verdicts": [
             {"subject": a.subject, "state": a.state, "text": a.lines(), **a.data} for a in found
         ],

@@ -11,7 +11,8 @@ whose paths are in ``sim/``:
 4. ``_analysis/exports.py`` compares the result with the dump's status, and reports the differences.
    For ``simulate``, ``_analysis/resumed.py`` turns those into notes, or into a failure of the check
    ``stuck``, whose limits *Simulate your manifests* states. ``_analysis/pendingpods.py`` finds the
-   pods that may only be waiting.
+   pods that may only be waiting, and ``_loader/unsettled.py`` the objects about which that check
+   cannot tell.
 
 ``simulate`` always resumes a dump. For ``Cluster.apply``, ``_library/dumps.py`` decides whether it
 does, and fits the dump to the cluster's own nodes and objects.

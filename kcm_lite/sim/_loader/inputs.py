@@ -16,6 +16,7 @@ from kcm_lite.sim._loader.defaultload import assumed_load
 from kcm_lite.sim._loader.failon import selected_checks
 from kcm_lite.sim._loader.rendered import default_tool
 from kcm_lite.sim._loader.snapshot import broken_pods, failing_jobs, nodes_of_pods
+from kcm_lite.sim._loader.unsettled import unsettled_objects
 from kcm_lite.sim._loader.upgrade import (
     duplicate_warnings,
     is_rendered_hook,
@@ -178,6 +179,7 @@ def read_input(options: Options) -> Scenario:
         ]
     # Even the pods of a deleted workload show which nodes exist.
     node_evidence = [obj for obj, _ in running if isinstance(obj, Object)]
+    unsettled = tuple(unsettled_objects(running, scenario.namespace))
     running, deletions = without_deleted(running)
     skipped += deletions
     # Helm creates each hook at its event, if at all.
@@ -259,6 +261,7 @@ def read_input(options: Options) -> Scenario:
         _accept_file=options.accept or DEFAULT_FILE,
         places=_locations(objects, manifests, plain),
         _exported=tuple(obj for obj in typed if obj.metadata.uid),
+        _unsettled=unsettled,
     )
 
 

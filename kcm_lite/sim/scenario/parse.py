@@ -51,6 +51,7 @@ from kcm_lite.manager.options import new_options
 from kcm_lite.manager.validation import Names, find_problems
 from kcm_lite.reconcile._startup.flags import InvalidFlag
 from kcm_lite.sim._manifests.acceptances import DEFAULT_FILE, Acceptance
+from kcm_lite.sim._manifests.exported import Unsettled
 from kcm_lite.sim._manifests.files import Skipped
 from kcm_lite.sim._manifests.files import is_scenario as is_scenario
 from kcm_lite.sim._manifests.kinds import custom_kinds
@@ -163,6 +164,7 @@ class Scenario:
     _accepted: tuple[Acceptance, ...] = ()  # the findings that do not fail a check
     _accept_file: str = DEFAULT_FILE  # where those are listed
     _exported: tuple[Object, ...] = ()  # with their UIDs and status, unlike `objects`
+    _unsettled: tuple[Unsettled, ...] = ()  # the exported objects whose outcome is still open
     _has_other_nodes: bool = False  # whether the user has described nodes that no dump has
 
     def __post_init__(self) -> None:

@@ -89,11 +89,11 @@ def test_the_manager_help_describes_the_flags_that_upstream_lacks(capsys):
         assert re.search(rf"^ +--{flag} +[A-Z]", output, re.M)
 
 
-def test_the_help_says_that_the_dump_of_a_stuck_rollout_can_pass(capsys):
+def test_the_help_says_that_a_dump_can_be_undecided(capsys):
     with pytest.raises(SystemExit, match="0"):
         main(["simulate", "--help"])
     output = " ".join(capsys.readouterr().out.split())
-    assert "a dump of a stuck rollout often passes, so use kubectl rollout status" in output
+    assert "in a dump that has not settled, the status is 3" in output
 
 
 @pytest.mark.parametrize("words", [["simulate", "example:web"], ["serve"], ["examples"]])

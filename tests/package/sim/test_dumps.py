@@ -9,6 +9,7 @@ import pytest
 from kcm_lite import Cluster, workload
 from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
+from kcm_lite.cli._simulate import CANNOT_TELL
 from kcm_lite.sim import WaitError
 from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.report.deployments import measure
@@ -388,7 +389,7 @@ def test_a_crash_loop_goes_on_from_each_of_its_phases(state):
 
 def test_a_pod_that_has_restarted_once_recovers_with_a_note():
     report = simulate(restarted({"running": {}}, 1), "--fail-on", "stuck")
-    assert report.code == 0
+    assert report.code == CANNOT_TELL
     assert "was Running but not ready; if that lasts, use --fail-ready" in differences(report)[0]
 
 
@@ -502,7 +503,7 @@ def test_a_ready_retry_of_a_job_does_not_fail():
     fails_once = {"overrides": [{"match": {"index": 1}, "exit": {"after": 1, "code": 1}}]}
     report = stuck(dump_of(job("sleep 60", backoffLimit=1), 30, profile=fails_once))
     status = report.object("Job", "report")["status"]
-    assert (report.code, status["succeeded"], status["failed"]) == (0, 1, 1)
+    assert (report.code, status["succeeded"], status["failed"]) == (CANNOT_TELL, 1, 1)
 
 
 @pytest.mark.parametrize(
@@ -675,21 +676,21 @@ def test_an_upgrade_does_not_answer_for_a_workload_that_was_stuck():
 
 
 def test_a_pod_that_may_be_about_to_start_is_not_stuck():
-    assert stuck(unready_dump()).code == 0
+    assert stuck(unready_dump()).code == CANNOT_TELL
     preempting = unschedulable_dump(web(1))
     preempting[0]["status"]["nominatedNodeName"] = "real-1"
-    assert stuck(preempting).code == 0
+    assert stuck(preempting).code == CANNOT_TELL
     queued = dump_of(
         job("sleep 60", parallelism=2), 20, nodes=1, node={"allocatable": {"pods": "1"}}
     )
-    assert stuck(queued).code == stuck(only(queued, "Pod")).code == 0
+    assert stuck(queued).code == stuck(only(queued, "Pod")).code == CANNOT_TELL
 
 
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet"])
 def test_a_template_that_was_edited_in_the_dump_could_be_the_cure(kind):
     items = unschedulable_dump(workload(kind, "db"))
     changed = [container(o, image="app:2") if o["kind"] == kind else o for o in items]
-    assert (stuck(items).code, stuck(changed).code) == (1, 0)
+    assert (stuck(items).code, stuck(changed).code) == (1, CANNOT_TELL)
 
 
 # ---- a check does not fail on a dump that may be healthy
@@ -717,12 +718,12 @@ def crowded_rollout(seconds, *, max_unavailable=1, **needs):
 
 @pytest.mark.parametrize("needs", [{}, {"cpu": "3"}], ids=["anti-affinity", "cpu"])
 @pytest.mark.parametrize("seconds", [0.5, 1.5, 6], ids=["terminating", "gone", "starting"])
-def test_a_rollout_that_waits_for_a_node_passes_with_a_note(needs, seconds):
+def test_a_rollout_that_waits_for_a_node_is_no_finding(needs, seconds):
     report = stuck(crowded_rollout(seconds, **needs), "--nodes", "4")
-    assert report.code == 0
+    assert report.code == CANNOT_TELL
     if needs or seconds != 1.5:  # otherwise, no pod names the fourth node
         report = stuck(crowded_rollout(seconds, **needs))
-        assert report.code == 0 and "may only have been waiting" in differences(report)[0]
+        assert report.code == CANNOT_TELL and "may only have been waiting" in differences(report)[0]
 
 
 @pytest.mark.parametrize("needs", [{}, {"cpu": "3"}], ids=["anti-affinity", "cpu"])
@@ -734,53 +735,53 @@ def test_a_rollout_without_its_owners_says_what_is_not_checked():
     items = crowded_rollout(6)
     for kinds in ["Pod"], ["Pod", "ReplicaSet"], ["Pod", "Deployment"]:
         report = stuck(only(items, *kinds))
-        assert report.code == 0 and "unschedulable pods are not checked" in report.out
+        assert report.code == CANNOT_TELL and "unschedulable pods are not checked" in report.out
     (changed,) = only(items, "Deployment")
     changed = with_pod_spec(changed, nodeSelector={"disk": "none"})
     assert stuck([*only(items, "Pod"), changed]).code == 1
 
 
-def test_a_pod_that_waits_in_the_simulation_too_passes():
+def test_a_pod_that_waits_in_the_simulation_too_is_no_finding():
     options = {"nodes": 1, "node": {"allocatable": {"pods": "1"}}}
     with cluster_after(job("sleep 60"), 5, seed=5, **options) as source:
         source.apply(web(1))
         source.run_for(5)
         kinds = ("nodes", "jobs", "deploy", "rs", "pods")
         items = [obj for kind in kinds for obj in source.read_all(kind)]
-    assert stuck(items).code == 0
+    assert stuck(items).code == CANNOT_TELL
 
 
 @pytest.mark.parametrize("option", ["--node-cpu=32", "--nodes=5", "--node-label=disk=ssd"])
 def test_other_nodes_could_be_the_cure(option):
     report = stuck(unschedulable_dump(web(1)), option)
-    assert report.code == 0 and differences(report)
+    assert report.code == CANNOT_TELL and differences(report)
 
 
 def test_a_written_node_could_be_the_cure_but_not_for_a_quota():
     node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "large"}}
     node["status"] = {"allocatable": {"cpu": "32", "pods": "10"}}
-    assert stuck([*unschedulable_dump(web(1)), node]).code == 0
+    assert stuck([*unschedulable_dump(web(1)), node]).code == CANNOT_TELL
     quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "none"}}
     quota["spec"] = {"hard": {"pods": "0"}}
     assert stuck(dump_of([quota, web(1)], 20), "--node-cpu=32").code == 1
 
 
-def test_a_pod_that_waits_for_its_ephemeral_volume_passes():
+def test_a_pod_that_waits_for_its_ephemeral_volume_is_no_finding():
     items = unschedulable_dump(web(1))
     items[0]["status"]["conditions"][0]["message"] = (
         "0/3 nodes are available: waiting for ephemeral volume controller to create the "
         'persistentvolumeclaim "web-scratch". preemption: 0/3 nodes are available'
     )
     report = stuck(items)
-    assert report.code == 0 and "may only have been waiting" in differences(report)[0]
+    assert report.code == CANNOT_TELL and "may only have been waiting" in differences(report)[0]
 
 
-def test_a_pod_that_the_scheduler_is_going_to_retry_passes():
+def test_a_pod_that_the_scheduler_is_going_to_retry_is_no_finding():
     items = unschedulable_dump(web(1))
     error = {"reason": "SchedulerError", "message": 'running Bind plugin "DefaultBinder": timeout'}
     items[0]["status"]["conditions"][0] |= error
     report = stuck(items)
-    assert report.code == 0 and "may only have been waiting" in differences(report)[0]
+    assert report.code == CANNOT_TELL and "may only have been waiting" in differences(report)[0]
 
 
 @pytest.mark.parametrize("seconds", [0.5, 6], ids=["terminating", "starting"])
@@ -859,7 +860,7 @@ def test_a_deleted_workload_gets_a_note_and_does_not_fail_the_check(caplog):
     items = deleting(dump_of(web(), 20, profile={"neverPull": True}), "Deployment")
     note = "skipped Deployment/web: it was being deleted"
     report = stuck(items)
-    assert report.code == 0 and note in report.data["notes"]
+    assert report.code == CANNOT_TELL and note in report.data["notes"]
     with Cluster() as cluster:
         assert note in str(cluster.apply(items)) and note in caplog.messages
 

@@ -66,7 +66,7 @@ def _answer(arguments: Any) -> dict[str, Any]:
     found = verdicts(run)
     lines = timeline(run.cluster.trace)
     result = check(run, found)
-    problems = [f"{failure.check}: {failure.message}" for failure in result.failed]
+    problems = result.reasons
     problems += [f"{why}: {text}" for why, texts in result.others.items() for text in texts]
     changes = [[change.line, *change.facts] for change in changes_of(run.cluster)]
     return {

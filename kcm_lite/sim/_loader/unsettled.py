@@ -1,0 +1,63 @@
+"""Find the objects of a dump whose outcome is still open.
+
+A Deployment that was exported with 2 of 3 pods available may have been starting its third pod, or
+may have been stuck for an hour. The simulation assumes the former, so its success proves nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from kcm_lite.api._codec.yaml import Document
+from kcm_lite.api.apps import Deployment
+from kcm_lite.api.batch import Job, is_job_finished
+from kcm_lite.api.core import Pod
+from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.sim._manifests.exported import Unsettled, deployment_of
+from kcm_lite.sim._manifests.reading import Key, Loaded, key_of
+from kcm_lite.sim.report._common.status import REPLICATED
+from kcm_lite.sim.report.verdicts import verdict_of
+
+_WORKLOADS = {(kind.API_VERSION, kind.KIND) for kind in (*REPLICATED, Job)}
+
+
+def unsettled_objects(items: Sequence[tuple[Loaded, Document]], home: str) -> Iterator[Unsettled]:
+    """Yield the unfinished rollouts and Jobs, and the pods whose workloads are missing.
+
+    Args:
+        home: The namespace that messages do not name.
+    """
+    known = {key_of(obj): obj for obj, _ in items if isinstance(obj, Object)}
+    for obj, document in items:
+        # A real dump has at least an empty status, so the user has removed it after an edit.
+        if not isinstance(obj, Object) or not obj.metadata.uid or "status" not in document.raw:
+            continue
+        if why := _why_unsettled(obj, known):
+            subject, namespace = f"{obj.KIND}/{obj.metadata.name}", obj.metadata.namespace
+            label = subject if namespace == home else f"{subject} in {namespace}"
+            yield Unsettled(subject, namespace, f"{label} {why}")
+
+
+def _why_unsettled(obj: Any, known: Mapping[Key, Object]) -> str:
+    if isinstance(obj, Job):
+        is_running = not is_job_finished(obj) and not obj.spec.suspend
+        return "had not finished when it was exported" if is_running else ""
+    owner = _workload_of(obj)
+    if owner in known:  # the owner's status covers this object
+        return ""
+    if isinstance(obj, Pod) and owner:
+        has_deployment = (Deployment.API_VERSION, Deployment.KIND, *deployment_of(obj)) in known
+        return "" if has_deployment else f"belongs to {owner[1]}/{owner[3]}, which the dump lacks"
+    is_paused = isinstance(obj, Deployment) and obj.spec.paused
+    if isinstance(obj, REPLICATED) and not is_paused and verdict_of(obj) != "complete":
+        return "was not fully rolled out and available when it was exported"
+    return ""
+
+
+def _workload_of(obj: Object) -> Key | None:
+    """Return the key of an object's controller, if that is a built-in workload."""
+    ref = controller_of(obj)
+    if ref is None or (ref.api_version, ref.kind) not in _WORKLOADS:
+        return None
+    return ref.api_version, ref.kind, obj.metadata.namespace, ref.name
