@@ -35,8 +35,8 @@ from kcm_lite.sim.input.durations import parse_duration
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.manager.cluster import ManagedCluster, ManagerExit
 from kcm_lite.sim.manager.realtime import live
+from kcm_lite.sim.scenario._evidence.outcomes import outcomes_of
 from kcm_lite.sim.scenario._setup.restore import location_of
-from kcm_lite.sim.scenario.expect import evaluate
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run, play
 from kcm_lite.trace import Note
@@ -290,8 +290,7 @@ def manage(completed: CompletedConfig, scenario: Scenario) -> tuple[Run, str]:
         play(cluster, scenario)
     except ManagerExit as error:
         why, scenario = str(error), replace(scenario, until=cluster.now)
-    outcomes = tuple(evaluate(scenario.expect, cluster.trace, scenario.until))
-    return Run(scenario, cluster, outcomes), why
+    return Run(scenario, cluster, outcomes_of(cluster, scenario.expect)), why
 
 
 def skipped(run: Run) -> list[str]:

@@ -40,8 +40,9 @@ from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.input.fields import COMPARISONS
 from kcm_lite.sim.report.timeline import around, timeline
 from kcm_lite.sim.scenario._evidence.notes import assertion_notes
+from kcm_lite.sim.scenario._evidence.outcomes import outcomes_of
 from kcm_lite.sim.scenario._placeholders import substituted
-from kcm_lite.sim.scenario.expect import check_expect, evaluate
+from kcm_lite.sim.scenario.expect import check_expect
 from kcm_lite.sim.scenario.parse import expected_too_late
 from kcm_lite.testing.podcounts import Count, pod_counts
 from kcm_lite.testing.served import Served
@@ -235,7 +236,7 @@ def assert_expected(cluster: Cluster, *expectations: Mapping[str, Any]) -> None:
         found = check_expect(entries, "expect", problems, namespace=cluster.namespace)
     if problems := problems or expected_too_late(found, cluster.now):
         raise BadInput(problems)
-    outcomes = evaluate(found, cluster.trace, cluster.now)
+    outcomes = outcomes_of(cluster, found)
     for outcome in outcomes:
         if not outcome.ok:
             text = f"expected {outcome.expectation.text}; found {outcome.found!r}"

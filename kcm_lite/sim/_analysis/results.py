@@ -209,6 +209,8 @@ def verdicts(run: Run) -> list[WorkloadOutcome]:
 def failure_line(outcome: Outcome) -> str:
     """Say when an assertion has failed, and which value was found."""
     expectation = outcome.expectation
+    if expectation.subject == "pods" and isinstance(outcome.found, str):  # an unknown name
+        return f"FAILED {expectation.where} ({expectation.text}): {outcome.found}"
     what = {
         "at": f"not true at {stamp(outcome.t)}",
         "within": f"never true up to {stamp(outcome.t)}",

@@ -68,7 +68,7 @@ def cluster():
         ({"object": "Job/wrok", "exists": False}, 'did you mean "work"'),
         ({"object": "Deployment/other/web", "exists": False}, 'did you mean "default/web"'),
         ({"pods": {"labels": {"app": "wbe"}}, "count": 0}, 'did you mean "app: web"'),
-        ({"pods": {"owner": "web"}, "atMost": 1}, "use labels instead"),
+        ({"pods": {"owner": "web"}, "count": 0}, "use labels instead"),
         ({"pods": {"owner": "wrok"}, "count": 0}, 'did you mean "work"'),
         ({"pods": {"name": "db-0"}, "count": 0}, 'no pod named "db-0"'),
         ({"event": {"object": "Job/wrok"}, "count": 0}, 'did you mean "work"'),
@@ -234,3 +234,30 @@ def test_a_failed_wait_has_the_reason_and_the_message_of_a_condition():
         cluster.patch("widget/a", {"status": {"conditions": [ready]}})
         with pytest.raises(RuntimeError, match=r"Ready=False \(NoPods: no such image\)"):
             cluster.wait("widget/a", "Ready", timeout=1)
+
+
+@pytest.mark.parametrize(
+    ("names", "message"),
+    [
+        ({"labels": {"app": "wbe"}}, 'had the labels "app: wbe"'),
+        ({"owner": "web"}, "owns its pods only through a ReplicaSet"),
+        ({"name": "web-0"}, 'no pod named "web-0"'),
+        ({"node": "node1"}, 'no node named "node1"'),
+    ],
+)
+def test_a_limit_on_unknown_pods_fails(cluster, names, message, in_tmp_path):
+    limits = [{"pods": names | {"ready": False}, "count": 0}, {"pods": names, "atMost": 3}]
+    for entry in limits:
+        with pytest.raises(AssertionError, match=message):
+            assert_expected(cluster, entry)
+    report = simulate_scenario(web(), expect=[*limits, {"pods": names, "count": 0}])
+    assert report.code == 1
+    assert [entry["ok"] for entry in report.data["expect"]] == [False, False, True]
+    assert all(message in entry["found"] for entry in report.data["expect"][:2])
+    (note,) = report.data["notes"]
+    assert note.startswith("expect[2]") and message in note
+
+
+def test_a_limit_on_known_pods_passes_although_none_matches(cluster):
+    for names in ({"labels": {"app": "held"}}, {"owner": "held"}, {"node": "node-3"}):
+        assert_expected(cluster, {"pods": names | {"phase": "Succeeded"}, "count": 0})

@@ -16,6 +16,7 @@ from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.history import accepted_writes
 from kcm_lite.sim.scenario._evidence.fields import contradicted_status, unmeasured, versions_of
 from kcm_lite.sim.scenario._evidence.filters import Vocabulary
+from kcm_lite.sim.scenario._evidence.outcomes import expects_pods
 from kcm_lite.sim.scenario.expect import OBJECT, Expectation, Outcome, evaluate
 from kcm_lite.trace import Refusal
 
@@ -109,16 +110,10 @@ def _count_doubts(
         yield from ((f"{subject}.{key}", text) for key, text in unknown)
     elif subject == "refused" and not vocabulary.actions and not any(cluster.trace.of(Refusal)):
         yield subject, "it counts a scenario's actions, and the run had none; use writes with code"
-    elif subject == "pods" and outcome.ok and _expects_pods(expectation):
+    elif outcome.ok and expects_pods(expectation):
         has_had_pods = any(isinstance(obj, Pod) for obj in vocabulary.objects)
         if not has_had_pods:
             yield subject, "the run had no pods; to require some, add an assertion with atLeast"
-
-
-def _expects_pods(expectation: Expectation) -> bool:
-    """Return whether an assertion limits some pods, as opposed to saying that there are none."""
-    has_state = {"phase", "ready", "deleting"} & expectation._terms["pods"].keys()
-    return bool(has_state) or expectation.test(1)
 
 
 def _terminating_pods(cluster: Cluster, passed: Outcome, end: float) -> str:
