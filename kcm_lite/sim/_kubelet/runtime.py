@@ -537,6 +537,8 @@ class PodRuntime:
     def _exit_of(self, run: ContainerRun) -> Exit | None:
         """Return how a container's next run ends, taking the ``restarts`` setting into account."""
         behaviour, policy = self.behaviour, self._exit_policy(run)
+        if 0 < behaviour._exit_runs <= run.restarts:
+            behaviour = replace(behaviour, exit=behaviour._later_exit)
         end = (init_exit_of if run.init else exit_of)(
             run.spec, behaviour, self.pod.spec, self.env.version
         )

@@ -514,7 +514,7 @@ def _overrides(target: Workload, what_if: WhatIf) -> list[Override]:
         if good or what_if.duration is not None or what_if.exit_code == 0:
             out.append(_exit_override(pods, good, duration))
         if what_if.fail is not None:
-            out.append(_exit_override(replace(pods, share=what_if.fail), code, duration))
+            out.append(_exit_override(replace(pods, _chance=what_if.fail), code, duration))
     spec = template_of(target).spec
     if what_if.fail_ready is not None:
         match = replace(new_pods, share=what_if.fail_ready)
@@ -545,7 +545,7 @@ def _replaced_exit_codes(target: Workload, what_if: WhatIf, namespace: str) -> I
 
 
 def _exit_override(pods: Match, code: int, duration: Span) -> Override:
-    """Make pods exit with a code. Failing containers keep failing after each restart."""
+    """Make pods exit with a code. A restart does not cure a failing container."""
     after, ranges = (0.0, {EXIT_AFTER: duration}) if isinstance(duration, Range) else (duration, {})
     changes = {"exit": Exit(after=after, code=code), "restarts": -1 if code else 0}
     return Override(match=pods, changes=changes, ranges=ranges)

@@ -87,6 +87,14 @@ class Chance:
         self._batches[place] = winning - won, left - 1
         return won
 
+    def _happens(self, place: str, probability: Fraction) -> bool:
+        """Return True with a probability, whatever the earlier calls have returned."""
+        return self._of(place).random() < probability
+
+    def _streak(self, place: str, probability: Fraction) -> int:
+        """Return how often an event happens in a row, given its probability between 0 and 1."""
+        return int(log(1 - self._of(place).random()) / log(probability))
+
 
 def parse_span(text: str) -> float | Range:
     """Parse a duration such as ``5s`` or a range such as ``5s..20s``.

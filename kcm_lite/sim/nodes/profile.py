@@ -74,6 +74,8 @@ class Behaviour(Struct, frozen=True, kw_only=True):
     default_exit: Exit | None = None
     implicit_probe: bool = True
     _job_index: str = ""
+    _exit_runs: int = 0  # if positive, exit applies only to this many runs of a container
+    _later_exit: Exit | None = None  # takes the place of exit after those runs
     _sets_termination: bool = False  # the profile says how pods stop, whatever their commands
     _endless_helpers: bool = False  # default_exit spares the containers that look like sidecars
 
@@ -96,6 +98,7 @@ class Match(Struct, frozen=True, kw_only=True):
     job_index: tuple[int, ...] | None = None
     owner: str | None = None
     share: Fraction | None = None
+    _chance: Fraction | None = None
     _one_off: bool = False
     _except: frozenset[str] = frozenset()  # the keys of pods that never match
 
@@ -129,13 +132,32 @@ def behaviour_of(profile: Profile, pod: Pod, index: int, chance: Chance) -> Beha
     if profile.ranges:
         out = _sample(out, profile.ranges, "kubelet", chance)
     for i, override in enumerate(profile.overrides):
-        if not matches(override.match, pod, index):
+        match, path = override.match, f"overrides[{i}]"
+        if not matches(match, pod, index) or not _is_drawn(match, path, chance):
             continue
-        path, fraction = f"overrides[{i}]", override.match.share
-        if fraction is None or chance.wins(path, fraction):
-            out = replace(out, **override.changes)
-            out = _sample(out, override.ranges, path, chance)
+        earlier_exit = out.exit
+        out = _sample(replace(out, **override.changes), override.ranges, path, chance)
+        if "exit" in override.changes:
+            runs = _failing_runs(override, pod, path, chance) if profile.version > 1 else 0
+            out = replace(out, _exit_runs=runs, _later_exit=earlier_exit if runs else None)
     return out
+
+
+def _is_drawn(match: Match, path: str, chance: Chance) -> bool:
+    if match._chance is not None and not chance._happens(f"{path}.chance", match._chance):
+        return False
+    return match.share is None or chance.wins(path, match.share)
+
+
+def _failing_runs(override: Override, pod: Pod, path: str, chance: Chance) -> int:
+    """Return how many runs of a pod's containers get an override's ``exit``, or 0 for all.
+
+    With ``restartPolicy: OnFailure``, a Job's next attempt is a restart instead of a new pod.
+    """
+    probability = override.match._chance
+    if probability is None or probability == 1 or pod.spec.restart_policy != "OnFailure":
+        return 0
+    return 1 + chance._streak(f"{path}.restarts", probability)
 
 
 def _sample(
@@ -152,7 +174,7 @@ def _sample(
 
 
 def matches(match: Match, pod: Pod, index: int) -> bool:
-    """Return whether a pod meets an override's match criteria, ignoring ``share``."""
+    """Return whether a pod meets an override's match criteria, ignoring the random ones."""
     meta = pod.metadata
     return (
         (match.index is None or index in match.index)
@@ -261,6 +283,7 @@ MATCH = record(
         "jobIndex": one_or_list(integer(0)),
         "owner": string,
         "share": share,
+        "chance": share,
     }
 )
 
@@ -288,7 +311,8 @@ def check_profile(value: Any, path: str, problems: list[Problem]) -> Profile:
 
 
 def _override(raw: dict[str, Any]) -> Override:
-    match = Match(**snake(raw.pop("match")))
+    keys = snake(raw.pop("match"))
+    match = Match(_chance=keys.pop("chance", None), **keys)
     changes, ranges = _changes(raw)
     return Override(match=match, changes=changes, ranges=ranges)
 

@@ -253,6 +253,10 @@ match:
     share: >-
       Randomly selects this percentage of the pods that match the other keys. For example, 20%
       selects exactly one pod in each group of five.
+    chance: >-
+      Selects each pod that matches the other keys with this probability, independently of the
+      other pods. Use it for failures that a retry can repeat. In version 2, each restart of a pod
+      with `restartPolicy: OnFailure` gets the override's `exit` with this probability too.
   example: |
     kubelet:
       overrides:
@@ -268,6 +272,7 @@ match:
       - match:
           owner: Job/report
           jobIndex: 0
+          chance: 50%
         exit: {after: 5s, code: 1}
 
 load:
