@@ -30,6 +30,7 @@ from kcm_lite.sim._analysis.blockers import (
 )
 from kcm_lite.sim._analysis.changes import changes_of, unfinished_installation
 from kcm_lite.sim._analysis.checks import check, findings_of, is_upgrade
+from kcm_lite.sim._analysis.guesses import with_guesses
 from kcm_lite.sim._analysis.outages import service_outages
 from kcm_lite.sim._analysis.resumed import export_notes
 from kcm_lite.sim._analysis.services import service_warnings
@@ -203,7 +204,8 @@ def final_state(cluster: Cluster) -> list[tuple[str, Table]]:
 
 def verdicts(run: Run) -> list[WorkloadOutcome]:
     """Return each workload's outcome, which shows whether it reached its desired state."""
-    return workload_outcomes(run.cluster, run.scenario.until, settled=run.settled)
+    outcomes = workload_outcomes(run.cluster, run.scenario.until, settled=run.settled)
+    return with_guesses(run.cluster, outcomes)
 
 
 def failure_line(outcome: Outcome) -> str:

@@ -70,6 +70,7 @@ class WorkloadOutcome(msgspec.Struct, frozen=True):
         reason: Why the workload has not finished. Empty if it finished or the cause is unknown.
         course: The pod counts over time of a Deployment, StatefulSet or DaemonSet.
         label: The subject, with its namespace if another workload has the same name.
+        uid: The UID of a Job or a CronJob.
     """
 
     subject: str
@@ -80,6 +81,7 @@ class WorkloadOutcome(msgspec.Struct, frozen=True):
     reason: str = ""
     course: Course | None = None
     label: str = ""
+    uid: str = ""
 
     @property
     def ref(self) -> Ref:
@@ -420,7 +422,8 @@ def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOu
         "secondsInBackoff": round(course.backoff, 3),
         "heldUpBy": why,
     }
-    return WorkloadOutcome(subject, state, line, tuple(facts), data, why[0] if why else "")
+    reason = why[0] if why else ""
+    return WorkloadOutcome(subject, state, line, tuple(facts), data, reason, uid=job.metadata.uid)
 
 
 def _job_behavior(cluster: Cluster, pod: Pod, job: str = "") -> Behaviour:
@@ -555,7 +558,8 @@ def _cron_job_outcome(
     if following and state == "scheduled" and (why := _why_failing(cron_job, runs, final.cluster)):
         data["failing"] = reason = why
         facts.append(f"failing: {why}")
-    return WorkloadOutcome(subject, state, line, tuple(facts), data, reason)
+    uid = cron_job.metadata.uid
+    return WorkloadOutcome(subject, state, line, tuple(facts), data, reason, uid=uid)
 
 
 # ---- HorizontalPodAutoscaler

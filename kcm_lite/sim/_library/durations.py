@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Any
 
 from kcm_lite.api._objects.paths import value_at
@@ -10,14 +9,14 @@ from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.api.meta import controller_of
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim._kubelet.containers import command_verdict, exit_of, is_scripted, with_job_index
+from kcm_lite.sim._analysis.guesses import started_pods
+from kcm_lite.sim._kubelet.containers import command_verdict, exit_of, is_scripted
 from kcm_lite.sim._library.goals import pods_of
 from kcm_lite.sim._library.lookup import last_job
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.kubectl import Target
-from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Behaviour, behaviour_of
-from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
+from kcm_lite.sim.nodes.profile import Behaviour
+from kcm_lite.sim.report._common.history import owner_uid
 
 
 def unknown_durations(cluster: Cluster, target: Target | None = None) -> list[str]:
@@ -81,25 +80,11 @@ def expired_durations(cluster: Cluster, obj: Any) -> list[str]:
     has_pod_deadline = value_at(job, "spec.template.spec.activeDeadlineSeconds")
     if not has_expired and not (has_pod_deadline and job.status.failed):
         return []
-    for pod, behaviour in _running_pods(cluster):
+    for pod, behaviour in started_pods(cluster):
         is_own = owner_uid(pod) == job.metadata.uid
         if is_own and (text := _assumption(cluster, pod.spec, behaviour)):
             return [text]
     return []
-
-
-def _running_pods(cluster: Cluster) -> Iterator[tuple[Pod, Behaviour]]:
-    """Yield the pods that have run. The kubelets forget deleted pods, so repeat their choices."""
-    chance = Chance(f"{cluster._seed}/kubelets")
-    chosen: dict[str, Behaviour] = {}
-    for _, pod in accepted_writes(cluster.trace, resource="pods"):
-        assert isinstance(pod, Pod)
-        uid = pod.metadata.uid
-        if uid not in chosen:
-            chosen[uid] = behaviour_of(cluster.kubelets.profile, pod, len(chosen) + 1, chance)
-        if pod.status.phase == "Running":
-            index = pod.metadata.annotations.get(COMPLETION_INDEX, "")
-            yield pod, with_job_index(chosen[uid], pod.spec, index)
 
 
 def _assumption(cluster: Cluster, spec: PodSpec, behaviour: Behaviour) -> str:

@@ -510,11 +510,10 @@ def _overrides(target: Workload, what_if: WhatIf) -> list[Override]:
     if isinstance(target, BATCH):
         code = 1 if what_if.exit_code is None else what_if.exit_code
         good = 0 if what_if.exit_code is None or what_if.fail is not None else code
-        duration = JOB_DURATION if what_if.duration is None else what_if.duration
         if good or what_if.duration is not None or what_if.exit_code == 0:
-            out.append(_exit_override(pods, good, duration))
+            out.append(_exit_override(pods, good, what_if.duration))
         if what_if.fail is not None:
-            out.append(_exit_override(replace(pods, _chance=what_if.fail), code, duration))
+            out.append(_exit_override(replace(pods, _chance=what_if.fail), code, what_if.duration))
     spec = template_of(target).spec
     if what_if.fail_ready is not None:
         match = replace(new_pods, share=what_if.fail_ready)
@@ -544,11 +543,16 @@ def _replaced_exit_codes(target: Workload, what_if: WhatIf, namespace: str) -> I
             )
 
 
-def _exit_override(pods: Match, code: int, duration: Span) -> Override:
+def _exit_override(pods: Match, code: int, duration: Span | None) -> Override:
     """Make pods exit with a code. A restart does not cure a failing container."""
-    after, ranges = (0.0, {EXIT_AFTER: duration}) if isinstance(duration, Range) else (duration, {})
-    changes = {"exit": Exit(after=after, code=code), "restarts": -1 if code else 0}
-    return Override(match=pods, changes=changes, ranges=ranges)
+    ranges: dict[str, Range] = {}
+    if duration is None:
+        end = Exit(after=JOB_DURATION, code=code, _is_guess=True)
+    elif isinstance(duration, Range):
+        end, ranges = Exit(after=0.0, code=code), {EXIT_AFTER: duration}
+    else:
+        end = Exit(after=duration, code=code)
+    return Override(match=pods, changes={"exit": end, "restarts": -1 if code else 0}, ranges=ranges)
 
 
 # ---- CronJobs

@@ -46,6 +46,7 @@ class Exit(Struct, frozen=True, kw_only=True):
     after: float
     code: int = 0
     pod_conditions: tuple[Condition, ...] = ()
+    _is_guess: bool = False  # the user has chosen the code, but not the time
 
 
 class Behaviour(Struct, frozen=True, kw_only=True):
