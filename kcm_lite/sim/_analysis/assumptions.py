@@ -19,7 +19,9 @@ from kcm_lite.api.core import Namespace, PersistentVolumeClaim, Pod, PodSpec
 from kcm_lite.apiserver._plugins.podsecurity import ENFORCE_LABEL
 from kcm_lite.controllers.deployment.limits import is_rolling_update, max_unavailable, wanted
 from kcm_lite.reconcile.podutil import is_pod_active
+from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim._analysis.changes import upgrade_time
+from kcm_lite.sim._analysis.pastobjects import PastObjects
 from kcm_lite.sim._analysis.services import pod_from_template
 from kcm_lite.sim._analysis.volumes import RECREATE, remedy_for_sharing
 from kcm_lite.sim._kubelet.config import references
@@ -33,7 +35,9 @@ from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.history import accepted_writes, grouped, noted, owner_uid
 from kcm_lite.sim.report._common.wording import first_names
 from kcm_lite.sim.scenario._actions.running import Assumed
+from kcm_lite.trace import Trace
 
+CLAIM = PersistentVolumeClaim.KIND
 LOCAL_PROFILES = "the nodes have the Localhost security profiles"
 
 ASSUMED = {
@@ -73,13 +77,19 @@ def values_at(value: Any, path: str) -> Iterator[Any]:
 
 
 def assumptions_of(cluster: Cluster, *, _pods: list[Pod] | None = None) -> dict[str, list[str]]:
-    """Return the run's assumptions under the keys ``granted``, ``missing`` and ``ignored``."""
+    """Return the run's assumptions under the keys ``granted``, ``missing`` and ``ignored``.
+
+    They cover every pod of the run, and the objects that were created only after it had started.
+    ``_pods`` selects some current pods instead, without the cost of reading the trace.
+    """
+    past = PastObjects(cluster.trace if _pods is None else Trace())
     kinds = (kind for kind, _ in ADMISSION_REFERENCES.values())
     known = cluster.kubelets.config.absent | {  # such as the objects that Helm has deleted
         (resource.kind, obj.metadata.namespace, obj.metadata.name)
         for resource in map(resource_named, kinds)
         for obj in cluster.objects(resource.type, namespace="")
     }
+    known |= past.created.keys()
     granted, missing, ignored = dict[str, None](), dict[str, None](), dict[str, None]()
     enforced = {
         ns.metadata.name: level
@@ -89,14 +99,17 @@ def assumptions_of(cluster: Cluster, *, _pods: list[Pod] | None = None) -> dict[
     }
     storage = cluster._storage
     products = {} if upgrade_time(cluster) is None else products_of(cluster.inert)
-    pods = cluster.objects(Pod, namespace="") if _pods is None else _pods
-    for pod, *_ in grouped(pods, lambda pod: owner_uid(pod) or pod.metadata.uid).values():
+    pods = past.pods.values() if _pods is None else _pods
+    for pod, *_ in grouped(pods, _origin).values():
         namespace, spec = pod.metadata.namespace, to_wire(pod.spec)
         granted |= dict.fromkeys(t for path, t in ASSUMED.items() if any(values_at(spec, path)))
         granted |= dict.fromkeys(_start_assumptions(cluster, pod.spec))
         ignored |= dict.fromkeys(_ignored_probes(cluster, pod.spec))
         for name, source in pod_claims(pod):
-            assumed = storage.assumption(f"{namespace}/{name}", ephemeral="ephemeral" in source)
+            key, is_ephemeral = f"{namespace}/{name}", "ephemeral" in source
+            assumed = storage.assumption(key, ephemeral=is_ephemeral, former=past.claims.get(key))
+            if not is_ephemeral and past.ran_without(pod, (CLAIM, namespace, name)):
+                assumed = f"{CLAIM}/{name}"
             if assumed:
                 granted[BOUND] = None
                 (granted if assumed in (BOUND, DEFAULT) else missing)[assumed] = None
@@ -109,10 +122,15 @@ def assumptions_of(cluster: Cluster, *, _pods: list[Pod] | None = None) -> dict[
             ignored[f"the scheduler {scheduler} (its pods stay Pending)"] = None
         for field, (kind, built_in) in ADMISSION_REFERENCES.items():
             name, scope = spec.get(field), "" if kind in CLUSTER_SCOPED else namespace
-            if name and name not in built_in and (kind, scope, name) not in known:
+            if not name or name in built_in:
+                continue
+            if (kind, scope, name) not in known or past.ran_without(pod, (kind, scope, name)):
                 missing[f"{kind}/{name}"] = None
         for ref in references(pod.spec):
-            absent = ref.required and cluster.kubelets.config.is_assumed(namespace, ref)
+            absent = ref.required and (
+                cluster.kubelets.config.is_assumed(namespace, ref)
+                or past.ran_without(pod, (ref.kind, namespace, ref.name))
+            )
             if ref.kind == "Secret" and (product := products.get((namespace, ref.name))):
                 granted[f"{product.source} produces Secret/{ref.name}"] = None
             elif absent and ref.name != "kube-root-ca.crt":  # every real namespace has that one
@@ -121,6 +139,18 @@ def assumptions_of(cluster: Cluster, *, _pods: list[Pod] | None = None) -> dict[
     if cluster._driver.zonal:
         granted["a provisioned disk is restricted to one zone"] = None
     return {"granted": [*granted], "missing": [*missing], "ignored": [*ignored]}
+
+
+def _origin(pod: Pod) -> tuple[object, ...]:
+    """Return a key that only pods with the same needs share, to examine just one of them."""
+    spec = pod.spec
+    return (
+        owner_uid(pod) or pod.metadata.uid,
+        pod.metadata.labels.get(REVISION_LABEL),
+        spec.service_account_name,
+        references(spec),
+        *(name for name, _ in pod_claims(pod)),
+    )
 
 
 def _start_assumptions(cluster: Cluster, spec: PodSpec) -> Iterator[str]:

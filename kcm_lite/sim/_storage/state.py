@@ -112,12 +112,17 @@ class Storage:
             # Volumes that are created by hand often name a class that has no object.
             self._mentioned.add((STORAGE_CLASS.KIND, volume_class(obj)))
 
-    def assumption(self, key: str, *, ephemeral: bool = False) -> str:
+    def assumption(
+        self, key: str, *, ephemeral: bool = False, former: PersistentVolumeClaim | None = None
+    ) -> str:
         """Return what is assumed about a PVC, or an empty string if its actual state counts.
 
         The result is `DEFAULT`, `BOUND`, or the ``Kind/name`` of an object that is missing.
+
+        Args:
+            former: The PVC to judge if it has been deleted.
         """
-        claim = self.claims.get(key)
+        claim = self.claims.get(key, former)
         if claim is None and ephemeral:
             return "" if EPHEMERAL in self.controllers else BOUND
         if claim is None:

@@ -8,10 +8,12 @@ from typing import Any
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.cli import main
 from kcm_lite.sim._analysis.assumptions import assumption_lines, assumptions_of
 from kcm_lite.sim.cluster import Cluster
-from tests.support.manifests import pod_with
+from tests.support.manifests import pod_with, secret
+from tests.support.simulate import container, pod_spec, simulate, upgrade
 
 
 @pytest.mark.parametrize(
@@ -81,3 +83,40 @@ def test_the_report_and_the_data_say_it(capsys: pytest.CaptureFixture[str], tmp_
     assert f"\nignored: {ignored}\n" in out
     assert 'waiting for the scheduler "mine" (spec.schedulerName)' in out
     assert json.loads(data.read_text())["assumed"]["ignored"] == [ignored]
+
+
+def reading(name, manifest):
+    return container(manifest, envFrom=[{"secretRef": {"name": name}}])
+
+
+def test_the_assumptions_of_deleted_pods_are_listed(in_tmp_path):
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    scratch = {"volumeClaimTemplate": {"spec": claim | {"storageClassName": "fast"}}}
+    job = reading("db", workload("Job", "work", command="true", ttlSecondsAfterFinished=0))
+    job = pod_spec(job, serviceAccountName="runner", volumes=[{"name": "v", "ephemeral": scratch}])
+    report = simulate([job])
+    assert not [obj for obj in report.data["objects"] if obj["kind"] == "Pod"]
+    missing = ["StorageClass/fast", "ServiceAccount/runner", "Secret/db"]
+    assert report.data["assumed"]["missing"] == missing
+    assert f"{', '.join(missing)} exist" in report.out
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet"])
+def test_the_assumptions_of_every_revision_are_listed(kind, in_tmp_path):
+    old, new = (reading(name, workload("Deployment", "web") | {"kind": kind}) for name in "ab")
+    assert upgrade([old], [new]).data["assumed"]["missing"] == ["Secret/a", "Secret/b"]
+    report = upgrade([old], [new, secret("a"), secret("b")])
+    assert report.data["assumed"]["missing"] == ["Secret/a"]
+
+
+def test_an_object_that_was_deleted_with_its_pods_was_not_assumed(in_tmp_path):
+    def in_shop(raw):
+        return raw | {"metadata": raw["metadata"] | {"namespace": "shop"}}
+
+    web = pod_spec(reading("db", workload("Deployment", "web")), serviceAccountName="runner")
+    account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "runner"}}
+    shop = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}}
+    manifests = [shop, *map(in_shop, (web, account, secret("db")))]
+    report = simulate(manifests, "--do", "delete, kind: Namespace, name: shop")
+    assert not [obj for obj in report.data["objects"] if obj["kind"] == "Pod"]
+    assert report.data["assumed"]["missing"] == []
