@@ -129,7 +129,11 @@ def runs_own_command(container: Container, behaviour: Behaviour, spec: PodSpec) 
 def exit_of(container: Container, behaviour: Behaviour, spec: PodSpec, version: int) -> Exit | None:
     """Return how a regular container exits, or None if it keeps running."""
     if is_scripted(container, behaviour):
-        return behaviour.exits.get(container.name, behaviour.exit)
+        end = behaviour.exits.get(container.name, behaviour.exit)
+        if end and end._keeps_code:
+            own = _exit_of_command(container, behaviour, spec, version, end)
+            return replace(end, code=own.code) if own else end
+        return end
     is_endless = behaviour._endless_helpers and container.name in helpers(spec)
     default = None if is_endless else behaviour.default_exit
     return _exit_of_command(container, behaviour, spec, version, default)

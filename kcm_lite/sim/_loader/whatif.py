@@ -219,12 +219,6 @@ def apply_what_if(
                 f"{name_of(target, scenario.namespace)} had finished when it was exported, so "
                 f"{unused} cannot affect it; to run it again, remove its status"
             )
-        described = [target] if target else []
-        if upgrade:
-            workloads = (obj for obj in upgrade.objects if isinstance(obj, Workload))
-            described = [obj for obj in workloads if key_of(obj) in steps[0].args["overrides"]]
-        for workload in described:
-            notes += _replaced_exit_codes(workload, questions, scenario.namespace)
         if upgrade and questions.at is None and scenario.until < ACTION_TIME:
             text = (
                 f"the run would end before --apply, at {ACTION_TIME:g} s or later; "
@@ -509,9 +503,9 @@ def _overrides(target: Workload, what_if: WhatIf) -> list[Override]:
             out.append(Override(match=pods, changes={field: span}))
     if isinstance(target, BATCH):
         code = 1 if what_if.exit_code is None else what_if.exit_code
-        good = 0 if what_if.exit_code is None or what_if.fail is not None else code
-        if good or what_if.duration is not None or what_if.exit_code == 0:
-            out.append(_exit_override(pods, good, what_if.duration))
+        usual = what_if.exit_code if what_if.fail is None else None
+        if usual is not None or what_if.duration is not None:
+            out.append(_exit_override(pods, usual, what_if.duration))
         if what_if.fail is not None:
             out.append(_exit_override(replace(pods, _chance=what_if.fail), code, what_if.duration))
     spec = template_of(target).spec
@@ -527,31 +521,16 @@ def _overrides(target: Workload, what_if: WhatIf) -> list[Override]:
     return out
 
 
-def _replaced_exit_codes(target: Workload, what_if: WhatIf, namespace: str) -> Iterator[str]:
-    """Yield a note for each command that is known to fail, but succeeds under ``--duration``."""
-    sets_every_code = what_if.exit_code is not None and what_if.fail is None
-    if not isinstance(target, BATCH) or what_if.duration is None or sets_every_code:
-        return
-    spec = template_of(target).spec
-    for container in spec.containers:
-        verdict = command_verdict(container, spec, VERSION)
-        result = verdict.result if verdict else script_result(container, 0.0)
-        if result and result.code:
-            yield (
-                f"{name_of(target, namespace)}: --duration replaced the exit code {result.code} of "
-                f"container {container.name} with 0; to keep it, add --exit-code {result.code}"
-            )
-
-
-def _exit_override(pods: Match, code: int, duration: Span | None) -> Override:
-    """Make pods exit with a code. A restart does not cure a failing container."""
+def _exit_override(pods: Match, code: int | None, duration: Span | None) -> Override:
+    """Make pods exit with a code, or else their commands' own. A restart does not cure them."""
+    end = Exit(after=JOB_DURATION, code=code or 0, _keeps_code=code is None)
     ranges: dict[str, Range] = {}
     if duration is None:
-        end = Exit(after=JOB_DURATION, code=code, _is_guess=True)
+        end = replace(end, _is_guess=True)
     elif isinstance(duration, Range):
-        end, ranges = Exit(after=0.0, code=code), {EXIT_AFTER: duration}
+        ranges[EXIT_AFTER] = duration
     else:
-        end = Exit(after=duration, code=code)
+        end = replace(end, after=duration)
     return Override(match=pods, changes={"exit": end, "restarts": -1 if code else 0}, ranges=ranges)
 
 

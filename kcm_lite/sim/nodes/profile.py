@@ -46,6 +46,7 @@ class Exit(Struct, frozen=True, kw_only=True):
     after: float
     code: int = 0
     pod_conditions: tuple[Condition, ...] = ()
+    _keeps_code: bool = False  # the user has chosen the time, but a known command sets the code
     _is_guess: bool = False  # the user has chosen the code, but not the time
 
 

@@ -71,7 +71,7 @@ def test_arguments_go_to_an_unknown_entrypoint(args):
 
 @pytest.mark.parametrize("command", [["sleep 3600"], ["sh", "-c"], sh(LOOP)])
 def test_a_what_if_option_takes_precedence(command):
-    report = simulate([container(job(), command=command)], "--duration", "5s")
+    report = simulate([container(job(), command=command)], "--duration=5s", "--exit-code=0")
     assert report.verdict("Job/batch")["state"] == "Complete"
 
 

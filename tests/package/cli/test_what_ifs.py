@@ -31,13 +31,16 @@ def test_failures_can_affect_the_first_pods(option, change, spared):
 
 
 @pytest.mark.parametrize("script", ["exit 3", "./migrate; exit 3"])
-def test_a_duration_replaces_the_exit_code_too(script):
+def test_a_duration_keeps_the_exit_code(script):
     job = container(JOB, command=["sh", "-c", script])
-    for report in (simulate([job], "--duration=3s"), upgrade([WEB], [job], "--duration=3s")):
-        assert report.object("Job", "report")["status"]["succeeded"] == 1
-        assert "--duration replaced the exit code 3 of container app" in report.out
-    assert "replaced" not in simulate([job], "--duration=3s", "--exit-code=3").out
-    assert "replaced" not in simulate([JOB], "--duration=3s").out
+    for report in (simulate([job], "--duration=30s"), upgrade([WEB], [job], "--duration=30s..31s")):
+        assert report.verdict("Job/report")["state"] == "Failed"
+        assert 30 < report.verdict("Job/report")["seconds"] < 35
+    for report in (
+        simulate([job], "--duration=3s", "--exit-code=0"),
+        simulate([JOB], "--duration=3s"),
+    ):
+        assert report.verdict("Job/report")["state"] == "Complete"
 
 
 @pytest.mark.parametrize("options", [[], ["--at=10m"]])
