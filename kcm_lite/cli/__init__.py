@@ -7,7 +7,6 @@ input is invalid, and 3 if the check ``stuck`` cannot tell how a dump's workload
 from __future__ import annotations
 
 import logging
-import os
 import sys
 import warnings
 from collections.abc import Sequence
@@ -15,7 +14,7 @@ from io import TextIOWrapper
 
 from kcm_lite.cli._parser import parser as parser
 from kcm_lite.cli._parser import run_command
-from kcm_lite.cli._terminal import EscapingFormatter, escape, print_error
+from kcm_lite.cli._terminal import EscapingFormatter, discard_output, escape, print_error
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -34,12 +33,12 @@ def main(argv: Sequence[str] | None = None) -> int:
             sys.stdout.flush()
         return code
     except BrokenPipeError:  # the reader closed the pipe, as head does
-        _discard_output()
+        discard_output(sys.stdout)
         return 0
     except OSError as error:
         if error.filename is not None:
             raise
-        _discard_output()
+        discard_output(sys.stdout)
         return print_error(f"standard output: {error.strerror}")
     except KeyboardInterrupt:
         # The run's tasks are abandoned midway, and Python would report each as it collects them.
@@ -57,8 +56,3 @@ def _run(words: list[str]) -> int:
     args = parser().parse_args(words)
     code: int = args.run(args)
     return code
-
-
-def _discard_output() -> None:
-    """Discard buffered output so that Python reports no flush error at exit."""
-    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())

@@ -24,7 +24,7 @@ from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api.errors import StatusError
 from kcm_lite.cli._markdown import error_summary, summary
 from kcm_lite.cli._report import detect_style, report
-from kcm_lite.cli._terminal import escape_json, escape_page, print_error
+from kcm_lite.cli._terminal import escape_json, escape_page, print_error, until_closed
 from kcm_lite.sim._analysis.checks import REGRESSION, check
 from kcm_lite.sim._analysis.results import MAX_LINES, as_json, truncate, verdicts
 from kcm_lite.sim._loader.inputs import Options, read_input
@@ -67,14 +67,17 @@ def main(args: argparse.Namespace) -> int:
         return _give_up([f"{error.filename}: {error.strerror}"], args.markdown)
     out = sys.stderr if "-" in targets.values() else sys.stdout
     style = detect_style(out, os.environ)
-    print("\n".join(report(run, every_line=args.all, look=style)), file=out)
+    with until_closed(out):
+        print("\n".join(report(run, every_line=args.all, look=style)), file=out)
     if args.explain is not None:
         ref, namespace = args.explain
         explanation = explain(run.cluster.trace, *run.cluster.locate(ref, namespace))
         if explanation.home and not namespace:
             explanation = explain(run.cluster.trace, *run.cluster.locate(ref, explanation.home))
         lines = explanation._lines() if args.all else in_short(explanation, MAX_LINES)
-        print("", *(part for line in lines for part in style.wrapped(line, 12)), sep="\n", file=out)
+        wrapped = (part for line in lines for part in style.wrapped(line, 12))
+        with until_closed(out):
+            print("", *wrapped, sep="\n", file=out)
     try:
         write_outputs({flag: render(run) for flag, render in renderers.items()}, targets)
     except OSError as error:
@@ -82,8 +85,6 @@ def main(args: argparse.Namespace) -> int:
             raise
         return print_error(f"{error.filename}: {error.strerror}")
     code, reasons = _exit_status(run)
-    if reasons and sys.stdout is not None:
-        sys.stdout.flush()  # keep the reasons below the report in a CI log
     return code if style.terminal else print_error(*truncate(reasons, False), code=code)
 
 
@@ -209,7 +210,8 @@ def write_outputs(texts: Mapping[str, str], targets: Mapping[str, str]) -> None:
         elif sys.stdout is not None:
             if isinstance(sys.stdout, TextIOWrapper):
                 sys.stdout.reconfigure(encoding="utf-8", errors="backslashreplace")  # as in a file
-            sys.stdout.write(text)
+            with until_closed(sys.stdout):
+                sys.stdout.write(text)
 
 
 def _check_output(flag: str, target: str) -> None:

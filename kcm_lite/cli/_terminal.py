@@ -6,8 +6,12 @@ See: upstream ``cli-runtime/pkg/printers/terminal.go``.
 from __future__ import annotations
 
 import logging
+import os
 import re
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import TextIO
 
 # Control characters except tab and newline, Unicode line breaks, and text direction controls.
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]")
@@ -61,10 +65,28 @@ def print_line(line: str) -> None:
     print(escape(line), flush=True)
 
 
+def discard_output(stream: TextIO) -> None:
+    """Discard a stream's output from now on, so that Python reports no flush error at exit."""
+    os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
+
+
+@contextmanager
+def until_closed(stream: TextIO | None) -> Iterator[None]:
+    """Go on if the reader closes a pipe, as head does, so that the exit code stays right."""
+    try:
+        yield
+        if stream is not None:  # it is None if the caller closed it
+            stream.flush()
+    except BrokenPipeError:
+        assert stream is not None
+        discard_output(stream)
+
+
 def print_error(*lines: str, code: int = 2) -> int:
     """Print error messages, and return the exit code."""
     from kcm_lite.api._codec.redaction import redact_patch  # --help must not load the API
 
-    for line in lines:
-        print(f"kcm-lite: {escape(redact_patch(line))}", file=sys.stderr)
+    with until_closed(sys.stderr):
+        for line in lines:
+            print(f"kcm-lite: {escape(redact_patch(line))}", file=sys.stderr)
     return code

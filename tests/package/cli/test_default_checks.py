@@ -1,13 +1,16 @@
 """Which checks decide the exit code of an upgrade, and which tool's rules it follows."""
 
 import json
+import os
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
 from kcm_lite.cli import main
 from tests.support.manifests import deployment
-from tests.support.simulate import simulate, upgrade
+from tests.support.simulate import save, simulate, upgrade
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
@@ -85,3 +88,14 @@ def test_a_rendered_chart_follows_helms_rules(comments, options, is_helm, capsys
     code = main(["simulate", old, "--apply", new, "--fail-on", "regression", *options])
     out = capsys.readouterr().out
     assert (code, "with Helm" in out) == (int(is_helm), is_helm)
+
+
+@pytest.mark.parametrize("options", [[], ["--markdown", "-"]])
+def test_a_closed_pipe_does_not_hide_a_failure(options):
+    files = save("old.yaml", [OLD]), "--apply", save("new.yaml", [BROKEN]), "--json", "out.json"
+    command = [sys.executable, "-m", "kcm_lite", "simulate", *files, "--fail-on", "any", *options]
+    reader, writer = os.pipe()
+    os.close(reader)
+    with open(writer, "wb") as pipe:
+        assert subprocess.run(command, stdout=pipe, stderr=pipe, check=False).returncode == 1
+    assert not json.loads(Path("out.json").read_text("utf-8"))["passed"]
