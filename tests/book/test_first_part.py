@@ -150,7 +150,7 @@ RESULTS = {
     "job-indexed": r"^created=3 succeeded=3.*\n$",
     "job-left-alone": r"created=0(?s:.*)spec.completionMode",
     "deployment-why": r"{'app:1': 10}",
-    "deployment-works": r"web-8384aca350 +0 .*\nweb-eacafb09dd +10 ",  # the drawing has these names
+    "deployment-works": r"web-cdc4296aba +10 .*\nweb-ced19128eb +0 ",  # the drawing has these names
     "deployment-steps": r"^old 10, new  3\nold  8, new  3\nold  8, new  5\nwait.*\nold  3, new  5",
     "deployment-downtime": r"took 5 s.* ready pods: 0",
     "deployment-rolling": r"ready pods: 8.* active pods: 13(?s:.*)stuck.* ready pods: 8",

@@ -1,6 +1,7 @@
 """Readers' copies of the first part's notebooks, of each release, still print what they did."""
 
 import json
+import re
 import shutil
 
 import pytest
@@ -30,6 +31,9 @@ CHANGED = {
     ("3c9ad5c", "operator-search"): "AssertionError: 2 of",
     ("937e4b2", "operator-search"): "AssertionError: 2 of",
     ("ad94f52", "operator-search"): "AssertionError: 2 of",
+    ("3c9ad5c", "operator-defaults"): "stored: name image resources",
+    ("937e4b2", "operator-defaults"): "stored: name image resources",
+    ("ad94f52", "operator-defaults"): "stored: name image resources",
     ("762398e2", "reliable-search"): "AssertionError: 2 of",
     ("a73d37d5", "options-rules"): "follows all 8 rules",
     ("c1e00257", "options-rules"): "follows all 8 rules",
@@ -40,6 +44,20 @@ PAGES = chosen(range(1, 10), usual=[1, 7, 8])
 
 def recorded(edition):
     return json.loads((archive.folder_of(edition.release) / "first_part.json").read_bytes())
+
+
+def without_hashes(outputs):
+    """Mask the hashes in ReplicaSets' names, and the order of a table that is sorted by them.
+
+    A hash covers all fields of a pod template, so it changes whenever the sandbox adds one.
+    """
+    masked = {}
+    for cell_id, text in outputs.items():
+        text = re.sub(r"\bweb-[0-9a-f]{10}\b", "web-HASH", text)
+        masked[cell_id] = re.sub(
+            r"(?m)(^web-HASH .*\n)+", lambda rows: "".join(sorted(rows[0].splitlines(True))), text
+        )
+    return masked
 
 
 @pytest.mark.parametrize(
@@ -59,7 +77,7 @@ def test_a_stored_notebook_prints_what_it_printed(tmp_path, edition, name):
     for (release, cell_id), text in CHANGED.items():
         if release == edition.release and expected.pop(cell_id, None):
             assert text in " ".join(actual.pop(cell_id).split())
-    assert actual == expected
+    assert without_hashes(actual) == without_hashes(expected)
 
 
 def test_the_guides_recipe_keeps_an_answer_through_git_pull(tmp_path):

@@ -47,7 +47,9 @@ def wire_form(obj: Object) -> dict[str, Any]:
     if isinstance(obj, Pod) and (address := obj.status.pod_ip):  # also reported in podIPs
         found["status"].setdefault("podIPs", [{"ip": address}])
     # Upstream stores protobuf, in which an empty list, such as a Role's rules, becomes null.
-    found = {key: None if value == [] else value for key, value in canonical(found, name).items()}
+    found = canonical(found, name)
+    for part in found, found.get("status", {}):
+        part |= {key: None for key, value in part.items() if value == []}
     if obj.KIND == "StatefulSet":  # the only place where a nested object names its kind
         for claim in found["spec"].get("volumeClaimTemplates", ()):
             claim |= {"kind": "PersistentVolumeClaim", "apiVersion": "v1"}

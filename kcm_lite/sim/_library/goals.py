@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 
 from kcm_lite._notes import log_note
-from kcm_lite.api._codec.serial import encode, to_wire
+from kcm_lite.api._codec.serial import to_wire
 from kcm_lite.api._objects.conditions import has_condition, is_ready
 from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.apps import Deployment, ReplicaSet, StatefulSet
@@ -99,7 +99,7 @@ class Goal:
         return self._satisfies(self.condition, obj)
 
     def _satisfies(self, function: Callable[[dict[str, Any]], Any], obj: Any) -> bool:
-        encoded = encode(obj)
+        encoded = self.cluster._as_dictionary(obj)
         typed = getattr(obj, "status", None)
         status = Status()
         # Until a controller has written the status, nothing has been counted.

@@ -16,7 +16,9 @@ from typing import Any, NamedTuple, Self, cast
 
 from kcm_lite._offline import go_offline
 from kcm_lite._values import plain_arguments
+from kcm_lite.api._codec.wire import wire_form
 from kcm_lite.api.errors import StatusError
+from kcm_lite.api.meta import Object
 from kcm_lite.api.request import WatchClosed
 from kcm_lite.apiserver._plugins.chain import enable
 from kcm_lite.apiserver._requests import rest
@@ -156,6 +158,10 @@ class Sandbox(Cluster):
         _require_function("call", function)
         process = Process(self.clock, self.transport, "user")
         return self.clock.run(self._run(lambda c: function(c, *args), process, "user"))
+
+    def _as_dictionary(self, obj: Object) -> Json:
+        """Return the fields that a manager receives, because tests compare the two."""
+        return wire_form(obj)
 
     def _keep_message(self, identity: str, record: logging.LogRecord) -> None:
         self.log.append((self.now, identity, record.getMessage()))

@@ -8,12 +8,9 @@ from __future__ import annotations
 from contextlib import nullcontext, suppress
 from typing import Any
 
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._codec.wire import wire_form
-from kcm_lite.api._kinds.conversion import from_storage_version
+from kcm_lite.api._codec.serial import decode
 from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api._kinds.releases import SERVED_RELEASE, using
-from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.errors import AlreadyExists, BadRequest, NotFound
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import ObjectList, Request
@@ -137,12 +134,8 @@ def find_resource(kinds: Kinds, parsed: ParsedRequest) -> rest.RequestInfo:
 
 def document_of(found: Any, info: rest.RequestInfo) -> Json:
     """Encode an object, a list or a Status."""
-    if isinstance(found, ObjectList):  # unlike on a real server, each item keeps its kind
-        items = [document_of(item, info) for item in found.items]
-        return rest.list_document(found, info, items)
-    if not isinstance(found, Object):
-        return dict(found)
-    if isinstance(found, Scale):  # a client reads `status.replicas` even if it is 0
-        return wire_form(found)
-    # The empty fields of `wire_form` would change the hash of every pod template.
-    return from_storage_version(info.resource, info.api_version, encode(found))
+    if isinstance(found, ObjectList):
+        return rest.list_document(found, info)
+    if isinstance(found, Object):
+        return rest.document_of(found, info)
+    return dict(found)

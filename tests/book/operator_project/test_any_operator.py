@@ -193,6 +193,19 @@ BUGS = {
         in_sync(f"if {AGE} > 86400: return await controller.client.delete(website)", "misspelled"),
         (CODE, "", "import time\nfrom datetime import datetime"),
     ),
+    "compares an empty field": (
+        "settles",
+        "without end, which changes spec.template.metadata.annotations.restarted",
+        in_sync(
+            "actual = find_actual(controller, new_deployment(website))",
+            'container = actual and actual["spec"]["template"]["spec"]["containers"][0]',
+            'if actual and container.get("resources") != website["spec"].get("resources"):',
+            '    annotations = {"restarted": actual["metadata"]["resourceVersion"]}',
+            '    restart = {"spec": {"template": {"metadata": {"annotations": annotations}}}}',
+            '    path = controller.client.path("Deployment", "default/blog")',
+            '    await controller.client.send("PATCH", path, restart)',
+        ),
+    ),
     "vanishes": (
         "settles",
         "has deleted:\nWebsite.example.com/blog",
@@ -320,6 +333,7 @@ USUAL_BUGS = [
     "never scales",
     "optional spec",
     "trusts a hash",
+    "compares an empty field",
     "long name",
     "escalation",
     "host name",

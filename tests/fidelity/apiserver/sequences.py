@@ -307,10 +307,10 @@ GENERATED = {"creationTimestamp", "deletionTimestamp", "lastTransitionTime", "re
 IDENTIFIERS = {"uid", "controller-uid", "batch.kubernetes.io/controller-uid"}
 
 
-def comparable(value, identifiers, *, is_custom):
+def comparable(value, identifiers):
     """Number the UIDs, and drop other generated values and the stated differences."""
     if isinstance(value, list):
-        return [comparable(item, identifiers, is_custom=is_custom) for item in value]
+        return [comparable(item, identifiers) for item in value]
     if not isinstance(value, dict):
         return value
     result = {}
@@ -320,24 +320,19 @@ def comparable(value, identifiers, *, is_custom):
         elif key in GENERATED:
             item = bool(item)
         else:
-            item = comparable(item, identifiers, is_custom=is_custom)
-        # A sandbox omits the empty fields that Go writes, but a replica count of 0 matters.
-        is_kept = item or is_custom or (key == "replicas" and "template" in value)
-        if is_kept and key != "managedFields":  # a sandbox adds those only on demand
+            item = comparable(item, identifiers)
+        if key != "managedFields":  # a sandbox adds those only on demand
             result[key] = item
     return result
 
 
-def outcome(response, warnings, identifiers, *, is_custom):
+def outcome(response, warnings, identifiers):
     if response.get("status") == "Failure":
         return "rejected"  # with several errors, the servers may report different ones
     response = copy.deepcopy(response)
     if "items" in response:
         response["metadata"] = {"continue": bool(response["metadata"].get("continue"))}
-        for item in response["items"]:
-            item.pop("kind", None)
-            item.pop("apiVersion", None)
-    document = comparable(response, identifiers, is_custom=is_custom)
+    document = comparable(response, identifiers)
     return json.dumps([document, sorted(warnings)])  # as text, because 2.0 == 2
 
 
@@ -350,10 +345,9 @@ def play(seed, namespace, send):
         response, warnings = send(*request)
         if "dryRun" not in request[1]:
             sequence.observe(response)
-        is_custom = sequence.kind == "Widget"
         # A sandbox gives the UID of a dry run to the next object too.
         known = dict(identifiers) if "dryRun" in request[1] else identifiers
-        yield request, response, outcome(response, warnings, known, is_custom=is_custom)
+        yield request, response, outcome(response, warnings, known)
 
 
 def real_sender(client, namespace):

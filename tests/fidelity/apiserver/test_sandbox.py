@@ -6,9 +6,11 @@ from tests.fidelity.apiserver import sequences
 from tests.fidelity.apiserver.sequences import (
     WIDGETS,
     first_difference,
+    outcome,
     real_sender,
     sandbox_sender,
 )
+from tests.fidelity.apiserver.test_apply_and_get import NAME, manifests
 from tests.support.manifests import config_map, deployment, manifest, widget
 from tests.support.serve import collection_of
 from tests.support.trials import trials
@@ -74,6 +76,41 @@ def test_random_sequences_get_the_same_answers(real):
 def test_the_comparison_notices_a_dry_run_that_is_stored(real, monkeypatch):
     monkeypatch.setattr("kcm_lite.apiserver._requests.rest._is_dry_run", lambda *_: False)
     assert any(first_difference(real, seed, f"planted-{seed}") for seed in range(2, 20))
+
+
+NOT_COMPARED = {
+    "Pod": "a sandbox adds no token; the random sequences have pods without one",
+    "Event": "the sample is valid only in its own namespace",
+}
+SAMPLES = [
+    obj
+    for obj in manifests(1)
+    if "/namespaces/a/" in collection_of(obj, "a") and obj["kind"] not in NOT_COMPARED
+]
+SAMPLES += [
+    manifest("networking.k8s.io/v1", kind, NAME, spec=spec)
+    for kind, spec in {
+        "Ingress": {"tls": [], "rules": [{"host": "example.com"}]},
+        "NetworkPolicy": {"podSelector": {}, "ingress": [{"from": []}]},
+    }.items()
+]
+
+
+@pytest.mark.parametrize("obj", SAMPLES, ids=lambda obj: obj["kind"])
+@pytest.mark.parametrize("server", ["served", "real"])
+def test_each_kind_has_the_same_empty_fields(request, namespace, server, obj):
+    collection = collection_of(obj, namespace)
+    requests = [
+        ("POST", collection, obj),
+        ("GET", f"{collection}/{NAME}", None),
+        ("GET", f"{collection}?fieldSelector=metadata.name%3D{NAME}", None),
+        ("DELETE", f"{collection}/{NAME}", None),
+    ]
+    theirs = real_sender(request.getfixturevalue(server), namespace)
+    with sandbox_sender(namespace) as ours:
+        for each in requests:
+            expected = outcome(*theirs(*each), {})
+            assert outcome(*ours(*each), {}) == expected != "rejected"
 
 
 REJECTED = {

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+from itertools import permutations
 from typing import Any
 
 import pytest
@@ -212,6 +213,16 @@ def test_an_undo_brings_an_old_template_back_under_a_new_number() -> None:
     ]
     assert len(cluster.objects(ReplicaSet)) == 3
     assert "pod-template-hash" not in cluster.object(WEB).spec.template.metadata.labels
+
+
+@pytest.mark.parametrize("images", list(permutations(["app:1", "app:2", "app:3"])))
+def test_without_revisions_an_undo_does_not_depend_on_the_hashes(images: tuple[str, ...]) -> None:
+    cluster = rolled(*images)
+    cluster.manager.kill()
+    for rs in cluster.objects(ReplicaSet):
+        cluster.patch(f"rs/{rs.metadata.name}", {"metadata": {"annotations": None}})
+    cluster.rollout.undo(WEB)
+    assert image(cluster) == images[0]
 
 
 def test_undo_refuses() -> None:

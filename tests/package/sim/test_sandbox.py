@@ -40,7 +40,8 @@ def test_requests_change_the_cluster_and_are_recorded(sandbox):
     assert send(sandbox, "GET", f"{SETS}/web") == created == sandbox.read("rs/web")
     send(sandbox, "PATCH", f"{SETS}/web", {"spec": {"replicas": 5}})
     assert send(sandbox, "PUT", f"{SETS}/web", created)["reason"] == "Conflict"
-    assert send(sandbox, "GET", SETS)["items"] == sandbox.read_all("rs")
+    (item,) = send(sandbox, "GET", SETS)["items"]
+    assert [item | {"apiVersion": "apps/v1", "kind": "ReplicaSet"}] == sandbox.read_all("rs")
     send(sandbox, "DELETE", f"{SETS}/web")
     assert [r.code for r in sandbox.requests] == [200, 200, 200, 409, 200, 200]
     assert (sandbox.read_all("rs"), sandbox.created("rs")) == ([], 1)

@@ -8,11 +8,12 @@ import pytest
 from kcm_lite import Sandbox
 from kcm_lite.apiserver._apply.fieldmanager import FieldManager, owners_of
 from tests.fidelity.apiserver import sequences
-from tests.support.manifests import config_map, crd, job, widget
+from tests.support.manifests import config_map, crd, deployment, job, widget
 from tests.support.memory import peak_bytes
 from tests.support.serve import collection_of
 
 MAPS = "/api/v1/namespaces/default/configmaps"
+DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 APPLY = f"{MAPS}/a?force=false&fieldManager=me"
 
 
@@ -27,6 +28,50 @@ def test_a_watch_has_only_the_objects_of_its_field_selector(sandbox):
 
     sandbox.clock.call_at(1, sandbox.apply, [config_map("b"), config_map("a")])
     assert sandbox.call(names) == ["a"]
+
+
+def test_every_way_to_get_an_object_gives_the_fields_of_a_real_server(sandbox):
+    async def first_event(connection):
+        async for event in connection.stream(f"{DEPLOYMENTS}?watch=true"):
+            return event["object"]
+
+    def keep(obj):
+        seen.append(obj)
+        return True
+
+    created = send(sandbox, "POST", DEPLOYMENTS, deployment(name="a"))
+    assert created["spec"]["template"]["spec"]["containers"][0]["resources"] == {}
+    seen = [
+        send(sandbox, "GET", f"{DEPLOYMENTS}/a"),
+        send(sandbox, "PUT", f"{DEPLOYMENTS}/a", created),
+        send(sandbox, "PATCH", f"{DEPLOYMENTS}/a", {}),
+        sandbox.call(first_event),
+        sandbox.read("deployment/a"),
+        *sandbox.read_all("deployments"),
+    ]
+    assert seen == [created] * 6
+    send(sandbox, "PATCH", f"{DEPLOYMENTS}/a/status", {"status": {"observedGeneration": 1}})
+    seen.clear()
+    sandbox.history("deployments", keep)
+    sandbox.wait("deployment/a", keep)
+    assert len(seen) > 2 and all(obj["spec"] == created["spec"] for obj in seen)
+
+
+def test_only_the_items_of_a_list_of_custom_resources_have_their_kind(sandbox):
+    sandbox.apply([config_map(), sequences.WIDGETS, widget("sequences")])
+    (built_in,) = send(sandbox, "GET", f"{MAPS}?fieldSelector=metadata.name%3Da")["items"]
+    (custom,) = send(sandbox, "GET", collection_of(widget("sequences"), "default"))["items"]
+    assert built_in.keys().isdisjoint({"kind", "apiVersion"})
+    assert custom.keys() >= {"kind", "apiVersion"}
+
+
+def test_what_was_read_can_be_applied_again_without_a_change(sandbox):
+    sandbox.apply([deployment(name="a"), sequences.pod()])
+    sandbox.run_for(5)
+    for ref in "deployment/a", "pod/a":
+        before = sandbox.read(ref)
+        sandbox.apply(before)
+        assert sandbox.read(ref)["spec"] == before["spec"]
 
 
 def test_only_a_named_write_that_is_stored_adds_managed_fields(sandbox):
