@@ -175,10 +175,13 @@ def desired_pods(job: Object, active: int) -> int:
 
 
 def finished_at(pod: Object) -> float:
-    """Return when the pod's last container exited, or else when it was created."""
+    """Return when the last container or sidecar exited, or else the creation time."""
     times = [pod["metadata"]["creationTimestamp"]]
     for container in pod["status"].get("containerStatuses", []):
         times.append(container["state"].get("terminated", {}).get("finishedAt"))
+    for index, init in enumerate(pod["status"].get("initContainerStatuses", [])):
+        if pod["spec"]["initContainers"][index].get("restartPolicy") == "Always":
+            times.append(init["state"].get("terminated", {}).get("finishedAt"))
     return max(parse_time(text) for text in times if text)
 
 

@@ -358,6 +358,14 @@ def test_edits_beside_the_fix_for_adopted_pods_merge_with_it(tmp_path, download)
     assert "update(prepare(" in source and "lambda pod: set_tracked" in source
 
 
+def test_an_edit_to_the_finish_time_merges_with_the_fix_for_sidecars(tmp_path, download):
+    change(released_notebooks(tmp_path, release="3ea6caea"), "max(parse_time(", "min(parse_time(")
+    output, files = download()
+    assert "Warning" not in output
+    assert b"min(parse_time(" in files["my_manager/job.py"]
+    assert b'get("restartPolicy") == "Always"' in files["my_manager/job.py"]
+
+
 def test_a_conflict_keeps_the_readers_cell_with_a_warning(tmp_path, download):
     change(released_notebooks(tmp_path), "Seconds=600", "Seconds=60")
     output, files = download()

@@ -10,6 +10,10 @@ from kcm_lite.mini.options import new_config
 from kcm_lite.sim import Sandbox
 from tests.support.manifests import manifest
 
+SIDECAR = {"name": "proxy", "image": "a", "restartPolicy": "Always", "command": ["sleep", "3600"]}
+SETUP = {"name": "setup", "image": "a", "command": ["true"]}
+FAILING_SETUP = SETUP | {"command": ["sh", "-c", "sleep 30; exit 1"]}
+
 
 @pytest.mark.parametrize("filters", [False, True])
 def test_a_job_completes_only_if_a_change_of_its_status_enqueues_it(sandbox, monkeypatch, filters):
@@ -43,6 +47,26 @@ def test_deleting_the_failed_pod_ends_the_backoff(sandbox):
     sandbox.delete("pod/" + sandbox.read_all("pods")[0]["metadata"]["name"])
     sandbox.run_for(1)
     assert sandbox.created("pods") == 2
+
+
+@pytest.mark.parametrize(
+    ("init_containers", "delay"),
+    [
+        ([SIDECAR], 10),
+        ([SETUP, SIDECAR], 10),
+        ([SIDECAR, FAILING_SETUP], 10),
+        ([FAILING_SETUP], 0),  # as in Kubernetes, the backoff then counts from the pod's start
+    ],
+)
+def test_the_backoff_starts_when_the_last_sidecar_has_stopped(sandbox, init_containers, delay):
+    """This sidecar ignores SIGTERM, so it runs for the whole grace period of 30 seconds."""
+    job = workload("Job", "report", command="sleep 5; exit 1")
+    job["spec"]["template"]["spec"]["initContainers"] = init_containers
+    sandbox.start(run, new_config()).apply(job)
+    sandbox.run_for(100)
+    failed_at, _ = sandbox.history("pods", lambda pod: pod["status"]["phase"] == "Failed")[1]
+    replaced_at, _ = sandbox.history("pods", lambda pod: 1)[2]
+    assert replaced_at - failed_at == pytest.approx(delay, abs=1)
 
 
 def test_each_of_several_failed_pods_doubles_the_delay(sandbox):
