@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Iterable
 
 from .client import ignoring
 from .controller import Controller
-from .objects import Object, annotation, condition, is_terminating, parse_time
+from .objects import Object, annotation, changed, condition, is_terminating, parse_time
 from .ownership import key_to_sync, owner_reference
 
 
@@ -78,6 +78,10 @@ def is_ready(pod: Object) -> bool:
 
 def deletion_rank(pod: Object) -> tuple[float, ...]:
     """Return a sort key that puts the least useful pod first."""
+    containers = pod["status"].get("containerStatuses", [])
+    if is_ready(pod) and any(container["restartCount"] for container in containers):
+        ready_since = condition(pod, "Ready")["lastTransitionTime"]
+        pod = changed(pod, "metadata", creationTimestamp=ready_since)  # as good as new
     return (
         "nodeName" in pod["spec"],
         pod["status"]["phase"] == "Running",

@@ -366,6 +366,15 @@ def test_an_edit_to_the_finish_time_merges_with_the_fix_for_sidecars(tmp_path, d
     assert b'get("restartPolicy") == "Always"' in files["my_manager/job.py"]
 
 
+def test_deleting_the_oldest_pod_first_merges_with_the_fix_for_restarts(tmp_path, download):
+    released_notebooks(tmp_path, release="3ea6caea")
+    change(tmp_path, "        -parse_time(pod[", "        parse_time(pod[")
+    output, files = download()
+    assert "Warning" not in output
+    assert b"        parse_time(pod[" in files["my_manager/pods.py"]
+    assert b"restartCount" in files["my_manager/pods.py"]
+
+
 def test_a_conflict_keeps_the_readers_cell_with_a_warning(tmp_path, download):
     change(released_notebooks(tmp_path), "Seconds=600", "Seconds=60")
     output, files = download()

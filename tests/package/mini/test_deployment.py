@@ -1,5 +1,7 @@
 """Details of the small Deployment controller. `test_chapters.py` has the chapter's rules."""
 
+from contextlib import closing
+
 import pytest
 
 from kcm_lite.mini.deployment import revision
@@ -40,6 +42,45 @@ def by_image(sandbox):
 
 def sizes(sandbox):
     return {image: rs["spec"]["replicas"] for image, rs in by_image(sandbox).items()}
+
+
+def start_cautious_rollouts(crash_after):
+    """Return a sandbox in which the first pod crashes, and a rollout may lose no available pod."""
+    crash = {"match": {"index": 1}, "exit": {"after": crash_after, "code": 1}}
+    sandbox = Sandbox(profile={"version": 2, "overrides": [crash]}).start(run, new_config())
+    strategy = {"rollingUpdate": {"maxUnavailable": 0}}
+    sandbox.apply(workload("Deployment", "web", minReadySeconds=30, strategy=strategy))
+    return closing(sandbox)
+
+
+def fewest_available(sandbox, since):
+    counts = sandbox.history("rs", lambda rs: rs["status"].get("availableReplicas", 0))
+    return min(count for time, count in counts if time >= since)
+
+
+def test_a_rollout_deletes_the_old_pod_that_a_restart_has_made_unavailable():
+    with start_cautious_rollouts(crash_after=100) as sandbox:
+        sandbox.run_until(10)
+        sandbox.scale(WEB, 2)
+        sandbox.run_until(80)
+        roll_out(sandbox, "app:2", seconds=100)
+        assert fewest_available(sandbox, since=110) == 2  # the first new pod is available by 113 s
+
+
+def test_a_rollout_keeps_an_available_pod_that_restarted_long_ago():
+    with start_cautious_rollouts(crash_after=100) as sandbox:
+        sandbox.run_until(10)
+        sandbox.scale(WEB, 2)
+        sandbox.run_until(140)
+        sandbox.set_image(WEB, {"app": "app:2"})
+        sandbox.run_until(150)
+        old = [
+            p for p in sandbox.read_all("pods") if p["spec"]["containers"][0]["image"] == "app:1"
+        ]
+        newer = max(old, key=lambda pod: pod["metadata"]["creationTimestamp"])
+        sandbox.delete(f"pod/{newer['metadata']['name']}")  # its replacement is available at 182 s
+        sandbox.run_until(200)
+        assert fewest_available(sandbox, since=170) == 2
 
 
 def test_scaling_during_a_rollout_reports_that_it_is_not_proportional(deploy):

@@ -12,7 +12,7 @@ from kcm_lite.mini.expectations import Expectations
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.objects import changed, timestamp
 from kcm_lite.mini.options import new_config
-from kcm_lite.mini.pods import is_active
+from kcm_lite.mini.pods import deletion_rank, is_active
 from kcm_lite.mini.replicaset import report_replicas
 
 
@@ -30,6 +30,33 @@ def test_an_empty_status_keeps_its_replica_count(sandbox):
     sandbox.start(run, new_config()).apply(workload("ReplicaSet", "web", replicas=0))
     sandbox.run_for(1)
     assert sandbox.read("rs/web")["status"] == {"replicas": 0, "observedGeneration": 1}
+
+
+@pytest.mark.parametrize(
+    ("restarts", "kept"),
+    [
+        ({}, "older"),
+        ({"older": [30]}, "newer"),
+        ({"older": [5]}, "older"),  # before the newer pod was created
+        ({"older": [40], "newer": [22, 25, 30]}, "newer"),
+        ({"older": [5, 10, 30], "newer": [40]}, "older"),
+    ],
+)
+def test_the_pod_that_was_created_or_restarted_last_is_deleted_first(restarts, kept):
+    def pod(name, created, first_ready):
+        times = restarts.get(name, [])
+        since = timestamp(max(times, default=first_ready))
+        status = {
+            "phase": "Running",
+            "conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": since}],
+            "containerStatuses": [{"restartCount": 0}, {"restartCount": len(times)}],
+        }
+        metadata = {"name": name, "creationTimestamp": timestamp(created)}
+        return {"metadata": metadata, "spec": {"nodeName": "a"}, "status": status}
+
+    # The older pod is slow to start, which does not matter unless it has restarted.
+    pods = [pod("older", created=0, first_ready=50), pod("newer", created=20, first_ready=21)]
+    assert max(pods, key=deletion_rank)["metadata"]["name"] == kept
 
 
 def test_a_killed_container_does_not_finish_its_pod(sandbox):
