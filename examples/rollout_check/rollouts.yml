@@ -19,7 +19,7 @@ jobs:
         with: {python-version: "3.14"}
       - run: pip install ./third_party/kcm-lite pytest
       - name: The change breaks nothing
-        # For a chart, render it with helm template, and add --apply-with helm.
+        # For a chart, render it with helm template.
         run: |
           git worktree add --detach "$RUNNER_TEMP/base" "$BASE"
           old="$RUNNER_TEMP/base/$MANIFESTS" new="$MANIFESTS"
