@@ -19,7 +19,7 @@
 # make chapter   add a short chapter that already works (NAME=cleanup)
 # make export    write kcm_lite/ from the notebooks, and refresh the saved outputs that can differ
 #                (ADOPT=1 makes the cells that you have added to a released chapter the book's)
-# make release   record a release, so that its programs and files keep working (COMMIT=1a2b3c4d)
+# make release   record a release, so that its readers' work keeps opening (COMMIT=1a2b3c4d)
 # make pins      pin the newest versions of the requirements, and of plotly.js
 #                (ADD=matplotlib only adds and installs a package that your pages need)
 # make pictures  save the README's plots from the built book

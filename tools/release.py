@@ -1,10 +1,9 @@
-"""Record a release, so that the tests keep its programs and its readers' files working.
+"""Record a release, so that the tests keep its readers' stored work opening.
 
 It reads that commit from git, whatever is checked out. If it fails, you can run it again.
 """
 
 import argparse
-import ast
 import io
 import json
 import os
@@ -14,8 +13,7 @@ import subprocess
 import sys
 import tempfile
 import zipfile
-from collections.abc import Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Iterable
 from pathlib import Path
 
 import yaml
@@ -24,12 +22,10 @@ from kcm_book.export.tangle import files_of
 from kcm_book.page_lists import ROOT
 from kcm_book.pages.part_two import is_editable
 from kcm_book.releases import archive, notebooks
-from kcm_book.releases.api import notebook_imports
 from kcm_lite._workbook.cells import code_of
 from kcm_lite._workbook.editions import released
 
 VERSIONS = archive.FOLDER / "versions.txt"
-ADD_API = "from kcm_book.releases import api; api.add_release({commit!r}, api.current_api())"
 
 
 def git(*arguments: str) -> subprocess.CompletedProcess[bytes]:
@@ -51,42 +47,23 @@ def add_lines(path: Path, lines: Iterable[str]) -> None:
     path.write_text("\n".join([*merged, ""]), encoding="utf-8", newline="\n")
 
 
-def private_imports(source: str) -> Iterator[tuple[str, list[str]]]:
-    """Yield each module of the package with the names that are private, or are in a private one."""
-    with suppress(SyntaxError):  # IPython's syntax
-        for node in ast.walk(ast.parse(source)):
-            if isinstance(node, ast.Import):
-                yield from ((a.name, []) for a in node.names if re.match(r"kcm_lite.*\._", a.name))
-            elif isinstance(node, ast.ImportFrom) and f"{node.module}".startswith("kcm_lite"):
-                names = [a.name for a in node.names if "._" in f"{node.module}.{a.name}"]
-                if names:
-                    yield str(node.module), names
-
-
 def record_lists(checkout: Path) -> None:
-    """Record the pages, their live cells, and the private names that they import."""
+    """Record the pages and their live cells, under which browsers store readers' drafts."""
     toc = yaml.safe_load((checkout / "_toc.yml").read_text(encoding="utf-8"))
     pages = [page.removesuffix(".md") for page in files_of(toc) if "*" not in page]
     add_lines(archive.FOLDER / "pages.txt", pages)
-    imports = notebook_imports()
     live_cells = []
     for page in pages:
         path = checkout / f"{page}.ipynb"
         for cell in code_of(json.loads(path.read_bytes())) if path.exists() else ():
             if cell.id and is_editable(page, cell):
                 live_cells.append(f"{page.removeprefix('book/')} {cell.id}")
-            for module, names in private_imports(cell.source):
-                imports[module] = sorted({*imports.get(module, ()), *names})
     add_lines(archive.FOLDER / "live_cells.txt", live_cells)
-    path = archive.FOLDER / "notebook_imports.txt"
-    heading = path.read_text(encoding="utf-8").splitlines()[0]
-    rows = [" ".join([module, *names]) for module, names in sorted(imports.items())]
-    path.write_text("\n".join([heading, *rows, ""]), encoding="utf-8", newline="\n")
 
 
 def record(commit: str, checkout: Path) -> None:
     """Record everything but the version, which marks the record as complete."""
-    print("Saving a reader's work, and listing the API", flush=True)
+    print("Saving a reader's work", flush=True)
     for name in (
         "tests/__init__.py",
         "tests/book/saved_work/record.py",
@@ -95,9 +72,7 @@ def record(commit: str, checkout: Path) -> None:
         shutil.copy(ROOT / name, checkout / name)
     prefix = str(archive.folder_of(commit) / "saved_work")
     run_with(checkout, "-m", "tests.book.saved_work.record", prefix, cwd=checkout)
-    run_with(checkout, "-c", ADD_API.format(commit=commit), cwd=ROOT / "tools")
     record_lists(checkout)
-    notebooks.store_digests(checkout)
     if released()[-1].release != commit:
         print("Running its chapters", flush=True)
         notebooks.record_notebooks(commit, checkout)

@@ -21,8 +21,6 @@ from kcm_lite.notebook._live.source import parse, undefined_globals
 
 FOLDERS = ("book", "examples", "kcm_lite", "tools")
 FILES = ("LICENSE", "NOTICE", "README.md", "_toc.yml", "pyproject.toml", "setup.py")
-EARLIER_TOOLS = "_ext"
-"""A reader's copy of 0.13 or earlier also needs this folder for its exporter."""
 ZIP_EPOCH = "315532800"  # 1980, so that the same notebooks give the same wheel
 
 
@@ -42,8 +40,6 @@ def build_wheel(directory: Path) -> tuple[Path, list[str]]:
         ignored = shutil.ignore_patterns("__pycache__", ".*", "dist")
         for name in FOLDERS:
             shutil.copytree(root / name, copy / name, ignore=ignored)
-        if (root / EARLIER_TOOLS).is_dir():
-            shutil.copytree(root / EARLIER_TOOLS, copy / EARLIER_TOOLS, ignore=ignored)
         for name in FILES:
             shutil.copy(root / name, copy)
         log = _python(copy, "The notebooks cannot be exported", "tools/tangle.py")

@@ -1,4 +1,4 @@
-# The documented API of this subpackage. Every name that is released here is permanent.
+# The documented API of this subpackage.
 # isort: skip_file
 
 # Control loops

@@ -1,4 +1,4 @@
-"""What people keep of a released state: scenario files, command lines, what ``--json`` wrote.
+"""What people keep of a released state: scenario files, and what ``--json`` wrote.
 
 python -m tests.compat.released_files releases/files.json.gz
 """
@@ -9,7 +9,6 @@ import contextlib
 import gzip
 import io
 import json
-import re
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -19,7 +18,6 @@ from typing import Any
 from kcm_lite.cli import main
 
 ROOT = Path(__file__).parents[2]
-COMMANDS = ("simulate", "controller-manager")
 WRITTEN = (
     "examples/deployment.yaml --set-image registry.example/shop:2",
     "examples/job.yaml --fail 30% --duration 20s..40s",
@@ -27,14 +25,6 @@ WRITTEN = (
     "examples/web.yaml",
 )
 """Inputs whose ``--json`` output is kept, by its form."""
-
-
-def flags_of(command: str) -> list[str]:
-    """Return the flags that a command's help names."""
-    said = io.StringIO()
-    with contextlib.redirect_stdout(said), contextlib.suppress(SystemExit):
-        main([command, "--help"])
-    return sorted(set(re.findall(r"(?<![\w-])--[a-z][\w-]*", said.getvalue())))
 
 
 def form_of(value: Any, path: str = "") -> Iterator[str]:
@@ -64,7 +54,6 @@ def record() -> dict[str, Any]:
     scenarios = [*ROOT.glob("book/cases/*.yaml"), *ROOT.glob("examples/*.yaml")]
     return {
         "scenarios": {str(p.relative_to(ROOT)): p.read_text("utf-8") for p in sorted(scenarios)},
-        "flags": {command: flags_of(command) for command in COMMANDS},
         "json": {text: sorted(set(form_of(written(text)))) for text in WRITTEN},
     }
 

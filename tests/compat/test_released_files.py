@@ -1,4 +1,4 @@
-"""Scenario files, flags and scripts that read ``--json`` from a released state still work."""
+"""Scenario files, and scripts that read ``--json`` from a released state still work."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from kcm_book.releases import archive
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.parse import VERSION, is_scenario, parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
-from tests.compat.released_files import COMMANDS, WRITTEN, flags_of, form_of, written
+from tests.compat.released_files import WRITTEN, form_of, written
 
 pytestmark = pytest.mark.slow
 
@@ -47,11 +47,6 @@ def test_a_released_scenario_holds_once_it_names_version_1(name: str) -> None:
     run = run_scenario(scenario, detail=False)
     run.cluster.close()
     assert not [o.expectation.text for o in run.outcomes if not o.ok]
-
-
-@pytest.mark.parametrize("command", COMMANDS)
-def test_every_released_flag_is_known(command: str) -> None:
-    assert set(RELEASED["flags"][command]) <= set(flags_of(command))
 
 
 @pytest.mark.parametrize("arguments", WRITTEN)

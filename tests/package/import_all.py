@@ -32,7 +32,6 @@ EXTRAS = {
     "remote": {"aiohttp", "yarl"},  # aiohttp installs yarl
     "controllers._certificates.authority": {"cryptography"},
     "controllers._certificates.policies": {"cryptography"},
-    "_compat.serve_app": {"aiohttp"},
 }
 """The optional dependencies of subpackages and modules, which may be missing."""
 

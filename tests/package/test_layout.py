@@ -7,7 +7,7 @@ from graphlib import TopologicalSorter
 import grimp
 import pytest
 
-from kcm_book.releases.api import source_modules
+from tests.support.modules import source_modules
 from tests.support.tools import ROOT
 
 MODULES = set(source_modules())
@@ -44,7 +44,6 @@ def test_no_module_uses_the_underscore_name_of_another():
     found = {
         str(path.relative_to(ROOT)): names
         for path in sorted(ROOT.glob("kcm_lite/**/*.py"))
-        if "_compat" not in path.parts  # it builds retired interfaces from today's internals
         if (names := borrowed_private_names(path.read_text(encoding="utf-8")))
     }
     assert found == {}, "move each name to a private package, and drop its underscore"

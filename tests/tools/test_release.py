@@ -13,7 +13,6 @@ from kcm_lite._workbook import editions
 from tests.book.support import copy_repository
 from tests.support.tools import ROOT
 from tests.support.trials import trials
-from tools import release
 
 pytestmark = pytest.mark.slow
 
@@ -30,12 +29,6 @@ def test_a_changed_cell_is_exported_with_a_warning(tmp_path, monkeypatch, capsys
     assert ("make release COMMIT=" in capsys.readouterr().err) == warns
 
 
-def test_only_private_imports_are_listed():
-    source = "import kcm_lite._a, os._b\nfrom kcm_lite.c import _d, e\nfrom kcm_lite._f import g"
-    found = dict(release.private_imports(source))
-    assert found == {"kcm_lite._a": [], "kcm_lite.c": ["_d"], "kcm_lite._f": ["g"]}
-
-
 @pytest.mark.skipif(trials(True, full=False), reason="it runs every chapter")
 def test_a_release_is_recorded_from_its_commit(tmp_path):
     def run(*command):
@@ -49,15 +42,15 @@ def test_a_release_is_recorded_from_its_commit(tmp_path):
     shutil.copytree(ROOT / "tests", tmp_path / "tests", ignore=shutil.ignore_patterns("*.pyc.*"))
     init = tmp_path / "kcm_lite/__init__.py"
     init.write_text(re.sub("__version__ = .*", '__version__ = "99.0.0"', init.read_text()))
-    (tmp_path / "kcm_lite/released.py").write_text("A = 1")
+    toc = tmp_path / "_toc.yml"
+    toc.write_text(toc.read_text().replace("reference/glossary", "reference/released"))
     for command in ("init", "add .", "-c user.name=a -c user.email=a@b commit --no-gpg-sign -m a"):
         run("git", *command.split()).check_returncode()
-    (tmp_path / "kcm_lite/released.py").write_text("B = 1")
+    shutil.copy(ROOT / "_toc.yml", toc)
 
     done = run(sys.executable, "tools/release.py", "HEAD")
     assert done.returncode == 0, done.stderr
-    api = (tmp_path / "releases/api.txt").read_text()
-    assert re.findall(r"kcm_lite\.released (\w+)", api) == ["A"]
+    assert (tmp_path / "releases/pages.txt").read_text().endswith("book/reference/released\n")
     assert "already recorded" in run(sys.executable, "tools/release.py", "HEAD").stderr
     script = "import tools; from kcm_book.export import stamp; stamp.run(check=False)"
     run(sys.executable, "-c", script).check_returncode()

@@ -12,7 +12,7 @@ import re
 import sys
 import textwrap
 from bisect import bisect
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
@@ -31,19 +31,10 @@ from kcm_lite.notebook._live.modules import (
     shipped_statements,
 )
 from kcm_lite.notebook._live.source import Statement, parse, undefined_globals
-from kcm_lite.notebook._live.superseded import is_released
 from kcm_lite.reconcile._incremental.digests import canonical
 from kcm_lite.viz.show import WIDTH
 
 NOT_APPLIED = "This cell was not applied. The last working version is still in use."
-ONCE_GENERATED = {
-    "apiserver": ("admission", "patch", "subresources", "transport"),
-    "client": ("clientset", "deltafifo", "events", "metrics"),
-    "controllers.job": ("legacy", "metrics"),
-    "reconcile": ("podcontrol", "podtally", "podutil"),
-    "": ("clock", "eventloop"),
-}
-"""Ordinary modules that readers' stored notebooks still export to, by package."""
 _CachedFunction = type(cache(len))
 
 
@@ -75,8 +66,6 @@ class Session:
         statements = parse(source, filename)
         for statement in statements:
             namespace.update({n: vars(module)[n] for n in statement.names if n in vars(module)})
-        if is_released(source) and _differs_from_shipped(module, statements):
-            return []
         return [textwrap.fill(message, WIDTH, break_long_words=False) for message in messages]
 
     def apply(self, source: str, filename: str) -> tuple[ModuleType, list[str]]:
@@ -106,13 +95,6 @@ class Session:
         """Return the statements in effect that the shipped module does not have."""
         shipped = {statement.fingerprint for statement in shipped_statements(module)}
         return [s for s in self._package.statements(module) if s.fingerprint not in shipped]
-
-    def has_own_edits(self) -> bool:
-        """Whether an edit is the reader's, and not just a cell of an earlier release."""
-        cells = [parse(source, name) for source, name in self._cells if is_released(source)]
-        released = {statement.fingerprint for cell in cells for statement in cell}
-        edits = (edit for name in EDITED_MODULES for edit in self.edits(sys.modules[name]))
-        return any(edit.fingerprint not in released for edit in edits)
 
     def restore(self) -> None:
         """Undo all cells."""
@@ -153,9 +135,6 @@ class Session:
             if not f"{name}.".startswith(f"{error.name}."):
                 raise
             return self._new_module(name)
-        package, _, last = directive["module"].rpartition(".")
-        if last in ONCE_GENERATED.get(package, ()):
-            return module, []
         if shipped_source(module) and not shipped_source(module).startswith("# Generated from"):
             raise EditError(
                 f"{name} is not generated from a notebook, so a cell cannot replace its code. "
@@ -218,9 +197,6 @@ class Session:
     def _check_globals(self, module: ModuleType, statement: Statement) -> None:
         """Reject a misspelled name now, before it breaks every cluster in the notebook."""
         for name, line in undefined_globals(compiled(module, statement), vars(module)):
-            if hasattr(module, name):  # renamed since the reader copied the notebook
-                self._package.journal.set_item(vars(module), name, getattr(module, name))
-                continue
             if name in self._package.notebook:
                 hint = " Exported code cannot see the notebook's variables."
             else:
@@ -259,12 +235,6 @@ def _imports_from(statement: Statement, module: ModuleType) -> bool:
         and node.module == module.__name__
         and node.names[0].name in statement.names
     )
-
-
-def _differs_from_shipped(module: ModuleType, cell: Sequence[Statement]) -> bool:
-    shipped = {statement.fingerprint for statement in shipped_statements(module)}
-    own = [statement for statement in cell if not _imports_from(statement, module)]
-    return any(s.fingerprint not in shipped for s in own) or bool(_removed_names(module, own))
 
 
 def _removed_names(module: ModuleType, cell: list[Statement]) -> list[str]:

@@ -47,12 +47,8 @@ def _source_contains(module: ModuleType, word: str) -> bool:
 
 
 def loaded_modules() -> list[ModuleType]:
-    """Return each loaded module of the package once. Moved modules also have their old name."""
-    return [
-        module
-        for name, module in list(sys.modules.items())
-        if name.startswith("kcm_lite.") and getattr(module, "__name__", None) == name
-    ]
+    """Return the loaded modules of the package."""
+    return [module for name, module in list(sys.modules.items()) if name.startswith("kcm_lite.")]
 
 
 def compiled(module: ModuleType, statement: Statement) -> CodeType:

@@ -12,7 +12,7 @@ from functools import partial
 import pytest
 
 from kcm_book.export import stamp
-from kcm_book.releases.api import RECORD
+from kcm_book.releases import archive
 from kcm_lite._workbook import editions, loading, transfer
 from kcm_lite._workbook.carry import Obstacle, carry, edits_in
 from kcm_lite._workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, Cell, CellError, read_cells
@@ -234,8 +234,8 @@ def test_an_answer_that_the_book_no_longer_calls_keeps_its_edition(tmp_path, dow
 
 
 def test_the_last_release_has_its_edition():
-    header = RECORD.read_text(encoding="utf-8").partition("\n")[0]
-    assert header.split()[-1] == RELEASES[-1], "run: make release COMMIT=..."
+    versions = (archive.FOLDER / "versions.txt").read_text(encoding="utf-8")
+    assert versions.split()[-1] == RELEASES[-1], "run: make release COMMIT=..."
 
 
 def test_an_edit_changes_no_stamp(tmp_path):

@@ -7,11 +7,11 @@ from datetime import UTC, datetime
 from typing import Any
 
 import msgspec
-from kcm_lite.api.carried import CARRIED
 
 from kcm_lite.api._codec.serial import DecodeError, decode, encode
 from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api._objects.rawfields import typed_fields
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.intstr import get_scaled_value_from_int_or_percent
@@ -129,14 +129,14 @@ def accepted(obj: Object) -> dict[str, Any]:
 
 # What nothing here reads of a pod is carried as it is: checked, but not defaulted.
 CARRIED_AS_DATA = {
-    PodSpec: {*CARRIED[PodSpec], "volumes", "affinity", "securityContext"},
-    Container: CARRIED[Container],
+    PodSpec: {"volumes", "affinity", "securityContext"},
+    Container: set(),
 }
 
 
 def wire_names(kind: type[msgspec.Struct]) -> set[str]:
     """The fields of a type that are modelled."""
-    names = {field.encode_name for field in msgspec.structs.fields(kind)}
+    names = {field.encode_name for field in typed_fields(kind)}
     return names - CARRIED_AS_DATA[kind] - {"extra"}
 
 

@@ -39,14 +39,3 @@ def test_the_night_has_its_jobs_and_few_pods() -> None:
 
 def test_the_same_seed_gives_the_same_bytes() -> None:
     assert repr(first().cluster.trace.records) == repr(morning().cluster.trace.records)
-
-
-def test_a_day_is_drawn() -> None:
-    pytest.importorskip("plotly")
-    from kcm_lite.viz.day import day_figure
-
-    figure = day_figure(first().cluster.trace, end=HOURS * 3600)
-    lines = {trace.name: max(trace.y) for trace in figure.data if trace.type == "scatter"}
-    assert lines == {"web": 2, "search": 2, "db": 3, "nodes": 6}
-    (jobs,) = (trace for trace in figure.data if trace.type == "bar")
-    assert sorted(jobs.y) == ["backup", "report", "report"]

@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from kcm_lite import workload
-from kcm_lite._compat.kubelet import ready_delay
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.cli import main
 from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim._kubelet.containers import helpers
+from kcm_lite.sim._kubelet.probes import ready_time
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.nodes.profile import parse_profile
@@ -116,7 +116,7 @@ def probed(readiness: dict[str, int] | None, startup: dict[str, int] | None = No
 def test_a_pod_is_ready_when_its_probes_have_seen_it(
     spec: PodSpec, alone: float, ready: float
 ) -> None:
-    assert ready_delay(spec, alone) == ready
+    assert ready_time(spec.containers[0], alone, alone) == ready
 
 
 def test_a_probe_delays_a_pod() -> None:

@@ -71,7 +71,7 @@ REQUIRED = "KCM_LITE_REQUIRE_LIVE_CELLS"
 
 RARE_IN_PACKAGE = re.compile(
     r"""kcm_lite/(
-        cli/ | remote/ | serve/ | _compat/(?!__init__) | apiserver/_auth/(?!__init__|rbac|users)
+        cli/ | remote/ | serve/ | apiserver/_auth/(?!__init__|rbac|users)
         | controllers/(_bootstrap|_certificates|_nodeipam|_volume|cronjob|disruption|endpoint)
         | notebook/_calls/(?!__init__|show)
         | notebook/_exercises/(?!__init__|mini/) | sim/_analysis/ | sim/_loader/(?!__init__|example)

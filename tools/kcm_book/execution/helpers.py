@@ -19,7 +19,6 @@ from kcm_lite.reconcile._incremental.digests import canonical
 CHECKERS = "kcm_lite/notebook/_exercises/mini/"
 STORIES = "kcm_lite/notebook/_chapters/stories.py"
 """Only ``both_managers`` imports the manager there, and a page that calls it depends on all."""
-RETIRED = "kcm_lite/_compat/"
 """No helper uses the names there."""
 
 
@@ -39,7 +38,7 @@ class Helpers:
         """Return the statements of ``kcm_lite.mini`` that these and all other helpers can reach."""
         imports = list(_reached(self._statements_in(CHECKERS), set(checkers)))
         for name, text in self._modules.items():
-            if b"from kcm_lite.mini" in text and not name.startswith((CHECKERS, STORIES, RETIRED)):
+            if b"from kcm_lite.mini" in text and not name.startswith((CHECKERS, STORIES)):
                 imports += _statements(text)
         names = {name for statement in imports for name in _imported_from_mini(statement)}
         return sorted(set(map(_code, _reached(self._statements_in("kcm_lite/mini/"), names))))

@@ -2,12 +2,10 @@
 
 The edition goes into ``kcm_lite/_editions/``. The notebooks, and what they print with that
 release's own package, go into ``releases/``, where ``tests/compat/`` finds them.
-Of the second part's exported cells, only the digests are kept, in ``released_cells.py``.
 """
 
 import json
 import os
-import textwrap
 from pathlib import Path
 
 import nbformat
@@ -19,10 +17,7 @@ from kcm_book.page_lists import ROOT
 from kcm_book.releases import archive
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import code_of, stamp_of
-from kcm_lite._workbook.directives import EXPORT
 from kcm_lite.notebook._chapters import archives, project
-from kcm_lite.notebook._live import released_cells
-from kcm_lite.notebook._live.superseded import cell_digest
 
 NOT_COMPARED = {"widget", "interact", "needs-kernel", "download"}
 """The tags of cells that have only controls, need a socket, or follow the rule for downloads."""
@@ -74,19 +69,6 @@ def store_edition(commit: str, checkout: Path) -> None:
     edition = editions.Edition(editions.edition_id(cells), cells, commit, stamp, files)
     path = editions.FOLDER / f"{len(earlier) + 1:03}-{commit}.json"
     path.write_text(encode(edition, *earlier[-1:]), encoding="utf-8", newline="\n")
-
-
-def store_digests(checkout: Path, target: Path = Path(released_cells.__file__)) -> None:
-    """Add the second part's exported cells to the digests of the earlier releases."""
-    heading, _, earlier = target.read_text(encoding="utf-8").partition("DIGESTS = ")
-    digests = set(earlier.replace('"', "").split())
-    for path in checkout.glob("book/**/*.ipynb"):
-        for cell in nbformat.read(path, as_version=4).cells:
-            directive = EXPORT.match(cell.source)
-            if directive and not directive["module"].startswith("mini."):
-                digests.add(cell_digest(cell.source))
-    lines = textwrap.fill(" ".join(sorted(digests)), 100)
-    target.write_text(f'{heading}DIGESTS = """\n{lines}\n"""\n', encoding="utf-8", newline="\n")
 
 
 def record_notebooks(commit: str, checkout: Path) -> None:
