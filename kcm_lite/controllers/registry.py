@@ -13,7 +13,7 @@ from collections.abc import Iterable
 
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.controllers._setup.builtin import ALL_REGISTERED, REPLACEABLE, Build
+from kcm_lite.controllers._setup.builtin import ALL_REGISTERED, Build
 from kcm_lite.controllers._setup.builtin import CONTROLLERS as CONTROLLERS
 from kcm_lite.controllers._setup.builtin import REGISTERED as REGISTERED
 from kcm_lite.controllers._setup.builtin import Controller as Controller
@@ -32,8 +32,7 @@ def register_controller(
 ) -> None:
     """Register a controller, so that later clusters and managers run it by default.
 
-    Some built-in controllers, such as those for volumes and certificates, are replaced if you use
-    their name. To replace any other, call `unregister_controller` first.
+    To replace a built-in controller, call `unregister_controller` first.
 
     Args:
         name: The name for ``--controllers``, where the ``-controller`` suffix is optional.
@@ -51,14 +50,12 @@ def register_controller(
     if not _NAME.fullmatch(name):
         raise ValueError(f'controller "{name}": use a lowercase name, such as "backup-controller"')
     taken = next((other for other in CONTROLLERS if short_name(other) == short_name(name)), "")
-    if taken and CONTROLLERS[taken] not in REPLACEABLE:
+    if taken:
         remedy = f'call unregister_controller("{taken}") first'
         raise ValueError(f'controller "{name}": {taken} is already registered; {remedy}')
     if kind is not None and kind not in BY_TYPE:
         remedy = "call kcm_lite.api.scheme.register first"
         raise ValueError(f'controller "{name}": {kind.__name__} is not registered; {remedy}')
-    if taken:
-        unregister_controller(taken)
     REGISTERED[name] = Controller(name, agent or name, kind, queue, tuple(flags))
     CONTROLLERS[name] = build
 

@@ -24,7 +24,6 @@ from kcm_lite.api.errors import BadRequest
 MEDIA = "application/vnd.kubernetes.protobuf"
 MAGIC = b"k8s\x00"
 
-VARINT, FIXED64, BYTES, FIXED32 = protobuf.WIRE_TYPES
 fields, varint = protobuf.fields, protobuf.varint
 
 _MALFORMED = (

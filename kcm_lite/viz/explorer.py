@@ -294,7 +294,6 @@ def _show(plot: ipywidgets.Output, figure: go.Figure | None) -> None:
     Plotly's ``FigureWidget`` freezes on a busy machine: anywidget gives its 5 MB script two seconds
     to load, and if that takes longer, draws the first figure but drops every later update.
     """
-    plot.data = figure.data if figure else ()  # existing programs read it, as on a FigureWidget
     if figure is None:
         plot.outputs, plot.layout.min_height = (), None
         return

@@ -6,7 +6,7 @@ from typing import Any
 
 import pandas as pd
 
-from kcm_lite.trace import Decision, Delivery, SyncEnd, SyncStart, Trace
+from kcm_lite.trace import Decision, SyncEnd, SyncStart, Trace
 from kcm_lite.viz import rows
 from kcm_lite.viz.rows import Rows
 
@@ -18,12 +18,6 @@ def _frame(table: Rows) -> pd.DataFrame:
 def writes(trace: Trace) -> pd.DataFrame:
     """Return every write request, with its client, verb, object and response code."""
     return _frame(rows.writes(trace))
-
-
-def deliveries(trace: Trace) -> pd.DataFrame:
-    """Return every watch event that reached a cache, with its lag."""
-    what = ["t", "client", "type", "resource", "key"]
-    return _frame(rows.records(trace, Delivery, [*what, "resource_version", "lag"]))
 
 
 def queues(trace: Trace) -> pd.DataFrame:
@@ -75,11 +69,6 @@ def rollouts(trace: Trace, *, end: float) -> pd.DataFrame:
     The columns are those of `kcm_lite.sim.report.deployments.Point`, and ``workload``.
     """
     return _frame(rows.rollouts(trace, end=end))
-
-
-def set_sizes(trace: Trace, *, end: float) -> pd.DataFrame:
-    """Return the desired replicas of each Deployment's ReplicaSets, whenever they change."""
-    return _frame(rows.set_sizes(trace, end=end))
 
 
 def pod_states(trace: Trace, *, end: float) -> pd.DataFrame:

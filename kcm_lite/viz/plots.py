@@ -35,11 +35,6 @@ def lives(spans: pd.DataFrame, end: float) -> go.Figure:
     return _to_plotly(figures.lives(_rows(spans), end))
 
 
-def lives_caption(spans: pd.DataFrame) -> str:
-    """Return the caption for `lives`."""
-    return figures.lives_caption(_rows(spans))
-
-
 def replicas(counts: pd.DataFrame, end: float) -> go.Figure:
     """Plot `frames.replicas`."""
     return stepped(counts, LINES, end)
@@ -70,8 +65,3 @@ def stepped(
 ) -> go.Figure:
     """Plot the given columns as step lines, with one panel per workload."""
     return _to_plotly(figures.stepped(_rows(table), lines, end))
-
-
-def set_sizes(sizes: pd.DataFrame, end: float) -> go.Figure:
-    """Plot `frames.set_sizes`: each Deployment's ReplicaSets as stacked areas."""
-    return _to_plotly(figures.set_sizes(_rows(sizes), end))

@@ -230,13 +230,3 @@ def time_labels(arrows: Sequence[Arrow]) -> list[str]:
         labels.append("" if text == last else text)
         last = text
     return labels
-
-
-def listing(arrows: Sequence[Arrow], width: int = 80) -> str:
-    """Return the steps as a numbered list, wrapped at ``width`` columns."""
-    indent = " " * min(12, width // 2)  # continuation lines start after the number and the time
-    wrapper = textwrap.TextWrapper(width, subsequent_indent=indent, break_on_hyphens=False)
-    return "\n".join(
-        wrapper.fill(f"{number:2} {arrow.t:8.3f} {_route(arrow)}: {arrow.text}")
-        for number, arrow in enumerate(arrows, 1)
-    )

@@ -168,7 +168,7 @@ def test_the_exported_package_can_be_downloaded(page, run_all):
         assert {"kcm_lite/cli/__init__.py", "kcm_lite/scenario.schema.json"} < set(wheel.namelist())
 
 
-def test_a_plot_follows_its_controls_on_a_busy_machine(page, run_all):
+def test_a_plot_follows_its_controls(page, run_all):
     run_all("plots.ipynb")
     explorer = page.locator(".widget-vbox")
     handle = explorer.locator(".noUi-handle")

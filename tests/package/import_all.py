@@ -20,7 +20,7 @@ import warnings
 
 import kcm_lite
 
-HEAVY = {"IPython", "anywidget", "ipywidgets", "numpy", "pandas", "plotly"}
+HEAVY = {"IPython", "ipywidgets", "numpy", "pandas", "plotly"}
 LAZY = {"yaml"}
 """A dependency, but only whoever reads or writes YAML waits for it."""
 READS_YAML = {"kcm_lite.mini.connection", "kcm_lite.mini.login", "kcm_lite.mini.__main__"}

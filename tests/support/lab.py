@@ -91,7 +91,6 @@ def opened_lab(browser: Browser, lab: str) -> Iterator[Page]:
     """Yield a page in which JupyterLab has finished loading."""
     with browser.new_context(viewport={"width": 1400, "height": 1000}) as context:
         context.set_default_timeout(300_000)
-        context.add_init_script(SLOW_WIDGET_SCRIPTS)
         page = context.new_page()
         page.goto(lab)
         page.locator(".jp-Launcher").wait_for()
@@ -99,12 +98,6 @@ def opened_lab(browser: Browser, lab: str) -> Iterator[Page]:
         yield page
 
 
-# Simulates a busy machine without waiting: anywidget's two seconds for loading a widget's script
-# expire immediately. A plot that depends on that deadline is drawn once and then freezes.
-SLOW_WIDGET_SCRIPTS = """
-const timeout = AbortSignal.timeout.bind(AbortSignal);
-AbortSignal.timeout = (milliseconds) => timeout(milliseconds === 2000 ? 0 : milliseconds);
-"""
 OPEN = """
 async (path) => {
   const panel = await jupyterapp.commands.execute("docmanager:open", { path, factory: "Notebook" });

@@ -13,7 +13,6 @@ from typing import Any
 from kcm_lite.api._codec.scalars import DecodeError
 from kcm_lite.api._codec.serial import convert
 from kcm_lite.api._custom.tree import EMBEDDED, LIST_TYPE, Schema, children, item_key, join
-from kcm_lite.api._custom.values import validate_value
 from kcm_lite.api._rules.formats import validate_kind
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import ObjectMeta, replace
@@ -78,10 +77,3 @@ def _validate_metadata(raw: Any, at: str) -> Iterator[Cause]:
     named = replace(meta, name=meta.name or "unnamed")  # an embedded resource needs no name
     for cause in validate_generic_meta(named, bool(meta.namespace)):
         yield replace(cause, field=join(at, cause.field))
-
-
-def check(value: Any, schema: Schema, at: str = "") -> Iterator[Cause]:
-    """Validate a value against a schema, apart from its CEL rules, and yield the errors."""
-    yield from validate_value(value, schema, at)
-    yield from validate_embedded(value, schema, at)
-    yield from validate_lists(value, schema, at)

@@ -67,7 +67,6 @@ from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.services import OUTSIDE, Endpoints, EndpointSlice, Service, ServiceSpec
 
 S = TypeVar("S", bound=msgspec.Struct)
-T = TypeVar("T")
 
 WORKLOADS = frozenset({"DaemonSet", "Job", "ReplicaSet", "ReplicationController", "StatefulSet"})
 """The built-in kinds that create pods from a template."""

@@ -183,7 +183,6 @@ _add("statefulset", "statefulset.sync", kind=StatefulSet, queue="statefulset")
 _add("taint-eviction", "tainteviction", agent="node-controller", queue="noexec_taint_node")
 _add("ttl-after-finished", "ttlafterfinished", kind=Job)
 
-_first_added = len(CONTROLLERS)
 _add(
     "clusterrole-aggregation",
     "_clusterroleaggregation",
@@ -277,8 +276,6 @@ _add(
     agent="pv-protection-controller",
     queue="pvprotection",
 )
-REPLACEABLE = {*[*CONTROLLERS.values()][_first_added:]}
-"""Built-in controllers that earlier releases lacked, whose names programs may already use."""
 
 # These come last because they watch every kind, and share the informers that the others create.
 _add(

@@ -225,9 +225,7 @@ def record_scaling_event(
 ) -> None:
     """Record a ScalingReplicaSet event; ``_created`` means that the ReplicaSet is new."""
     way = "up" if have < size else "down"
-    # Readers' older notebooks define DeploymentGates without this field.
-    previous_first = getattr(dc.gates, "_previous_count_first", True)
-    if dc.gates.scaled_from and previous_first:
+    if dc.gates.scaled_from and dc.gates._previous_count_first:
         since = f"from {have} to {size}"
     elif dc.gates.scaled_from and not _created:
         since = f"to {size} from {have}"

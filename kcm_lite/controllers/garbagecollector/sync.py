@@ -38,7 +38,6 @@ from kcm_lite.controllers.garbagecollector.graph import (
 from kcm_lite.reconcile._startup.monitors import (
     MonitoringLoop,
     collected_kinds,
-    follow_kinds,
     monitored_type,
     stop_unserved,
 )
@@ -157,11 +156,6 @@ def stand_in(identity: Identity, kinds: Kinds | None = None) -> Object:
 
 
 # %% book/kubernetes/19_garbage_collection.ipynb#9944138d
-async def discover(gc: GarbageCollector, informers: SharedInformerFactory) -> None:
-    """Keep the watches up to date, for a garbage collector that runs without a control loop."""
-    await follow_kinds(informers, gc.kinds, partial(watch_kinds, gc, informers))
-
-
 def _sync_monitors(gc: GarbageCollector, context: ControllerContext) -> None:
     """Update the watches after a discovery, and count the discovery if it failed altogether."""
     watch_kinds(gc, context.informers)

@@ -322,15 +322,10 @@ async def create_missing(jc: JobController, view: SyncState, missing: int) -> Ex
         why = f"{view.record.failures} failures in a row" if view.record.failures else "per index"
         decide(jc, view.key, "back-off", view.key, f"{why}: no new pod for {wait:g} s")
         jc.queue.add_after(view.key, max(wait, 1.0))
-        if not _reports_active_during_backoff(jc):
+        if not jc.gates._active_during_backoff:
             view.active_count = 0  # upstream's bug, which hides the running pods
         return None
     return await create_pods(jc, view, missing, indexes)
-
-
-def _reports_active_during_backoff(jc: JobController) -> bool:
-    # A reader's stored notebook can define `JobGates` without this attribute.
-    return getattr(jc.gates, "_active_during_backoff", True)
 
 
 def pending_indexes(view: SyncState, count: int) -> list[int]:

@@ -115,7 +115,6 @@ class _Sources(NamedTuple):
 
 
 TWO_WORKERS = {"ReplicaSetController": {"ConcurrentRSSyncs": 2}}
-# No file has a field with a JSON tag, such as `qps`, because stored notebooks expect its Go name.
 SOURCES = (
     _Sources(
         "file",
@@ -195,7 +194,7 @@ MISSPELLED: dict[str, dict[str, Any]] = {
 
 
 def check_load_strictly(load: Answer) -> Feedback:
-    """Like `check_load_options`, which stored notebooks use, but unknown fields are errors."""
+    """Check the order of the sources, and that unknown fields are errors."""
     feedback = check_load_options(load)
     for name, file in MISSPELLED.items():
         try:
@@ -232,6 +231,5 @@ def _plot(series: dict[str, list[tuple[float, int]]]) -> Plot:
 
 EXERCISES = {
     "validate_workers": check_validate_workers,
-    "load_options": check_load_options,
     "load_strictly": check_load_strictly,
 }

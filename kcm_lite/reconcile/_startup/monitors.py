@@ -82,9 +82,9 @@ def unreliable(informers: SharedInformerFactory, watched: Iterable[type[Object]]
 
 
 def _is_failing(informer: SharedInformer[Any]) -> bool:
-    # Stored notebooks redefine Reflector, and only an HTTP watch retries by itself.
-    watch = getattr(informer.reflector, "_watch", None)
-    return getattr(informer.reflector, "_failing", False) or getattr(watch, "_retrying", False)
+    # Only an HTTP watch retries by itself.
+    watch = informer.reflector._watch
+    return informer.reflector._failing or getattr(watch, "_retrying", False)
 
 
 async def wait_for_new(informers: SharedInformerFactory, watched: Iterable[type[Object]]) -> None:

@@ -15,7 +15,7 @@ from kcm_lite.sim.cluster import Cluster
 
 def restore_node_leases(cluster: Cluster) -> None:
     """Start watching for deletions. Polling would slow down a clock that skips idle time."""
-    server, clock, heartbeats = cluster.server, cluster.clock, cluster.kubelets.hearts
+    server, clock, heartbeats = cluster.server, cluster.clock, cluster.kubelets.heartbeats
     tables, restoring = server.store.tables, False
 
     def on_event(event: WatchEvent) -> None:

@@ -124,7 +124,7 @@ class Kubelets:
         self.enabled = enabled
         if enabled:
             register_new_nodes(server, clock)
-        self.heartbeats = self.hearts = Heartbeats(server, clock, heartbeat)  # and its old name
+        self.heartbeats = Heartbeats(server, clock, heartbeat)
         self.pods: dict[str, PodState] = {}  # by uid, in the order of their creation
         self.count = 0
         self.host_ips: dict[str, tuple[PodIP, ...]] = {}  # for nodes with their own addresses

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from datetime import datetime
 from types import MappingProxyType
 from typing import Any
@@ -54,9 +54,6 @@ class PodState(msgspec.Struct, eq=False):
     running_since: datetime | None = None  # when the pod first started
     ready: bool = False
     ready_since: datetime | None = None  # when ``ready`` last changed
-    endings: Sequence[object] = ()  # this and the next two are unused, but were released
-    ended: Mapping[str, ContainerState] = NONE
-    restarted: Mapping[str, int] = NONE
     demands: Demands = NOTHING  # scheduling requirements
     place: NodeUsage | None = None  # the node on which the pod is counted
     gone: bool = False  # removed from the API server

@@ -191,10 +191,6 @@ class Scheduler:
 
     # ---- pods that fit nowhere
 
-    def why_none(self, pod: Pod, forced: int | None) -> str:
-        """Return the scheduler's message for a pod that `pick` could not place."""
-        return self.diagnose(pod, forced).message
-
     def diagnose(self, pod: Pod, forced: int | None, demands: Demands | None = None) -> Diagnosis:
         """Explain why `pick` could not place a pod, and look for pods to preempt."""
         count = len(self.machines.by_name)

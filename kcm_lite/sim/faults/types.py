@@ -2,8 +2,6 @@
 
 >>> CrashManager(after_write=3, restart_after=1.0)
 CrashManager(at=0.0, after_write=3, restart_after=1.0)
->>> read_fault({"fault": "stallWatch", "resource": "Pod", "at": 5, "for": 10})
-StallWatch(at=5.0, after_write=None, until=None, lasts=10.0, resource='pods', open_only=False)
 
 In a scenario file::
 
@@ -365,16 +363,3 @@ def check_fault(
         except BadInput as error:
             problems.extend(Problem(f"{path}.{p.path}", p.message) for p in error.problems)
     return None
-
-
-def read_fault(raw: Mapping[str, Any]) -> Fault:
-    """Parse one entry of ``faults``.
-
-    Raises:
-        BadInput: The entry is invalid. The error lists each problem and its key.
-    """
-    problems: list[Problem] = []
-    fault = check_fault(raw, "fault", problems)
-    if fault is None:
-        raise BadInput(problems)
-    return fault

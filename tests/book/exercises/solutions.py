@@ -128,7 +128,6 @@ SOLUTIONS = {
     "startup.pod_counter": build_pod_counter,
     "startup.wait_for_caches": wait_for_caches,
     "options.validate_workers": validate_workers,
-    "options.load_options": load_options,
     "options.load_strictly": load_strictly,
     "replicaset.count": count_replicas,
     "replicaset.sync": sync_pods,

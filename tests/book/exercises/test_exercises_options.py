@@ -8,7 +8,7 @@ from kcm_lite.manager.options import new_options
 from kcm_lite.manager.settings import set_defaults, to_internal, to_versioned
 from kcm_lite.manager.validation import Problem, positive
 from kcm_lite.notebook._exercises import evaluate
-from tests.book.exercises.solutions import load_options
+from tests.book.exercises.solutions import load_options, reject_unknown
 
 
 def validator(selects=lambda flag: "concurrent" in flag, invalid=lambda count: count < 1):
@@ -67,7 +67,11 @@ def applies_the_file_last(file, args):
 
 
 def test_merging_the_file_by_hand_passes():
-    feedback = evaluate("options.load_options", load)
+    def answer(file, args):
+        reject_unknown(file, set_defaults(Component, {}))
+        return load(file, args)
+
+    feedback = evaluate("options.load_strictly", answer)
     assert feedback.passed
     assert "file: 2 workers" in [line["name"] for line in feedback.plot.figure["data"]]
 
@@ -91,7 +95,7 @@ def test_merging_the_file_by_hand_passes():
     ],
 )
 def test_loading_mistakes_are_explained(answer, explanation):
-    feedback = evaluate("options.load_options", answer)
+    feedback = evaluate("options.load_strictly", answer)
     assert not feedback.passed and explanation in feedback.message
 
 

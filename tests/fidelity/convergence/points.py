@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from kcm_lite.sim.checks.endstate import differences
-from kcm_lite.sim.faults.types import read_fault
 from tests.fidelity.convergence.explained import explained_by
 from tests.fidelity.convergence.library import Sample
 from tests.fidelity.convergence.runs import Ending, run_forked, run_to_end
+from tests.support.faults import read_fault
 
 KINDS: Mapping[str, tuple[str, Sequence[Mapping[str, Any]]]] = {
     "crash": (

@@ -25,7 +25,6 @@ from kcm_lite.controllers.horizontalpodautoscaler import sync as hpa_sync
 from kcm_lite.controllers.job import manage, tracking
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.expectations import UIDTrackingControllerExpectations
-from kcm_lite.sim.faults.types import read_fault
 from kcm_lite.sim.scenario.parse import parse_scenario
 from tests.fidelity.convergence.__main__ import main
 from tests.fidelity.convergence.explained import EXPLAINED, explained_by
@@ -45,6 +44,7 @@ from tests.fidelity.convergence.points import (
 from tests.fidelity.convergence.repro import scenario_file, shrink
 from tests.fidelity.convergence.runs import run_forked, run_to_end
 from tests.fidelity.convergence.table import Row, table_document
+from tests.support.faults import read_fault
 from tests.support.trials import evenly_spaced
 
 pytestmark = pytest.mark.slow

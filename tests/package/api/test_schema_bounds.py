@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite.api._custom.extensions import check
+from tests.support.schemas import check
 
 
 @pytest.mark.parametrize(

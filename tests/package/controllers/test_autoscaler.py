@@ -20,11 +20,11 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import Memory, Sample
 from kcm_lite.sim._analysis.workloads import autoscaler_outcomes
 from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults.types import read_fault
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.trace import ApiWrite
 from tests.support import manifests
+from tests.support.faults import read_fault
 from tests.support.library import cluster_after
 from tests.support.releases import release
 from tests.support.sim import scenario

@@ -15,8 +15,8 @@ from kcm_lite.apiserver.transport import Latency
 from kcm_lite.controllers.daemonset.types import LONGEST, Backoff
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults.types import read_fault
 from kcm_lite.trace import ApiWrite
+from tests.support.faults import read_fault
 from tests.support.metrics import Lab
 
 

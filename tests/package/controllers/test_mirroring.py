@@ -22,9 +22,9 @@ from kcm_lite.controllers.endpointslicemirroring import (
 )
 from kcm_lite.reconcile.servicepods import TRIGGER_TIME
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults.types import read_fault
 from kcm_lite.trace import ApiWrite, QueueOp, SyncStart
 from tests.fidelity.convergence.points import KINDS, faults_after
+from tests.support.faults import read_fault
 from tests.support.manifests import replica_set, service
 
 MANAGED_BY = "endpointslice.kubernetes.io/managed-by"

@@ -75,7 +75,7 @@ def test_every_node_has_a_lease_that_says_when_it_was_renewed_last() -> None:
 def test_a_node_that_renews_its_lease_itself_is_healthy_until_it_stops() -> None:
     """As against a real server: no lease counts as renewed until further notice."""
     cluster = Cluster(nodes=2)
-    cluster.kubelets.hearts.stop("node-1")
+    cluster.kubelets.heartbeats.stop("node-1")
     lease: Lease = cluster.server.get(Lease, "kube-node-lease", "node-1")
     for second in range(10, 200, 10):
         cluster.run_until(second)

@@ -8,13 +8,13 @@ from typing import Any, ClassVar
 import pytest
 
 from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._custom.extensions import check
 from kcm_lite.api._custom.schemas import defaulted, pruned, unknown
 from kcm_lite.api.errors import Invalid, NotFound
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import define, register, unregister
 from kcm_lite.sim.cluster import Cluster
 from tests.support.manifests import crd, manifest
+from tests.support.schemas import check
 from tests.support.serve import collection_of, served, served_cluster
 
 SCHEMA: dict[str, Any] = {

@@ -28,12 +28,12 @@ from kcm_lite.sim.faults.types import (
     StaleCache,
     StallWatch,
     WatchLag,
-    read_fault,
 )
 from kcm_lite.sim.input.chance import Range
 from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite, Delivery, Note, QueueOp, SyncEnd
+from tests.support.faults import read_fault
 from tests.support.manifests import deployment, job, pod_with, replica_set
 from tests.support.sim import scenario
 from tests.support.simulate import simulate_scenario

@@ -15,10 +15,10 @@ from kcm_lite.sim.faults.types import (
     CrashManager,
     Latency,
     StallWatch,
-    read_fault,
 )
 from kcm_lite.sim.input.chance import Exponential, LogNormal, Range, Times
 from kcm_lite.sim.input.check import BadInput
+from tests.support.faults import read_fault
 from tests.support.sim import scenario
 from tests.support.simulate import simulate
 

@@ -125,7 +125,6 @@ def test_live_controls_recompute(explorer: Explorer) -> None:
 
     def check(expected: go.Figure) -> None:
         (output,) = plot.outputs
-        assert len(plot.data) == len(output["data"]["application/vnd.plotly.v1+json"]["data"])
         shown = output["data"]["application/vnd.plotly.v1+json"]
         assert shown["data"] == json.loads(expected.to_json())["data"]
         assert shown["layout"]["title"]["text"] == expected.layout.title.text

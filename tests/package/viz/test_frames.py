@@ -8,7 +8,7 @@ from tests.support.library import cluster_after
 
 pd = pytest.importorskip("pandas")
 
-from kcm_lite.viz import frames  # noqa: E402
+from kcm_lite.viz import frames, rows  # noqa: E402
 from kcm_lite.viz.report import page  # noqa: E402
 from tests.support.manifests import deployment, job, pod, replica_set  # noqa: E402
 from tests.support.sim import run  # noqa: E402
@@ -68,11 +68,9 @@ def test_syncs_begin_before_they_end() -> None:
     assert "replicaset-controller" in set(table["controller"])
 
 
-def test_queues_deliveries_and_decisions() -> None:
+def test_queues_and_decisions() -> None:
     steps = frames.queues(TRACE)
     assert {"add", "get", "done"} <= set(steps["op"]) and (steps["depth"] >= 0).all()
-    delivered = frames.deliveries(TRACE)
-    assert set(delivered[delivered["t"] > 0]["lag"]) == {0.002}
     made = frames.decisions(TRACE)
     assert (made["what"] == "victim").sum() == 1
 
@@ -108,10 +106,10 @@ def test_rollouts_and_sizes_follow_a_deployment() -> None:
     assert course["pods"].max() == course["ceiling"].max() == 4
     assert course[course["t"] > 5]["available"].min() == 3
     assert course.iloc[-1][["pods", "available", "terminating"]].tolist() == [3, 3, 0]
-    sizes = frames.set_sizes(trace, end=20)
-    old, new = sizes["set"].unique()
-    assert sizes[sizes["set"] == old]["size"].tolist() == [3, 2, 1, 0]
-    assert sizes[sizes["set"] == new]["size"].tolist() == [1, 2, 3]
+    sizes = rows.set_sizes(trace, end=20).named()
+    old, new = dict.fromkeys(row["set"] for row in sizes)
+    assert [row["size"] for row in sizes if row["set"] == old] == [3, 2, 1, 0]
+    assert [row["size"] for row in sizes if row["set"] == new] == [1, 2, 3]
 
 
 def test_jobs_follow_the_status_and_end_with_the_job() -> None:
@@ -126,7 +124,6 @@ def test_jobs_follow_the_status_and_end_with_the_job() -> None:
 def test_frames_of_a_run_without_workloads_are_empty_but_have_their_columns() -> None:
     trace = run(objects=[pod()]).cluster.trace
     assert len(frames.rollouts(trace, end=20)) == 0 == len(frames.jobs(trace))
-    assert frames.set_sizes(trace, end=20).columns.tolist() == ["workload", "t", "set", "size"]
 
 
 def test_syncs_omits_an_unfinished_sync():

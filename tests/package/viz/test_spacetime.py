@@ -5,7 +5,7 @@ from __future__ import annotations
 from kcm_lite.trace import (
     ApiWrite,
 )
-from kcm_lite.viz.spacetime import Arrow, lanes_of, listing, space_time, step_of, steps
+from kcm_lite.viz.spacetime import Arrow, lanes_of, space_time, step_of, steps
 from tests.support.records import RECORDS
 
 
@@ -55,19 +55,6 @@ def test_heads_point_to_who_is_told() -> None:
     assert list(heads.marker.angle) == [90, -90]
 
 
-def test_listing_fits_the_page() -> None:
-    lines = listing(steps(RECORDS)).splitlines()
-    assert max(map(len, lines)) <= 80
-    assert lines[1].startswith(" 2    0.005 user > API server: delete pods web-1")
-
-
-def test_listing_wraps_without_losing_text():
-    text = " ".join(f"pod-{n}" for n in range(30))
-    lines = listing([Arrow(0, "user", "user", text)], width=40).splitlines()
-    assert max(map(len, lines)) <= 40
-    assert " ".join(line[12:] for line in lines) == f"user: {text}"
-
-
 def test_a_label_is_not_interpreted_as_markup():
     (label,) = space_time([Arrow(0, "user", "user", "<b>")]).layout.annotations
     assert label.text == "&lt;b&gt;"
@@ -75,4 +62,3 @@ def test_a_label_is_not_interpreted_as_markup():
 
 def test_no_steps_give_an_empty_diagram():
     assert not space_time([]).layout.annotations
-    assert listing([]) == ""
