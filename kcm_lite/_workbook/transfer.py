@@ -12,9 +12,11 @@ import json
 import os
 import re
 import zipfile
+import zlib
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path, PurePosixPath
+from typing import IO
 
 from kcm_lite._workbook import editions
 from kcm_lite._workbook.cells import (
@@ -28,7 +30,6 @@ from kcm_lite._workbook.cells import (
 )
 from kcm_lite._workbook.recognition import Reading, editions_of, recognize, shape_of
 from kcm_lite._workbook.shapes import is_same_code
-from kcm_lite._workbook.unzip import chunks_of
 
 MAX_BYTES = 50_000_000
 UNUSED_ANSWERS = ".unused-answers"
@@ -36,6 +37,8 @@ UNUSED_ANSWERS = ".unused-answers"
 REPLACED = "replaced-notebooks"
 """The folder in which loading keeps the notebooks that it replaces."""
 IGNORED = {"__MACOSX", "_build", "site-packages", REPLACED}
+OTHER_METHODS = {9: "Deflate64", 12: "bzip2", 14: "LZMA", 93: "Zstandard"}
+"""The names of a ZIP file's compression methods, by their numbers."""
 
 
 class WorkError(ValueError):
@@ -195,12 +198,27 @@ def _read_files(path: Path) -> list[tuple[PurePosixPath, bytes]]:
                     # Opening detects a damaged name, which would otherwise hide a chapter.
                     archive.open(entry).close()
                     if _is_work(name):
-                        files.append((name, b"".join(chunks_of(archive, entry))))
-    except (zipfile.BadZipFile, EOFError, RuntimeError, UnicodeError):
+                        with open_entry(archive, entry) as file:
+                            files.append((name, file.read(entry.file_size)))
+    except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, UnicodeError):
         raise WorkError(
             f"{path.name} is not a complete ZIP file or a notebook. Save or download it again."
         ) from None
     return files
+
+
+def open_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo) -> IO[bytes]:
+    """Open an entry whose reads need no more memory than they ask for, or raise a `WorkError`.
+
+    `zipfile` limits only the output of Deflate, so 300 bytes of bzip2 can become 300 MB.
+    """
+    if entry.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
+        method = OTHER_METHODS.get(entry.compress_type, f"method {entry.compress_type}")
+        raise WorkError(
+            f"{Path(archive.filename or '').name} is compressed with {method}. "
+            "Unpack it, and use the folder."
+        )
+    return archive.open(entry)
 
 
 def _names_in(folder: Path) -> Iterator[PurePosixPath]:

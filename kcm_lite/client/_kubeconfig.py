@@ -20,7 +20,7 @@ from urllib.parse import quote
 
 import msgspec
 
-from kcm_lite.api._codec.yaml import ManifestError, NotText, load_documents, text_of
+from kcm_lite.api._codec.yaml import ManifestError, load_documents
 
 
 class BadKubeconfig(ValueError):
@@ -263,13 +263,13 @@ class Kubeconfig:
     def _parse(self) -> _Config:
         """Decode the first document, and ignore any others."""
         try:
-            documents = load_documents(text_of(self._file.read_bytes()), str(self._file))
+            documents = load_documents(self._file.read_bytes(), str(self._file))
             return msgspec.convert(_without_nulls(documents[0].raw) if documents else {}, _Config)
         except OSError as error:
             raise BadKubeconfig(f"{self._file}: {error.strerror}") from error
         except ManifestError as error:
             raise BadKubeconfig(str(error)) from None
-        except (NotText, msgspec.ValidationError) as error:
+        except msgspec.ValidationError as error:
             self._fail(str(error))
 
     def _find(self, config: _Config, group: str, name: str, *, required: bool) -> _Entry:

@@ -39,10 +39,10 @@ def read(path: str, flag: str) -> bytes:
 def read_document(path: str, flag: str, problem: str) -> Mapping[str, Any]:
     """Read the first YAML document in the file specified by a flag."""
     try:
-        return load_documents(Path(path).read_text("utf-8"), path)[0].raw
+        return load_documents(Path(path).read_bytes(), path)[0].raw
     except OSError as error:
         refuse(f"{problem}: {os_error(error)}", flag)
-    except (ManifestError, UnicodeDecodeError) as error:
+    except ManifestError as error:
         refuse(f"{problem}: {error}", flag)
     except IndexError:
         refuse(f"{problem}: the file is empty", flag)

@@ -6,14 +6,14 @@ rejected. Errors include the file name, document number and line number.
 
 from __future__ import annotations
 
-import codecs
 import json
 import re
 import sys
 from collections.abc import Iterator, Mapping
 from functools import cache
+from io import IOBase
 from pathlib import Path
-from typing import Any, ClassVar, NamedTuple, TextIO
+from typing import IO, Any, ClassVar, NamedTuple, TextIO
 
 from kcm_lite.api._codec.documents import Document, Node, Part, parts
 from kcm_lite.api._codec.redaction import REDACTED, contains_secret
@@ -72,16 +72,32 @@ def read_text(path: str, stdin: TextIO | None = None) -> str:
     """
     try:
         if path != "-":
-            return text_of(Path(path).read_bytes())
+            return text_of(Path(path).read_bytes(), path)
         stream: Any = stdin or sys.stdin
         if stream is None:  # the caller closed it
             return ""
-        data = getattr(stream, "buffer", stream).read()
-        return data if isinstance(data, str) else text_of(data)
-    except NotText as error:
-        raise ManifestError(f"{path}: {error}") from None
+        return text_of(getattr(stream, "buffer", stream).read(), path)
     except OSError as error:
         raise ManifestError(f"{path}: {error.strerror}") from None
+
+
+def text_of(content: str | bytes, source: str) -> str:
+    """Decode a file as UTF-8, or as the UTF-16 that Windows PowerShell writes.
+
+    Raises:
+        ManifestError: The file is binary, or has another encoding.
+    """
+    if isinstance(content, str):
+        return content
+    try:
+        return content.decode(json.detect_encoding(content))
+    except UnicodeDecodeError as error:
+        data, at = error.object, error.start
+        line = data.count(b"\n", 0, at) + 1
+        raise ManifestError(
+            f"{source}: not {error.encoding.upper()} text: line {line} has the byte "
+            f"0x{data[at]:02X} (byte {at}); save the file as UTF-8"
+        ) from None
 
 
 class _Value(NamedTuple):
@@ -93,7 +109,7 @@ class _Value(NamedTuple):
 
 
 def load_documents(
-    text: str | TextIO,
+    text: str | bytes | IO[Any] | IOBase,
     source: str = "file",
     *,
     strays: list[NoMap] | None = None,
@@ -102,7 +118,7 @@ def load_documents(
     """Parse all documents, skipping empty ones and expanding List objects into their items.
 
     Args:
-        text: The contents of a file.
+        text: The contents of a file, or an open file.
         source: The file's name.
         strays: If provided, each `NoMap` error is added here instead of being raised.
         _repeats: If provided, a duplicate key takes its last value, and a message is added here.
@@ -110,8 +126,13 @@ def load_documents(
     Raises:
         ManifestError: A document is invalid YAML, has a duplicate key, or is not a map.
     """
-    if not isinstance(text, str):
-        text = text.read()
+    try:
+        text = text_of(text if isinstance(text, str | bytes) else text.read(), source)
+    except UnicodeDecodeError as error:
+        problem = f'not {error.encoding.upper()} text; open the file with the mode "rb"'
+        raise ManifestError(f"{source}: {problem}") from None
+    if "\n" not in text:  # lines end as in classic Mac OS
+        text = text.replace("\r", "\n")
     if not text.endswith("\n"):  # as kubectl does; it changes the value of a final block scalar
         text += "\n"
     documents: list[Document] = []
@@ -322,51 +343,6 @@ def dump(*objects: Object | Mapping[str, Any]) -> str:
         width=10_000,
     )
     return text
-
-
-# --- text encodings ------------------------------------------------------------------------------
-
-
-MARKS = (
-    (codecs.BOM_UTF8, "utf-8"),
-    (codecs.BOM_UTF16_LE, "utf-16-le"),
-    (codecs.BOM_UTF16_BE, "utf-16-be"),
-)
-
-
-class NotText(ValueError):
-    """The data is binary or uses an unsupported encoding.
-
-    The message gives the position of the problem and suggests a fix.
-    """
-
-
-def text_of(data: bytes) -> str:
-    """Detect the encoding of a file's contents and decode them.
-
-    Windows PowerShell writes UTF-16 when output is redirected. Manifests start with ASCII, so data
-    without a byte order mark is treated as UTF-16 if one of its first two bytes is zero.
-
-    Raises:
-        NotText: The data is not valid UTF-8 or UTF-16.
-    """
-    mark, encoding = next((m for m in MARKS if data.startswith(m[0])), (b"", _unmarked(data[:4])))
-    try:
-        text = data[len(mark) :].decode(encoding)
-        return text if "\n" in text else text.replace("\r", "\n")  # classic Mac OS line endings
-    except UnicodeDecodeError as error:
-        at = len(mark) + error.start
-        if encoding != "utf-8":
-            raise NotText(f"not UTF-16 text (byte {at}): save the file as UTF-8") from None
-        line = data.count(b"\n", 0, at) + 1
-        found = f"line {line} has the byte 0x{data[at]:02X}"
-        raise NotText(f"not UTF-8 text: {found} (byte {at}); save the file as UTF-8") from None
-
-
-def _unmarked(start: bytes) -> str:
-    if len(start) >= 2 and start[1] == 0 != start[0]:
-        return "utf-16-le"
-    return "utf-16-be" if len(start) >= 2 and start[0] == 0 != start[1] else "utf-8"
 
 
 def dump_as(subclass: type, plain: type) -> None:

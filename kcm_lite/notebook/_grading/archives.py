@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import re
-import struct
+import shutil
 import zipfile
-import zlib
 from dataclasses import dataclass
 from pathlib import Path
 
 from kcm_lite._workbook import transfer
 from kcm_lite._workbook.transfer import WorkError
-from kcm_lite._workbook.unzip import chunks_of
-from kcm_lite.notebook._grading import code_pages
 
 MAX_BYTES = 1_000_000_000
 MAX_FILES = 100_000
@@ -20,9 +17,6 @@ MAX_DEPTH = 3
 MAX_FOLDERS = 50
 """The search is recursive, and the name of an entry can have thousands of parts."""
 OTHER_FORMATS = {".tar", ".gz", ".tgz", ".bz2", ".xz", ".zst", ".7z", ".rar"}
-UTF8_FLAG = 0x800
-UNICODE_PATH = 0x7075
-"""The extra field in which some programs repeat a name in UTF-8."""
 
 
 @dataclass
@@ -50,14 +44,13 @@ class Allowance:
         raise WorkError(f"{name} exceeds the limit of {limit}. Pass its notebooks in a folder.")
 
 
-def unpack(path: Path, folder: Path, allowance: Allowance, depth: int) -> str:
-    """Unpack an archive, and return the encoding of its names, or raise a `WorkError`.
+def unpack(path: Path, folder: Path, allowance: Allowance, depth: int, encoding: str) -> None:
+    """Unpack an archive, or raise a `WorkError`.
 
-    A file that cannot be work is left empty.
+    A file that cannot be work is left empty. ``encoding`` is for names that declare none.
     """
     try:
-        with zipfile.ZipFile(path) as archive:
-            encoding = _decode_names(archive.infolist())
+        with zipfile.ZipFile(path, metadata_encoding=encoding) as archive:
             entries = [entry for entry in archive.infolist() if _is_visible(entry)]
             allowance.take(entries, path.name, depth)
             folder.mkdir()
@@ -65,44 +58,17 @@ def unpack(path: Path, folder: Path, allowance: Allowance, depth: int) -> str:
                 _extract(archive, entry, folder.joinpath(*_parts(entry)))
     except WorkError:
         raise
+    except UnicodeDecodeError:
+        raise WorkError(
+            f"The names in {path.name} are not in {encoding}. Pass the code page of the computer "
+            "that made it, as in --zip-encoding gbk, or cp850 for Western Europe."
+        ) from None
     except OSError as error:
         raise WorkError(f"{path.name} cannot be unpacked ({error.strerror or error}).") from None
-    except Exception:  # each compression method has its own errors
+    except Exception:  # zipfile has many errors for a damaged file
         raise WorkError(
             f"{path.name} is not a complete ZIP file, or has a password. Save or download it again."
         ) from None
-    return encoding
-
-
-def _decode_names(entries: list[zipfile.ZipInfo]) -> str:
-    """Correct the names that `zipfile` has read as cp437, and return their encoding."""
-    undeclared = {}
-    for entry in entries:
-        is_utf8 = entry.flag_bits & UTF8_FLAG
-        name = entry.orig_filename.encode("utf-8" if is_utf8 else "cp437")
-        if declared := _unicode_path(entry.extra, name):
-            entry.filename = declared
-        elif not is_utf8 and not name.isascii():
-            undeclared[entry] = name
-    # Each part counts once, or one folder with many files would outweigh the other students.
-    parts = {part for name in undeclared.values() for part in name.split(b"/")}
-    encoding = code_pages.guess(sorted(parts))
-    for entry, name in undeclared.items():
-        entry.filename = name.decode(encoding)
-    return encoding
-
-
-def _unicode_path(extra: bytes, name: bytes) -> str:
-    """Return the name in the `UNICODE_PATH` field, which `zipfile` reads only since Python 3.12."""
-    # The field starts with its version, and a checksum that shows whether it is outdated.
-    start = struct.pack("<BL", 1, zlib.crc32(name))
-    while len(extra) >= 4:
-        kind, size = struct.unpack_from("<HH", extra)
-        content = extra[4 : 4 + size]
-        if kind == UNICODE_PATH and content.startswith(start):
-            return content.removeprefix(start).decode()
-        extra = extra[4 + size :]
-    return ""
 
 
 def _extract(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, target: Path) -> None:
@@ -114,8 +80,8 @@ def _extract(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, target: Path) -> 
     elif target.exists():
         raise WorkError(f"The ZIP file has {entry.filename} twice, so it is unclear which counts.")
     else:
-        with target.open("wb") as file:
-            file.writelines(chunks_of(archive, entry))
+        with transfer.open_entry(archive, entry) as source, target.open("wb") as file:
+            shutil.copyfileobj(source, file)
 
 
 def is_hidden(name: str) -> bool:

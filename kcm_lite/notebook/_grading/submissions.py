@@ -28,10 +28,6 @@ RIVALS = (
     "These are copies of a chapter, and it is unclear which counts: {}. Keep one, or give each "
     "student a folder."
 )
-GUESSED = (
-    "{} does not say how its names are encoded, so they are read as {}. If they look wrong, "
-    "unpack it on the computer that made it, and pass the folder."
-)
 
 
 @dataclass(frozen=True)
@@ -57,21 +53,19 @@ class Submission:
 
 @dataclass
 class Found:
-    """The rows, the files and folders that count for none of them, and guesses about names."""
+    """The rows, and the files and folders that count for none of them."""
 
     rows: list[Submission] = field(default_factory=list)
     left_out: list[Path] = field(default_factory=list)
-    guesses: list[str] = field(default_factory=list)
 
 
-def find(paths: Sequence[Path], temporary: Path) -> Found:
+def find(paths: Sequence[Path], temporary: Path, zip_encoding: str = "utf-8") -> Found:
     """Return the work in some paths. A student's folder has a row even if it has none."""
     rows: dict[Path, Submission] = {}
     left_out: list[Path] = []
-    guesses: list[str] = []
     for root in paths:
-        found = _Search(temporary, is_only_path=len(paths) == 1).visit(root, root, is_top=True)
-        guesses += found.guesses
+        search = _Search(temporary, zip_encoding, is_only_path=len(paths) == 1)
+        found = search.visit(root, root, is_top=True)
         left_out += found.left_out if found.rows else []
         for row in found.rows or [Submission(root, root)]:
             rows.setdefault(
@@ -80,7 +74,7 @@ def find(paths: Sequence[Path], temporary: Path) -> Found:
     uses = Counter(row.name for row in rows.values())
     named = [r if uses[r.name] == 1 else replace(r, name=str(r.shown)) for r in rows.values()]
     unused = [path for path in dict.fromkeys(left_out) if Path(os.path.realpath(path)) not in rows]
-    return Found(named, unused, guesses)
+    return Found(named, unused)
 
 
 @dataclass(frozen=True)
@@ -88,6 +82,7 @@ class _Search:
     """The state of a search, within ``depth`` archives."""
 
     temporary: Path
+    zip_encoding: str
     parents: tuple[Path, ...] = ()
     depth: int = 0
     allowance: archives.Allowance | None = None
@@ -122,7 +117,6 @@ class _Search:
             if inner.rows:
                 found.rows += inner.rows
                 found.left_out += inner.left_out
-                found.guesses += inner.guesses
             elif child not in chapters and child.name not in images:
                 rest.append(child)
         students = {p for row in found.rows for p in _own_parts(row.shown.relative_to(shown))[:1]}
@@ -155,7 +149,7 @@ class _Search:
         folder = Path(mkdtemp(dir=self.temporary), path.name)
         allowance = self.allowance or archives.Allowance()
         try:
-            encoding = archives.unpack(path, folder, allowance, self.depth + 1)
+            archives.unpack(path, folder, allowance, self.depth + 1, self.zip_encoding)
         except transfer.WorkError as error:
             return Found([Submission(path, shown, str(error))])
         inside = replace(self, depth=self.depth + 1, allowance=allowance)
@@ -167,9 +161,6 @@ class _Search:
             if row.has_work and row.path.is_relative_to(folder) and has_chapter(row.path):
                 direct.append(row)
         if found.rows and not self._is_one_student(found.rows, direct, shown):
-            names = "".join(str(row.shown.relative_to(shown)) for row in found.rows)
-            if encoding != "utf-8" and not names.isascii():
-                found.guesses.append(GUESSED.format(shown, encoding))
             return found
         notes = [row.note for row in direct if row.note]
         if len(direct) > 1:

@@ -31,7 +31,7 @@ def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item
     """Return the validated objects, and notes about what was skipped."""
     is_several = isinstance(what, Iterable) and not isinstance(what, str | bytes | IOBase | Mapping)
     is_several = is_several and not _is_model(what)  # a model can iterate over its fields
-    sources = [_as_text(plain(source)) for source in (what if is_several else [what])]
+    sources = [plain(source) for source in (what if is_several else [what])]
     if sources and all(map(_is_path, sources)):
         return _read_paths(cluster, sources, namespace)
     items: list[Item] = []
@@ -51,7 +51,7 @@ def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item
                 found, skipped = _read_paths(cluster, [source], namespace)
                 items += found
                 notes += skipped
-            elif isinstance(source, str):
+            elif isinstance(source, str | bytes | IOBase):
                 found = _decode(cluster, load_documents(source), namespace)
                 items += [item._replace(location="") for item in found]
             else:
@@ -75,19 +75,6 @@ def store(cluster: Cluster, item: Item) -> Object | None:
 def _is_model(value: object) -> bool:
     """Return whether a value is an object of the official client, or of another such library."""
     return hasattr(value, "openapi_types") or hasattr(value, "api_version")
-
-
-def _as_text(source: Any) -> Any:
-    """Convert an open file or bytes to text, with a line break that tells it from a path."""
-    if not isinstance(source, IOBase | bytes):
-        return source
-    content = source if isinstance(source, bytes) else source.read()
-    try:
-        return (content.decode("utf-8-sig") if isinstance(content, bytes) else content) + "\n"
-    except UnicodeDecodeError as error:
-        raise ValueError(
-            f"byte {error.start} of the manifest is not UTF-8; pass YAML text"
-        ) from None
 
 
 def _is_path(source: object) -> bool:

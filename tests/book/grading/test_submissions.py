@@ -1,14 +1,13 @@
 """Each of a teacher's files belongs to a row or is listed, in a folder and in a ZIP file."""
 
 import io
-import struct
 import unicodedata
 import zipfile
-import zlib
 
 import pytest
 
 from kcm_lite._workbook import transfer
+from kcm_lite.cli import main
 from kcm_lite.notebook._grading import archives, submissions
 from tests.book.saved_work.support import encoded, written, zipped
 from tests.support.memory import peak_bytes
@@ -140,16 +139,13 @@ class Undeclared(zipfile.ZipInfo):
         return self.filename.encode("cp437"), self.flag_bits & ~0x800  # Python 3.15 sets it
 
 
-def class_in(encoding, names, path, with_unicode_path=False):
+def class_in(encoding, names, path):
     """Give each student another chapter, so that only their names keep them apart."""
     with zipfile.ZipFile(path, "w") as file:
         for number, name in enumerate(names, 3):
             text = f"{name}/c.ipynb"
             header = text.encode(encoding, "replace")
             entry = Undeclared(header.decode("cp437"))
-            if with_unicode_path:
-                field = struct.pack("<BL", 1, zlib.crc32(header)) + text.encode()
-                entry.extra = struct.pack("<HH", 0x7075, len(field)) + field
             file.writestr(entry, chapter(number))
     return path
 
@@ -159,7 +155,6 @@ def class_in(encoding, names, path, with_unicode_path=False):
     [
         ("utf-8", ["José", "王伟"]),
         ("gbk", ["王伟", "张敏"]),
-        ("gbk", ["李明", "陈静"]),  # also valid in Korean
         ("gbk", ["卢平", "2024_刘婷"]),  # the first is also valid in UTF-8
         ("cp950", ["許志明", "陳怡君"]),  # the second byte of 許 is a backslash
         ("cp932", ["山田", "能登"]),  # and so is that of 能
@@ -167,36 +162,30 @@ def class_in(encoding, names, path, with_unicode_path=False):
         ("cp866", ["Иван", "Ева"]),
         ("cp850", ["Björn", "Müller"]),
         ("cp437", ["José", "Zoë"]),
-        *(("cp437", ["Ada", name]) for name in ("Núñez", "Ibáñez", "Rößler")),
         ("cp852", ["Dvořák", "Šťastný"]),
     ],
 )
-def test_names_without_a_declared_encoding_are_readable(tmp_path, encoding, names):
-    found = submissions.find([class_in(encoding, names, tmp_path / "class.zip")], tmp_path)
-    assert [row.name for row in found.rows] == sorted(names)
-    assert bool(found.guesses) == (encoding != "utf-8")
+def test_names_are_in_utf_8_or_in_the_encoding_that_the_error_asks_for(tmp_path, encoding, names):
+    paths = [class_in(encoding, names, tmp_path / "class.zip")]
+    assert [row.name for row in submissions.find(paths, tmp_path, encoding).rows] == sorted(names)
+    by_default = submissions.find(paths, tmp_path).rows[0]
+    assert ("--zip-encoding" in by_default.problem) == (encoding != "utf-8")
+
+
+def test_the_command_passes_on_a_valid_encoding(tmp_path, capsys):
+    with zipfile.ZipFile(path := tmp_path / "class.zip", "w") as file:
+        for name in "王伟", "张敏":
+            file.writestr(Undeclared(f"{name}/a.zip".encode("gbk").decode("cp437")), b"damaged")
+    assert main(["check-notebooks", str(path), "--zip-encoding", "gbk"]) == 1
+    assert "王伟" in capsys.readouterr().out
+    with pytest.raises(SystemExit):
+        main(["check-notebooks", str(path), "--zip-encoding", "base64"])
+    assert 'got "base64", want an encoding' in capsys.readouterr().err
 
 
 def test_finders_separate_accents_are_joined(tmp_path):
     names = [unicodedata.normalize("NFD", name) for name in ("José", "김민수")]
     assert search(class_in("utf-8", names, tmp_path / "class.zip")) == ["José", "김민수"]
-
-
-@pytest.mark.filterwarnings("ignore:Duplicate name")
-@pytest.mark.parametrize("encoding", ["cp737", "ascii"])  # in ASCII, both are ?????
-def test_a_name_that_is_repeated_in_unicode_needs_no_guess(tmp_path, encoding):
-    path = class_in(encoding, ["Νίκος", "Ελένη"], tmp_path / "class.zip", with_unicode_path=True)
-    found = submissions.find([path], tmp_path)
-    assert [row.name for row in found.rows] == ["Ελένη", "Νίκος"] and not found.guesses
-
-
-@pytest.mark.parametrize(
-    ("encoding", "names"), [("cp737", ["Νίκος", "Ελένη"]), ("cp874", ["สม", "มล"])]
-)
-def test_a_wrong_guess_is_reported_and_merges_no_students(tmp_path, encoding, names):
-    found = submissions.find([class_in(encoding, names, tmp_path / "class.zip")], tmp_path)
-    assert len({row.name for row in found.rows}) == 2
-    assert "class.zip does not say how its names are encoded" in found.guesses[0]
 
 
 def test_a_student_beyond_a_limit_does_not_stop_the_class(tmp_path, monkeypatch):
@@ -227,7 +216,7 @@ def test_an_entry_stays_in_its_folder(tmp_path):
 
 
 def unpacked_by_the_grader(path):
-    archives.unpack(path, path.with_suffix(""), archives.Allowance(), 1)
+    archives.unpack(path, path.with_suffix(""), archives.Allowance(), 1, "utf-8")
     return (path.with_suffix("") / "a.ipynb").read_bytes()
 
 
@@ -235,12 +224,22 @@ def read_as_saved_work(path):
     return transfer._read_files(path)[0][1]
 
 
-@pytest.mark.parametrize("method", [zipfile.ZIP_DEFLATED, zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA])
+@pytest.mark.parametrize(
+    ("method", "name"), [(zipfile.ZIP_BZIP2, "bzip2"), (zipfile.ZIP_LZMA, "LZMA")]
+)
 @pytest.mark.parametrize("read", [unpacked_by_the_grader, read_as_saved_work])
-def test_an_entry_that_understates_its_size_is_not_unpacked(tmp_path, method, read):
+def test_a_method_without_a_bound_on_memory_is_rejected_by_name(tmp_path, method, name, read):
+    with zipfile.ZipFile(tmp_path / "work.zip", "w", method) as file:
+        file.writestr("a.ipynb", b"{}")
+    with pytest.raises(transfer.WorkError, match=f"work.zip is compressed with {name}. Unpack"):
+        read(tmp_path / "work.zip")
+
+
+@pytest.mark.parametrize("read", [unpacked_by_the_grader, read_as_saved_work])
+def test_an_entry_that_understates_its_size_is_not_unpacked(tmp_path, read):
     content = b" " * 3_000_000
     for name, size in ("honest.zip", len(content)), ("wrong.zip", 100):
-        with zipfile.ZipFile(tmp_path / name, "w", method) as file:
+        with zipfile.ZipFile(tmp_path / name, "w", zipfile.ZIP_DEFLATED) as file:
             file.writestr("a.ipynb", content)
             file.getinfo("a.ipynb").file_size = size
 
@@ -249,4 +248,4 @@ def test_an_entry_that_understates_its_size_is_not_unpacked(tmp_path, method, re
             read(tmp_path / "wrong.zip")
 
     assert read(tmp_path / "honest.zip") == content
-    assert peak_bytes(reject) < 5_000_000  # bzip2's own tables take 3.7 MB
+    assert peak_bytes(reject) < 1_000_000
