@@ -6,6 +6,7 @@ import random
 from collections.abc import Callable
 from contextlib import closing
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import pairwise
 from typing import Any
 
@@ -27,6 +28,7 @@ from kcm_lite.controllers.job import sync as controller
 from kcm_lite.controllers.job.types import JobController
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
+from kcm_lite.reconcile.worker import start_workers
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.scenario.parse import RELEASES
 from kcm_lite.trace import ApiWrite, Decision
@@ -398,7 +400,16 @@ class Plant:
         self.informers = SharedInformerFactory(client, c.clock, trace=None)
         self.running = controller.new_job_controller(client, self.informers, c.clock)
         self.informers.start()
-        c.clock.spawn(controller.run(self.running), name="job-controller")
+        c.clock.spawn(self.work(self.running), name="job-controller")
+
+    async def work(self, jc):
+        for cache in jc.jobs, jc.pods:
+            await cache.processor.synced.wait()
+        for queue, sync in (
+            (jc.queue, controller.sync_job),
+            (jc.orphan_queue, controller.sync_orphan_pod),
+        ):
+            start_workers(queue, partial(sync, jc), 5, clock=jc.clock, controller="job-controller")
 
     def crash(self) -> None:
         assert self.wire and self.running and self.informers

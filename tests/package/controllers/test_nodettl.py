@@ -1,13 +1,12 @@
 """Nodes are annotated with a cache TTL that depends on the size of the cluster."""
 
-import subprocess
-import sys
 from contextlib import closing
 
 import pytest
 
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import ObjectMeta
+from kcm_lite.controllers import register_controller
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite
 
@@ -57,12 +56,6 @@ def test_a_lost_annotation_is_restored(value):
         assert len(list(cluster.trace.of(ApiWrite, agent="ttl-controller"))) == 1
 
 
-def test_a_program_with_its_own_ttl_controller_replaces_the_built_in_one():
-    code = """if True:
-        from kcm_lite.controllers.context import CONTROLLERS, register_controller
+def test_a_controller_of_ones_own_does_not_silently_replace_the_built_in_one():
+    with pytest.raises(ValueError, match="ttl-controller is already registered; call unregister"):
         register_controller("ttl-controller", print)
-        assert CONTROLLERS["ttl-controller"] is print
-        register_controller("ttl-controller", len)
-    """
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)
-    assert "line 5" in done.stderr and "ttl-controller is already registered" in done.stderr

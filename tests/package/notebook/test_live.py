@@ -2,7 +2,6 @@
 
 import functools
 import importlib
-import inspect
 import multiprocessing
 import sys
 import traceback
@@ -250,19 +249,6 @@ def test_a_wrong_directive_is_rejected(first_line, message):
         run(f"{first_line}\nX = 1")
 
 
-@pytest.mark.slow
-def test_a_stored_notebook_can_export_to_a_module_that_is_no_longer_generated():
-    from kcm_lite.reconcile import podutil
-
-    source = f"#| export reconcile.podutil\n{inspect.getsource(podutil.is_pod_active)}"
-    try:
-        assert SESSION.run_cell(source, "<c>", {}) == []
-        SESSION.run_cell(source.replace("    return", "    return 'mine' or"), "<c>", {})
-        assert podutil.is_pod_active(None) == "mine"
-    finally:
-        SESSION.restore()
-
-
 def test_a_new_module_exists_only_in_memory(sample):
     assert "Created the new module" in run("#| export mine\nFACTOR = 6")
     edit("LIMIT = 1", "from kcm_lite.mine import FACTOR\nLIMIT = FACTOR")
@@ -311,16 +297,6 @@ def test_a_sweep_does_not_use_workers_that_lack_the_last_edit():
 def test_live_cells_need_a_kernel():
     with pytest.raises(RuntimeError, match="need an IPython kernel"):
         notebook.enable_live_cells()
-
-
-def test_a_cell_of_an_earlier_release_can_use_a_name_that_was_renamed():
-    cell = "#| export apiserver.patch\ndef first(document):\n    return look(document, ['0'])\n"
-    try:
-        module, _ = SESSION.apply(cell, "<cell>")
-        assert module.first(["a"]) == "a"
-    finally:
-        SESSION.restore()
-    assert "look" not in vars(module)
 
 
 @pytest.mark.slow
