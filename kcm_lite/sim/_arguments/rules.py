@@ -1,8 +1,4 @@
-"""What each argument of `Cluster` and `Sandbox` must be.
-
-The rules reject nothing, because released versions accept look-alikes, such as a ``Decimal``. They
-only explain an error that the constructor has raised anyway.
-"""
+"""What each argument of `Cluster` and `Sandbox` must be."""
 
 from __future__ import annotations
 
@@ -14,16 +10,13 @@ from inspect import signature
 from numbers import Real
 from typing import Any, NamedTuple, ParamSpec
 
-from kcm_lite._notes import log_note
-from kcm_lite.api.errors import Invalid
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.controllers.context import Gates
 from kcm_lite.manager.featuregates import FeatureGates, parse_version
 from kcm_lite.sim._arguments import seconds_of
-from kcm_lite.sim.input.check import BadInput
+from kcm_lite.sim.input.check import BadInput, Problem
 
 _P = ParamSpec("_P")
-_ERRORS = (AttributeError, Invalid, OverflowError, TypeError, ValueError)
 
 
 class _Rule(NamedTuple):
@@ -37,6 +30,10 @@ def _is(*types: Any) -> Callable[[object], bool]:
     return lambda value: isinstance(value, types)
 
 
+def _is_amount(value: Any) -> bool:
+    return isinstance(value, Real) and not value < 0
+
+
 def _are_names(value: object) -> bool:
     if isinstance(value, Collection):
         return all(isinstance(name, str) for name in value)
@@ -48,6 +45,8 @@ def _are_entries(value: object) -> bool:
 
 
 def _are_settings(settings: Mapping[str, Any]) -> bool:
+    if not settings:
+        return True
     from kcm_lite.manager.flags import flags_of  # most clusters need no manager options
     from kcm_lite.manager.options import new_options
 
@@ -56,11 +55,11 @@ def _are_settings(settings: Mapping[str, Any]) -> bool:
     return has_numbers and _are_names(settings)
 
 
-_DURATION = _Rule(_is(Real, str, timedelta, type(None)), 'seconds, or a duration such as "2m"')
+_DURATION = 'seconds, or a duration such as "2m"'
 _RULES = {
-    "nodes": _Rule(_is(int), "an integer, such as 3"),
-    "job_duration": _DURATION,
-    "qps": _Rule(_is(Real), "a number of requests per second, or 0 for no limit"),
+    "nodes": _Rule(lambda v: isinstance(v, int) and v >= 0, "a whole number, such as 3"),
+    "job_duration": _Rule(_is(Real, str, timedelta, type(None)), _DURATION),
+    "qps": _Rule(_is_amount, "a number of requests per second, or 0 for no limit"),
     "burst": _Rule(_is(Real), "an integer of at least 1, such as 30"),
     "controllers": _Rule(_are_names, 'a list of names, such as ["deployment", "replicaset"]'),
     "release": _Rule(lambda v: v is None or parse_version(v), 'a string, such as "1.34"'),
@@ -69,7 +68,7 @@ _RULES = {
     "start": _Rule(_is(datetime), "a datetime, such as datetime(2026, 3, 29)"),
     "detail": _Rule(lambda v: v in (True, False, None), "True or False"),
     "latency": _Rule(
-        lambda v: isinstance(v.call, Real) and isinstance(v.watch, Real),
+        lambda v: _is_amount(v.call) and _is_amount(v.watch),
         "a Latency in seconds, such as Latency(call=0.01, watch=0.002)",
     ),
     "namespace": _Rule(
@@ -86,49 +85,32 @@ _RULES = {
         _are_settings, 'flag names with numbers or strings, such as {"node-monitor-period": "1s"}'
     ),
     "root_ca": _Rule(_is(bytes, bytearray), 'PEM bytes, such as Path("ca.crt").read_bytes()'),
-    "lag": _DURATION,
+    "lag": _Rule(lambda v: seconds_of(v, "lag") >= 0, _DURATION),
 }
 """``seed`` can be anything, and the parsers of ``profile`` and ``node`` explain their errors."""
 
-_LISTS = ("faults", "load")
-"""Their parsers see only the entries, so they would complain about a dictionary's first key."""
 
-
-def explains_arguments(init: Callable[_P, None]) -> Callable[_P, None]:
-    """Make a constructor's error name the wrong arguments. The error keeps its type."""
+def checks_arguments(init: Callable[_P, None]) -> Callable[_P, None]:
+    """Make a constructor raise a `BadInput` that names each wrong argument."""
+    names = list(signature(init).parameters)
 
     @wraps(init)
-    def explaining(*args: _P.args, **kwargs: _P.kwargs) -> None:
-        try:
-            init(*args, **kwargs)
-        except _ERRORS as error:
-            given = dict(zip(signature(init).parameters, args, strict=False)) | kwargs
-            _explain(error, given)
-            raise
+    def checking(*args: _P.args, **kwargs: _P.kwargs) -> None:
+        given = dict(zip(names, args, strict=False)) | kwargs
+        problems = [
+            Problem(name, f"got {value!r:.200}, want {_RULES[name].want}")
+            for name, value in given.items()
+            if name in _RULES and not _passes(_RULES[name], value)
+        ]
+        if problems:
+            raise BadInput(problems)
+        init(*args, **kwargs)
 
-    return explaining
-
-
-def _explain(error: Exception, given: Mapping[str, object]) -> None:
-    suspects = _LISTS if isinstance(error, BadInput) else _RULES
-    message = "\n".join(
-        f"{name}: got {value!r:.200}, want {_RULES[name].want}"
-        for name, value in given.items()
-        if name in suspects and not _passes(_RULES[name], value)
-    )
-    if message:
-        error.args = (message,)
+    return checking
 
 
 def _passes(rule: _Rule, value: object) -> bool:
     try:
         return bool(rule.test(value))
-    except _ERRORS:
+    except (AttributeError, TypeError, ValueError):
         return False
-
-
-def note_negative(numbers: Mapping[str, object]) -> None:
-    """Log a note for each negative number that a constructor has accepted."""
-    for name, value in numbers.items():
-        if isinstance(value, Real) and value < 0:
-            log_note(f"{name}: got {value}, which is negative; pass a positive number, or omit it")

@@ -29,7 +29,7 @@ from kcm_lite.apiserver.store import new_bookmark
 from kcm_lite.apiserver.transport import Latency, send
 from kcm_lite.eventloop import Handle
 from kcm_lite.sim._arguments import Duration, seconds_of, warn
-from kcm_lite.sim._arguments.rules import explains_arguments
+from kcm_lite.sim._arguments.rules import checks_arguments
 from kcm_lite.sim._fieldowners import FIELD_OWNERS
 from kcm_lite.sim._sandbox.exchange import Exchange, document_of, find_resource
 from kcm_lite.sim._sandbox.journal import Journal
@@ -87,7 +87,7 @@ class Sandbox(Cluster):
     _may_elect_leader = True
 
     @plain_arguments
-    @explains_arguments
+    @checks_arguments
     def __init__(
         self, *, lag: Duration = _LAG, faults: Iterable[Plan] = (), **options: Any
     ) -> None:
@@ -96,8 +96,6 @@ class Sandbox(Cluster):
             self._warn_about_rate_limit()
         if "latency" in options and lag != _LAG:
             warn("lag has no effect if you also pass latency; set the latency's watch instead")
-        if "latency" not in options:
-            self._lag_argument = "lag"
         options.setdefault("controllers", ["garbage-collector"])
         options.setdefault("latency", Latency(watch=seconds_of(lag, "lag")))
         super().__init__(**options)
