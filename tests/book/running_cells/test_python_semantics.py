@@ -114,8 +114,8 @@ def test_a_typo_in_the_running_cell_says_nothing_about_versions(cell_id, kernel,
 
 def test_a_diagnosis_does_not_blame_python(monkeypatch):
     monkeypatch.setattr(pythons, "SITE_PYTHON", (3, 99))
-    error = load_error(extended("new-pod", "def mine():\n    return changed"))
-    assert error.endswith("Add `from .objects import changed` to the cell.")
+    error = load_error(extended("new-pod", "def mine():\n    return timestamp"))
+    assert error.endswith("Add `from .objects import timestamp` to the cell.")
 
 
 @pytest.mark.parametrize(

@@ -563,7 +563,7 @@ def test_each_cell_has_its_own_name(site):
         ("job-backoff", "2 **", "3 **", "job_backoff"),
         ("job-backoff", "failures += 1", "failures += 2", "retry_at"),
         ("job-backoff", "return", "return ", "job_backoff, finished_at and 1 more"),
-        ("job-backoff", "import parse_time", "import parse_time, key_of", "retry_at"),
+        ("job-backoff", "import parse_time", "import parse_time, key_of", "finished_at"),
         ("job-backoff-settings", "600", "60", "BACKOFF_CAP"),
     ],
 )
