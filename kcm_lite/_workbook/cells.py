@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
@@ -38,6 +38,8 @@ SCRATCH = "scratch"
 
 UNREADABLE = 0
 """Takes the place of a chapter's number for a file that is not a valid notebook."""
+LAST_KNOWN: dict[Path, int | None] = {}
+"""What `chapter_in` has last found in each file that it could read."""
 
 Json = dict[str, Any]
 
@@ -108,27 +110,8 @@ def find_notebook(folder: Path, chapter: int) -> Path | None:
     """Return the file with a chapter's name, or else the only renamed copy of that chapter."""
     if (path := folder / f"{NOTEBOOKS[chapter - 1]}.ipynb").exists():
         return path
-    copies = [path for path in _renamed_notebooks(folder) if is_chapter(path, chapter)]
+    copies = [path for path in renamed_notebooks(folder) if is_chapter(path, chapter)]
     return copies[0] if len(copies) == 1 else None
-
-
-def find_unreadable(folder: Path, chapter: int) -> Path | None:
-    """Return a damaged notebook that could be a renamed chapter."""
-    damaged = (path for path in _renamed_notebooks(folder) if _chapter_of(path) == UNREADABLE)
-    return next((path for path in damaged if _could_be(path, chapter)), None)
-
-
-def _could_be(damaged: Path, chapter: int) -> bool:
-    """An unrelated file must not stop the reader, so use whatever is left of this one."""
-    text = ""
-    with suppress(OSError):
-        text = damaged.read_text(encoding="utf-8", errors="replace")
-    if call := re.search(r"open_chapter\(\s*(\d{1,3})\s*\)", text):
-        return int(call[1]) == chapter
-    if named := [n for n, name in enumerate(NOTEBOOKS, 1) if name in damaged.stem]:
-        return chapter in named
-    has_its_end = '"nbformat"' in text
-    return not has_its_end and not damaged.stem.startswith("Untitled")
 
 
 def notebooks_in(folder: Path) -> list[Path]:
@@ -136,7 +119,8 @@ def notebooks_in(folder: Path) -> list[Path]:
     return sorted(path for path in folder.glob("[!.]*.ipynb") if path.is_file())
 
 
-def _renamed_notebooks(folder: Path) -> list[Path]:
+def renamed_notebooks(folder: Path) -> list[Path]:
+    """Return those that do not have a chapter's name."""
     return [path for path in notebooks_in(folder) if path.stem not in NOTEBOOKS]
 
 
@@ -147,17 +131,24 @@ def book_notebook(chapter: int) -> Path:
 
 def is_chapter(path: Path, chapter: int) -> bool:
     """Return whether a file is a notebook that opens a chapter and exports code."""
-    return path.is_file() and _chapter_of(path) == chapter
+    return path.is_file() and chapter_in(path) == chapter
 
 
 def unknown_chapters(folder: Path) -> list[Path]:
     """Return the notebooks that are chapters only in a longer copy of the book."""
-    return [path for path in _renamed_notebooks(folder) if (_chapter_of(path) or 0) > len(CHAPTERS)]
+    return [path for path in renamed_notebooks(folder) if (chapter_in(path) or 0) > len(CHAPTERS)]
 
 
-def _chapter_of(path: Path) -> int | None:
-    status = path.stat()
-    return _chapter_of_version(path, (status.st_mtime_ns, status.st_ctime_ns, status.st_size))
+def chapter_in(path: Path) -> int | None:
+    """Return a file's chapter, `UNREADABLE`, or None for any other notebook."""
+    try:
+        status = path.stat()
+    except FileNotFoundError:  # it has just been renamed or deleted
+        return None
+    chapter = _chapter_of_version(path, (status.st_mtime_ns, status.st_ctime_ns, status.st_size))
+    if chapter != UNREADABLE:
+        LAST_KNOWN[path] = chapter
+    return chapter
 
 
 @lru_cache(maxsize=1000)

@@ -198,6 +198,11 @@ def shape_of(cell: Json) -> str:
     return shape(source_of(cell), cell["cell_type"])
 
 
+def has_invented_id(cell_id: str) -> bool:
+    """Return whether `recognize` or a ``Page`` has named a cell, because its file did not."""
+    return cell_id.startswith(("own-", "unsaved-"))
+
+
 def missing_lines(edition: Edition, cells: Iterable[Cell]) -> list[str]:
     """Return a warning for each blank whose directive the reader has overwritten."""
     return [

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path
 
@@ -17,12 +17,12 @@ from kcm_lite._workbook.cells import (
     book_notebook,
     chapters_up_to,
     find_notebook,
-    find_unreadable,
     headings_of,
     is_chapter,
     notebooks_in,
     unknown_chapters,
 )
+from kcm_lite._workbook.damage import find_unreadable, unreadable_notebooks
 from kcm_lite._workbook.editions import Edition
 from kcm_lite._workbook.page import Page
 from kcm_lite._workbook.recognition import (
@@ -122,7 +122,7 @@ class Folder:
             as_run = unsaved.AsRun(saved[n].cells)
             if with_unsaved:
                 as_run = unsaved.as_run(self.path, saved[n], page)
-            if as_run.problem and n in needed:
+            if as_run.affects_package and n in needed:
                 raise CellError(f"{as_run.problem} Then run this cell again.")
             cells[n] = blanks.without_unused_answers(as_run.cells)
         current = editions.current()
@@ -154,6 +154,17 @@ class Folder:
                 raise
             return _stand_in(chapter)
 
+    def is_guess(self, chapter: int) -> bool:
+        """Return whether the open notebook could be another file than the one that counts."""
+        return self.find(chapter) != self.named and bool(self.unused_copies(chapter))
+
+    def after_rename(self, inode: int) -> Folder:
+        """Return the folder with the open file's new name, which the front end does not pass on."""
+        if self.named is None or self.named.exists():
+            return self
+        renamed = (path for path in notebooks_in(self.path) if path.stat().st_ino == inode)
+        return replace(self, named=next(renamed, self.named))
+
     def unused_copies(self, chapter: int) -> list[Path]:
         """Return the other files for a chapter."""
         used, paths = self.find(chapter), notebooks_in(self.path)
@@ -168,6 +179,8 @@ class Folder:
                 lines.append(f"  Chapter {chapter} is {path.name}.")
             for other in self.unused_copies(chapter):
                 lines.append(f"  {other.name} is a copy of chapter {chapter}, and is not used.")
+        for path in unreadable_notebooks(self.path):
+            lines.append(f"  {path.name} is not a valid notebook.")
         for path in unknown_chapters(self.path):
             lines.append(
                 f"  {path.name} is a chapter that the installed kcm-lite lacks, so your package "

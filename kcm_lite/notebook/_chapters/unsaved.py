@@ -50,20 +50,21 @@ class AsRun:
         cells: All of its code cells.
         left_out: The edits about which two kernels disagree.
         problem: Why the cells lack an edit, and the remedy. It is empty if they lack none.
+        affects_package: Whether that edit can be to an exported cell.
     """
 
     cells: Sequence[Cell]
     left_out: Sequence[Edit] = ()
     problem: str = ""
+    affects_package: bool = False
 
 
-def record(folder: Path, page: Page) -> None:
+def record(folder: Path, page: Page, edits: Sequence[Edit]) -> None:
     """Replace this kernel's record of a chapter, and remove the records of stopped kernels.
 
     Raises:
         OSError: The record cannot be written.
     """
-    edits = edits_in(page.cells, page.saved)
     records = folder / RECORDS
     if os.environ.get(SAVED_ONLY) or not (edits or records.is_dir()):
         return
@@ -94,12 +95,14 @@ def as_run(folder: Path, notebook: Notebook, page: Page | None) -> AsRun:
     paths = [p for p in _records_of(folder, chapter, notebook.path) if _digest(notebook) in p.name]
     name = notebook.path.name
     problem = ""
+    affects_package = False
     versions: defaultdict[str, list[Edit]] = defaultdict(list)
     for path in paths:
         try:
             edits = _read(path)
         except (OSError, msgspec.DecodeError):
             problem = f"An edit has run in {name}, but its kernel could not pass it on."
+            affects_package = True
             continue
         for edit in edits:
             if not any(is_same_text(edit.source, other.source) for other in versions[edit.id]):
@@ -112,7 +115,8 @@ def as_run(folder: Path, notebook: Notebook, page: Page | None) -> AsRun:
         problem += " Save that notebook, or shut down the kernel whose edits you do not want."
     agreed = [edits[0] for edits in versions.values() if len(edits) == 1]
     left_out = [edit for edits in disputed.values() for edit in edits]
-    return AsRun(_with_edits(notebook, agreed), left_out, problem)
+    affects_package |= any(Cell(chapter, edit.id, edit.source).module for edit in left_out)
+    return AsRun(_with_edits(notebook, agreed), left_out, problem, affects_package)
 
 
 def recorded_edits(folder: Path, chapter: int, notebook: Path) -> Iterator[Edit]:

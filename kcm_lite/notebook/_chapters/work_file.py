@@ -7,14 +7,17 @@ an answer, the new file would replace the earlier one.
 
 from __future__ import annotations
 
+import shutil
 import zipfile
 from itertools import count
 from pathlib import Path, PurePosixPath
 
 from kcm_lite._files import replacing
 from kcm_lite._outputs import file_without_outputs
-from kcm_lite._workbook import loading, transfer
-from kcm_lite._workbook.recognition import Reading, shape_of
+from kcm_lite._workbook import editions, loading, transfer
+from kcm_lite._workbook.cells import Json
+from kcm_lite._workbook.outlines import outline
+from kcm_lite._workbook.recognition import Reading, has_invented_id, shape_of
 from kcm_lite._workbook.transfer import REPLACED, WorkError
 from kcm_lite.notebook._chapters import archives
 from kcm_lite.notebook._chapters.saving import LEFT_OUT, Files, Warn
@@ -67,7 +70,9 @@ def write(path: Path, content: bytes) -> Path | None:
         new.write_bytes(content)
         if path.is_file() and _would_lose_work(path, new):
             names = (path.with_stem(f"{path.stem}-{number}") for number in count(1))
-            return path.rename(next(name for name in names if not name.exists()))
+            kept = next(name for name in names if not name.exists())
+            shutil.move(path.resolve(), kept)  # the path can be a link to another disk
+            return kept
     return None
 
 
@@ -84,16 +89,22 @@ def _would_lose_work(old: Path, new: Path) -> bool:
         after = {reading.chapter: reading for reading in transfer.read_work(new).readings()}
     except (OSError, WorkError):
         return True
-    if not _names_of_work(old) <= _names_of_work(new):
+    if not _files_with_work(old) <= _files_with_work(new):
         return True
     return any(_has_lost_edit(reading, after.get(reading.chapter)) for reading in before)
 
 
-def _names_of_work(archive: Path) -> set[PurePosixPath]:
-    """Return the notebooks and texts in an archive, including those that loading ignores."""
+def _files_with_work(archive: Path) -> set[object]:
+    """Identify each notebook by its name, and each file that loading ignores by its content."""
+    found: set[object] = set()
     with zipfile.ZipFile(archive) as files:
-        names = map(PurePosixPath, files.namelist())
-    return {name for name in names if name.suffix == ".ipynb" or name.parent.name == LEFT_OUT}
+        for entry in files.infolist():
+            name = PurePosixPath(entry.filename)
+            if entry.file_size and not {REPLACED, LEFT_OUT}.isdisjoint(name.parts):
+                found.add((entry.CRC, entry.file_size))
+            elif name.suffix == ".ipynb":
+                found.add(name)
+    return found
 
 
 def _has_lost_edit(before: Reading, after: Reading | None) -> bool:
@@ -101,11 +112,53 @@ def _has_lost_edit(before: Reading, after: Reading | None) -> bool:
         return loading.is_edited(before)
     if loading.is_rearranged(before) and not loading.is_rearranged(after):
         return True
-    # A cell that the reader has added can get another ID when its notebook is saved.
+    successors = _successors(before, after)
+    released = _released_cells(before)
+    for cell in before.cells:
+        new = successors.get(cell["id"])
+        if new and shape_of(new) == shape_of(cell):
+            continue
+        if cell["id"] in before.edited and not (new and new["id"] in after.edited):
+            return True
+        is_reverted = not new or (new["id"], shape_of(new)) in released
+        if released and is_reverted and (cell["id"], shape_of(cell)) not in released:
+            return True
+    return False
+
+
+def _released_cells(reading: Reading) -> set[tuple[str, str]]:
+    """In a clone, ``make export`` turns edits into the current edition, but not into a release."""
+    last = editions.released()[-1]
+    if reading.edition.release or reading.chapter > last.cells[-1].chapter:
+        return set()
+    return {(entry.id, entry.shape) for entry in outline(last, reading.chapter)}
+
+
+def _successors(before: Reading, after: Reading) -> dict[str, Json]:
+    """Return what each cell has become, by its earlier ID.
+
+    Without an ID from the file, a cell that the reader has added gets another at each revision. It
+    is then recognized by its place.
+    """
+    cells = {cell["id"]: cell for cell in after.cells}
     renamed = loading.twins(before, after.cells)
-    shapes = {cell["id"]: shape_of(cell) for cell in after.cells}
-    return any(
-        cell["id"] not in {*after.edited, *renamed} and shapes.get(cell["id"]) != shape_of(cell)
-        for cell in before.cells
-        if cell["id"] in before.edited
-    )
+    ids = {cell["id"]: renamed.get(cell["id"], cell["id"]) for cell in before.cells}
+    found = {old: cells.pop(new) for old, new in ids.items() if new in cells}
+    places = _places(after)
+    for old, place in _places(before).items():
+        candidates = (new for new in list(cells) if old not in found and places[new] == place)
+        for new in candidates:
+            if has_invented_id(old) or has_invented_id(new):
+                found[old] = cells.pop(new)
+    return found
+
+
+def _places(reading: Reading) -> dict[str, tuple[str, str]]:
+    """Return each cell's type and the nearest of the book's cells from there up, by its ID."""
+    book = {entry.id for entry in reading.outline}
+    places = {}
+    above = ""
+    for cell in reading.cells:
+        above = cell["id"] if cell["id"] in book else above
+        places[cell["id"]] = cell["cell_type"], above
+    return places

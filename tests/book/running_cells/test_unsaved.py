@@ -133,6 +133,32 @@ def test_a_kernel_ignores_its_own_chapter_and_a_copy(tabs):
     assert tabs.second.run("sum") == "20\n"
 
 
+def test_a_copy_stays_a_copy_when_it_is_renamed(tabs):
+    tabs.first.path = shutil.copy(tabs.first.path, tabs.folder / "1_startup-Copy1.ipynb")
+    tabs.first.connect(tabs.folder)
+    tabs.first.run_all()
+    tabs.first.path = tabs.first.path.rename(tabs.folder / "experiment.ipynb")
+    assert "Reading this chapter from" in tabs.change(9)
+    assert tabs.second.run("sum") == "20\n"
+    tabs.first.edit("better", "return 9", "return 8")
+    tabs.first.save()
+    assert tabs.first.run("late") == "late 8\n"
+
+
+def test_a_kernel_that_may_belong_to_a_copy_shares_nothing_and_says_so(kernels, tmp_path):
+    tabs = Tabs(kernels, tmp_path, "no IDs")
+    shutil.copy(tabs.first.path, tabs.folder / "experiment.ipynb")
+    assert "cannot tell which copy of this chapter you have open" in tabs.change(9)
+    assert tabs.second.run("sum") == "20\n"
+
+
+def test_a_disagreement_about_an_example_stops_nothing(tabs):
+    for editor, text in (tabs.first, "one"), (tabs.again, "other"):
+        editor.run(editor.edit("early", "early", text))
+    assert tabs.second.run("sum") == "20\n"
+    assert "different edits to <chapter 1, cell early>" in tabs.saved_work()[0]
+
+
 def test_an_edit_follows_a_renamed_notebook_but_not_a_copied_folder(tabs, tmp_path_factory):
     tabs.change(7)
     tabs.first.path.rename(tabs.folder / "mine.ipynb")

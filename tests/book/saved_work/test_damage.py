@@ -7,7 +7,7 @@ import zipfile
 import pytest
 
 from kcm_lite._workbook import saves, transfer
-from kcm_lite._workbook.cells import CellError
+from kcm_lite._workbook.cells import CHAPTERS, CellError
 from kcm_lite.notebook import download_work, load_package, load_work
 from kcm_lite.notebook._chapters.folder import Folder
 from tests.book.saved_work.support import MINE, chapter, encoded, text_of, written
@@ -88,10 +88,11 @@ def test_a_file_that_stays_damaged_is_waited_for_once_even_if_it_is_from_the_fut
         ("4_job (1).ipynb", b"", [4]),
         ("mine.ipynb", EDITED[:20], [3, 4]),
         ("notes.ipynb", b"<<<<<<< HEAD\n" + json.dumps({"cells": [], "nbformat": 4}).encode(), []),
+        ("notes.ipynb", b"", []),
         ("Untitled-1.ipynb", b"", []),
         ("._mine.ipynb", b"\0\5\26\7", []),
     ],
-    ids=range(7),
+    ids=range(8),
 )
 def test_a_damaged_file_stops_the_missing_chapters_that_it_could_be(
     folder, damage, name, content, chapters
@@ -106,6 +107,23 @@ def test_a_damaged_file_stops_the_missing_chapters_that_it_could_be(
             assert name in str(error)
             stopped.append(number)
     assert stopped == chapters
+
+
+@pytest.mark.parametrize("evidence", ["checkpoint", "backup", "reading", "gap"])
+def test_an_empty_file_is_a_chapter_if_anything_suggests_that(folder, damage, evidence):
+    for number in [5] if evidence != "gap" else set(CHAPTERS) - {4}:
+        written(folder / transfer.file_name(number), chapter(number))
+    (folder / ".ipynb_checkpoints").mkdir()
+    if evidence == "reading":
+        written(folder / "mine.ipynb", EDITED)
+        assert Folder(folder).unused_copies(4)
+    elif evidence != "gap":
+        checkpoint = ".ipynb_checkpoints/mine-checkpoint.ipynb"
+        written(folder / (checkpoint if evidence == "checkpoint" else ".~mine.ipynb"), EDITED)
+    damage("mine.ipynb")
+    with pytest.raises(CellError, match=r"mine\.ipynb is not a valid notebook"):
+        Folder(folder).read(4)
+    assert Folder(folder).read(3).cells
 
 
 def test_a_package_is_not_the_books_if_the_only_chapter_is_damaged(damage):

@@ -5,7 +5,7 @@ tests/book/running_cells/test_site.py runs the cells, and tests/browser has the 
 
 import json
 import random
-from contextlib import closing
+from contextlib import closing, suppress
 
 import pytest
 
@@ -379,6 +379,16 @@ def test_restoring_a_replaced_text_offers_what_was_typed_since(site, displaced):
     site.write("job-scratch", later := draft("job-scratch", f"{MINE}\n# later"))
     site.restore_displaced(0)
     assert site.displaced() == [later["code"]] and site.unsaved() == 2
+
+
+@pytest.mark.parametrize("room", range(1000, 4000, 400))
+def test_on_nearly_full_storage_a_text_stays_or_is_offered(site, tmp_path, room):
+    site.write("job-scratch", mine := draft("job-scratch", "\n# never saved" * 100))
+    site.leave_room(room)
+    with suppress(ValueError):
+        site.load(written(tmp_path / "4.ipynb", chapter(4, "job-scratch")))
+    site.reload()
+    assert [site.drafts()["job-scratch"]["code"], *site.displaced()].count(mine["code"]) == 1
 
 
 def test_a_replaced_text_that_was_saved_is_not_offered(site, tmp_path):

@@ -2,13 +2,15 @@
 
 import errno
 import resource
+import shutil
 import zipfile
 from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
-from kcm_lite._workbook import transfer
+from kcm_lite._workbook import recognition, transfer
+from kcm_lite._workbook.recognition import shape_of
 from kcm_lite.notebook import download_manager, download_project, download_work, load_work
 from kcm_lite.notebook._chapters import library
 from tests.book.saved_work.support import MINE, add_cell, cell_of, chapter, text_of, written
@@ -36,8 +38,9 @@ def with_note(cell_id="note", text="My note"):
         (chapter(4, "job-works", "job-scratch"), chapter(4, "job-scratch")),
         (with_note(), chapter(4, "job-scratch")),
         (moved(), chapter(4, "job-scratch")),
+        (with_note(), with_note("another-id", "Another note")),
     ],
-    ids=["reset", "one of two", "added", "moved"],
+    ids=["reset", "one of two", "added", "moved", "exchanged"],
 )
 def test_a_file_with_an_edit_that_the_new_one_lacks_is_kept(folder, capsys, before, after):
     written(folder / "4_job.ipynb", before)
@@ -59,8 +62,9 @@ def test_a_file_with_an_edit_that_the_new_one_lacks_is_kept(folder, capsys, befo
         (chapter(4, "job-works"), chapter(4, "job-works", "job-scratch", text="\n# revised")),
         (with_note(), with_note(text="Revised")),
         (with_note(), with_note("another-id")),
+        (with_note(""), with_note("", "Revised")),
     ],
-    ids=["first edit", "revised", "revised note", "new ID"],
+    ids=["first edit", "revised", "revised note", "new ID", "no ID"],
 )
 def test_a_revised_edit_makes_no_extra_file(folder, before, after):
     for notebook in before, after:
@@ -74,6 +78,35 @@ def test_a_file_that_cannot_be_read_is_kept(folder):
     written(folder / "dist/my-work.zip", stub)
     download_work()
     assert Path("dist/my-work-1.zip").read_bytes() == stub
+
+
+def test_the_file_behind_a_link_is_kept(folder, tmp_path):
+    written(folder / "4_job.ipynb", chapter(4, "job-works"))
+    synced = download_work().rename(tmp_path / "synced.zip")
+    earlier = synced.read_bytes()
+    Path("dist/my-work.zip").symlink_to(synced)
+    written(folder / "4_job.ipynb", chapter(4))
+    assert download_work().read_bytes() == synced.read_bytes() != earlier
+    assert Path("dist/my-work-1.zip").read_bytes() == earlier
+
+
+def test_an_edit_that_has_become_the_current_edition_is_kept(folder, monkeypatch):
+    written(folder / "4_job.ipynb", exported := chapter(4, "job-works"))
+    entry = shape_of(cell_of(exported, "job-works"))
+    outline = recognition.outline
+
+    def after_export(edition, number):
+        entries = outline(edition, number)
+        is_changed = not edition.release
+        return [
+            e._replace(shape=entry) if is_changed and e.id == "job-works" else e for e in entries
+        ]
+
+    monkeypatch.setattr(recognition, "outline", after_export)
+    assert not transfer.read_work(download_work()).readings()[3].edited
+    written(folder / "4_job.ipynb", chapter(4))
+    download_work()
+    assert downloads() == ["my-work-1.zip", "my-work.zip"]
 
 
 @contextmanager
@@ -115,7 +148,8 @@ def test_the_file_has_the_replaced_notebooks_and_loading_ignores_them(folder):
     assert not any(cell.get("outputs") for cell in replaced["cells"])
     assert text_of(transfer.read_work(path).notebooks[4], "job-scratch").endswith(MINE)
 
-    (folder / "replaced-notebooks/1/4_job.ipynb").unlink()
+    shutil.rmtree(folder / "replaced-notebooks")
+    load_over(folder, "\n# another edit, whose copy gets the same name")
     download_work()
     assert downloads() == ["my-work-1.zip", "my-work.zip"]
 

@@ -26,10 +26,12 @@ export class Displaced {
     return this.#stored().filter(({ key, draft }) => this.#store.read(key)?.code !== draft.code);
   }
 
-  /** @param {Text[]} texts */
+  /** Returns whether the browser has stored them. @param {Text[]} texts */
   add(texts) {
+    if (!texts.length) return true;
     const earlier = this.list().filter((old) => !texts.some((text) => isSame(text, old)));
     this.#keep([...earlier, ...texts]);
+    return this.#store.isStored(this.#key);
   }
 
   /** @param {Text} text */

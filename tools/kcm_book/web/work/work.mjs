@@ -275,10 +275,9 @@ export class Work {
       const draft = this.store.read(key);
       return draft && drafts.has(key) && hasOwnText(draft) && drafts.get(key)?.code !== draft.code ? [{ key, draft }] : [];
     });
-    if (!this.store.replaceAll(drafts)) {
-      throw new Error("This browser's storage for the site is full or blocked. Use another browser, or continue in Jupyter.");
-    }
-    this.displaced.add(unsaved);
+    const isStored = this.displaced.add(unsaved) && this.store.replaceAll(drafts);
+    this.displaced.forgetRestored(); // after a failure, those texts are still in their cells
+    if (!isStored) throw new Error("This browser's storage for the site is full or blocked. Use another browser, or continue in Jupyter.");
   }
 
   /** @param {string} prefix */
