@@ -33,7 +33,6 @@ from kcm_lite.sim._storage.state import BOUND, DEFAULT
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report._common.history import accepted_writes, grouped, noted, owner_uid
-from kcm_lite.sim.report._common.wording import first_names
 from kcm_lite.sim.scenario._actions.running import Assumed
 from kcm_lite.trace import Trace
 
@@ -178,7 +177,7 @@ def assumption_lines(cluster: Cluster) -> list[str]:
     granted, missing, ignored = lists["granted"], lists["missing"], lists["ignored"]
     if missing:
         verb = "exists" if len(missing) == 1 else "exist"
-        granted = [*granted, f"{first_names(missing)} {verb}"]
+        granted = [*granted, f"{', '.join(missing)} {verb}"]
     parts = [f"assumed: {', '.join(granted)}"] if granted else []
     parts += [f"ignored: {', '.join(ignored)}"] if ignored else []
     return ["; ".join(parts)] if parts else []

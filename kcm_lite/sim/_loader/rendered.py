@@ -16,8 +16,14 @@ _SOURCE = re.compile(r"^# Source: (?:[^/\n]+/(?:charts/[^/\n]+/)*)?(templates|cr
 
 def source_folder(document: Document) -> str:
     """Return ``templates`` or ``crds``, or an empty string if a document has no such comment."""
-    found = document._node and _SOURCE.search(str(document._node.part))
-    return found[1] if found else ""
+    if document._node is None:
+        return ""
+    part = document._node.part
+    if own := _SOURCE.search(str(part)):
+        return own[1]
+    # Helm copies a file in crds as it is, so one comment covers all of its documents.
+    above = _SOURCE.match(part.last_line_with("# Source: "))
+    return "crds" if above and above[1] == "crds" else ""
 
 
 def default_tool(documents: Sequence[Document]) -> str:

@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.cli import main
-from tests.support.manifests import deployment
+from tests.support.manifests import crd, deployment
 from tests.support.simulate import save, simulate, upgrade
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
@@ -88,6 +89,27 @@ def test_a_rendered_chart_follows_helms_rules(comments, options, is_helm, capsys
     code = main(["simulate", old, "--apply", new, "--fail-on", "regression", *options])
     out = capsys.readouterr().out
     assert (code, "with Helm" in out) == (int(is_helm), is_helm)
+
+
+@pytest.mark.parametrize(("folder", "code"), [("crds", 1), ("templates", 0)])
+def test_one_comment_covers_the_documents_of_a_file_of_crds(folder, code):
+    widgets = json.dumps(crd("shop", {}))
+    definition = f"---\n# Source: shop/{folder}/widget.yaml\n---\n{widgets}\n"
+    for name, objects in ("old.yaml", (OLD, CLAIM)), ("new.yaml", (NEW,)):
+        templates = "".join(f"---\n{TEMPLATE}\n{json.dumps(raw)}\n" for raw in objects)
+        Path(name).write_text(definition + templates)
+    assert main(["simulate", "old.yaml", "--apply", "new.yaml"]) == code
+
+
+def test_the_old_versions_assumptions_do_not_hide_the_new_ones(capsys):
+    def reading(*sources):
+        raw = workload("Deployment", "web")
+        raw["spec"]["template"]["spec"]["containers"][0]["envFrom"] = list(sources)
+        return [raw]
+
+    old = save("old.yaml", reading(*({"configMapRef": {"name": name}} for name in "abcde")))
+    main(["simulate", old, "--apply", save("new.yaml", reading({"secretRef": {"name": "typo"}}))])
+    assert "ConfigMap/e, Secret/typo exist" in " ".join(capsys.readouterr().out.split())
 
 
 @pytest.mark.parametrize("options", [[], ["--markdown", "-"]])
