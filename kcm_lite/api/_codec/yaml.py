@@ -129,8 +129,8 @@ def load_documents(
     try:
         text = text_of(text if isinstance(text, str | bytes) else text.read(), source)
     except UnicodeDecodeError as error:
-        problem = f'not {error.encoding.upper()} text; open the file with the mode "rb"'
-        raise ManifestError(f"{source}: {problem}") from None
+        remedy = 'open the file with the mode "rb"'
+        raise ManifestError(f"{source}: not {error.encoding.upper()} text; {remedy}") from None
     if "\n" not in text:  # lines end as in classic Mac OS
         text = text.replace("\r", "\n")
     if not text.endswith("\n"):  # as kubectl does; it changes the value of a final block scalar

@@ -46,7 +46,7 @@ def _are_entries(value: object) -> bool:
 
 def _are_settings(settings: Mapping[str, Any]) -> bool:
     if not settings:
-        return True
+        return isinstance(settings, Mapping)
     from kcm_lite.manager.flags import flags_of  # most clusters need no manager options
     from kcm_lite.manager.options import new_options
 

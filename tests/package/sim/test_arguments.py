@@ -45,6 +45,7 @@ WRONG = [
     ("heartbeat", float("inf")),
     ("settings", ["node-monitor-period"]),
     ("settings", {"node-monitor-period": timedelta(seconds=1)}),
+    ("settings", None),
     ("root_ca", "PEM"),
 ]
 PARSED = {"profile": 5, "node": 5, "job_duration": -1}
