@@ -4,10 +4,8 @@ import json
 import os
 import re
 import subprocess
-from pathlib import Path
 
 import pytest
-import yaml
 
 from kcm_lite import Cluster
 from kcm_lite.api._codec.serial import encode
@@ -16,30 +14,15 @@ from kcm_lite.api.core import Node
 from kcm_lite.testing.served import served
 from tests.fidelity.apiserver.client import Client, Pair
 from tests.fidelity.apiserver.conftest import prepared
+from tests.fidelity.apiserver.samples import NAME, manifests
 from tests.support.manifests import crd, manifest, widget
 from tests.support.programs import require
 from tests.support.serve import JSON_PATCH, STRATEGIC, collection_of
 
 pytestmark = pytest.mark.slow
 
-NAME = "samples"  # of the namespace and of every object
 TABLE = {"Accept": "application/json;as=Table;v=v1;g=meta.k8s.io"}
-SAMPLES = yaml.safe_load(Path(__file__).with_name("samples.yaml").read_bytes())
 NEW_COLUMNS = {"ServiceAccount"}  # 1.36 no longer has the Secrets column
-
-
-def revision(value, index):
-    """Choose one side of each ``old => new``."""
-    if isinstance(value, dict):
-        return {key: revision(item, index) for key, item in value.items()}
-    if isinstance(value, list):
-        return [revision(item, index) for item in value]
-    return yaml.safe_load(value.split(" => ")[index]) if " => " in str(value) else value
-
-
-def manifests(index):
-    objects = revision(SAMPLES, index)
-    return [obj | {"metadata": {**obj.get("metadata", {}), "name": NAME}} for obj in objects]
 
 
 each_sample = pytest.mark.parametrize("obj", manifests(1), ids=lambda obj: obj["kind"])

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.fidelity.apiserver import sequences
+from tests.fidelity.apiserver.samples import NAME, manifests
 from tests.fidelity.apiserver.sequences import (
     WIDGETS,
     first_difference,
@@ -10,7 +11,6 @@ from tests.fidelity.apiserver.sequences import (
     real_sender,
     sandbox_sender,
 )
-from tests.fidelity.apiserver.test_apply_and_get import NAME, manifests
 from tests.support.manifests import config_map, deployment, manifest, widget
 from tests.support.serve import collection_of
 from tests.support.trials import trials
