@@ -1,1 +1,0 @@
-"""Helpers for building controllers and starting their informers."""

@@ -1,1 +1,0 @@
-"""Helpers that syncs and event handlers share."""

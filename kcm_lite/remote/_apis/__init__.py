@@ -1,1 +1,0 @@
-"""Clients for the APIs that serve no stored objects: discovery and metrics."""

@@ -1,1 +1,0 @@
-"""Details of HTTP: content types and proxies."""

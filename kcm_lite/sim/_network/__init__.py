@@ -1,1 +1,0 @@
-"""The addresses that a cloud provider would assign to nodes and load balancers."""

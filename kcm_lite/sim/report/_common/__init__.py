@@ -1,1 +1,0 @@
-"""What all reports share: reading the history of a run, and wording."""
