@@ -22,10 +22,10 @@ class BuildWithoutOutputs(build_py):
         """Take only the chapters and their images from ``book/``, which can have private files."""
         if package != "kcm_lite.chapters":
             return super().find_data_files(package, src_dir)
-        names = json.loads(Path("kcm_lite/_editions/chapters.json").read_bytes())
+        names = json.loads(Path("kcm_lite/workbook/data/chapters.json").read_bytes())
         # The list still has a deleted chapter until make export has run.
         notebooks = [path for path in sorted(Path(src_dir).glob("*.ipynb")) if path.stem in names]
-        files_for = runpy.run_path("kcm_lite/_workbook/images.py")["files_for"]
+        files_for = runpy.run_path("kcm_lite/workbook/images.py")["files_for"]
         images = files_for(map(Path.read_bytes, notebooks), Path(src_dir))
         return [*map(str, notebooks), *(str(Path(src_dir, path)) for path in images)]
 
@@ -40,7 +40,9 @@ class BuildWithoutOutputs(build_py):
         chapters = Path(self.build_lib, "kcm_lite/chapters")
         shutil.rmtree(chapters, ignore_errors=True)  # the wheel would pack an earlier build's files
         super().run()
-        file_without_outputs = runpy.run_path("kcm_lite/_outputs.py")["file_without_outputs"]
+        file_without_outputs = runpy.run_path("kcm_lite/workbook/outputs.py")[
+            "file_without_outputs"
+        ]
         for path in chapters.glob("*.ipynb"):
             path.write_bytes(file_without_outputs(path.read_bytes()))
 

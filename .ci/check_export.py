@@ -14,7 +14,7 @@ from kcm_lite.notebook import export_package
 PRINT_BATCHES = """
 from collections import Counter
 from kcm_lite import Cluster
-from kcm_lite.sim._loader.examples import FOLDER
+from kcm_lite.sim.manifests.examples import FOLDER
 from kcm_lite.trace import ApiWrite
 
 cluster = Cluster(qps=0)

@@ -63,7 +63,7 @@ def test_the_small_manager_connects_and_creates_pods(kcm_served):
 
 
 def test_cel_rules():
-    from kcm_lite.api._custom.cel.program import Program
+    from kcm_lite.api.custom.cel.program import Program
 
     rule = Program("isIP(self)", {"type": "string"})
     assert [rule.evaluate({"self": text}) for text in ("::1", "a")] == [True, False]

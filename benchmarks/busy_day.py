@@ -21,7 +21,7 @@ def day(hours: int) -> dict[str, Any]:
     """Simulate the given number of hours from the start of the scenario."""
     from dataclasses import replace
 
-    from kcm_lite.api._codec.yaml import load_documents
+    from kcm_lite.api.codec.yaml import load_documents
     from kcm_lite.sim.scenario.parse import parse_scenario
     from kcm_lite.sim.scenario.run import run_scenario
 

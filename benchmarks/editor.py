@@ -20,7 +20,7 @@ from statistics import median
 
 from playwright.sync_api import Browser, Locator, Page, sync_playwright
 
-from kcm_lite._workbook.cells import NOTEBOOKS
+from kcm_lite.workbook.cells import NOTEBOOKS
 from tests.browser.conftest import QuietHandler
 from tests.support.browser import FLAGS, FileServer, new_context
 from tests.support.livecell import NEARBY_PLOTS_ARE_DRAWN, TIMED_RUN

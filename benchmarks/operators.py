@@ -19,8 +19,8 @@ from statistics import median
 
 import yaml
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters.project import build
+from kcm_lite.notebook.downloads.project import build
+from kcm_lite.workbook.cells import read_cells
 from tests.support.controlplane import control_plane
 from tests.support.operator import add_unrelated_config_maps, install, running
 from tests.support.project import unpack

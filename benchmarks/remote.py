@@ -29,13 +29,13 @@ from typing import Any
 
 from runs import web
 
-from kcm_lite.api._codec.serial import decode
 from kcm_lite.api.apps import Deployment
-from kcm_lite.client._kubeconfig import read_access
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.client.clientset import Client
+from kcm_lite.client.kubeconfig import read_access
 from kcm_lite.clock import RealClock
 from kcm_lite.remote.transport import HttpTransport
-from kcm_lite.sim._manifests.reading import in_namespace
+from kcm_lite.sim.manifests.reading import in_namespace
 from kcm_lite.testing.served import served
 
 QPS, BURST = 20, 30

@@ -26,10 +26,10 @@ import aiohttp
 
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.meta import ObjectMeta
-from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.client.clientset import Client
+from kcm_lite.client.kubeconfig import read_access
 from kcm_lite.clock import RealClock
-from kcm_lite.manager._runtime.process import raise_connection_limits
+from kcm_lite.manager.process import raise_connection_limits
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 from kcm_lite.testing.served import Served, served

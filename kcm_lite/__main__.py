@@ -25,7 +25,7 @@ def _preload_server() -> None:
     gc.disable()
     with suppress(ImportError):  # the command reports a missing dependency
         _import_aiohttp_without_ca_bundle()
-        for name in ("cryptography.x509", "kcm_lite.cli._serve", "kcm_lite.serve.command"):
+        for name in ("cryptography.x509", "kcm_lite.cli.serve", "kcm_lite.serve.command"):
             import_module(name)
     gc.freeze()  # later collections skip the modules
     gc.enable()

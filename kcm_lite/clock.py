@@ -21,8 +21,8 @@ from itertools import chain, repeat
 from math import inf
 from typing import Any, Protocol, TypeVar
 
-from kcm_lite._values import plain_arguments
 from kcm_lite.eventloop import SECOND, Callback, Loop, entered, spin
+from kcm_lite.util.values import plain_arguments
 
 T = TypeVar("T")
 

@@ -113,7 +113,7 @@ def sandbox():
 @pytest.fixture
 def intended_notes(monkeypatch):
     """Keep the notes that a test provokes out of pytest's summary."""
-    monkeypatch.setattr("kcm_lite._notes.LISTENERS", [])
+    monkeypatch.setattr("kcm_lite.sim.input.notes.LISTENERS", [])
 
 
 @pytest.fixture

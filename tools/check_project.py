@@ -8,20 +8,21 @@ import sys
 import tempfile
 from pathlib import Path
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import package, toolkit, wheel
+from kcm_lite.notebook.downloads import wheel
+from kcm_lite.notebook.package import loading, toolkit
+from kcm_lite.workbook.cells import read_cells
 
 
 def main() -> int:
     """Run mypy on the package as it is downloaded, and return its exit status."""
     argparse.ArgumentParser(description=__doc__).parse_args()
     with tempfile.TemporaryDirectory() as folder:
-        Path(folder, package.NAME).mkdir()
+        Path(folder, loading.NAME).mkdir()
         for name, content in wheel.package_files(read_cells()).items():
             Path(folder, name).write_bytes(content)
         for module, text in toolkit.sources().items():
-            Path(folder, package.NAME, f"{module}.py").write_text(text, encoding="utf-8")
-        command = [sys.executable, "-m", "mypy", "--strict", package.NAME]
+            Path(folder, loading.NAME, f"{module}.py").write_text(text, encoding="utf-8")
+        command = [sys.executable, "-m", "mypy", "--strict", loading.NAME]
         return subprocess.run(command, cwd=folder, check=False).returncode
 
 

@@ -1,4 +1,4 @@
-"""Generate ``kcm_lite/apiserver/_auth/default_roles.json`` from a new Kubernetes cluster.
+"""Generate ``kcm_lite/apiserver/auth/default_roles.json`` from a new Kubernetes cluster.
 
 The cluster needs kube-apiserver with RBAC, and the ClusterRole aggregation controller, which fills
 in ``admin``, ``edit`` and ``view``. The tool only reads from the cluster, with kubectl.
@@ -14,8 +14,8 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.apiserver._auth import bootstrap
-from kcm_lite.apiserver._auth.rbac import KINDS
+from kcm_lite.apiserver.auth import bootstrap
+from kcm_lite.apiserver.auth.rbac import KINDS
 
 TARGET = Path(bootstrap.__file__).with_name("default_roles.json")
 

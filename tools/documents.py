@@ -11,8 +11,8 @@ from tempfile import TemporaryDirectory
 from kcm_book.documents import epub
 from kcm_book.page_lists import ROOT
 from kcm_book.pages import downloads
-from kcm_lite._workbook.cells import NOTEBOOKS, CellError, read_cells
-from kcm_lite._workbook.modules import assemble
+from kcm_lite.workbook.cells import NOTEBOOKS, CellError, read_cells
+from kcm_lite.workbook.modules import assemble
 
 GET_BROWSER = (
     "On Debian, run: apt install chromium\nElsewhere, get Chrome from https://www.google.com/chrome"

@@ -7,7 +7,7 @@ import sys
 from kcm_book import generated
 from kcm_book.export import chapters, collapse, reading_times, stamp, strip, tangle, verdicts
 from kcm_book.page_lists import MAINTAINED, ROOT
-from kcm_lite._workbook.cells import CellError
+from kcm_lite.workbook.cells import CellError
 
 
 def refresh_outputs() -> int:

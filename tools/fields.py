@@ -1,4 +1,4 @@
-"""Generate ``kcm_lite/api/_codec/fields.json``, whose notation ``fieldtable.py`` describes.
+"""Generate ``kcm_lite/api/codec/fields.json``, whose notation ``fieldtable.py`` describes.
 
 Field numbers, serialization and merge strategies come from the Go types in a checkout of the
 newest supported release. Required fields and the history of each field come from the OpenAPI
@@ -16,10 +16,10 @@ from importlib.resources import files
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.fieldtable import CRD_SCHEMA, OLDEST_RELEASE
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, NEWEST_RELEASE
+from kcm_lite.api.codec.fieldtable import CRD_SCHEMA, OLDEST_RELEASE
+from kcm_lite.api.kinds.catalog import CURRENT_RELEASE, NEWEST_RELEASE
 
-TARGET = Path(__file__).parent.parent / "kcm_lite" / "api" / "_codec" / "fields.json"
+TARGET = Path(__file__).parent.parent / "kcm_lite" / "api" / "codec" / "fields.json"
 FIRST, LAST = OLDEST_RELEASE[1], NEWEST_RELEASE[1]
 """The minor releases that the table tells apart."""
 

@@ -25,14 +25,14 @@ from typing import Any
 
 import pytest
 
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, read_cells
-from kcm_lite._workbook.modules import assemble
+from kcm_lite.workbook.cells import SHIPPED_CHAPTERS, read_cells
+from kcm_lite.workbook.modules import assemble
 
 ROOT = Path(__file__).resolve().parents[1]
 SUBJECTS = {
     "mini": ("kcm_lite/mini", "tests/package/mini"),
     "rules": ("kcm_lite/mini", "tests/package/mini/test_chapters.py"),
-    "toolkit": ("kcm_lite/notebook/_chapters/template/my_manager", "tests/book/operator_project"),
+    "toolkit": ("kcm_lite/notebook/template/my_manager", "tests/book/operator_project"),
 }
 PYTEST = ["-qx", "-m", "not slow", "--tb=line", "--disable-plugin-autoload", "-p", "kcm-lite"]
 

@@ -15,9 +15,9 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
 from kcm_book.export.chapters import find_chapters
 from kcm_book.page_lists import JUPYTER_NOTICE, ROOT
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import CellError, read_cells
-from kcm_lite.notebook._chapters import toolkit
+from kcm_lite.notebook.package import toolkit
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import CellError, read_cells
 
 TEMPLATE = Path(__file__).with_suffix(".yaml")
 KERNEL = {"display_name": "Python 3", "language": "python", "name": "python3"}

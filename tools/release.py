@@ -22,8 +22,8 @@ from kcm_book.export.tangle import files_of
 from kcm_book.page_lists import ROOT
 from kcm_book.pages.part_two import is_editable
 from kcm_book.releases import archive, notebooks
-from kcm_lite._workbook.cells import code_of
-from kcm_lite._workbook.editions import released
+from kcm_lite.workbook.cells import code_of
+from kcm_lite.workbook.editions import released
 
 VERSIONS = archive.FOLDER / "versions.txt"
 

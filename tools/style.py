@@ -8,7 +8,7 @@ from kcm_book.export import chapters, collapse, reading_times, stamp, strip, tan
 from kcm_book.page_lists import MAINTAINED, ROOT
 from kcm_book.style import code
 from kcm_book.style.book import read_book
-from kcm_lite._workbook.cells import CellError
+from kcm_lite.workbook.cells import CellError
 
 
 def check_pages() -> int:

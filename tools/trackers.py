@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
-from kcm_lite.reconcile._incremental.mirrors import RECORD
+from kcm_lite.reconcile.trackers.digests import code_digest, file_digest
+from kcm_lite.reconcile.trackers.mirrors import RECORD
 
 ROOT = Path(__file__).resolve().parents[1]
 CLAIMING = "reconcile/refmanager reconcile/podutil"
@@ -17,7 +17,7 @@ MIRRORED = {
     "daemonset": f"controllers/daemonset/* {CLAIMING} client/cache",
     "disruption": "controllers/disruption client/cache",
     "endpoints": "controllers/endpoints controllers/endpointslice/* reconcile/servicepods"
-    " reconcile/_sync/endpoints client/cache",
+    " reconcile/servicepods client/cache",
     "job": "controllers/job/claims reconcile/refmanager",
     "replicaset": f"controllers/replicaset/sync {CLAIMING}",
     "statefulset": f"controllers/statefulset/* {CLAIMING} reconcile/slowstart client/cache",

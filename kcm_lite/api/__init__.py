@@ -3,6 +3,6 @@
 Any other subpackage can import this one, which depends on none of them.
 """
 
-from kcm_lite._exports import lazy_exports
+from kcm_lite.util.exports import lazy_exports
 
 __all__, __getattr__, __dir__ = lazy_exports(__name__)

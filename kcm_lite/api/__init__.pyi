@@ -41,11 +41,11 @@ from kcm_lite.api.services import Service as Service
 from kcm_lite.api.services import Endpoints as Endpoints
 from kcm_lite.api.services import EndpointSlice as EndpointSlice
 from kcm_lite.api.services import ServiceAccount as ServiceAccount
-from kcm_lite.api._kinds.rawkinds import Secret as Secret
-from kcm_lite.api._kinds.rawkinds import Ingress as Ingress
-from kcm_lite.api._kinds.rawkinds import NetworkPolicy as NetworkPolicy
-from kcm_lite.api._kinds.rawkinds import Role as Role
-from kcm_lite.api._kinds.rawkinds import RoleBinding as RoleBinding
+from kcm_lite.api.kinds.rawkinds import Secret as Secret
+from kcm_lite.api.kinds.rawkinds import Ingress as Ingress
+from kcm_lite.api.kinds.rawkinds import NetworkPolicy as NetworkPolicy
+from kcm_lite.api.kinds.rawkinds import Role as Role
+from kcm_lite.api.kinds.rawkinds import RoleBinding as RoleBinding
 
 # Custom kinds
 from kcm_lite.api.scheme import Resource as Resource
@@ -57,13 +57,13 @@ from kcm_lite.api.validation.field import required as required
 from kcm_lite.api.validation.field import invalid as invalid
 
 # Manifests, selectors and quantities
-from kcm_lite.api._codec.yaml import load_documents as load_documents
-from kcm_lite.api._codec.yaml import read_path as read_path
-from kcm_lite.api._codec.yaml import dump as dump
-from kcm_lite.api._codec.yaml import ManifestError as ManifestError
-from kcm_lite.api._codec.documents import Document as Document
-from kcm_lite.api._codec.serial import decode as decode
-from kcm_lite.api._codec.serial import to_wire as to_wire
+from kcm_lite.api.codec.yaml import load_documents as load_documents
+from kcm_lite.api.codec.yaml import read_path as read_path
+from kcm_lite.api.codec.yaml import dump as dump
+from kcm_lite.api.codec.yaml import ManifestError as ManifestError
+from kcm_lite.api.codec.documents import Document as Document
+from kcm_lite.api.codec.serial import decode as decode
+from kcm_lite.api.codec.serial import to_wire as to_wire
 from kcm_lite.api.selectors import Selector as Selector
 from kcm_lite.api.selectors import parse_selector as parse_selector
 from kcm_lite.api.selectors import label_selector_as_selector as label_selector_as_selector

@@ -12,7 +12,6 @@ from typing import Any, ClassVar
 
 import msgspec
 
-from kcm_lite.api._objects.rawfields import RAW, raw_fields, store
 from kcm_lite.api.meta import (
     Condition,
     Int32,
@@ -25,6 +24,7 @@ from kcm_lite.api.meta import (
     Struct,
     Time,
 )
+from kcm_lite.api.objects.rawfields import RAW, raw_fields, store
 
 
 class ContainerPort(OpenStruct, frozen=True, kw_only=True):

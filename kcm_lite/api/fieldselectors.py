@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import re
 
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, Struct
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.selectors import SelectorError
 

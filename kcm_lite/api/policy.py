@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import ClassVar
 
-from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.intstr import IntOrString
 from kcm_lite.api.meta import Condition, Int32, LabelSelector, Object, Struct, Time, replace
+from kcm_lite.api.objects.conditions import find_condition
 
 DISRUPTION_ALLOWED = "DisruptionAllowed"
 ENOUGH, TOO_FEW, SYNC_FAILED = "SufficientPods", "InsufficientPods", "SyncFailed"

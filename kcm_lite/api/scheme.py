@@ -17,10 +17,10 @@ from typing import Any, Generic, Protocol, TypeVar
 import msgspec
 
 from kcm_lite.api import apps, autoscaling, batch, coordination, core, policy, services
-from kcm_lite.api._kinds.catalog import BUILT_IN, APIResource
-from kcm_lite.api._objects.paths import has_field
 from kcm_lite.api.errors import Cause
+from kcm_lite.api.kinds.catalog import BUILT_IN, APIResource
 from kcm_lite.api.meta import Object, OpenObject
+from kcm_lite.api.objects.paths import has_field
 
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
@@ -368,7 +368,7 @@ def _register_built_in(kind: type[Object], module: str) -> None:
         short_names=entry.short_names,
         fields=entry.selectable_fields,
         # By name, so that they are imported on first use.
-        rules=f"kcm_lite.api._rules.{module}:{constant}",
+        rules=f"kcm_lite.api.validation.builtin.{module}:{constant}",
     )
 
 

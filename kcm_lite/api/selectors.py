@@ -12,9 +12,9 @@ import re
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.golang import parse_int, quote
 from kcm_lite.api.meta import LabelSelector, Struct
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.validation.content import is_label_value, is_qualified_name
 from kcm_lite.api.validation.field import Causes, aggregate, invalid
 

@@ -3,6 +3,6 @@
 Clients connect through a transport. Only the simulator and tests create a server directly.
 """
 
-from kcm_lite._exports import lazy_exports
+from kcm_lite.util.exports import lazy_exports
 
 __all__, __getattr__, __dir__ = lazy_exports(__name__)

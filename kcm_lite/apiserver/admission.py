@@ -1,6 +1,6 @@
 """Admission plugins: namespaces, limits, priorities, quotas, default tolerations.
 
-`ADMISSION` lists the plugins that every server has. `kcm_lite.apiserver._plugins.chain` has the
+`ADMISSION` lists the plugins that every server has. `kcm_lite.apiserver.plugins.chain` has the
 order of all plugins, including those that a simulated or a served cluster adds.
 
 See: chapter *The API server*; upstream ``k8s.io/apiserver/pkg/admission`` and
@@ -13,16 +13,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
-from kcm_lite.api._objects import storage
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._objects.quota import (
-    calculate_status,
-    changes_scope,
-    matches_scopes,
-    missing_resources,
-    resource_matcher,
-    usage,
-)
 from kcm_lite.api.core import (
     PROTECTION,
     LimitRange,
@@ -36,10 +26,20 @@ from kcm_lite.api.core import (
 )
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import Object, OpenObject, replace
+from kcm_lite.api.objects import storage
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.objects.quota import (
+    calculate_status,
+    changes_scope,
+    matches_scopes,
+    missing_resources,
+    resource_matcher,
+    usage,
+)
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.api.request import Request
 from kcm_lite.api.services import Service
-from kcm_lite.apiserver._plugins.chain import (
+from kcm_lite.apiserver.plugins.chain import (
     CREATE,
     PODS,
     UPDATE,
@@ -48,10 +48,10 @@ from kcm_lite.apiserver._plugins.chain import (
     in_order,
     write_status,
 )
-from kcm_lite.apiserver._plugins.endpointcheck import ENDPOINT_CHECK
-from kcm_lite.apiserver._plugins.limitranger import violations, with_defaults
-from kcm_lite.apiserver._plugins.priority import SINGLE_DEFAULT, priority
-from kcm_lite.apiserver._plugins.serviceaddresses import allocate_addresses
+from kcm_lite.apiserver.plugins.endpointcheck import ENDPOINT_CHECK
+from kcm_lite.apiserver.plugins.limitranger import violations, with_defaults
+from kcm_lite.apiserver.plugins.priority import SINGLE_DEFAULT, priority
+from kcm_lite.apiserver.plugins.serviceaddresses import allocate_addresses
 from kcm_lite.apiserver.registry import Plugin, Registry, not_found
 from kcm_lite.apiserver.store import listing
 

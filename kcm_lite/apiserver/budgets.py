@@ -7,10 +7,10 @@ See: upstream ``pkg/registry/core/pod/storage/eviction.go``.
 
 from __future__ import annotations
 
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Cause, Forbidden, InternalError, TooManyRequests
 from kcm_lite.api.meta import replace
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.api.policy import (
     ALWAYS_ALLOW,
     SYNC_FAILED,
@@ -21,7 +21,7 @@ from kcm_lite.api.policy import (
 )
 from kcm_lite.api.request import Request
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
-from kcm_lite.apiserver._plugins.chain import write_status
+from kcm_lite.apiserver.plugins.chain import write_status
 from kcm_lite.apiserver.registry import Registry
 from kcm_lite.apiserver.store import listing
 

@@ -10,12 +10,10 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.serial import format_time
-from kcm_lite.api._kinds.strategy import STRATEGIES
-from kcm_lite.api._objects.timestamps import add_seconds
-from kcm_lite.api._rules.options import reject_options
+from kcm_lite.api.codec.serial import format_time
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import Forbidden
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import (
     DeleteOptions,
     Object,
@@ -25,13 +23,15 @@ from kcm_lite.api.meta import (
     object_key,
     replace,
 )
+from kcm_lite.api.objects.timestamps import add_seconds
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Strategy
+from kcm_lite.api.validation.builtin.options import reject_options
 from kcm_lite.api.validation.field import not_supported
-from kcm_lite.apiserver._requests.conversion import round_trip
-from kcm_lite.apiserver._requests.paging import list_page
-from kcm_lite.apiserver._requests.strategies import CRD_FINALIZER
 from kcm_lite.apiserver.registry import Registry, conflict, find, key_of, kind_name, record
+from kcm_lite.apiserver.requests.conversion import round_trip
+from kcm_lite.apiserver.requests.paging import list_page
+from kcm_lite.apiserver.requests.strategies import CRD_FINALIZER
 from kcm_lite.apiserver.store import Table, commit
 
 

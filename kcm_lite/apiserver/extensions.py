@@ -8,21 +8,21 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kcm_lite.api._codec.serial import format_time
-from kcm_lite.api._custom.definition import approval, resource_of_definition
-from kcm_lite.api._custom.versions import as_stored
-from kcm_lite.api._kinds.lookup import untyped
-from kcm_lite.api._kinds.strategy import STRATEGIES, strategy_of
-from kcm_lite.api._objects.equality import json_equal
-from kcm_lite.api._objects.frozen import frozen
+from kcm_lite.api.codec.serial import format_time
+from kcm_lite.api.custom.definition import approval, resource_of_definition
+from kcm_lite.api.custom.versions import as_stored
 from kcm_lite.api.golang import aggregate, quote
+from kcm_lite.api.kinds.lookup import untyped
+from kcm_lite.api.kinds.strategy import STRATEGIES, strategy_of
 from kcm_lite.api.meta import Object, OpenObject, replace
+from kcm_lite.api.objects.equality import json_equal
+from kcm_lite.api.objects.frozen import frozen
 from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE, Resource
-from kcm_lite.apiserver._plugins.chain import CREATE, enable, forbidden
-from kcm_lite.apiserver._requests.quiet import quiet
-from kcm_lite.apiserver._requests.strategies import CRD_FINALIZER
+from kcm_lite.apiserver.plugins.chain import CREATE, enable, forbidden
 from kcm_lite.apiserver.registry import Plugin, Registry
+from kcm_lite.apiserver.requests.quiet import quiet
+from kcm_lite.apiserver.requests.strategies import CRD_FINALIZER
 from kcm_lite.apiserver.server import APIServer
 
 AGENT = "kube-apiserver"

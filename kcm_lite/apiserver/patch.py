@@ -9,19 +9,16 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from kcm_lite import _values
-from kcm_lite.api._codec.fieldtable import type_of
-from kcm_lite.api._codec.patchmeta import patch_meta
-from kcm_lite.api._codec.serial import DecodeError, convert, decode, encode, to_wire
-from kcm_lite.api._codec.wire import without_unknown_fields
+from kcm_lite.api.codec.fieldtable import type_of
+from kcm_lite.api.codec.patchmeta import patch_meta
+from kcm_lite.api.codec.serial import DecodeError, convert, decode, encode, to_wire
+from kcm_lite.api.codec.wire import without_unknown_fields
 from kcm_lite.api.errors import BadRequest, Invalid
 from kcm_lite.api.meta import Object, OpenStruct, Struct, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.validation.field import aggregate, invalid
-from kcm_lite.apiserver._apply.check import reject_nulls
-from kcm_lite.apiserver._apply.fieldmanager import FieldManager
-from kcm_lite.apiserver._requests.conversion import as_requested
-from kcm_lite.apiserver._requests.jsonpatch import JSONPatchError, edit_wire_form, json_patch
+from kcm_lite.apiserver.apply.check import reject_nulls
+from kcm_lite.apiserver.apply.fieldmanager import FieldManager
 from kcm_lite.apiserver.registry import (
     Registry,
     check_name,
@@ -32,7 +29,10 @@ from kcm_lite.apiserver.registry import (
     key_of,
     write,
 )
+from kcm_lite.apiserver.requests.conversion import as_requested
+from kcm_lite.apiserver.requests.jsonpatch import JSONPatchError, edit_wire_form, json_patch
 from kcm_lite.apiserver.store import Table
+from kcm_lite.util import values
 
 
 def merge_patch(target: Any, patch: Any) -> Any:
@@ -217,7 +217,7 @@ def patch(reg: Registry, table: Table, request: Request) -> Object:
         Conflict: The patch's ``resourceVersion`` does not match the stored object.
         BadRequest, Invalid: The patch is malformed, or the patched object is invalid.
     """
-    request = replace(request, body=_values.plain(request.body))
+    request = replace(request, body=values.plain(request.body))
     if request.patch_type == "apply":
         return _server_side_apply(reg, table, request)
     old = as_requested(request, find(table, request.namespace, request.name))

@@ -2,7 +2,7 @@
 
 """Create, update and remove objects of any kind, with the semantics of the Kubernetes API.
 
-Kind-specific rules are in the strategies (`kcm_lite.api._kinds.strategy`), and cluster-specific
+Kind-specific rules are in the strategies (`kcm_lite.api.kinds.strategy`), and cluster-specific
 policies are in the admission plugins.
 
 See: chapter *The API server*; upstream ``k8s.io/apiserver/pkg/registry/generic/registry``.
@@ -14,9 +14,6 @@ import random
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
-from kcm_lite.api._kinds.gates import is_enabled
-from kcm_lite.api._kinds.strategy import STRATEGIES
-from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.core import Namespace
 from kcm_lite.api.errors import (
     AlreadyExists,
@@ -28,15 +25,18 @@ from kcm_lite.api.errors import (
     NotFound,
 )
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.gates import is_enabled
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, replace
 from kcm_lite.api.names import generate_name, new_uid
+from kcm_lite.api.objects.equality import json_equal
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import BY_TYPE, Resource
 from kcm_lite.api.validation import field as fields
 from kcm_lite.api.validation.field import aggregate
-from kcm_lite.apiserver._apply.fieldmanager import FieldManager
-from kcm_lite.apiserver._requests.conversion import as_requested, to_storage, unconverted
-from kcm_lite.apiserver._requests.strategies import kind_strategy, strategy_for
+from kcm_lite.apiserver.apply.fieldmanager import FieldManager
+from kcm_lite.apiserver.requests.conversion import as_requested, to_storage, unconverted
+from kcm_lite.apiserver.requests.strategies import kind_strategy, strategy_for
 from kcm_lite.apiserver.store import Store, Table, commit
 from kcm_lite.clock import Clock
 from kcm_lite.trace import ApiWrite, Trace

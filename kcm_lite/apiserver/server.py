@@ -21,21 +21,21 @@ from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Any, TypeVar
 
-from kcm_lite.api._certificates.csr import is_request
-from kcm_lite.api._kinds.lookup import Kinds, plain
-from kcm_lite.api._rules.options import check_options
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.errors import MethodNotSupported, NotFound, StatusError
+from kcm_lite.api.kinds.lookup import Kinds, plain
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, object_key, replace
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import BY_TYPE, ON_LEAVING, Resource
-from kcm_lite.apiserver._apply.check import check_manifest
-from kcm_lite.apiserver._requests.fieldvalidation import current_object, validate_fields
-from kcm_lite.apiserver._requests.paging import check_resource_version, list_page
+from kcm_lite.api.validation.builtin.certificates import is_request
+from kcm_lite.api.validation.builtin.options import check_options
 from kcm_lite.apiserver.admission import ADMISSION
+from kcm_lite.apiserver.apply.check import check_manifest
 from kcm_lite.apiserver.deletion import delete, delete_collection
 from kcm_lite.apiserver.patch import patch
 from kcm_lite.apiserver.registry import Plugin, Registry, create, find, update
+from kcm_lite.apiserver.requests.fieldvalidation import current_object, validate_fields
+from kcm_lite.apiserver.requests.paging import check_resource_version, list_page
 from kcm_lite.apiserver.store import Sink, Store, Table, new_store, send_bookmarks, subscribe
 from kcm_lite.apiserver.subresources import SUBRESOURCES
 from kcm_lite.clock import Clock
@@ -110,7 +110,7 @@ def route(kind: type[Object], verb: str, subresource: str) -> Verb:
     if resource is None or not serves(resource, subresource):
         raise NotFound("the server could not find the requested resource")
     if resource.group_resource == "subjectaccessreviews.authorization.k8s.io" and verb == "create":
-        from kcm_lite.apiserver._auth.reviews import review_access  # few simulations need RBAC
+        from kcm_lite.apiserver.auth.reviews import review_access  # few simulations need RBAC
 
         return review_access
     serve = VERBS.get((verb, subresource))

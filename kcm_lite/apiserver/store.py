@@ -12,10 +12,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api.errors import Expired, Invalid
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, ObjectMeta, replace
+from kcm_lite.api.objects.frozen import frozen
 from kcm_lite.api.request import INITIAL_EVENTS_END, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE, RESOURCES, Resource
 

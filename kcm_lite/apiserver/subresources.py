@@ -10,12 +10,9 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Any
 
-from kcm_lite.api._custom.versions import in_version
-from kcm_lite.api._objects.conditions import set_conditions
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.autoscaling import Scale, ScaleSpec, ScaleStatus
 from kcm_lite.api.core import Binding, Pod, PodSpec, PodStatus
+from kcm_lite.api.custom.versions import in_version
 from kcm_lite.api.errors import BadRequest, InternalError, NotFound
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import (
@@ -27,14 +24,16 @@ from kcm_lite.api.meta import (
     OpenObject,
     replace,
 )
+from kcm_lite.api.objects.conditions import set_conditions
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Scaling, resource_of
 from kcm_lite.api.selectors import label_selector_as_selector, selector_from_set
 from kcm_lite.api.validation.field import aggregate, not_supported, required
 from kcm_lite.api.validation.field import invalid as invalid_value
 from kcm_lite.api.validation.meta import validate_labels
-from kcm_lite.apiserver._apply.fieldmanager import POD_SUBRESOURCES, nested, record_scaling
-from kcm_lite.apiserver._requests.conversion import as_requested
+from kcm_lite.apiserver.apply.fieldmanager import POD_SUBRESOURCES, nested, record_scaling
 from kcm_lite.apiserver.budgets import charge_budget
 from kcm_lite.apiserver.deletion import check_preconditions, delete
 from kcm_lite.apiserver.patch import merge_patch, patch, patched
@@ -51,6 +50,7 @@ from kcm_lite.apiserver.registry import (
     update,
     write,
 )
+from kcm_lite.apiserver.requests.conversion import as_requested
 from kcm_lite.apiserver.store import Table, commit
 
 

@@ -12,9 +12,9 @@ import warnings
 from collections.abc import Sequence
 from io import TextIOWrapper
 
-from kcm_lite.cli._parser import parser as parser
-from kcm_lite.cli._parser import run_command
-from kcm_lite.cli._terminal import EscapingFormatter, discard_output, escape, print_error
+from kcm_lite.cli.arguments import parser as parser
+from kcm_lite.cli.arguments import run_command
+from kcm_lite.cli.terminal import EscapingFormatter, discard_output, escape, print_error
 
 
 def main(argv: Sequence[str] | None = None) -> int:

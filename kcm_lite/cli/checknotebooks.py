@@ -12,12 +12,12 @@ import unicodedata
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from kcm_lite._files import check_overwrite, check_writable, write_file
-from kcm_lite._workbook import pythons
-from kcm_lite.cli._terminal import escape, print_error, print_line
-from kcm_lite.notebook._grading import catalog, submissions
-from kcm_lite.notebook._grading.grade import Grade, count
-from kcm_lite.notebook._grading.process import grade_in_process
+from kcm_lite.cli.terminal import escape, print_error, print_line
+from kcm_lite.notebook.grading import catalog, submissions
+from kcm_lite.notebook.grading.grade import Grade, count
+from kcm_lite.notebook.grading.process import grade_in_process
+from kcm_lite.util.files import check_overwrite, check_writable, write_file
+from kcm_lite.workbook import pythons
 
 PARTS = "blanks", "exercises", "rules", "features"
 COUNTS = [

@@ -14,13 +14,12 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Protocol
 
-from kcm_lite._extras import install_hint
-from kcm_lite.api._codec.yaml import ManifestError
-from kcm_lite.api._kinds.catalog import LATEST
+from kcm_lite.api.codec.yaml import ManifestError
 from kcm_lite.api.errors import StatusError
-from kcm_lite.cli._logs import log_to_stderr
-from kcm_lite.cli._report import report
-from kcm_lite.cli._terminal import escape_lines, print_error, print_line, until_closed
+from kcm_lite.api.kinds.catalog import LATEST
+from kcm_lite.cli.logs import log_to_stderr
+from kcm_lite.cli.report import report
+from kcm_lite.cli.terminal import escape_lines, print_error, print_line, until_closed
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
@@ -29,17 +28,18 @@ from kcm_lite.manager.govalues import BOOL, STRING
 from kcm_lite.manager.options import NAME
 from kcm_lite.manager.settings import Group, Setting
 from kcm_lite.manager.validation import InvalidOptions, Problem
-from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.input.durations import parse_duration
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.manager.cluster import ManagedCluster, ManagerExit
 from kcm_lite.sim.manager.realtime import live
-from kcm_lite.sim.scenario._evidence.outcomes import outcomes_of
-from kcm_lite.sim.scenario._setup.restore import location_of
+from kcm_lite.sim.scenario.evidence.outcomes import outcomes_of
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run, play
+from kcm_lite.sim.snapshots.restore import location_of
 from kcm_lite.trace import Note
+from kcm_lite.util.extras import install_hint
+from kcm_lite.whatif.inputs.reading import Options, read_input
 
 USAGE = """\
 The Kubernetes controller manager runs the control loops that move a cluster's
@@ -317,7 +317,7 @@ def main(words: list[str]) -> int:
 def _remote(completed: CompletedConfig, **more: Any) -> tuple[int, str]:
     """Run the controller manager against a real API server (requires the remote extra)."""
     try:
-        from kcm_lite.remote.manager import run_manager
+        from kcm_lite.remote.manager.run import run_manager
     except ImportError as error:
         text = f"a real API server needs the remote extra ({error.name}): {install_hint('remote')}"
         raise InvalidOptions([Problem(text)]) from None

@@ -6,8 +6,8 @@ import argparse
 import re
 from pathlib import Path
 
-from kcm_lite.cli._terminal import print_error, print_line
-from kcm_lite.sim._loader.examples import FOLDER, PREFIX, names
+from kcm_lite.cli.terminal import print_error, print_line
+from kcm_lite.sim.manifests.examples import FOLDER, PREFIX, names
 
 
 def main(args: argparse.Namespace) -> int:

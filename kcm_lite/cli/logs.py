@@ -8,8 +8,8 @@ from collections import OrderedDict
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from kcm_lite.cli._terminal import escape
-from kcm_lite.client._log import SYNCS, causes, describe, logger
+from kcm_lite.cli.terminal import escape
+from kcm_lite.client.log import SYNCS, causes, describe, logger
 
 REPEAT_SECONDS = 10.0
 

@@ -5,12 +5,14 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-from kcm_lite.api._codec.redaction import redact_patch
-from kcm_lite.cli._terminal import escape
-from kcm_lite.cli._warnings import summarized, summarized_findings
-from kcm_lite.sim._analysis.changes import changes_of
-from kcm_lite.sim._analysis.checks import check
-from kcm_lite.sim._analysis.results import (
+from kcm_lite.api.codec.redaction import redact_patch
+from kcm_lite.cli.repeats import summarized, summarized_findings
+from kcm_lite.cli.terminal import escape
+from kcm_lite.sim.manifests.files import MARKDOWN_START
+from kcm_lite.sim.scenario.run import Run
+from kcm_lite.whatif.findings.changes import changes_of
+from kcm_lite.whatif.findings.checks import check
+from kcm_lite.whatif.results import (
     describe_settings,
     failure_line,
     findings,
@@ -22,8 +24,6 @@ from kcm_lite.sim._analysis.results import (
     truncate,
     verdicts,
 )
-from kcm_lite.sim._manifests.files import MARKDOWN_START
-from kcm_lite.sim.scenario.run import Run
 
 MAX_LINE_LENGTH = 1000
 _PLAIN_WORD = re.compile(

@@ -9,11 +9,19 @@ from dataclasses import dataclass
 from textwrap import wrap
 from typing import TextIO
 
-from kcm_lite.cli._terminal import Styled, escape
-from kcm_lite.cli._warnings import summarized, summarized_findings
-from kcm_lite.sim._analysis.changes import changes_of, upgrade_time
-from kcm_lite.sim._analysis.checks import CheckResult, check, is_upgrade
-from kcm_lite.sim._analysis.results import (
+from kcm_lite.cli.repeats import summarized, summarized_findings
+from kcm_lite.cli.terminal import Styled, escape
+from kcm_lite.sim.actions.release import upgrade_time
+from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report.chart import chart, encodable
+from kcm_lite.sim.report.tables import Table
+from kcm_lite.sim.report.timeline import digest, timeline
+from kcm_lite.sim.report.wording import omitted
+from kcm_lite.sim.scenario.run import Run
+from kcm_lite.whatif.findings.changes import changes_of
+from kcm_lite.whatif.findings.checks import CheckResult, check, is_upgrade
+from kcm_lite.whatif.results import (
     MAX_LINES,
     assertion_lines,
     describe_settings,
@@ -25,13 +33,6 @@ from kcm_lite.sim._analysis.results import (
     truncate,
     verdicts,
 )
-from kcm_lite.sim._analysis.workloads import WorkloadOutcome
-from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.wording import omitted
-from kcm_lite.sim.report.chart import chart, encodable
-from kcm_lite.sim.report.tables import Table
-from kcm_lite.sim.report.timeline import digest, timeline
-from kcm_lite.sim.scenario.run import Run
 
 MAX_COLUMNS = 80
 RED, GREEN, YELLOW, BOLD = 31, 32, 33, 1

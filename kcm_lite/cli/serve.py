@@ -11,28 +11,28 @@ import sys
 from collections.abc import Callable
 from dataclasses import replace
 
-from kcm_lite._extras import install_hint
-from kcm_lite.api._codec.yaml import ManifestError
+from kcm_lite.api.codec.yaml import ManifestError
 from kcm_lite.api.errors import StatusError
-from kcm_lite.cli._parser import COMPONENTS
-from kcm_lite.cli._terminal import escape, print_error, print_line
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.cli.arguments import COMPONENTS
+from kcm_lite.cli.terminal import escape, print_error, print_line
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from kcm_lite.manager.registry import (
     disabled_by_default,
     is_controller_enabled,
     known_names,
     new_controller_descriptors,
 )
-from kcm_lite.serve._kubeconfigfile import check_path
-from kcm_lite.sim._loader.inputs import Options, read_input
-from kcm_lite.sim._loader.whatif import JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED
-from kcm_lite.sim.faults._runtime.plans import STARTUP_PLAN, read_plan
+from kcm_lite.serve.kubeconfig import check_path
+from kcm_lite.sim.engine.releases import api_note
+from kcm_lite.sim.faults.plans import STARTUP_PLAN, read_plan
 from kcm_lite.sim.input.check import BadInput, Problem, nearest
-from kcm_lite.sim.input.releases import api_note
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.nodes.profile import Behaviour, Profile
-from kcm_lite.sim.scenario._setup.restore import location_of
 from kcm_lite.sim.scenario.parse import VERSION, Scenario
+from kcm_lite.sim.snapshots.restore import location_of
+from kcm_lite.util.extras import install_hint
+from kcm_lite.whatif.inputs.questions import JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED
+from kcm_lite.whatif.inputs.reading import Options, read_input
 
 EXTRA = "kcm-lite serve needs the serve extra"
 

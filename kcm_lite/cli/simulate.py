@@ -15,28 +15,29 @@ from itertools import combinations
 from pathlib import Path
 from typing import Any, TextIO
 
-from kcm_lite._extras import install_hint
-from kcm_lite._files import check_overwrite, check_writable, is_stdout, same_target, write_file
-from kcm_lite._progress import ProgressLine
-from kcm_lite.api._codec.yaml import ManifestError
-from kcm_lite.api._custom.patterns import PatternSkippedWarning
-from kcm_lite.api._kinds.notices import collect
+from kcm_lite.api.codec.yaml import ManifestError
+from kcm_lite.api.custom.patterns import PatternSkippedWarning
 from kcm_lite.api.errors import StatusError
-from kcm_lite.cli._markdown import error_summary, summary
-from kcm_lite.cli._report import detect_style, report
-from kcm_lite.cli._terminal import escape_json, escape_page, print_error, until_closed
-from kcm_lite.sim._analysis.checks import REGRESSION, check
-from kcm_lite.sim._analysis.results import MAX_LINES, as_json, truncate, verdicts
-from kcm_lite.sim._loader.inputs import Options, read_input
-from kcm_lite.sim._loader.whatif import WhatIf
-from kcm_lite.sim._manifests.files import is_report
+from kcm_lite.api.kinds.notices import collect
+from kcm_lite.cli.markdown import error_summary, summary
+from kcm_lite.cli.report import detect_style, report
+from kcm_lite.cli.terminal import escape_json, escape_page, print_error, until_closed
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubectl import CommandError
+from kcm_lite.sim.manifests.files import is_report
 from kcm_lite.sim.report.explain import explain, in_short
-from kcm_lite.sim.scenario._setup.restore import location_of
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
+from kcm_lite.sim.snapshots.restore import location_of
+from kcm_lite.util.extras import install_hint
+from kcm_lite.util.files import check_overwrite, check_writable, is_stdout, same_target, write_file
+from kcm_lite.util.progress import ProgressLine
+from kcm_lite.whatif.failon import REGRESSION
+from kcm_lite.whatif.findings.checks import check
+from kcm_lite.whatif.inputs.questions import WhatIf
+from kcm_lite.whatif.inputs.reading import Options, read_input
+from kcm_lite.whatif.results import MAX_LINES, as_json, truncate, verdicts
 
 CANNOT_TELL = 3  # the exit code
 

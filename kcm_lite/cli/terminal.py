@@ -84,7 +84,7 @@ def until_closed(stream: TextIO | None) -> Iterator[None]:
 
 def print_error(*lines: str, code: int = 2) -> int:
     """Print error messages, and return the exit code."""
-    from kcm_lite.api._codec.redaction import redact_patch  # --help must not load the API
+    from kcm_lite.api.codec.redaction import redact_patch  # --help must not load the API
 
     with until_closed(sys.stderr):
         for line in lines:

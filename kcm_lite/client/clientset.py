@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Coroutine, Mapping, Sequence
 from typing import Any, Protocol, TypeVar, cast
 
-from kcm_lite._values import plain_arguments
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import DeleteOptions, Object
@@ -16,6 +15,7 @@ from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.client.ratelimit import TokenBucket
 from kcm_lite.client.transport import Transport, Watch
 from kcm_lite.clock import Clock
+from kcm_lite.util.values import plain_arguments
 
 T = TypeVar("T", bound=Object)
 Patch = Mapping[str, Any] | Sequence[Mapping[str, Any]]

@@ -20,7 +20,7 @@ from urllib.parse import quote
 
 import msgspec
 
-from kcm_lite.api._codec.yaml import ManifestError, load_documents
+from kcm_lite.api.codec.yaml import ManifestError, load_documents
 
 
 class BadKubeconfig(ValueError):

@@ -11,8 +11,8 @@ from collections.abc import Collection, Mapping
 from itertools import accumulate
 from typing import Any, TypeVar
 
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.meta import LabelSelector, Object
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.selectors import (
     DOUBLE_EQUALS,
     EQUALS,
@@ -22,8 +22,8 @@ from kcm_lite.api.selectors import (
     SelectorError,
     label_selector_as_selector,
 )
-from kcm_lite.client._feed import Feed, group_of, ranks_of
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer, IndexFunc
+from kcm_lite.client.feed import Feed, group_of, ranks_of
 
 T = TypeVar("T", bound=Object)
 

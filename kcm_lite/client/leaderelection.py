@@ -24,7 +24,7 @@ import msgspec
 
 from kcm_lite.api.errors import AlreadyExists, Conflict, NotFound, StatusError
 from kcm_lite.api.names import new_uid
-from kcm_lite.client._log import log_failure
+from kcm_lite.client.log import log_failure
 from kcm_lite.client.resourcelock import LeaderElectionRecord, Lock, timeout
 from kcm_lite.clock import Clock
 

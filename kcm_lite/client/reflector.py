@@ -14,7 +14,7 @@ from typing import Generic, NoReturn, Protocol, TypeVar, cast
 from kcm_lite.api.errors import StatusError, TooManyRequests
 from kcm_lite.api.meta import Object, object_key
 from kcm_lite.api.request import INITIAL_EVENTS_END, ObjectList, WatchClosed, WatchEvent
-from kcm_lite.client._log import log_interruption
+from kcm_lite.client.log import log_interruption
 from kcm_lite.client.transport import Watch
 from kcm_lite.clock import Clock
 from kcm_lite.trace import Note, Trace

@@ -1,4 +1,4 @@
-"""The controllers, one per module or package. ``_setup/builtin.py`` lists them.
+"""The controllers, one per module or package. ``setup/builtin.py`` lists them.
 
 Each has a ``build`` function, which declares its `ControlLoop`.
 
@@ -7,6 +7,6 @@ event handlers), ``sync`` (the reconcile logic) and ``status`` (status updates).
 `kcm_lite.reconcile`.
 """
 
-from kcm_lite._exports import lazy_exports
+from kcm_lite.util.exports import lazy_exports
 
 __all__, __getattr__, __dir__ = lazy_exports(__name__)

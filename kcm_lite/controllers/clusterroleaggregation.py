@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._kinds.lookup import untyped
+from kcm_lite.api.codec.serial import convert
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import LabelSelector, Object, OpenObject
 from kcm_lite.api.selectors import label_selector_as_selector
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import TypeVar
 
-from kcm_lite.controllers._setup import gates
-from kcm_lite.controllers._setup.builtin import CONTROLLERS
 from kcm_lite.controllers.deployment import types as deployment_types
 from kcm_lite.controllers.job import types as job_types
 from kcm_lite.controllers.replicaset import types as replicaset_types
+from kcm_lite.controllers.setup import gates
+from kcm_lite.controllers.setup.builtin import CONTROLLERS
 from kcm_lite.reconcile.loop import METRICS_TODAY, MetricsGates
 
 __all__ = ["CONTROLLERS", "RELEASE_1_22", "TODAY", "Gates"]

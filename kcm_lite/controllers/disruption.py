@@ -13,14 +13,14 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import NamedTuple
 
-from kcm_lite.api._kinds.lookup import Kinds
-from kcm_lite.api._objects.budgets import desired_healthy
-from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.apps import Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.errors import Conflict, NotFound, StatusError
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.meta import Condition, OwnerReference, controller_of, object_key, replace
+from kcm_lite.api.objects.budgets import desired_healthy
+from kcm_lite.api.objects.conditions import find_condition
 from kcm_lite.api.policy import (
     SYNC_FAILED,
     PodDisruptionBudget,
@@ -28,20 +28,20 @@ from kcm_lite.api.policy import (
     with_condition,
 )
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector, selector_text
-from kcm_lite.client._labels import CandidateFeed, candidate_selectors, required_labels, select
 from kcm_lite.client.cache import Indexer, key_of, last_state
 from kcm_lite.client.clientset import Client, get_scale
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
+from kcm_lite.client.labelindex import CandidateFeed, candidate_selectors, required_labels, select
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_selector
-from kcm_lite.reconcile._startup.monitors import refresh_for_scale
-from kcm_lite.reconcile._sync.decisions import record_decision
-from kcm_lite.reconcile._sync.owners import resolve_owner
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
+from kcm_lite.reconcile.monitors import refresh_for_scale
+from kcm_lite.reconcile.owners import resolve_owner
 from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET, update_pod_condition
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
+from kcm_lite.reconcile.trackers import Projection, SortedGroups, should_track_selector
 from kcm_lite.trace import Trace
 
 AGENT = "disruption-controller"

@@ -26,17 +26,15 @@ from kcm_lite.api.services import (
     SubsetPort,
     is_headless,
 )
-from kcm_lite.client._labels import CandidateFeed
 from kcm_lite.client.cache import Indexer, last_state
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
+from kcm_lite.client.labelindex import CandidateFeed
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._setup.gates import ENDPOINTS, EndpointsGates
-from kcm_lite.reconcile._incremental import Projection, SortedGroups, should_track_selector
-from kcm_lite.reconcile._sync.decisions import record_decision
-from kcm_lite.reconcile._sync.endpoints import stamped
+from kcm_lite.controllers.setup.gates import ENDPOINTS, EndpointsGates
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.podutil import is_pod_ready
@@ -53,7 +51,9 @@ from kcm_lite.reconcile.servicepods import (
     pods_of,
     selects,
     services_to_update,
+    stamped,
 )
+from kcm_lite.reconcile.trackers import Projection, SortedGroups, should_track_selector
 from kcm_lite.trace import Trace
 
 # ---- grouping addresses by port

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from ipaddress import IPv4Address, IPv6Address
 
-from kcm_lite.api._codec.addresses import parse_ip
+from kcm_lite.api.codec.addresses import parse_ip
 from kcm_lite.api.errors import Forbidden
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.api.services import (
@@ -34,14 +34,14 @@ from kcm_lite.clock import Clock
 from kcm_lite.controllers.endpoints import repacked
 from kcm_lite.controllers.endpointslice.content import Ports, slice_owned_by
 from kcm_lite.controllers.endpointslice.handlers import watch_slices
-from kcm_lite.controllers.endpointslice.packing import Plan, Wanted, identity, reuse
+from kcm_lite.controllers.endpointslice.packing import identity, reuse
+from kcm_lite.controllers.endpointslice.slices import Plan, Wanted
 from kcm_lite.controllers.endpointslice.sync import execute_plan, slices_kept
 from kcm_lite.controllers.endpointslice.types import MANAGED_BY, SERVICE_NAME, Written, service_key
-from kcm_lite.reconcile._sync.endpoints import record_slices
-from kcm_lite.reconcile._sync.retry import backoff_limiter
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
-from kcm_lite.reconcile.servicepods import TRIGGER_TIME
+from kcm_lite.reconcile.retry import backoff_limiter
+from kcm_lite.reconcile.servicepods import TRIGGER_TIME, record_slices
 from kcm_lite.trace import Trace
 
 AGENT = "endpointslicemirroring-controller"

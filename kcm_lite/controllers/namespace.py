@@ -13,20 +13,20 @@ from datetime import datetime
 from functools import partial
 from itertools import repeat
 
-from kcm_lite.api._kinds.lookup import DiscoveryFailure, Kinds, NotServed
 from kcm_lite.api.core import Namespace, NamespaceStatus, Pod
 from kcm_lite.api.errors import MethodNotSupported, NotFound, StatusError
+from kcm_lite.api.kinds.lookup import DiscoveryFailure, Kinds, NotServed
 from kcm_lite.api.meta import Condition, DeleteOptions, Object, replace
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._setup.gates import NAMESPACE, NamespaceGates
-from kcm_lite.reconcile._sync.decisions import record_decision
-from kcm_lite.reconcile._sync.retry import backoff_limiter, retry_on_conflict
+from kcm_lite.controllers.setup.gates import NAMESPACE, NamespaceGates
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podutil import is_pod_terminal
+from kcm_lite.reconcile.retry import backoff_limiter, retry_on_conflict
 from kcm_lite.trace import Trace
 
 AGENT = "namespace-controller"

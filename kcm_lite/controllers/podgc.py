@@ -11,16 +11,16 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from functools import partial
 
-from kcm_lite.api._objects.conditions import is_ready
-from kcm_lite.api._scheduling.taints import OUT_OF_SERVICE_TAINT
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Condition, DeleteOptions, object_key, replace
+from kcm_lite.api.objects.conditions import is_ready
+from kcm_lite.api.scheduling.taints import OUT_OF_SERVICE_TAINT
 from kcm_lite.client.cache import Tombstone, key_of
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET, patch_pod_status, update_pod_condition
 from kcm_lite.reconcile.podutil import TERMINAL

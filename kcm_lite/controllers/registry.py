@@ -13,10 +13,10 @@ from collections.abc import Iterable
 
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.controllers._setup.builtin import ALL_REGISTERED, Build
-from kcm_lite.controllers._setup.builtin import CONTROLLERS as CONTROLLERS
-from kcm_lite.controllers._setup.builtin import REGISTERED as REGISTERED
-from kcm_lite.controllers._setup.builtin import Controller as Controller
+from kcm_lite.controllers.setup.builtin import ALL_REGISTERED, Build
+from kcm_lite.controllers.setup.builtin import CONTROLLERS as CONTROLLERS
+from kcm_lite.controllers.setup.builtin import REGISTERED as REGISTERED
+from kcm_lite.controllers.setup.builtin import Controller as Controller
 
 _NAME = re.compile(r"[a-z][-a-z0-9]*")
 

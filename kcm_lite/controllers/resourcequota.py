@@ -11,17 +11,17 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import partial
 
-from kcm_lite.api._kinds.lookup import Kinds
-from kcm_lite.api._objects.quota import (
+from kcm_lite.api.core import Event, PersistentVolumeClaim, Pod, ResourceQuota
+from kcm_lite.api.kinds.lookup import Kinds
+from kcm_lite.api.meta import Object, object_key, replace
+from kcm_lite.api.objects.quota import (
     DEVICE_CLAIMS,
     calculate_status,
     is_charged,
     limited_resource,
     resource_matcher,
 )
-from kcm_lite.api._objects.semantic import semantic_equal
-from kcm_lite.api.core import Event, PersistentVolumeClaim, Pod, ResourceQuota
-from kcm_lite.api.meta import Object, object_key, replace
+from kcm_lite.api.objects.semantic import semantic_equal
 from kcm_lite.api.scheme import RESOURCES, Resource, resource_of
 from kcm_lite.api.services import Service
 from kcm_lite.client.cache import NAMESPACE_INDEX, Tombstone, last_state
@@ -29,15 +29,15 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._startup.monitors import (
+from kcm_lite.reconcile.decisions import record_decision
+from kcm_lite.reconcile.loop import ControllerContext, Run
+from kcm_lite.reconcile.monitors import (
     MonitoringLoop,
     monitored_type,
     stop_unserved,
     unreliable,
     wait_for_new,
 )
-from kcm_lite.reconcile._sync.decisions import record_decision
-from kcm_lite.reconcile.loop import ControllerContext, Run
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.trace import Trace
 

@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
-from kcm_lite.api._codec.serial import decode, encode
+from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import DeleteOptions, Object, Preconditions, replace
 from kcm_lite.api.services import ServiceAccount

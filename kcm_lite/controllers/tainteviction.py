@@ -11,17 +11,17 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
-from kcm_lite.api._scheduling.taints import tolerates
 from kcm_lite.api.core import Node, Pod, Taint, Toleration
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Condition, ObjectMeta, object_key, split_key
+from kcm_lite.api.scheduling.taints import tolerates
 from kcm_lite.client.cache import Tombstone, key_of
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run, new_client
 from kcm_lite.reconcile.podstatus import (
     DISRUPTION_TARGET,

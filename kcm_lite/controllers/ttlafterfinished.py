@@ -11,16 +11,16 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 
-from kcm_lite.api._objects.timestamps import add_seconds
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions, Preconditions, object_key
+from kcm_lite.api.objects.timestamps import add_seconds
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Histogram, exponential_buckets
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.trace import Trace
 

@@ -10,9 +10,8 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from kcm_lite._files import os_error as os_error
-from kcm_lite.api._kinds.catalog import NEWEST_RELEASE
 from kcm_lite.api.golang import format_duration, quote
+from kcm_lite.api.kinds.catalog import NEWEST_RELEASE
 from kcm_lite.manager.featuregates import (
     TODAY,
     FeatureGates,
@@ -37,6 +36,7 @@ from kcm_lite.manager.validation import (
     positive,
     refuse,
 )
+from kcm_lite.util.files import os_error as os_error
 
 
 def validate(options: KubeControllerManagerOptions, names: Names) -> None:

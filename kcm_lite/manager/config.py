@@ -17,7 +17,6 @@ from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.leaderelection import check_durations
 from kcm_lite.client.transport import Transport
 from kcm_lite.clock import Clock
-from kcm_lite.manager._security.pki import serving_certificate
 from kcm_lite.manager.checks import feature_gates, validate
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.files import (
@@ -37,6 +36,7 @@ from kcm_lite.manager.groups import (
     SecureServingOptions,
 )
 from kcm_lite.manager.options import NAME
+from kcm_lite.manager.pki import serving_certificate
 from kcm_lite.manager.registry import known_names
 from kcm_lite.manager.validation import Names
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.client.resourcemetrics import MetricsClient
 from kcm_lite.client.transport import Transport
 from kcm_lite.reconcile.loop import ControllerContext

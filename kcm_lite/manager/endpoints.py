@@ -1,7 +1,7 @@
 """The controller manager's HTTPS endpoints: ``/healthz``, ``/metrics`` and ``/configz``.
 
 The manager's own bearer token grants access to every path. On a real API server, other clients are
-authenticated and authorized as upstream does it; see ``remote/_manager/delegation.py``.
+authenticated and authorized as upstream does it; see ``remote/manager/delegation.py``.
 See: k8s.io/apiserver ``pkg/server/healthz``, ``pkg/endpoints/filters``; k8s.io/component-base
 ``configz``.
 """
@@ -22,12 +22,12 @@ from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 from kcm_lite.api.errors import StatusError
-from kcm_lite.manager._security.pki import server_tls_context
-from kcm_lite.manager._security.users import ANONYMOUS, Authority, User, user_of
 from kcm_lite.manager.config import SecureServingInfo
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.groups import KubeControllerManagerConfiguration
+from kcm_lite.manager.pki import server_tls_context
 from kcm_lite.manager.settings import to_versioned
+from kcm_lite.manager.users import ANONYMOUS, Authority, User, user_of
 from kcm_lite.reconcile.loop import DebugHandler
 
 CONFIGZ = "kubecontrollermanager.config.k8s.io"

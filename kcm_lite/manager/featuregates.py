@@ -18,8 +18,8 @@ from functools import cache
 from importlib.resources import files
 from typing import NamedTuple
 
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, NEWEST_RELEASE
 from kcm_lite.api.golang import aggregate, parse_bool, quote
+from kcm_lite.api.kinds.catalog import CURRENT_RELEASE, NEWEST_RELEASE
 
 # %% book/kubernetes/04_controller_selection.ipynb#782f697f
 Release = tuple[int, int]

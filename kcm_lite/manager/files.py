@@ -15,9 +15,9 @@ from typing import Annotated, Any, Literal, NoReturn
 
 import msgspec
 
-from kcm_lite.api._codec.yaml import ManifestError, load_documents
+from kcm_lite.api.codec.yaml import ManifestError, load_documents
 from kcm_lite.api.golang import quote
-from kcm_lite.client._kubeconfig import BadKubeconfig, Kubeconfig
+from kcm_lite.client.kubeconfig import BadKubeconfig, Kubeconfig
 from kcm_lite.manager.checks import os_error
 from kcm_lite.manager.groups import DelegatingAuthenticationOptions, DelegatingAuthorizationOptions
 from kcm_lite.manager.validation import InvalidOptions, Problem

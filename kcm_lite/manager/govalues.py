@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Generic, NamedTuple, TypeVar
 
-from kcm_lite.api._codec import addresses
+from kcm_lite.api.codec import addresses
 from kcm_lite.api.golang import format_duration, parse_bool, parse_duration, quote
 from kcm_lite.api.quantity import Quantity, parse_quantity
 

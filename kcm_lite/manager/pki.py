@@ -16,13 +16,13 @@ from hashlib import sha256
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from kcm_lite._extras import install_hint
-from kcm_lite._files import os_error
-from kcm_lite.api._certificates.pem import base64url, der_blocks, jws_segment
+from kcm_lite.api.codec.pem import base64url, der_blocks, jws_segment
 from kcm_lite.api.golang import quote
 from kcm_lite.manager.files import read, refuse
 from kcm_lite.manager.groups import SecureServingOptions
 from kcm_lite.reconcile.loop import Sign
+from kcm_lite.util.extras import install_hint
+from kcm_lite.util.files import os_error
 
 if TYPE_CHECKING:
     import ssl

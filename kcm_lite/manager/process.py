@@ -25,10 +25,10 @@ from kcm_lite.clock import Clock
 from kcm_lite.manager.validation import InvalidOptions, Problem
 
 if TYPE_CHECKING:  # imported on first use, because they would slow down the startup of serve
-    from kcm_lite.manager._security.users import Authority
     from kcm_lite.manager.config import Config, SecureServingInfo
     from kcm_lite.manager.endpoints import Endpoints, Server
     from kcm_lite.manager.leading import Manager
+    from kcm_lite.manager.users import Authority
     from kcm_lite.reconcile.loop import DebugHandler
 
 MAX_OPEN_FILES = 1 << 16

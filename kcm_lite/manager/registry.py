@@ -11,9 +11,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.controllers.registry import short_name
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from kcm_lite.manager.descriptors import TABLE
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.validation import Names

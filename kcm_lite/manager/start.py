@@ -21,20 +21,20 @@ from kcm_lite.client.resourcelock import timeout
 from kcm_lite.client.transport import Transport
 from kcm_lite.clock import Clock
 from kcm_lite.controllers.context import RELEASE_1_22, TODAY, Gates
-from kcm_lite.manager._context import create_controller_context
-from kcm_lite.manager._security.pki import load_root_ca, load_token_signer
 from kcm_lite.manager.config import CompletedConfig, Config
+from kcm_lite.manager.context import create_controller_context
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.files import refuse
 from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.options import NAME
+from kcm_lite.manager.pki import load_root_ca, load_token_signer
 from kcm_lite.manager.registry import (
     ControllerDescriptor,
     disabled_by_default,
     is_controller_enabled,
     new_controller_descriptors,
 )
-from kcm_lite.reconcile._startup.flags import InvalidFlag
+from kcm_lite.reconcile.flags import InvalidFlag
 from kcm_lite.reconcile.loop import ControllerContext, Idle, Run
 from kcm_lite.trace import Note, Trace
 

@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from kcm_lite.client._log import WRITES, logger
-from kcm_lite.controllers._setup.builtin import ALL_REGISTERED
+from kcm_lite.client.log import WRITES, logger
+from kcm_lite.controllers.setup.builtin import ALL_REGISTERED
 from kcm_lite.manager.registry import new_controller_descriptors
 from kcm_lite.manager.start import NOT_BUILT, ManagerContext, build_controllers
 

@@ -1,6 +1,6 @@
 """Run a reader's function through an exercise's checker.
 
-Each of the `CHAPTERS` has a module here, whose ``EXERCISES`` maps names to checkers.
+Each of the `CHAPTERS` has a module in ``exercises/``, whose ``EXERCISES`` maps names to checkers.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ import functools
 import gc
 import importlib
 import inspect
+import re
 import textwrap
 import traceback
 import warnings
@@ -19,12 +20,12 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
-from kcm_lite._edits import EDITED_MODULES
 from kcm_lite.api.errors import StatusError
-from kcm_lite.notebook._guard.watchdog import TURN, Endless, watchdog
-from kcm_lite.notebook._live import SESSION
-from kcm_lite.notebook._plots import Plot
-from kcm_lite.viz._plotting.jupyter import current_shell
+from kcm_lite.notebook.guard.watchdog import TURN, Endless, watchdog
+from kcm_lite.notebook.live import SESSION
+from kcm_lite.notebook.plots import Plot
+from kcm_lite.util.edits import EDITED_MODULES
+from kcm_lite.viz.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH
 
 CHAPTERS = ("deployment", "expectations", "job", "mini", "options", "replicaset", "startup")
@@ -108,11 +109,17 @@ def _find_checker(name: str) -> Checker:
     checkers: dict[str, Checker] = {
         f"{chapter}.{exercise}": checker
         for chapter in ([prefix] if prefix in CHAPTERS else CHAPTERS)
-        for exercise, checker in importlib.import_module(f"{__name__}.{chapter}").EXERCISES.items()
+        for exercise, checker in _checkers_of(chapter).items()
     }
     if name not in checkers:
         raise ValueError(f"unknown exercise {name!r}; available: {', '.join(checkers)}")
     return checkers[name]
+
+
+def _checkers_of(chapter: str) -> dict[str, Checker]:
+    """Import a chapter's checkers, which need far more of the package than this module does."""
+    module = chapter if chapter == "mini" else f"full.{chapter}"
+    return dict(importlib.import_module(f"kcm_lite.notebook.exercises.{module}").EXERCISES)
 
 
 def _run(checker: Checker, function: Answer, is_watched: bool) -> Feedback:
@@ -193,7 +200,7 @@ def explain_error(error: Exception, *, raised_by_answer: bool = True) -> Feedbac
     frames: list[traceback.FrameSummary] = []
     for caller, frame in pairwise(report.stack):
         if not _is_library(frame.filename):
-            if "_exercises" in Path(caller.filename).parts:  # leave out the worker that called it
+            if _is_checker(caller.filename):  # leave out the worker that called it
                 frames.clear()
             frames.append(frame)
     report.stack[:] = frames
@@ -205,6 +212,10 @@ def explain_error(error: Exception, *, raised_by_answer: bool = True) -> Feedbac
             "the same signature as the starter, including `async`."
         )
     return Feedback(False, message, traceback="".join(report.format(chain=False)))
+
+
+def _is_checker(filename: str) -> bool:
+    return bool(re.search(r"kcm_lite/notebook/(answers|exercises/)", Path(filename).as_posix()))
 
 
 def _is_library(filename: str) -> bool:

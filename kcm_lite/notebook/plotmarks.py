@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from html import escape
 
-from kcm_lite.viz._plotting.parts import Json, annotation
 from kcm_lite.viz.figures import COLOURS, SETS, Figure
+from kcm_lite.viz.parts import Json, annotation
 
 Marks = Sequence[tuple[float, str]]
 ROW = 18

@@ -8,11 +8,11 @@ from html import escape
 from itertools import cycle
 from typing import Any
 
-from kcm_lite._values import plain, plain_arguments
-from kcm_lite.notebook._marks import Marks, annotate, label_spans
-from kcm_lite.viz._plotting.jupyter import current_shell
-from kcm_lite.viz._plotting.parts import Json, bars
+from kcm_lite.notebook.plotmarks import Marks, annotate, label_spans
+from kcm_lite.util.values import plain, plain_arguments
 from kcm_lite.viz.figures import COLOURS, SETS, Figure
+from kcm_lite.viz.jupyter import current_shell
+from kcm_lite.viz.parts import Json, bars
 from kcm_lite.viz.show import captioned
 
 Series = Mapping[str, Iterable[Sequence[float]]]

@@ -7,10 +7,10 @@ from collections.abc import Awaitable, Callable
 from contextlib import closing
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.sim import Sandbox
-from kcm_lite.sim._manifests.workloads import workload
 from kcm_lite.sim.faults.types import CrashManager
+from kcm_lite.sim.manifests.workloads import workload
 
 LAG = 0.2
 """The watch lag in seconds, which is long enough to expose a sync that trusts a stale cache."""

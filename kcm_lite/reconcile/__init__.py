@@ -4,6 +4,6 @@ Start reading at the ``worker`` and ``expectations`` modules. Your own controlle
 these modules.
 """
 
-from kcm_lite._exports import lazy_exports
+from kcm_lite.util.exports import lazy_exports
 
 __all__, __getattr__, __dir__ = lazy_exports(__name__)

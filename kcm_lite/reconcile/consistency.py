@@ -21,7 +21,7 @@ from typing import Any
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import OwnerReference
 from kcm_lite.client.metrics import Family
-from kcm_lite.reconcile._sync.retry import is_newer
+from kcm_lite.reconcile.retry import is_newer
 
 
 # %% book/kubernetes/17_expectations_in_depth.ipynb#98756e21

@@ -24,7 +24,7 @@ from dataclasses import dataclass, field
 from functools import cached_property, partial
 from typing import Any, Literal, NamedTuple, Protocol, TypeVar, get_args
 
-from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.meta import Object, object_key
 from kcm_lite.client.cache import last_state
 from kcm_lite.client.clientset import Client
@@ -35,9 +35,9 @@ from kcm_lite.client.ratelimit import RateLimiter
 from kcm_lite.client.resourcemetrics import NO_METRICS, MetricsClient
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._sync.decisions import record_decision
-from kcm_lite.reconcile._sync.owners import enqueue_owners
-from kcm_lite.reconcile._sync.retry import sync_or_drop
+from kcm_lite.reconcile.decisions import record_decision
+from kcm_lite.reconcile.owners import enqueue_owners
+from kcm_lite.reconcile.retry import sync_or_drop
 from kcm_lite.reconcile.worker import Sync, start_workers
 from kcm_lite.trace import Trace
 

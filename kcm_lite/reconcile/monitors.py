@@ -11,12 +11,12 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._kinds.lookup import Kinds, PartialObject
 from kcm_lite.api.core import Event
+from kcm_lite.api.kinds.lookup import Kinds, PartialObject
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import BY_TYPE, Resource, resource_of
-from kcm_lite.client._log import logger
 from kcm_lite.client.informer import SharedInformer, SharedInformerFactory
+from kcm_lite.client.log import logger
 from kcm_lite.client.resourcelock import timeout
 from kcm_lite.reconcile.loop import ControlLoop
 

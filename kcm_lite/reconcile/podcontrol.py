@@ -9,10 +9,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, controller_of
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
-from kcm_lite.api._codec.serial import to_wire
-from kcm_lite.api._objects.conditions import set_conditions
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.core import Pod, PodStatus
 from kcm_lite.api.meta import Condition, replace
+from kcm_lite.api.objects.conditions import set_conditions
 from kcm_lite.client.clientset import Client
 
 DISRUPTION_TARGET = "DisruptionTarget"

@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import NamedTuple
 
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import OwnerReference, controller_of, object_key
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.client.cache import key_of
 from kcm_lite.client.informer import SharedInformer
 from kcm_lite.reconcile.podutil import TERMINAL, pod_controller_index_key, pod_ready_condition

@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import datetime
 
-from kcm_lite.api._objects.conditions import find_condition, is_ready
-from kcm_lite.api._objects.timestamps import add_seconds
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Condition, Object, OwnerReference, controller_of
+from kcm_lite.api.objects.conditions import find_condition, is_ready
+from kcm_lite.api.objects.timestamps import add_seconds
 from kcm_lite.api.selectors import Selector
 from kcm_lite.client.cache import Indexer
 from kcm_lite.clock import Clock

@@ -15,7 +15,7 @@ from kcm_lite.client.ratelimit import (
 )
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._sync.decisions import Traced, record_decision
+from kcm_lite.reconcile.decisions import Traced, record_decision
 from kcm_lite.reconcile.worker import Sync, is_panic
 
 T = TypeVar("T")

@@ -3,6 +3,10 @@
 StatefulSets and DaemonSets use them. StatefulSet revisions get the same names as on a real cluster,
 because the hash is computed from the same JSON.
 
+Before v1.34, a stored template's metadata is ``{"creationTimestamp": null, "labels": ...}``, and
+later it is ``{"labels": ...}``. Upstream compares bytes, so we write the form of the emulated
+version. We accept both, so that a revision in the other form replaces no pod.
+
 See: upstream ``pkg/controller/history``.
 """
 
@@ -12,14 +16,14 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from kcm_lite.api._codec.serial import convert, to_wire
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.apps import ControllerRevision, DaemonSet, StatefulSet
+from kcm_lite.api.codec.serial import convert, to_wire
 from kcm_lite.api.core import PodTemplateSpec
 from kcm_lite.api.errors import AlreadyExists
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import ObjectMeta, OwnerReference, controller_of, replace
 from kcm_lite.api.names import safe_encode_string
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.client.cache import Indexer
 from kcm_lite.client.clientset import Client
 from kcm_lite.reconcile.podcontrol import new_controller_ref
@@ -130,3 +134,25 @@ async def renumber(client: Client, revision: ControllerRevision, number: int) ->
     if revision.revision == number:
         return revision
     return await client.update(replace(revision, revision=number))
+
+
+def revision_data(template: PodTemplateSpec, omit_timestamp: bool) -> Mapping[str, Any]:
+    """Return the data for a new revision, in the form of v1.34 or else in the earlier one."""
+    return template_data(template) if omit_timestamp else _data_before_1_34(template)
+
+
+def holds_template(revision: ControllerRevision, template: PodTemplateSpec) -> bool:
+    """Whether a revision stores a pod template, in either form."""
+    return revision.data in (template_data(template), _data_before_1_34(template))
+
+
+@by_identity
+def _data_before_1_34(template: PodTemplateSpec) -> Mapping[str, Any]:
+    """Return `template_data` with a null ``creationTimestamp`` in all metadata."""
+    data: dict[str, Any] = json.loads(json.dumps(template_data(template)))
+    wire = data["spec"]["template"]
+    ephemeral = [volume.get("ephemeral", {}) for volume in wire["spec"].get("volumes", ())]
+    claims = [each["volumeClaimTemplate"] for each in ephemeral if "volumeClaimTemplate" in each]
+    for each in (wire, *claims):
+        each.setdefault("metadata", {}).setdefault("creationTimestamp", None)
+    return data

@@ -5,21 +5,23 @@ See: upstream ``k8s.io/endpointslice/util``.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from functools import lru_cache
 from ipaddress import ip_address
 from typing import Generic, TypeVar
 
-from kcm_lite.api._objects.memo import MOST_KNOWN
 from kcm_lite.api.core import Pod
-from kcm_lite.api.meta import object_key
-from kcm_lite.api.services import Service, ServicePort
-from kcm_lite.client._feed import Feed
-from kcm_lite.client._labels import CandidateFeed, candidate_selectors, candidates
+from kcm_lite.api.meta import ObjectMeta, object_key, replace
+from kcm_lite.api.objects.frozen import frozen
+from kcm_lite.api.objects.memo import MOST_KNOWN
+from kcm_lite.api.services import EndpointSlice, Service, ServicePort
 from kcm_lite.client.cache import Indexer
-from kcm_lite.reconcile._incremental import should_track_selector
+from kcm_lite.client.feed import Feed
+from kcm_lite.client.labelindex import CandidateFeed, candidate_selectors, candidates
+from kcm_lite.reconcile.decisions import Traced, record_decision
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal, pod_ready_condition
+from kcm_lite.reconcile.trackers import should_track_selector
 
 V = TypeVar("V")
 
@@ -236,3 +238,32 @@ def annotated(annotations: dict[str, str], changed: datetime | None) -> dict[str
 
 MAX_RETRIES = 15
 """The number of consecutive retries before a Service is dropped until its next event."""
+
+
+def stamped(meta: ObjectMeta, labels: Mapping[str, str], annotations: dict[str, str]) -> ObjectMeta:
+    """Return ``meta`` with these labels and annotations, in maps that consecutive writes share.
+
+    The API server does not have to validate or copy a frozen map that it has seen before.
+    """
+    shared = _shared_maps(tuple(labels.items()), tuple(annotations.items()))
+    if shared.labels is meta.labels and shared.annotations is meta.annotations:
+        return meta
+    return replace(meta, labels=shared.labels, annotations=shared.annotations)
+
+
+@lru_cache(maxsize=1024)
+def _shared_maps(
+    labels: tuple[tuple[str, str], ...], annotations: tuple[tuple[str, str], ...]
+) -> ObjectMeta:
+    return frozen(ObjectMeta(labels=dict(labels), annotations=dict(annotations)))
+
+
+def record_slices(source: Traced, agent: str, key: str, *slices: Iterable[EndpointSlice]) -> None:
+    """Record in the trace which slices a controller created, updated and deleted, in this order."""
+    if source.trace is None or not source.trace.detail:
+        return  # counting the endpoints is expensive
+    for what, group in zip(("new", "changed", "deleted"), slices, strict=True):
+        for written in group:
+            ready = sum(bool(e.conditions.ready) for e in written.endpoints)
+            text = f"{what}: {len(written.endpoints)} endpoints, {ready} ready"
+            record_decision(source, agent, key, "slice", text)

@@ -13,7 +13,7 @@ from typing import TypeVar
 
 import msgspec
 
-from kcm_lite.client._log import log_sync
+from kcm_lite.client.log import log_sync
 from kcm_lite.client.workqueue import RateLimitingQueue, ShutDown
 from kcm_lite.clock import Clock
 from kcm_lite.trace import Note, SyncEnd, SyncStart, Trace

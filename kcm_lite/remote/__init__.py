@@ -3,6 +3,6 @@
 No server is contacted unless you provide a kubeconfig or an address.
 """
 
-from kcm_lite._exports import lazy_exports
+from kcm_lite.util.exports import lazy_exports
 
 __all__, __getattr__, __dir__ = lazy_exports(__name__)

@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from kcm_lite.api.errors import AlreadyExists, NotFound
-from kcm_lite.client._kubeconfig import Access
+from kcm_lite.client.kubeconfig import Access
 from kcm_lite.remote.credentials import Credentials, Identity
 from kcm_lite.remote.requests import Call
 

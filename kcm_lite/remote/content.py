@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.api._codec.serial import decode
-from kcm_lite.api._kinds.lookup import PartialObject
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.errors import InternalError
+from kcm_lite.api.kinds.lookup import PartialObject
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import INITIAL_EVENTS_END
 

@@ -21,10 +21,10 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api._certificates.pem import der_blocks
-from kcm_lite.api._codec.yaml import ManifestError, load_documents
-from kcm_lite.client._kubeconfig import Access, ExecPlugin
-from kcm_lite.client._log import logger
+from kcm_lite.api.codec.pem import der_blocks
+from kcm_lite.api.codec.yaml import ManifestError, load_documents
+from kcm_lite.client.kubeconfig import Access, ExecPlugin
+from kcm_lite.client.log import logger
 
 TOKEN_FILE_SECONDS = 60.0
 """Seconds for which a token file's contents are cached."""

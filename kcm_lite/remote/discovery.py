@@ -14,13 +14,13 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._kinds.catalog import APIResource
-from kcm_lite.api._kinds.lookup import DiscoveryFailure, Kinds, PartialObject, plain
 from kcm_lite.api.errors import StatusError
+from kcm_lite.api.kinds.catalog import APIResource
+from kcm_lite.api.kinds.lookup import DiscoveryFailure, Kinds, PartialObject, plain
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.scheme import BY_KIND, BY_TYPE, Resource, define
-from kcm_lite.client._log import logger
-from kcm_lite.remote._http.content import JSON
+from kcm_lite.client.log import logger
+from kcm_lite.remote.content import JSON
 from kcm_lite.remote.requests import Call
 
 AGENT = "controller-discovery"

@@ -19,8 +19,8 @@ from kcm_lite.api.golang import parse_duration
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.selectors import Selector
 from kcm_lite.client.resourcemetrics import MetricsError, PodMetric
-from kcm_lite.reconcile._startup.monitors import PERIOD
-from kcm_lite.remote._apis.discovery import Ask, DiscoveredKinds, Named, Wire
+from kcm_lite.reconcile.monitors import PERIOD
+from kcm_lite.remote.discovery import Ask, DiscoveredKinds, Named, Wire
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.statuses import ServiceUnavailable
 

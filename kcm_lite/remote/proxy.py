@@ -9,7 +9,7 @@ import os
 
 from yarl import URL
 
-from kcm_lite.api._codec.addresses import parse_cidr, parse_ip
+from kcm_lite.api.codec.addresses import parse_cidr, parse_ip
 
 
 def proxy_for(url: URL, configured: str = "") -> str | None:

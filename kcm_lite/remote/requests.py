@@ -7,15 +7,15 @@ from urllib.parse import quote
 
 import msgspec
 
-from kcm_lite.api._codec.serial import encode, to_wire
 from kcm_lite.api.apps import ControllerRevision
+from kcm_lite.api.codec.serial import encode, to_wire
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.selectors import NOTHING
 from kcm_lite.client.metrics import METHODS
-from kcm_lite.remote._http.content import JSON, accept_header
+from kcm_lite.remote.content import JSON, accept_header
 
 PATCHES = {
     "merge": "application/merge-patch+json",

@@ -25,20 +25,20 @@ import msgspec
 from yarl import URL
 
 import kcm_lite
-from kcm_lite.api._kinds.lookup import NotServed, PartialObject
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.errors import Expired, InternalError, NotFound, Unauthorized
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.lookup import NotServed, PartialObject
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.client._kubeconfig import Access
-from kcm_lite.remote._apis.discovery import DiscoveredKinds
-from kcm_lite.remote._apis.metrics import HttpMetrics
-from kcm_lite.remote._http.content import accept_header, decode_object, unexpected_response
-from kcm_lite.remote._http.proxy import proxy_for
+from kcm_lite.client.kubeconfig import Access
 from kcm_lite.remote.accounts import ServiceAccounts
+from kcm_lite.remote.content import accept_header, decode_object, unexpected_response
 from kcm_lite.remote.credentials import Credentials, Identity, ssl_context
+from kcm_lite.remote.discovery import DiscoveredKinds
+from kcm_lite.remote.metrics import HttpMetrics
+from kcm_lite.remote.proxy import proxy_for
 from kcm_lite.remote.requests import Call, call_of, path_of, selection
 from kcm_lite.remote.statuses import error_of
 from kcm_lite.remote.watch import HttpWatch

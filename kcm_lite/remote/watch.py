@@ -13,9 +13,9 @@ import msgspec
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request, WatchClosed, WatchEvent
-from kcm_lite.client._log import WRITES, log_failure
 from kcm_lite.client.clientset import MAX_RETRIES, pause_before_retry
-from kcm_lite.remote._http.content import decode_object, unexpected_response
+from kcm_lite.client.log import WRITES, log_failure
+from kcm_lite.remote.content import decode_object, unexpected_response
 from kcm_lite.remote.statuses import error_of
 
 

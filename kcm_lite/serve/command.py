@@ -15,33 +15,32 @@ from secrets import token_urlsafe
 from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import Service, ServicePort, ServiceSpec
-from kcm_lite.apiserver._auth.bootstrap import create_default_roles
-from kcm_lite.apiserver._auth.tokens import sign
-from kcm_lite.apiserver._plugins.chain import enable
-from kcm_lite.apiserver._plugins.podreferences import RUNTIME_CLASS, SERVICE_ACCOUNT
-from kcm_lite.apiserver._plugins.podsecurity import POD_SECURITY
-from kcm_lite.apiserver._plugins.servicenetwork import create_service_network
-from kcm_lite.manager._runtime.gc import collect
-from kcm_lite.manager._runtime.process import ProcessRunner, interruptible, raise_connection_limits
+from kcm_lite.apiserver.auth.bootstrap import create_default_roles
+from kcm_lite.apiserver.auth.tokens import sign
+from kcm_lite.apiserver.plugins.chain import enable
+from kcm_lite.apiserver.plugins.podreferences import RUNTIME_CLASS, SERVICE_ACCOUNT
+from kcm_lite.apiserver.plugins.podsecurity import POD_SECURITY
+from kcm_lite.apiserver.plugins.servicenetwork import create_service_network
+from kcm_lite.manager.heap import collect
+from kcm_lite.manager.process import ProcessRunner, interruptible, raise_connection_limits
 from kcm_lite.reconcile.loop import Sign
-from kcm_lite.serve._cluster.assumed import log_assumed_successes
-from kcm_lite.serve._cluster.generatedsecrets import excuse_generated_secrets
-from kcm_lite.serve._cluster.live import GuardedLive
-from kcm_lite.serve._cluster.nodeleases import restore_node_leases
-from kcm_lite.serve._cluster.notices import SkippedChecks
-from kcm_lite.serve._cluster.retention import Compactor, expire_events
-from kcm_lite.serve._http.handler import HOST as HOST
-from kcm_lite.serve._http.handler import ApiHandler, certificate, listening
-from kcm_lite.serve._kubeconfigfile import check_path, temporary_path
-from kcm_lite.serve.kubeconfig import kubeconfig, write_private
-from kcm_lite.sim._fieldowners import FIELD_OWNERS
-from kcm_lite.sim._network.loadbalancers import assign_load_balancers
-from kcm_lite.sim._network.nodeaddresses import NodeAddresses
+from kcm_lite.serve.cluster.assumed import log_assumed_successes
+from kcm_lite.serve.cluster.generatedsecrets import excuse_generated_secrets
+from kcm_lite.serve.cluster.live import GuardedLive
+from kcm_lite.serve.cluster.loadbalancers import assign_load_balancers
+from kcm_lite.serve.cluster.nodeaddresses import NodeAddresses
+from kcm_lite.serve.cluster.nodeleases import restore_node_leases
+from kcm_lite.serve.cluster.notices import SkippedChecks
+from kcm_lite.serve.cluster.retention import Compactor, expire_events
+from kcm_lite.serve.cluster.served import ServedCluster
+from kcm_lite.serve.http.handler import HOST as HOST
+from kcm_lite.serve.http.handler import ApiHandler, certificate, listening
+from kcm_lite.serve.kubeconfig import check_path, kubeconfig, temporary_path, write_private
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.scenario._actions.steps import attempt
-from kcm_lite.sim.scenario._setup.served import ServedCluster
+from kcm_lite.sim.engine.fieldowners import FIELD_OWNERS
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import populate
+from kcm_lite.sim.scenario.steps import attempt
 
 _MAX_TRACE_RECORDS = 100_000
 """The number of trace records to keep. Without a limit, the trace would grow indefinitely."""

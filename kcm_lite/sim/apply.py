@@ -16,21 +16,21 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, TypeVar
 
-from kcm_lite.api._codec.fieldtable import type_of
-from kcm_lite.api._codec.patchmeta import patch_meta
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._kinds.catalog import BUILT_IN_GROUPS
-from kcm_lite.api._objects.equality import json_equal
+from kcm_lite.api.codec.fieldtable import type_of
+from kcm_lite.api.codec.patchmeta import patch_meta
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.golang import to_json
+from kcm_lite.api.kinds.catalog import BUILT_IN_GROUPS
 from kcm_lite.api.meta import Object, OpenObject, replace
+from kcm_lite.api.objects.equality import json_equal
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.validation.meta import TOTAL_ANNOTATION_SIZE
 from kcm_lite.apiserver.patch import identity, merge_key
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
-from kcm_lite.sim._manifests.reading import SIMULATED_KINDS, Loaded, key_of
 from kcm_lite.sim.kubectl import CommandError
+from kcm_lite.sim.manifests.reading import SIMULATED_KINDS, Loaded, key_of
 from kcm_lite.trace import ApiWrite, Note, Record
 
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object

@@ -4,6 +4,6 @@ The ``plugin`` module defines the fixtures, which pytest discovers automatically
 module works with any test runner.
 """
 
-from kcm_lite._exports import lazy_exports
+from kcm_lite.util.exports import lazy_exports
 
 __all__, __getattr__, __dir__ = lazy_exports(__name__)

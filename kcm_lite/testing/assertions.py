@@ -21,31 +21,31 @@ from collections.abc import Callable, Mapping
 from inspect import iscoroutine
 from typing import Any, TypeVar
 
-from kcm_lite._notes import log_note
-from kcm_lite._values import plain_arguments
 from kcm_lite.api.apps import DaemonSet
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.sim._library.convergence import (
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.lookup import is_custom
+from kcm_lite.sim.input.check import BadInput, Problem
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.input.fields import COMPARISONS
+from kcm_lite.sim.input.notes import log_note
+from kcm_lite.sim.manifests.kinds import custom_kinds
+from kcm_lite.sim.report.timeline import around, timeline
+from kcm_lite.sim.scenario.evidence.notes import assertion_notes
+from kcm_lite.sim.scenario.evidence.outcomes import outcomes_of
+from kcm_lite.sim.scenario.expect import check_expect
+from kcm_lite.sim.scenario.parse import expected_too_late
+from kcm_lite.sim.scenario.placeholders import substituted
+from kcm_lite.sim.waiting.wait import trusted_from
+from kcm_lite.testing.convergence import (
     convergence_failures,
     convergence_notes,
     is_converged,
     why_not_converged,
 )
-from kcm_lite.sim._library.lookup import is_custom
-from kcm_lite.sim._library.waiting import trusted_from
-from kcm_lite.sim._manifests.kinds import custom_kinds
-from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.input.check import BadInput, Problem
-from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.input.fields import COMPARISONS
-from kcm_lite.sim.report.timeline import around, timeline
-from kcm_lite.sim.scenario._evidence.notes import assertion_notes
-from kcm_lite.sim.scenario._evidence.outcomes import outcomes_of
-from kcm_lite.sim.scenario._placeholders import substituted
-from kcm_lite.sim.scenario.expect import check_expect
-from kcm_lite.sim.scenario.parse import expected_too_late
 from kcm_lite.testing.podcounts import Count, pod_counts
 from kcm_lite.testing.served import Served
+from kcm_lite.util.values import plain_arguments
 
 _T = TypeVar("_T")
 

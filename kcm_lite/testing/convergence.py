@@ -10,17 +10,17 @@ from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.sim._analysis.blockers import FinalState, describe_pods, stuck_pods
-from kcm_lite.sim._library.causes import describe_failure
-from kcm_lite.sim._library.caveats import caveats
-from kcm_lite.sim._library.diagnosis import error_lines
-from kcm_lite.sim._library.failures import failed_jobs, why_crashing
-from kcm_lite.sim._library.goals import has_rolled_out
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.history import accepted_writes, is_owned_by
-from kcm_lite.sim.report._common.status import REPLICATED, has_finished
+from kcm_lite.sim.diagnosis.blockers import FinalState, describe_pods, stuck_pods
+from kcm_lite.sim.report.history import accepted_writes, is_owned_by
+from kcm_lite.sim.report.status import REPLICATED, has_finished
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario.run import is_leaving
+from kcm_lite.sim.waiting.causes import describe_failure
+from kcm_lite.sim.waiting.caveats import caveats
+from kcm_lite.sim.waiting.failures import failed_jobs, why_crashing
+from kcm_lite.sim.waiting.goals import has_rolled_out
+from kcm_lite.sim.waiting.messages import error_lines
 
 NOT_FINISHED = "has not finished"
 NOT_ROLLED_OUT = "has not rolled out"

@@ -12,17 +12,17 @@ from collections.abc import Iterable, Iterator
 
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import OpenObject
-from kcm_lite.apiserver._auth.attributes import request_attributes
-from kcm_lite.apiserver._auth.bootstrap import create_default_roles
-from kcm_lite.apiserver._auth.escalation import check_escalation
-from kcm_lite.apiserver._auth.rbac import GROUP, KINDS, Attributes, Denied, authorize
-from kcm_lite.apiserver._auth.users import User, account_user
-from kcm_lite.apiserver._requests.url import parse_url
+from kcm_lite.apiserver.auth.attributes import request_attributes
+from kcm_lite.apiserver.auth.bootstrap import create_default_roles
+from kcm_lite.apiserver.auth.escalation import check_escalation
+from kcm_lite.apiserver.auth.rbac import GROUP, KINDS, Attributes, Denied, authorize
+from kcm_lite.apiserver.auth.users import User, account_user
 from kcm_lite.apiserver.registry import key_of
+from kcm_lite.apiserver.requests.url import parse_url
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import Store, commit
-from kcm_lite.sim._sandbox import Sandbox, SentRequest
-from kcm_lite.sim._sandbox.journal import UnstoredGrant
+from kcm_lite.sim.sandbox import Sandbox, SentRequest
+from kcm_lite.sim.sandbox.journal import UnstoredGrant
 from kcm_lite.trace import ApiWrite
 
 Event = ApiWrite | UnstoredGrant | SentRequest

@@ -19,18 +19,18 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from kcm_lite._notes import log_note
-from kcm_lite._values import plain_arguments
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.api.selectors import parse_selector
-from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
+from kcm_lite.client.kubeconfig import read_access
 from kcm_lite.clock import RealClock
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.remote.transport import HttpTransport
+from kcm_lite.sim.input.notes import log_note
 from kcm_lite.testing.podcounts import Count
+from kcm_lite.util.values import plain_arguments
 
 _NOTHING_MATCHED = "no pod has matched since the watch began; check its labels and its namespace"
 

@@ -11,8 +11,8 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from kcm_lite.sim.faults.types import Fault
-from kcm_lite.testing._server.cluster import Served as Served
-from kcm_lite.testing._server.cluster import serving
+from kcm_lite.testing.server.cluster import Served as Served
+from kcm_lite.testing.server.cluster import serving
 
 
 @contextmanager

@@ -18,7 +18,7 @@ _NAME = "kcm-lite"
 
 def install_hint(extra: str) -> str:
     """Return the command that adds an extra, such as ``serve``, to this installation."""
-    root, command = Path(__file__).resolve().parents[1], _install_command()
+    root, command = Path(__file__).resolve().parents[2], _install_command()
     if _is_checkout(root):
         hint = command.format(f"-e {_quoted(f'{root}[{extra}]')}")
     elif requirement := _recorded_requirement(extra):

@@ -66,7 +66,7 @@ def _converted(value: Any) -> Any:
 def plain_arguments(function: Callable[_P, _T]) -> Callable[_P, _T]:
     """Make a public function convert its arguments with `plain`, and reject one that is NaN.
 
-    This adds a frame to the stack, so the function must warn with `kcm_lite.sim._arguments.warn`.
+    This adds a frame to the stack, so the function must warn with `kcm_lite.sim.arguments.warn`.
     """
 
     @wraps(function)

@@ -1,8 +1,8 @@
 # The documented API of this subpackage.
 # isort: skip_file
 
-from kcm_lite.viz._workloads.api import plot as plot
-from kcm_lite.viz._workloads.api import to_pandas as to_pandas
+from kcm_lite.viz.workloads.api import plot as plot
+from kcm_lite.viz.workloads.api import to_pandas as to_pandas
 from kcm_lite.viz.explorer import Explorer as Explorer
 from kcm_lite.viz.explorer import Control as Control
 from kcm_lite.viz.show import captioned as captioned

@@ -7,17 +7,17 @@ from pathlib import Path
 
 import plotly.graph_objects as go
 
-from kcm_lite.api._codec.yaml import load_documents
-from kcm_lite.sim._analysis.results import assertion_lines
+from kcm_lite.api.codec.yaml import load_documents
 from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.sim.scenario.filters import ASIDE, controller_agents
 from kcm_lite.sim.scenario.parse import Scenario, parse_scenario
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.trace import ApiWrite
-from kcm_lite.viz._plotting.parts import stacked_axes, step_line
 from kcm_lite.viz.figures import COLOURS
+from kcm_lite.viz.parts import stacked_axes, step_line
 from kcm_lite.viz.rows import pod_states
 from kcm_lite.viz.show import WIDTH
+from kcm_lite.whatif.results import assertion_lines
 
 STATES = {
     "ready": ("ready", COLOURS["ready"]),

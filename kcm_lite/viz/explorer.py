@@ -23,8 +23,8 @@ from functools import cached_property
 from html import escape
 from typing import TYPE_CHECKING, Any, Literal
 
-from kcm_lite._values import plain
-from kcm_lite.viz._plotting import jupyter
+from kcm_lite.util.values import plain
+from kcm_lite.viz import jupyter
 from kcm_lite.viz.show import coloured, is_static
 
 if TYPE_CHECKING:

@@ -17,12 +17,12 @@ from kcm_lite.sim.checks.endstate import differences, end_state
 from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.report.history import accepted_writes
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.trace import ApiWrite, Note, Trace
-from kcm_lite.viz._plotting.parts import Json, axis_number, step_line, until
 from kcm_lite.viz.cases import clipped
+from kcm_lite.viz.parts import Json, axis_number, step_line, until
 from kcm_lite.viz.rows import pod_state
 
 FAULT, BAND = "#d1495b", "rgba(209, 73, 91, 0.20)"

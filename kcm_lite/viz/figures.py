@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from kcm_lite.viz._plotting.parts import annotation, axis_number, bars, step_line, until
+from kcm_lite.viz.parts import annotation, axis_number, bars, step_line, until
 from kcm_lite.viz.rows import STATES, Row
 
 Figure = dict[str, Any]

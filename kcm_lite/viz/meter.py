@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from kcm_lite._progress import ProgressLine
-from kcm_lite.viz._plotting.jupyter import current_shell
+from kcm_lite.util.progress import ProgressLine
+from kcm_lite.viz.jupyter import current_shell
 from kcm_lite.viz.show import is_static
 
 

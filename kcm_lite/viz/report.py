@@ -13,9 +13,16 @@ from importlib.resources import files
 from plotly.offline import get_plotlyjs
 
 from kcm_lite import __version__
-from kcm_lite.sim._analysis.changes import changes_of
-from kcm_lite.sim._analysis.checks import check
-from kcm_lite.sim._analysis.results import (
+from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report.timeline import timeline
+from kcm_lite.sim.scenario.run import Run
+from kcm_lite.trace import Decision
+from kcm_lite.viz import rows
+from kcm_lite.viz.pictures import QUIET, Picture, pictures
+from kcm_lite.whatif.findings.changes import changes_of
+from kcm_lite.whatif.findings.checks import check
+from kcm_lite.whatif.results import (
     describe_settings,
     final_state,
     findings,
@@ -23,13 +30,6 @@ from kcm_lite.sim._analysis.results import (
     title_of,
     verdicts,
 )
-from kcm_lite.sim._analysis.workloads import WorkloadOutcome
-from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report.timeline import timeline
-from kcm_lite.sim.scenario.run import Run
-from kcm_lite.trace import Decision
-from kcm_lite.viz import rows
-from kcm_lite.viz.pictures import QUIET, Picture, pictures
 
 MAX_ROWS = 2000  # the maximum number of rows per table
 

@@ -7,11 +7,11 @@ from typing import Any
 
 import plotly.graph_objects as go
 
-from kcm_lite._values import plain_arguments
 from kcm_lite.sim.report.deployments import Measured
 from kcm_lite.trace import Trace
-from kcm_lite.viz._plotting.parts import Json, annotation, bars, stacked_axes, step_line, until
+from kcm_lite.util.values import plain_arguments
 from kcm_lite.viz.figures import COLOURS, SETS
+from kcm_lite.viz.parts import Json, annotation, bars, stacked_axes, step_line, until
 from kcm_lite.viz.rows import pod_states
 
 AVAILABLE, PROMISED = COLOURS["ready"], COLOURS["failed"]

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
-from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.sim.report.deployments import Point, courses
+from kcm_lite.sim.report.history import accepted_writes
 from kcm_lite.trace import ApiWrite, QueueOp, Trace
 
 STATES = ("unscheduled", "pending", "running", "ready", "terminating", "succeeded", "failed")

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from html import escape
 from typing import TYPE_CHECKING
 
-from kcm_lite.viz._plotting import jupyter
+from kcm_lite.viz import jupyter
 
 if TYPE_CHECKING:
     import plotly.graph_objects as go

@@ -26,7 +26,7 @@ from kcm_lite.trace import (
     SyncEnd,
     SyncStart,
 )
-from kcm_lite.viz._plotting.parts import annotation
+from kcm_lite.viz.parts import annotation
 
 API, CACHE, QUEUE, USER = "API server", "cache", "queue", "user"
 ARROW = "#2a78b5"

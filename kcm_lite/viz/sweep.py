@@ -42,9 +42,9 @@ from typing import Any
 
 import pandas as pd
 
-from kcm_lite import _edits
 from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
 from kcm_lite.sim.scenario.sweep import Variants, check_names
+from kcm_lite.util import edits
 from kcm_lite.viz.meter import meter
 
 Point = Mapping[str, Any]
@@ -350,8 +350,8 @@ def _start_pool(fn: Callable[..., Any], points: list[Point]) -> Executor:
 
 def _has_our_code(executor: Executor) -> bool:
     """Return whether the workers have the code that exists only in this process's memory."""
-    ours = _edits.code_in_memory()
-    return not ours or executor.submit(_edits.code_in_memory).result() == ours
+    ours = edits.code_in_memory()
+    return not ours or executor.submit(edits.code_in_memory).result() == ours
 
 
 def _start_method(*, needs_main: bool) -> str:
@@ -361,11 +361,11 @@ def _start_method(*, needs_main: bool) -> str:
     main = sys.modules["__main__"]
     is_file = getattr(main, "__spec__", None) or getattr(main, "__file__", None)
     is_importable = is_file or not needs_main
-    if method == "fork" or (is_importable and not _edits.code_in_memory()):
+    if method == "fork" or (is_importable and not edits.code_in_memory()):
         return method
     if sys.platform == "linux" and "fork" in every:
         return "fork"
-    if _edits.EDITED_MODULES:
+    if edits.EDITED_MODULES:
         raise _PoolUnavailable(
             f"a new process ({method}) would not have your edits to exported cells"
         )

@@ -5,19 +5,20 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any
 
-from kcm_lite.api._codec.redaction import redact
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._custom.definition import skipped_checks
-from kcm_lite.api._kinds.catalog import LATEST
+from kcm_lite.api.codec.redaction import redact
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Namespace, Node
+from kcm_lite.api.custom.definition import skipped_checks
+from kcm_lite.api.kinds.catalog import LATEST
 from kcm_lite.api.scheme import RESOURCES
-from kcm_lite.sim._analysis.adoptions import adoption_lines
-from kcm_lite.sim._analysis.assumptions import (
+from kcm_lite.sim.actions.running import Invalid
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.assumptions import (
     assumption_lines,
     assumptions_of,
     multi_attach_warnings,
 )
-from kcm_lite.sim._analysis.blockers import (
+from kcm_lite.sim.diagnosis.blockers import (
     FinalState,
     describe_pods,
     drain_lines,
@@ -28,30 +29,29 @@ from kcm_lite.sim._analysis.blockers import (
     unschedulable_pods,
     upgrade_reports,
 )
-from kcm_lite.sim._analysis.changes import changes_of, unfinished_installation
-from kcm_lite.sim._analysis.checks import check, findings_of, is_upgrade
-from kcm_lite.sim._analysis.guesses import with_guesses
-from kcm_lite.sim._analysis.outages import service_outages
-from kcm_lite.sim._analysis.resumed import export_notes
-from kcm_lite.sim._analysis.services import service_warnings
-from kcm_lite.sim._analysis.unchecked import check_notes
-from kcm_lite.sim._analysis.volumes import attachment_lines
-from kcm_lite.sim._analysis.workloads import WorkloadOutcome, workload_outcomes
-from kcm_lite.sim._manifests.kinds import resource_named
-from kcm_lite.sim._manifests.reading import SIMULATED_KINDS
-from kcm_lite.sim._manifests.unserved import skipped_by_reason
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.services import service_warnings
+from kcm_lite.sim.diagnosis.volumes import attachment_lines
+from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome, workload_outcomes
+from kcm_lite.sim.engine.releases import api_note
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.input.releases import api_note
-from kcm_lite.sim.report._common.history import noted
-from kcm_lite.sim.report._common.wording import MAX_NAMES, counted, omitted
+from kcm_lite.sim.manifests.kinds import resource_named
+from kcm_lite.sim.manifests.reading import SIMULATED_KINDS
+from kcm_lite.sim.manifests.unserved import skipped_by_reason
+from kcm_lite.sim.report.history import noted
 from kcm_lite.sim.report.tables import Table
 from kcm_lite.sim.report.timeline import Line, around, timeline
-from kcm_lite.sim.scenario._actions.running import Invalid
-from kcm_lite.sim.scenario._evidence.notes import assertion_notes
+from kcm_lite.sim.report.wording import MAX_NAMES, counted, omitted
+from kcm_lite.sim.scenario.evidence.notes import assertion_notes
 from kcm_lite.sim.scenario.expect import Outcome
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.whatif.findings.adoptions import adoption_lines
+from kcm_lite.whatif.findings.changes import changes_of, unfinished_installation
+from kcm_lite.whatif.findings.checks import check, findings_of, is_upgrade
+from kcm_lite.whatif.findings.guesses import with_guesses
+from kcm_lite.whatif.findings.outages import service_outages
+from kcm_lite.whatif.findings.resumed import export_notes
+from kcm_lite.whatif.findings.unchecked import check_notes
 
 FINAL_STATE_KINDS = (
     "HorizontalPodAutoscaler",

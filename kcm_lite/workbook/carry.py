@@ -13,16 +13,16 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from kcm_lite._workbook.cells import Cell, CellError
-from kcm_lite._workbook.directives import respelled
-from kcm_lite._workbook.editions import Edition
-from kcm_lite._workbook.edits import lost_edits, rearranged_cells, replacements
-from kcm_lite._workbook.merge import lacks_changes, merge
-from kcm_lite._workbook.modules import Module, Statement, answer_in, assemble, defined_names, parse
-from kcm_lite._workbook.references import Name, reachable, references
-from kcm_lite._workbook.repeats import Edit as Texts
-from kcm_lite._workbook.repeats import is_repeated
-from kcm_lite._workbook.shapes import is_same_code
+from kcm_lite.workbook.cells import Cell, CellError
+from kcm_lite.workbook.directives import respelled
+from kcm_lite.workbook.editions import Edition
+from kcm_lite.workbook.edits import lost_edits, rearranged_cells, replacements
+from kcm_lite.workbook.merge import lacks_changes, merge
+from kcm_lite.workbook.modules import Module, Statement, answer_in, assemble, defined_names, parse
+from kcm_lite.workbook.references import Name, reachable, references
+from kcm_lite.workbook.repeats import Edit as Texts
+from kcm_lite.workbook.repeats import is_repeated
+from kcm_lite.workbook.shapes import is_same_code
 
 
 class Obstacle(CellError):

@@ -11,11 +11,11 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-from kcm_lite._workbook.directives import BLANK, MINI_EXPORT
-from kcm_lite._workbook.images import restore_markdown
-from kcm_lite._workbook.saves import saved_content
+from kcm_lite.workbook.directives import BLANK, MINI_EXPORT
+from kcm_lite.workbook.images import restore_markdown
+from kcm_lite.workbook.saves import saved_content
 
-CHAPTER_LIST = Path(__file__).parents[1] / "_editions/chapters.json"
+CHAPTER_LIST = Path(__file__).with_name("data") / "chapters.json"
 """``make export`` derives it from the book's files, which a reader can later move or rename."""
 NOTEBOOKS: tuple[str, ...] = tuple(json.loads(CHAPTER_LIST.read_bytes()))
 CHAPTERS = range(1, len(NOTEBOOKS) + 1)

@@ -11,7 +11,7 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
-from kcm_lite._workbook.cells import (
+from kcm_lite.workbook.cells import (
     CHAPTERS,
     LAST_KNOWN,
     NOTEBOOKS,

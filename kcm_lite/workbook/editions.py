@@ -1,8 +1,7 @@
 """An edition is the exported cells of the first part, as one version of the book has them.
 
-``make export`` writes ``_editions/current.json``, because in a clone the notebooks are the reader's
-to edit. Each release has a numbered file there, in which null stands for the text in the previous
-one.
+``make export`` writes ``data/current.json``, because in a clone the notebooks are the reader's to
+edit. Each release has a numbered file there, in which null stands for the text in the previous one.
 
 A notebook's stamp names its edition. It changes only when a release is recorded. For example, all
 commits after the release a7e47658 have ``after-a7e47658``, up to and including the next release.
@@ -19,9 +18,9 @@ from functools import cache, cached_property, lru_cache
 from pathlib import Path
 from typing import Any
 
-from kcm_lite._workbook.cells import Cell
+from kcm_lite.workbook.cells import Cell
 
-FOLDER = Path(__file__).parents[1] / "_editions"
+FOLDER = Path(__file__).with_name("data")
 CURRENT = FOLDER / "current.json"
 RELEASED = "[0-9]*.json"
 EXAMPLES = FOLDER / "examples.json"

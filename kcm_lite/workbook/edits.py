@@ -9,9 +9,9 @@ from dataclasses import replace
 from difflib import SequenceMatcher
 from textwrap import dedent
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.merge import merge
-from kcm_lite._workbook.modules import (
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.merge import merge
+from kcm_lite.workbook.modules import (
     Module,
     Statement,
     assemble,
@@ -20,8 +20,8 @@ from kcm_lite._workbook.modules import (
     parse,
     replaced_by_answer,
 )
-from kcm_lite._workbook.repeats import Edit, is_repeated
-from kcm_lite._workbook.shapes import is_same_code
+from kcm_lite.workbook.repeats import Edit, is_repeated
+from kcm_lite.workbook.shapes import is_same_code
 
 
 def header(cell: Cell) -> str:

@@ -9,8 +9,8 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Sequence
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.modules import Definition, Import, defined_names
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.modules import Definition, Import, defined_names
 
 
 def prerequisites(

@@ -16,12 +16,12 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from difflib import ndiff, unified_diff
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.edits import Originals
-from kcm_lite._workbook.merge import changes_to, merge
-from kcm_lite._workbook.modules import Module, Statement, assemble, parse
-from kcm_lite._workbook.placement import disturbs_new_lines, keeps_places
-from kcm_lite._workbook.repeats import Edit, is_repeated
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.edits import Originals
+from kcm_lite.workbook.merge import changes_to, merge
+from kcm_lite.workbook.modules import Module, Statement, assemble, parse
+from kcm_lite.workbook.placement import disturbs_new_lines, keeps_places
+from kcm_lite.workbook.repeats import Edit, is_repeated
 
 
 @dataclass(frozen=True)

@@ -11,10 +11,10 @@ from collections import defaultdict
 from collections.abc import Iterable
 from difflib import SequenceMatcher
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.carry import Obstacle, carry, edits_in
-from kcm_lite._workbook.cells import Cell, CellError, Json, source_of
-from kcm_lite._workbook.recognition import Reading, shape_of
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.carry import Obstacle, carry, edits_in
+from kcm_lite.workbook.cells import Cell, CellError, Json, source_of
+from kcm_lite.workbook.recognition import Reading, shape_of
 
 
 def is_edited(reading: Reading) -> bool:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import ast
 from collections.abc import Sequence
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.modules import Definition, Import, Statement, assemble, defined_names, parse
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.modules import Definition, Import, Statement, assemble, defined_names, parse
 
 
 def replaced_text(cells: Sequence[Cell], cell: Cell) -> str:

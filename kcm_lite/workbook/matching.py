@@ -10,8 +10,8 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from itertools import accumulate
 
-from kcm_lite._workbook.cells import Json
-from kcm_lite._workbook.outlines import Entry, describe
+from kcm_lite.workbook.cells import Json
+from kcm_lite.workbook.outlines import Entry, describe
 
 
 class Matching:

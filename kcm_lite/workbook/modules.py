@@ -13,9 +13,9 @@ from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 from itertools import groupby, pairwise, takewhile
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import BOOK_VERSION, Cell, CellError
-from kcm_lite._workbook.ordering import defined_name, outline, reading_order, run_at_load
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import BOOK_VERSION, Cell, CellError
+from kcm_lite.workbook.ordering import defined_name, outline, reading_order, run_at_load
 
 LINE_LENGTH = 88
 """The first part has shorter lines than the rest of the project, so that they fit on a tablet."""

@@ -12,9 +12,9 @@ from functools import lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import Cell, Json, source_of, tags_of
-from kcm_lite._workbook.shapes import shape
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import Cell, Json, source_of, tags_of
+from kcm_lite.workbook.shapes import shape
 
 CURRENT = editions.FOLDER / "outlines.json"
 RELEASED = editions.FOLDER / "outlines-released.json"

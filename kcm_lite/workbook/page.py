@@ -15,9 +15,9 @@ from collections.abc import Collection
 from dataclasses import replace
 from itertools import count
 
-from kcm_lite._workbook.cells import Cell, CellError
-from kcm_lite._workbook.modules import names_in
-from kcm_lite._workbook.recognition import Notebook
+from kcm_lite.workbook.cells import Cell, CellError
+from kcm_lite.workbook.modules import names_in
+from kcm_lite.workbook.recognition import Notebook
 
 
 class Page:

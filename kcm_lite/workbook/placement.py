@@ -15,9 +15,9 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from difflib import SequenceMatcher
 from typing import NamedTuple
 
-from kcm_lite._workbook.merge import Change, changes_to
-from kcm_lite._workbook.modules import Definition
-from kcm_lite._workbook.ordering import Function
+from kcm_lite.workbook.merge import Change, changes_to
+from kcm_lite.workbook.modules import Definition
+from kcm_lite.workbook.ordering import Function
 
 EXIT = re.compile(r"\s*(?:(?:if|elif|else)\b[^#]*:\s*)?(return|raise|continue|break|while True)\b")
 """Matches a line that can keep the lines below it from running, also ``if done: return``."""

@@ -13,8 +13,8 @@ from dataclasses import dataclass, field
 from functools import cached_property, partial
 from pathlib import Path
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import (
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import (
     NO_STAMP,
     Cell,
     Json,
@@ -25,12 +25,12 @@ from kcm_lite._workbook.cells import (
     stamp_of,
     tags_of,
 )
-from kcm_lite._workbook.directives import LOOKS_LIKE_DIRECTIVE
-from kcm_lite._workbook.editions import Edition
-from kcm_lite._workbook.matching import Matching
-from kcm_lite._workbook.outlines import Entry, outline
-from kcm_lite._workbook.saves import read_after_save
-from kcm_lite._workbook.shapes import shape
+from kcm_lite.workbook.directives import LOOKS_LIKE_DIRECTIVE
+from kcm_lite.workbook.editions import Edition
+from kcm_lite.workbook.matching import Matching
+from kcm_lite.workbook.outlines import Entry, outline
+from kcm_lite.workbook.saves import read_after_save
+from kcm_lite.workbook.shapes import shape
 
 
 @dataclass(frozen=True, eq=False)

@@ -7,7 +7,7 @@ import symtable
 from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 
-from kcm_lite._workbook.modules import Module, Statement
+from kcm_lite.workbook.modules import Module, Statement
 
 Name = tuple[str, str]
 """A module, and a name in it. All of a module's statements that define no name have ``""``."""

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from kcm_lite._workbook.cells import Cell, CellError
-from kcm_lite._workbook.edits import header
-from kcm_lite._workbook.modules import assemble
+from kcm_lite.workbook.cells import Cell, CellError
+from kcm_lite.workbook.edits import header
+from kcm_lite.workbook.modules import assemble
 
 INSTRUCTION = re.compile(r"# Replace (?P<names>[\w, ]+) here\..*")
 """All that the book's cell for such a feature has below its directive."""

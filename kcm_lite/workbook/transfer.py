@@ -18,8 +18,8 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path, PurePosixPath
 from typing import IO
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import (
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import (
     CHAPTERS,
     NOTEBOOKS,
     Json,
@@ -28,8 +28,8 @@ from kcm_lite._workbook.cells import (
     source_of,
     stamp_of,
 )
-from kcm_lite._workbook.recognition import Reading, editions_of, recognize, shape_of
-from kcm_lite._workbook.shapes import is_same_code
+from kcm_lite.workbook.recognition import Reading, editions_of, recognize, shape_of
+from kcm_lite.workbook.shapes import is_same_code
 
 MAX_BYTES = 50_000_000
 UNUSED_ANSWERS = ".unused-answers"

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass, field, replace
 
-from kcm_lite._workbook.cells import BOOK_VERSION, Cell, CellError, last_needed
-from kcm_lite._workbook.directives import LOOKS_LIKE_DIRECTIVE, respelled
-from kcm_lite._workbook.editions import Edition
-from kcm_lite._workbook.modules import answer_in
+from kcm_lite.workbook.cells import BOOK_VERSION, Cell, CellError, last_needed
+from kcm_lite.workbook.directives import LOOKS_LIKE_DIRECTIVE, respelled
+from kcm_lite.workbook.editions import Edition
+from kcm_lite.workbook.modules import answer_in
 
 
 @dataclass

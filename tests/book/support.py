@@ -17,8 +17,8 @@ from kcm_book.execution.as_reader import printed as printed
 from kcm_book.execution.as_reader import solve_exercises as solve_exercises
 from kcm_book.execution.as_reader import tagged as tagged
 from kcm_book.page_lists import HOUSE_PAGES
-from kcm_lite._workbook.cells import code_of
-from kcm_lite.notebook import _export
+from kcm_lite.notebook.live import export
+from kcm_lite.workbook.cells import code_of
 
 ROOT = Path(__file__).parents[2]
 
@@ -40,9 +40,9 @@ MAIN_CHAPTERS = (
 
 def copy_repository(target):
     # The bytecode stays valid in a copy. Another test may be writing some to a temporary file.
-    for name in *_export.FOLDERS, "releases":
+    for name in *export.FOLDERS, "releases":
         shutil.copytree(ROOT / name, target / name, ignore=shutil.ignore_patterns("*.pyc.*"))
-    for name in _export.FILES:
+    for name in export.FILES:
         shutil.copy(ROOT / name, target)
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite.api._codec.yaml import load_documents
+from kcm_lite.api.codec.yaml import load_documents
 from kcm_lite.sim.scenario.parse import Scenario, parse_scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite, ExpectationChange, SyncEnd, SyncStart

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from kcm_lite._workbook.cells import read_cells
+from kcm_lite.workbook.cells import read_cells
 from tests.book.running_cells.on_site import run
 
 pytestmark = pytest.mark.slow

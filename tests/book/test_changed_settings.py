@@ -6,7 +6,7 @@ from itertools import product
 
 import pytest
 
-from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
+from kcm_lite.workbook.cells import NOTEBOOKS, read_cells
 from tests.book.running_cells.drafts import changed
 from tests.book.running_cells.front_end import Editor, started_kernel
 from tests.book.running_cells.on_site import run

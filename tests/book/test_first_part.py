@@ -13,9 +13,9 @@ import yaml
 
 from kcm_book.page_lists import HOUSE_PAGES
 from kcm_lite import Cluster, workload
-from kcm_lite._workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
-from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._rules.catalog import CHAPTERS
+from kcm_lite.notebook.package import loading
+from kcm_lite.notebook.rules.catalog import CHAPTERS
+from kcm_lite.workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
 from tests.book.support import ROOT, execute, printed, read, solve_exercises, tagged
 
 pytestmark = pytest.mark.slow
@@ -55,8 +55,8 @@ def test_no_package_cell_is_folded_unless_it_solves_a_blank(chapter):
 
 @pytest.fixture
 def load():
-    yield lambda cells: package.load(tuple(cells))
-    package.current.clear()
+    yield lambda cells: loading.load(tuple(cells))
+    loading.current.clear()
 
 
 def test_nothing_is_used_before_its_definition(load):
@@ -347,7 +347,7 @@ def test_the_script_for_the_two_wheels_plots_the_readers_backoff(monkeypatch):
     shown = []
     monkeypatch.setattr("plotly.io.show", shown.append)
     edited = [replace(c, source=c.source.replace("BASE = 10", "BASE = 30")) for c in EXPORTED]
-    with package.loaded(edited):
+    with loading.loaded(edited):
         exec(script, {})
     labels = [label.text for label in shown[0].layout.annotations]
     assert labels == [f"{seconds} s backoff" for seconds in (30, 60, 120, 240)]
@@ -366,7 +366,7 @@ def test_the_methods_that_the_text_lists_are_those_of_the_collapsed_class():
 def test_the_manifest_in_the_text_is_the_website_that_the_experiments_apply():
     text = cell_source("8_write_an_operator", "operator-names-text")
     (manifest,) = re.findall(r"```yaml\n(.*)```", text, re.DOTALL)
-    with package.loaded(EXPORTED):
+    with loading.loaded(EXPORTED):
         example = import_module("my_manager.manifests").EXAMPLE
     assert yaml.safe_load(manifest) == yaml.safe_load(example)
 

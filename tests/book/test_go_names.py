@@ -7,8 +7,8 @@ import pytest
 
 from kcm_book.reference import go_names
 from kcm_book.style.names import resolve
-from kcm_lite._workbook.cells import NOTEBOOKS
-from kcm_lite.notebook._calls.names import ROOT_CALLERS, SOURCE, go_functions
+from kcm_lite.notebook.calls.names import ROOT_CALLERS, SOURCE, go_functions
+from kcm_lite.workbook.cells import NOTEBOOKS
 from tests.book import support
 from tests.support.tools import ROOT
 

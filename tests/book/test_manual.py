@@ -8,7 +8,7 @@ import pytest
 
 from kcm_book.reference import manual, scenario_format
 from kcm_lite import cli, workload
-from kcm_lite.cli._controllermanager import OwnFlags
+from kcm_lite.cli.controllermanager import OwnFlags
 from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.options import new_options
 from kcm_lite.sim.faults.types import KINDS

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 PAGE = "guides/use_the_sandbox.md"
 GUIDE = (guides.BOOK / PAGE).read_text(encoding="utf-8")
-TEMPLATE = support.ROOT / "kcm_lite/notebook/_chapters/template"
+TEMPLATE = support.ROOT / "kcm_lite/notebook/template"
 CHAPTERS = [support.read(name) for name in support.NOTEBOOKS if name[0].isdigit()]
 USED = "\n".join(
     [cell.source for chapter in CHAPTERS for cell in chapter.cells]

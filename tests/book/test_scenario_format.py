@@ -10,11 +10,11 @@ import pytest
 from jsonschema import Draft7Validator
 
 from kcm_book.reference import scenario_format
-from kcm_lite.api._codec.yaml import Document, load_documents
-from kcm_lite.sim._analysis.results import as_json
+from kcm_lite.api.codec.yaml import Document, load_documents
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.parse import is_scenario, parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
+from kcm_lite.whatif.results import as_json
 from tests.book import guides
 from tests.support.sim import assertion_notes_of
 

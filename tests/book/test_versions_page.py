@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from kcm_lite.api._kinds.catalog import LATEST
+from kcm_lite.api.kinds.catalog import LATEST
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import BEHAVIOURS
 from kcm_lite.sim.scenario.parse import RELEASES

@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from kcm_lite.notebook._calls.names import SOURCE
+from kcm_lite.notebook.calls.names import SOURCE
 from tests.support.livecell import Cell
 
 pytestmark = pytest.mark.book

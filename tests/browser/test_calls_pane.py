@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from kcm_lite.notebook import follow_calls, workload
-from kcm_lite.notebook._calls import names
+from kcm_lite.notebook.calls import names
 from kcm_lite.sim import Cluster
 from tests.support.browser import stop_clock
 from tests.support.go_server import MARKUP, SOURCE, go_server

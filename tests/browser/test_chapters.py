@@ -11,12 +11,13 @@ import pytest
 from playwright.sync_api import expect
 
 from kcm_book.page_lists import HOUSE_PAGES
-from kcm_lite._workbook import editions, transfer
-from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
-from kcm_lite._workbook.edits import replacements
-from kcm_lite._workbook.marks import with_docstrings_of
 from kcm_lite.notebook import workload
-from kcm_lite.notebook._chapters import library, toolkit
+from kcm_lite.notebook.downloads import library
+from kcm_lite.notebook.package import toolkit
+from kcm_lite.workbook import editions, transfer
+from kcm_lite.workbook.cells import NOTEBOOKS, read_cells
+from kcm_lite.workbook.edits import replacements
+from kcm_lite.workbook.marks import with_docstrings_of
 from tests.book.running_cells.support import edition, released_solution, released_source
 from tests.book.saved_work.support import text_of
 from tests.support.livecell import Reader
@@ -128,7 +129,7 @@ def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader,
     assert "httpd:2.4" in (project / "manifests/1-crd.yaml").read_text()
     assert "KCM_LITE_WHEEL" not in (project / "requirements-test.txt").read_text()
     with zipfile.ZipFile((project / "wheels" / library.NAME).open("rb")) as wheel:
-        assert "kcm_lite/sim/_sandbox/__init__.py" in wheel.namelist()
+        assert "kcm_lite/sim/sandbox/__init__.py" in wheel.namelist()
 
 
 def test_released_drafts_survive_when_their_cells_move_or_change(reader, tmp_path):

@@ -14,9 +14,9 @@ import pytest
 from jupyter_cache import get_cache
 from playwright.sync_api import Browser, Locator, Page, expect
 
-from kcm_lite.notebook._chapters.blanks import WITHOUT_KERNEL
-from kcm_lite.viz._plotting.jupyter import HEIGHT
+from kcm_lite.notebook.chapter.blanks import WITHOUT_KERNEL
 from kcm_lite.viz.explorer import MIME
+from kcm_lite.viz.jupyter import HEIGHT
 from tests.book import support
 from tests.support.go_server import go_server
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
@@ -518,7 +518,7 @@ def test_a_tree_of_calls_keeps_its_keys_from_the_notebook_and_shows_the_go(
     assert "async def patch_pod(" in tree.get_by_role("region").inner_text()
 
     with go_server() as server:
-        redirect = f"from kcm_lite.notebook._calls import names; names.RAW_SOURCE = {server.url!r}"
+        redirect = f"from kcm_lite.notebook.calls import names; names.RAW_SOURCE = {server.url!r}"
         page.evaluate(RUN_CELL, ["orphan", "with follow_calls", f"{redirect}\nwith follow_calls"])
         tree.get_by_title("downloads the Go from 127.0.0.1").press("Enter")
         tree.get_by_role("treeitem").filter(has_text="PatchPod").click()

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 import pytest
 from playwright.sync_api import expect
 
-from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
+from kcm_lite.workbook.cells import NOTEBOOKS, read_cells
 from tests.browser.conftest import Watched
 from tests.support.browser import new_context, run, says
 from tests.support.livecell import ON_DEMAND, Cell

@@ -10,7 +10,7 @@ import nbformat
 import pytest
 from playwright.sync_api import expect
 
-from kcm_lite._workbook.cells import NOTEBOOKS
+from kcm_lite.workbook.cells import NOTEBOOKS
 from tests.book.running_cells.support import released_notebooks
 from tests.book.support import copy_repository
 from tests.browser.conftest import Watched, served

@@ -5,7 +5,7 @@ from urllib.parse import quote_plus
 
 import pytest
 
-from kcm_lite.notebook._calls.names import go_functions
+from kcm_lite.notebook.calls.names import go_functions
 from tests.support.browser import new_context
 
 pytestmark = pytest.mark.book

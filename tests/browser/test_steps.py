@@ -3,8 +3,8 @@
 import pytest
 from playwright.sync_api import expect
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.modules import assemble
+from kcm_lite.workbook.cells import read_cells
+from kcm_lite.workbook.modules import assemble
 from tests.support.livecell import ON_DEMAND, Reader
 from tests.support.trials import chosen
 

@@ -10,7 +10,7 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
-from kcm_lite._workbook import images, transfer
+from kcm_lite.workbook import images, transfer
 from tests.book.running_cells.answers import CREATIONS_SATISFIED
 from tests.book.saved_work.support import (
     MINE,

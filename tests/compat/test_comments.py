@@ -12,13 +12,14 @@ from itertools import count
 
 import pytest
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import MANAGER_CHAPTERS
-from kcm_lite._workbook.merge import merge
 from kcm_lite.notebook import download_manager, download_project, workload
-from kcm_lite.notebook._chapters import library, lifecycle, trial
-from kcm_lite.testing._server.admin import Admin
+from kcm_lite.notebook.downloads import library
+from kcm_lite.notebook.updates import lifecycle, trial
 from kcm_lite.testing.served import served
+from kcm_lite.testing.server.admin import Admin
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import MANAGER_CHAPTERS
+from kcm_lite.workbook.merge import merge
 from tests.book.running_cells.support import released_notebooks, tried_editions
 from tests.support.operator import eventually
 from tests.support.trials import evenly_spaced

@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-from kcm_lite._workbook.cells import read_cells, source_of, tags_of
-from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook.package import loading
+from kcm_lite.workbook.cells import read_cells, source_of, tags_of
 from tests.support.tools import ROOT
 
 pytestmark = pytest.mark.slow
@@ -44,7 +44,7 @@ def failures(statements):
 def test_every_import_in_the_docs_resolves():
     statements = {each for page in PAGES for each in IMPORT.findall(text_of(page))}
     assert len(statements) > 300
-    with package.loaded([cell for cell in read_cells() if cell.module]):
+    with loading.loaded([cell for cell in read_cells() if cell.module]):
         assert failures(sorted(statements)) == []
 
 

@@ -8,9 +8,9 @@ import pytest
 
 from kcm_book.releases import archive
 from kcm_book.releases.notebooks import results
-from kcm_lite._workbook.cells import FOLDER
-from kcm_lite.notebook._chapters.folder import Folder
-from kcm_lite.notebook._chapters.wheel import package_files
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.downloads.wheel import package_files
+from kcm_lite.workbook.cells import FOLDER
 from tests.book.running_cells.support import released_notebooks, tried_editions
 from tests.support.project import sh_blocks, shell
 from tests.support.trials import chosen

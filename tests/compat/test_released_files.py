@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from kcm_book.releases import archive
-from kcm_lite.api._codec.yaml import load_documents
+from kcm_lite.api.codec.yaml import load_documents
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.parse import VERSION, is_scenario, parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario

@@ -4,7 +4,7 @@ import nbformat
 import pytest
 
 from kcm_lite.notebook import load_work
-from kcm_lite.notebook._chapters import kernel
+from kcm_lite.notebook.chapter import kernel
 from tests.book.saved_work.released import SAVED_WORK
 from tests.book.saved_work.support import chapter, written
 

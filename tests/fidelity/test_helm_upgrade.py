@@ -7,11 +7,11 @@ import time
 
 import pytest
 
-from kcm_lite.api._objects.paths import jsonpath
-from kcm_lite.sim._analysis.changes import changes_of
-from kcm_lite.sim._loader.inputs import Options, read_input
+from kcm_lite.api.objects.paths import jsonpath
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.trace import ApiWrite
+from kcm_lite.whatif.findings.changes import changes_of
+from kcm_lite.whatif.inputs.reading import Options, read_input
 from tests.fidelity.apiserver.conftest import prepared
 from tests.support.manifests import (
     annotated,

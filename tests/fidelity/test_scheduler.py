@@ -8,10 +8,10 @@ import random
 
 import pytest
 
-from kcm_lite.api._codec.serial import to_wire
-from kcm_lite.api._objects.storage import BIND_COMPLETED, SELECTED_NODE
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.core import Event, Pod
-from kcm_lite.sim._storage.state import BINDER, EPHEMERAL
+from kcm_lite.api.objects.storage import BIND_COMPLETED, SELECTED_NODE
+from kcm_lite.sim.storage.state import BINDER, EPHEMERAL
 from tests.support.controlplane import control_plane, kube_scheduler
 from tests.support.manifests import manifest
 from tests.support.placement import (

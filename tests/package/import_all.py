@@ -30,8 +30,8 @@ EXTRAS = {
     "testing": {"pytest", "aiohttp"},
     "serve": {"aiohttp"},
     "remote": {"aiohttp", "yarl"},  # aiohttp installs yarl
-    "controllers._certificates.authority": {"cryptography"},
-    "controllers._certificates.policies": {"cryptography"},
+    "controllers.certificates.authority": {"cryptography"},
+    "controllers.certificates.policies": {"cryptography"},
 }
 """The optional dependencies of subpackages and modules, which may be missing."""
 

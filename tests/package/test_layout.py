@@ -13,13 +13,32 @@ from tests.support.tools import ROOT
 MODULES = set(source_modules())
 
 
-def test_the_modules_of_the_api_server_import_each_other_without_a_cycle():
-    """Its folders are subjects and not layers, so only single modules have an order."""
+def test_no_path_starts_with_an_underscore():
+    paths = [path.relative_to(ROOT) for path in ROOT.glob("kcm_lite/**/*")]
+    assert len(paths) > len(MODULES)
+    assert [path for path in paths if re.match("_[^_]", path.name) and path.suffix != ".pyc"] == []
+
+
+def test_no_modules_import_each_other_in_a_cycle():
+    """Imports for types and inside functions count too. The root only lists its lazy names."""
     graph = grimp.build_graph("kcm_lite", cache_dir=None)
-    modules = graph.find_descendants("kcm_lite.apiserver")
+    modules = graph.find_descendants("kcm_lite")
     imports = {name: graph.find_modules_directly_imported_by(name) & modules for name in modules}
     assert any(imports.values())
     TopologicalSorter(imports).prepare()
+
+
+def test_no_module_has_the_name_of_something_else_in_its_package():
+    """Importing ``cli/warnings.py`` would replace the standard module in ``cli/__init__.py``."""
+    for path in ROOT.glob("kcm_lite/**/__init__.py"):
+        package = ".".join(path.parent.relative_to(ROOT).parts)
+        names = set()
+        for node in ast.parse(path.read_text(encoding="utf-8")).body:
+            if isinstance(node, ast.FunctionDef | ast.ClassDef):
+                names.add(node.name)
+            elif getattr(node, "module", None) != package:
+                names.update(alias.asname or alias.name for alias in getattr(node, "names", ()))
+        assert {f"{package}.{name}" for name in names} & MODULES == set()
 
 
 def borrowed_private_names(source):
@@ -46,14 +65,14 @@ def test_no_module_uses_the_underscore_name_of_another():
         for path in sorted(ROOT.glob("kcm_lite/**/*.py"))
         if (names := borrowed_private_names(path.read_text(encoding="utf-8")))
     }
-    assert found == {}, "move each name to a private package, and drop its underscore"
+    assert found == {}, "drop the underscore from each name that another module uses"
 
 
-def test_an_underscore_name_is_noticed_but_a_private_module_is_not():
+def test_an_underscore_name_is_noticed():
     source = """
-from kcm_lite import __version__, _extras, trace as records
+from kcm_lite import __version__, trace as records
 from kcm_lite.clock import _hidden
-records._secret, _extras.install_hint
+records._secret, records.Trace
 """
     assert borrowed_private_names(source) == ["kcm_lite.clock._hidden", "kcm_lite.trace._secret"]
 
@@ -65,5 +84,5 @@ def test_the_tree_in_the_architecture_shows_what_exists():
         name = line.split()[0].rstrip("/").removesuffix(".py")
         parent = parent if line.startswith(" ") else name
         listed.add(f"kcm_lite.{parent}.{name}" if line.startswith(" ") else f"kcm_lite.{name}")
-    assert listed - MODULES == {"kcm_lite._editions"}  # it has only data
+    assert listed - MODULES == {"kcm_lite.workbook.data"}  # it has only data
     assert {f"kcm_lite.{p.parent.name}" for p in ROOT.glob("kcm_lite/*/__init__.py")} <= listed

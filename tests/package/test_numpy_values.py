@@ -15,17 +15,17 @@ import pytest
 
 import kcm_lite as k
 from kcm_lite import Cluster, Sandbox, api, client, notebook, reconcile, sim, testing, viz, workload
-from kcm_lite._values import plain, plain_arguments
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.core import PodStatus
 from kcm_lite.apiserver import Latency
 from kcm_lite.client import leaderelection
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import Plot
 from kcm_lite.sim.faults.types import KINDS
 from kcm_lite.sim.report.deployments import measure
+from kcm_lite.util.values import plain, plain_arguments
 from tests.support.simulate import container
 
 WEB = "deployment/web"

@@ -11,7 +11,7 @@ import pytest
 
 import kcm_lite
 from kcm_lite.cli import main
-from kcm_lite.sim._loader import examples
+from kcm_lite.sim.manifests import examples
 
 ROOT = Path(__file__).parents[2]
 

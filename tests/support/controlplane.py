@@ -6,7 +6,7 @@ import time
 from contextlib import ExitStack, contextmanager, suppress
 from datetime import UTC, datetime
 
-from kcm_lite.manager._security.pki import self_signed
+from kcm_lite.manager.pki import self_signed
 from kcm_lite.serve.kubeconfig import kubeconfig
 from tests.fidelity.apiserver.client import Client
 from tests.support.ports import reserved_port

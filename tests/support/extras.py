@@ -2,8 +2,8 @@
 
 import pytest
 
-from kcm_lite._extras import install_hint
-from kcm_lite.api._custom import cel
+from kcm_lite.api.custom import cel
+from kcm_lite.util.extras import install_hint
 
 needs_cel = pytest.mark.skipif(
     not cel.is_installed(), reason=f"cel-expr-python is not installed; run {install_hint('cel')}"

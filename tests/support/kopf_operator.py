@@ -7,7 +7,7 @@ from pathlib import Path
 
 import kopf
 
-from kcm_lite.testing._server.admin import Admin
+from kcm_lite.testing.server.admin import Admin
 
 BUG = sys.argv[1]
 CORE = "/api/v1/namespaces/default"

@@ -5,7 +5,7 @@ from urllib.parse import urlsplit
 
 from playwright.sync_api import Locator
 
-from kcm_lite._workbook.cells import NOTEBOOKS
+from kcm_lite.workbook.cells import NOTEBOOKS
 
 ON_DEMAND = re.compile(r"/live/(?!\w+\.js\b|highlight)|worker")
 """Matches the addresses of the files that only editing or running may download."""

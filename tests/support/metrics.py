@@ -10,8 +10,8 @@ from prometheus_client.parser import text_string_to_metric_families
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.metrics import Registry
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.controllers.context import TODAY, Gates
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from kcm_lite.reconcile.loop import ControllerContext
 from kcm_lite.sim.cluster import Cluster
 

@@ -7,8 +7,8 @@ from typing import Any
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
-from kcm_lite.client._kubeconfig import Access
 from kcm_lite.client.clientset import Client
+from kcm_lite.client.kubeconfig import Access
 from kcm_lite.clock import RealClock
 from kcm_lite.remote.transport import HttpTransport
 

@@ -9,8 +9,8 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api._codec.yaml import dump
-from kcm_lite.client._kubeconfig import read_access
+from kcm_lite.api.codec.yaml import dump
+from kcm_lite.client.kubeconfig import read_access
 from kcm_lite.remote.credentials import Credentials
 from tests.support.tools import ROOT
 

@@ -1,7 +1,7 @@
 """Validate a value against a custom resource's schema, without an API server."""
 
-from kcm_lite.api._custom.extensions import validate_embedded, validate_lists
-from kcm_lite.api._custom.values import validate_value
+from kcm_lite.api.custom.extensions import validate_embedded, validate_lists
+from kcm_lite.api.custom.values import validate_value
 
 
 def check(value, schema):

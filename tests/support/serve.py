@@ -13,13 +13,13 @@ from typing import Any
 from aiohttp import ClientResponse
 from aiohttp.test_utils import TestClient, TestServer
 
-from kcm_lite.api._kinds.catalog import BUILT_IN, APIResource
+from kcm_lite.api.kinds.catalog import BUILT_IN, APIResource
 from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
-from kcm_lite.serve._cluster.live import NO_LATENCY, GuardedLive, Live
-from kcm_lite.serve._http.handler import ApiHandler
+from kcm_lite.serve.cluster.live import NO_LATENCY, GuardedLive, Live
 from kcm_lite.serve.command import begin
+from kcm_lite.serve.http.handler import ApiHandler
 from kcm_lite.sim.faults.wire import FaultyWire
 from kcm_lite.sim.scenario.parse import Scenario
 

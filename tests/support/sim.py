@@ -5,10 +5,10 @@ from __future__ import annotations
 import io
 from typing import Any
 
-from kcm_lite.api._codec.yaml import Document
-from kcm_lite.sim._analysis.results import notes
+from kcm_lite.api.codec.yaml import Document
 from kcm_lite.sim.scenario.parse import Scenario, parse_scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
+from kcm_lite.whatif.results import notes
 
 
 def scenario(**raw: Any) -> Scenario:

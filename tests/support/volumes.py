@@ -1,6 +1,6 @@
 """Workloads that mount PVCs, and clusters with zones."""
 
-from kcm_lite.api._objects.conditions import find_condition
+from kcm_lite.api.objects.conditions import find_condition
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.nodes.shape import NodeShape
 from tests.support.manifests import manifest

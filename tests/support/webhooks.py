@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import NamedTuple
 
-from kcm_lite.manager._security.pki import self_signed, server_tls_context
+from kcm_lite.manager.pki import self_signed, server_tls_context
 from tests.support.manifests import manifest
 
 ADMISSION = "admissionregistration.k8s.io/v1"

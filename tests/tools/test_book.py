@@ -19,7 +19,7 @@ import kcm_lite
 from kcm_book.pages import cells, checks, repository
 from kcm_book.pages.navigation import share_navigation
 from kcm_book.reference import api
-from kcm_lite._workbook.cells import code_of
+from kcm_lite.workbook.cells import code_of
 from tests.support.tools import INDEX, PAGE, build_book, code, lay_book, text, write_notebook
 
 pytestmark = pytest.mark.slow

@@ -11,7 +11,7 @@ from jupyter_cache.base import CacheBundleIn
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
 
 from kcm_book.execution import cache, helpers, inputs
-from kcm_lite.notebook._exercises.mini import EXERCISES
+from kcm_lite.notebook.exercises.mini import EXERCISES
 from tests.support.tools import ROOT, build_book, code, lay_book, text, write_notebook
 
 pytestmark = pytest.mark.slow
@@ -19,9 +19,9 @@ pytestmark = pytest.mark.slow
 FILES = {
     "kcm_lite/clock.py": b"X = 1",
     "kcm_lite/mini/job.py": b"X = 1\nY = X\nZ = 1",
-    "kcm_lite/notebook/_steps/facts.py": b"from kcm_lite.mini.job import Y",
-    "kcm_lite/notebook/_exercises/mini/__init__.py": b'TABLE = {"size": jobs.check_size,}',
-    "kcm_lite/notebook/_exercises/mini/jobs.py": b"from kcm_lite.mini.job import Z\ncheck_size = Z",
+    "kcm_lite/notebook/steps/facts.py": b"from kcm_lite.mini.job import Y",
+    "kcm_lite/notebook/exercises/mini/__init__.py": b'TABLE = {"size": jobs.check_size,}',
+    "kcm_lite/notebook/exercises/mini/jobs.py": b"from kcm_lite.mini.job import Z\ncheck_size = Z",
     "kcm_lite/manager/leading.py": b"X = 1",
     "book/cases/a.yaml": b"x: 1",
     "chapter 4/a.py": b"X = 1",
@@ -45,7 +45,13 @@ ALL = "plain 1 3 5 7 8 managers tree source unknown"
 @pytest.mark.parametrize(
     ("change", "removed"),
     [
-        ({"kcm_lite/_editions/outlines.json": b"", "kcm_lite/_editions/current.json": b""}, ""),
+        (
+            {
+                "kcm_lite/workbook/data/outlines.json": b"",
+                "kcm_lite/workbook/data/current.json": b"",
+            },
+            "",
+        ),
         ({"kcm_lite/clock.py": b'"""Text."""\nX = 1  # one'}, "8 source unknown"),
         ({"kcm_lite/manager/leading.py": b"X = 1  # one"}, "8 tree source unknown"),
         ({"chapter 4/a.py": b'"""Text."""\nX = 1'}, "8 source unknown"),

@@ -8,10 +8,10 @@ import pytest
 
 from kcm_book.export import stamp
 from kcm_book.export.chapters import find_chapters
-from kcm_lite._workbook import editions, outlines
-from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, CellError
 from kcm_lite.notebook import download_work, load_work
-from kcm_lite.notebook._chapters import kernel
+from kcm_lite.notebook.chapter import kernel
+from kcm_lite.workbook import editions, outlines
+from kcm_lite.workbook.cells import FOLDER, NOTEBOOKS, CellError
 from tests.book.saved_work.support import add_cell, chapter, written
 from tests.support.tools import code, write_notebook
 from tools.new_chapter import add_chapter

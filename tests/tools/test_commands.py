@@ -86,7 +86,7 @@ def test_the_export_names_a_damaged_file(tmp_path):
         module.write("<<<<<<< HEAD")  # the export must not import what it is about to repair
     command = [sys.executable, tmp_path / "tools/export.py"]
     environment = os.environ | {"PYTHONPATH": str(tmp_path)}
-    for name in "kcm_lite/_editions/examples.json", "kcm_lite/_editions/chapters.json":
+    for name in "kcm_lite/workbook/data/examples.json", "kcm_lite/workbook/data/chapters.json":
         (tmp_path / name).write_text("[\n<<<<<<< HEAD\n")
         done = subprocess.run(command, env=environment, capture_output=True, text=True)
         assert done.returncode == 1 and "Traceback" not in done.stderr

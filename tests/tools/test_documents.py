@@ -19,7 +19,7 @@ import kcm_lite
 from kcm_book.documents import chapters, epub, pdf
 from kcm_book.export import figure_images
 from kcm_book.pages import downloads, part_one
-from kcm_lite._workbook.cells import NOTEBOOKS, code_of
+from kcm_lite.workbook.cells import NOTEBOOKS, code_of
 from tests.book.saved_work.support import book_images
 from tests.support.documents import letters
 from tests.support.programs import chromium

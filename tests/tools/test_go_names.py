@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite.notebook._calls.names import GoFunction
+from kcm_lite.notebook.calls.names import GoFunction
 from tools import go_names
 
 FILE = "pkg/controller/fleet/fleet.go"

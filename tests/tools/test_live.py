@@ -254,7 +254,7 @@ def test_every_run_shows_its_log_messages(setup, monkeypatch):
     monkeypatch.setattr(logging.root, "handlers", [])
     source = f"import logging\n{setup}\nlogging.warning('in my sync')"
     assert [run_cell(source) for _ in range(2)] == [("WARNING:root:in my sync\n", "")] * 2
-    printed, _ = run_cell("from kcm_lite._notes import log_note\nlog_note('assumed')")
+    printed, _ = run_cell("from kcm_lite.sim.input.notes import log_note\nlog_note('assumed')")
     assert printed == "WARNING:kcm_lite.sim:assumed\n"
 
 

@@ -18,11 +18,11 @@ from nbformat.v4 import new_code_cell, new_notebook, new_output
 
 from kcm_book.export import figure_images, fresh_outputs, outputs, verdicts
 from kcm_book.page_lists import HOUSE_PAGES, OTHERS, WITH_OUTPUTS
-from kcm_lite._workbook.cells import NOTEBOOKS
-from kcm_lite.notebook import _exercises
-from kcm_lite.notebook._chapters import library
+from kcm_lite.notebook import answers
+from kcm_lite.notebook.downloads import library
 from kcm_lite.viz.explorer import Control, Explorer
 from kcm_lite.viz.show import Lookup
+from kcm_lite.workbook.cells import NOTEBOOKS
 
 
 def bar(height):
@@ -166,9 +166,9 @@ def test_an_output_that_cannot_be_saved_has_a_warning(path, capsys, value):
 
 @pytest.mark.parametrize("passed", [True, False])
 def test_a_failed_check_has_a_warning(path, monkeypatch, passed):
-    monkeypatch.setattr(_exercises, "current_shell", object)
+    monkeypatch.setattr(answers, "current_shell", object)
     monkeypatch.setattr(display, "display", lambda data, raw: outputs.save(path, ran(data)))
-    _exercises.show_verdict(passed)
+    answers.show_verdict(passed)
     assert any(verdicts.failures(path)) != passed
 
 

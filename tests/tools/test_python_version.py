@@ -6,8 +6,8 @@ import tomllib
 import pytest
 
 from kcm_book.assets import runtime
-from kcm_lite._workbook import pythons
-from kcm_lite.notebook._chapters import project, wheel
+from kcm_lite.notebook.downloads import project, wheel
+from kcm_lite.workbook import pythons
 from tests.support.tools import ROOT
 
 SITE = "{}.{}".format(*pythons.SITE_PYTHON)

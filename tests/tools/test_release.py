@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from kcm_book.export import stamp
-from kcm_lite._workbook import editions
+from kcm_lite.workbook import editions
 from tests.book.support import copy_repository
 from tests.support.tools import ROOT
 from tests.support.trials import trials

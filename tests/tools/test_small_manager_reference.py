@@ -8,7 +8,7 @@ from docutils import nodes
 from docutils.core import publish_doctree
 
 from kcm_book.reference import small_manager
-from kcm_lite._workbook.modules import Import, defined_names
+from kcm_lite.workbook.modules import Import, defined_names
 from tests.support.tools import ROOT
 
 

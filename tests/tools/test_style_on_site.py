@@ -3,7 +3,7 @@
 import pytest
 
 from kcm_book.style import on_site
-from kcm_lite._workbook.cells import Cell
+from kcm_lite.workbook.cells import Cell
 
 pytestmark = pytest.mark.slow
 

@@ -28,7 +28,7 @@ def damage() -> str:
             problems.append(
                 f"{name} is damaged, perhaps by a merge conflict ({error}).\n"
                 f"Restore an intact version, as in: git checkout HEAD -- {name}\n"
-                f"Then {EXPORT if path.parent.name == '_editions' else REGENERATE}."
+                f"Then {EXPORT if path.parent.match('workbook/data') else REGENERATE}."
             )
     return "\n".join(problems)
 

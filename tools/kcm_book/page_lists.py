@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from kcm_lite._workbook.cells import NOTEBOOKS, OPERATOR_CHAPTERS
+from kcm_lite.workbook.cells import NOTEBOOKS, OPERATOR_CHAPTERS
 
 ROOT = Path(__file__).resolve().parents[2]
 LIST = ROOT / "tools/house_pages.txt"

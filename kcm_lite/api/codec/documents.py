@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.yamlreader import Places, Unreadable, read_value
+from kcm_lite.api.codec.yamlreader import Places, Unreadable, read_value
 
 _SEPARATOR = re.compile(r"---(?<![^\n\ufeff]---)(.*)")  # a fast match for --- at line start
 _NOTHING = re.compile(r"(?:[\s\ufeff]+|#[^\n]*)*")  # blank lines and comments

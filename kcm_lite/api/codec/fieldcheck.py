@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.fieldtable import (
+from kcm_lite.api.codec.fieldtable import (
     CRD_SCHEMA,
     SCHEMA_UNIONS,
     ReleaseRange,
@@ -19,7 +19,7 @@ from kcm_lite.api._codec.fieldtable import (
     manifest_fields,
     type_of,
 )
-from kcm_lite.api._codec.scalars import (
+from kcm_lite.api.codec.scalars import (
     UNKNOWN_FIELD,
     DecodeError,
     Decoder,
@@ -30,9 +30,9 @@ from kcm_lite.api._codec.scalars import (
     parse_time,
     scalar_decoder,
 )
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, Release
-from kcm_lite.api._kinds.releases import how_to_select
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.catalog import CURRENT_RELEASE, Release
+from kcm_lite.api.kinds.releases import how_to_select
 
 Check = Callable[[Any], Sequence[DecodeError]]
 """A function that returns the errors in a value."""

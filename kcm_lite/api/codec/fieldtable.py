@@ -24,7 +24,7 @@ from functools import cache
 from importlib.resources import files
 from typing import Any, NamedTuple
 
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, NEWEST_RELEASE, Release
+from kcm_lite.api.kinds.catalog import CURRENT_RELEASE, NEWEST_RELEASE, Release
 
 OLDEST_RELEASE: Release = (1, 25)
 """The oldest release that the table covers."""

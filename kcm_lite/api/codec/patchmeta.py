@@ -12,7 +12,7 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import NamedTuple
 
-from kcm_lite.api._codec.fieldtable import fields_of
+from kcm_lite.api.codec.fieldtable import fields_of
 
 
 class PatchMeta(NamedTuple):

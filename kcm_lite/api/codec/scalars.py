@@ -1,6 +1,6 @@
 """Decode scalar values from wire format, and report decoding errors with their field paths.
 
-See: `kcm_lite.api._codec.serial`, which decodes whole objects.
+See: `kcm_lite.api.codec.serial`, which decodes whole objects.
 """
 
 from __future__ import annotations

@@ -8,8 +8,8 @@ from base64 import b64decode, b64encode
 from collections.abc import Iterable
 from urllib.parse import quote, quote_plus, unquote_plus
 
-from kcm_lite.api._codec.redaction import REDACTED
-from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.codec.redaction import REDACTED
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.meta import Object
 
 _SHORTEST_SECRET = 6

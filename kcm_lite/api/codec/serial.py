@@ -17,9 +17,9 @@ from typing import Any, Literal, TypeVar, Union, overload
 import msgspec
 
 from kcm_lite.api import coordination, core, meta, services
-from kcm_lite.api._codec.fieldcheck import Check, Reading, checks_of
-from kcm_lite.api._codec.fieldtable import field_types, normalize, type_of
-from kcm_lite.api._codec.scalars import (
+from kcm_lite.api.codec.fieldcheck import Check, Reading, checks_of
+from kcm_lite.api.codec.fieldtable import field_types, normalize, type_of
+from kcm_lite.api.codec.scalars import (
     UNKNOWN_FIELD,
     Decoder,
     decode_quantity,
@@ -29,12 +29,12 @@ from kcm_lite.api._codec.scalars import (
     parse_time,
     scalar_decoder,
 )
-from kcm_lite.api._codec.scalars import DecodeError as DecodeError
-from kcm_lite.api._objects.frozen import frozen
-from kcm_lite.api._objects.rawfields import typed_fields
+from kcm_lite.api.codec.scalars import DecodeError as DecodeError
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import MICROSECONDS, QUANTITY, Object, OpenObject, OpenStruct
+from kcm_lite.api.objects.frozen import frozen
+from kcm_lite.api.objects.rawfields import typed_fields
 from kcm_lite.api.scheme import BY_KIND, BY_TYPE
 
 T = TypeVar("T", bound=msgspec.Struct)

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
-from kcm_lite.api._codec.yamlreader import DEEPEST, TOO_DEEP
+from kcm_lite.api.codec.yamlreader import DEEPEST, TOO_DEEP
 from kcm_lite.api.golang import quote
 
 MAX_REQUEST_BYTES = 3 << 20

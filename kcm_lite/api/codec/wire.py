@@ -6,8 +6,8 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcm_lite.api._codec.fieldcheck import ADDED, Reading, check_fields, type_checker
-from kcm_lite.api._codec.fieldtable import (
+from kcm_lite.api.codec.fieldcheck import ADDED, Reading, check_fields, type_checker
+from kcm_lite.api.codec.fieldtable import (
     canonical,
     fields_of,
     has_kind,
@@ -16,15 +16,15 @@ from kcm_lite.api._codec.fieldtable import (
     manifest_fields,
     type_of,
 )
-from kcm_lite.api._codec.scalars import UNKNOWN_FIELD, DecodeError
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._custom.schemas import unknown as unknown_fields
-from kcm_lite.api._custom.versions import in_version
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
-from kcm_lite.api._kinds.releases import SERVED_RELEASE
+from kcm_lite.api.codec.scalars import UNKNOWN_FIELD, DecodeError
+from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.core import Pod
+from kcm_lite.api.custom.schemas import unknown as unknown_fields
+from kcm_lite.api.custom.versions import in_version
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.golang import quote, to_json
+from kcm_lite.api.kinds.catalog import CURRENT_RELEASE
+from kcm_lite.api.kinds.releases import SERVED_RELEASE
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import BY_TYPE, resource_of
 

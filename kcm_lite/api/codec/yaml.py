@@ -15,14 +15,14 @@ from io import IOBase
 from pathlib import Path
 from typing import IO, Any, ClassVar, NamedTuple, TextIO
 
-from kcm_lite.api._codec.documents import Document, Node, Part, parts
-from kcm_lite.api._codec.redaction import REDACTED, contains_secret
-from kcm_lite.api._codec.serial import encode, to_wire
-from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES, sanitize
-from kcm_lite.api._codec.yamlreader import LARGEST as LARGEST
-from kcm_lite.api._codec.yamlreader import TAG, RepeatedKey, Unreadable, read_value
-from kcm_lite.api._codec.yamlreader import TOO_DEEP as TOO_DEEP
-from kcm_lite.api._codec.yamlscalars import means_itself
+from kcm_lite.api.codec.documents import Document, Node, Part, parts
+from kcm_lite.api.codec.redaction import REDACTED, contains_secret
+from kcm_lite.api.codec.serial import encode, to_wire
+from kcm_lite.api.codec.strictjson import MAX_REQUEST_BYTES, sanitize
+from kcm_lite.api.codec.yamlreader import LARGEST as LARGEST
+from kcm_lite.api.codec.yamlreader import TAG, RepeatedKey, Unreadable, read_value
+from kcm_lite.api.codec.yamlreader import TOO_DEEP as TOO_DEEP
+from kcm_lite.api.codec.yamlscalars import means_itself
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 

@@ -12,7 +12,7 @@ import binascii
 import re
 from typing import Any, NoReturn
 
-from kcm_lite.api._codec.yamlscalars import NotJSON, Scalar, resolve, resolve_key
+from kcm_lite.api.codec.yamlscalars import NotJSON, Scalar, resolve, resolve_key
 from kcm_lite.api.golang import quote
 
 DEEPEST = 300

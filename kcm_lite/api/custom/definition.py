@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api._codec.addresses import parse_request_uri
-from kcm_lite.api._custom import cel
-from kcm_lite.api._custom.patterns import unavailable_warning
-from kcm_lite.api._custom.tree import has_rules, subschemas
-from kcm_lite.api._custom.versions import version_priority
-from kcm_lite.api._kinds.catalog import APIResource
+from kcm_lite.api.codec.addresses import parse_request_uri
+from kcm_lite.api.custom import cel
+from kcm_lite.api.custom.patterns import unavailable_warning
+from kcm_lite.api.custom.tree import has_rules, subschemas
+from kcm_lite.api.custom.versions import version_priority
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.catalog import APIResource
 from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.scheme import BY_TYPE, Resource, Scaling, define
 
@@ -133,7 +133,7 @@ def resource_of_definition(spec: JSON) -> Resource:
 
 def _in_version(base: Resource, version: JSON, *, unconditional_update: bool) -> Resource:
     """Give a resource the schema, subresources and selectable fields of a version."""
-    from kcm_lite.api._custom.rules import VersionRules  # most clusters have no custom resources
+    from kcm_lite.api.custom.rules import VersionRules  # most clusters have no custom resources
 
     parts = version.get("subresources") or {}
     scaling = None

@@ -10,12 +10,12 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._codec.scalars import DecodeError
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._custom.tree import EMBEDDED, LIST_TYPE, Schema, children, item_key, join
-from kcm_lite.api._rules.formats import validate_kind
+from kcm_lite.api.codec.scalars import DecodeError
+from kcm_lite.api.codec.serial import convert
+from kcm_lite.api.custom.tree import EMBEDDED, LIST_TYPE, Schema, children, item_key, join
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import ObjectMeta, replace
+from kcm_lite.api.validation.builtin.formats import validate_kind
 from kcm_lite.api.validation.field import duplicate, invalid, required
 from kcm_lite.api.validation.meta import validate_generic_meta
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from kcm_lite.api._codec.addresses import parse_cidr, parse_ip, parse_request_uri
+from kcm_lite.api.codec.addresses import parse_cidr, parse_ip, parse_request_uri
 from kcm_lite.api.golang import parse_duration
 from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain
 

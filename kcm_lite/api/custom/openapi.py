@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kcm_lite.api._custom.tree import EMBEDDED, PRESERVE, Schema, inner_schema, properties
+from kcm_lite.api.custom.tree import EMBEDDED, PRESERVE, Schema, inner_schema, properties
 
 _TYPE_META = {
     "apiVersion": "APIVersion defines the versioned schema of this representation of an object.",

@@ -16,8 +16,8 @@ from collections.abc import Iterator
 from functools import cache, lru_cache
 from typing import Any
 
-from kcm_lite._extras import install_hint
-from kcm_lite.api._kinds.notices import SimulationWarning
+from kcm_lite.api.kinds.notices import SimulationWarning
+from kcm_lite.util.extras import install_hint
 
 _MAX_PROGRAM_BYTES = 128 << 20  # Go's limit; the binding's default rejects \p{L}{1,1000}
 

@@ -10,22 +10,22 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from kcm_lite.api._codec.serial import to_wire
-from kcm_lite.api._custom.extensions import validate_embedded, validate_lists
-from kcm_lite.api._custom.schemas import defaulted, pruned
-from kcm_lite.api._custom.tree import EMBEDDED, NO_PATH, Previous, Schema, has_rules, properties
-from kcm_lite.api._custom.values import validate_value
-from kcm_lite.api._custom.versions import content, with_content
-from kcm_lite.api._objects.paths import follow
+from kcm_lite.api.codec.serial import to_wire
+from kcm_lite.api.custom.extensions import validate_embedded, validate_lists
+from kcm_lite.api.custom.schemas import defaulted, pruned
+from kcm_lite.api.custom.tree import EMBEDDED, NO_PATH, Previous, Schema, has_rules, properties
+from kcm_lite.api.custom.values import validate_value
+from kcm_lite.api.custom.versions import content, with_content
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import OpenObject, replace
+from kcm_lite.api.objects.paths import follow
 from kcm_lite.api.scheme import Rules, Scaling
 from kcm_lite.api.validation.content import is_dns1123_subdomain
 from kcm_lite.api.validation.field import Causes, invalid
 from kcm_lite.api.validation.meta import validate_generic_meta
 
 if TYPE_CHECKING:
-    from kcm_lite.api._custom.cel.rules import Validator
+    from kcm_lite.api.custom.cel.rules import Validator
 
 _MAX_REPLICAS = 2**31 - 1
 
@@ -109,7 +109,7 @@ class VersionRules:
     def _cel(self) -> Validator | None:
         if not has_rules(self.schema):
             return None
-        from kcm_lite.api._custom.cel.rules import Validator  # few clusters need these modules
+        from kcm_lite.api.custom.cel.rules import Validator  # few clusters need these modules
 
         return Validator({**self.schema, EMBEDDED: True})
 

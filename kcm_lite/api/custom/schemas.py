@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._codec.fieldcheck import Reading, type_checker
-from kcm_lite.api._codec.fieldtable import canonical
-from kcm_lite.api._codec.scalars import UNKNOWN_FIELD
-from kcm_lite.api._custom.tree import (
+from kcm_lite.api.codec.fieldcheck import Reading, type_checker
+from kcm_lite.api.codec.fieldtable import canonical
+from kcm_lite.api.codec.scalars import UNKNOWN_FIELD
+from kcm_lite.api.custom.tree import (
     EMBEDDED,
     HEAD,
     PRESERVE,

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kcm_lite.api._custom.extensions import validate_embedded
-from kcm_lite.api._custom.schemas import TYPES, unknown
-from kcm_lite.api._custom.structural import must_be, validate_structural
-from kcm_lite.api._custom.tree import (
+from kcm_lite.api.custom.extensions import validate_embedded
+from kcm_lite.api.custom.schemas import TYPES, unknown
+from kcm_lite.api.custom.structural import must_be, validate_structural
+from kcm_lite.api.custom.tree import (
     EMBEDDED,
     HEAD,
     LIST_KEYS,
@@ -24,7 +24,7 @@ from kcm_lite.api._custom.tree import (
     properties,
     subschemas,
 )
-from kcm_lite.api._custom.values import validate_value
+from kcm_lite.api.custom.values import validate_value
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.validation.field import Causes, Shown, forbidden, invalid, not_supported, required
 
@@ -51,7 +51,7 @@ def validate_schema(root: Schema, path: str, *, has_status: bool) -> Causes:
     if not causes and any(schema.get("$schema") for schema, _ in everything):
         causes.append(invalid(path, "", "OpenAPIV3Schema 'schema' is not supported"))
     if not causes and has_rules(root):
-        from kcm_lite.api._custom.cel.definition import validate_rules  # few clusters need it
+        from kcm_lite.api.custom.cel.definition import validate_rules  # few clusters need it
 
         causes += validate_rules(root, path)
     return causes

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kcm_lite.api._custom.patterns import syntax_error
-from kcm_lite.api._custom.tree import (
+from kcm_lite.api.custom.patterns import syntax_error
+from kcm_lite.api.custom.tree import (
     EMBEDDED,
     INT_OR_STRING,
     LIST_KEYS,

@@ -10,9 +10,9 @@ from collections.abc import Iterator, Mapping
 from decimal import Decimal
 from typing import Any
 
-from kcm_lite.api._custom.formats import has_format, known_format
-from kcm_lite.api._custom.patterns import matches
-from kcm_lite.api._custom.tree import (
+from kcm_lite.api.custom.formats import has_format, known_format
+from kcm_lite.api.custom.patterns import matches
+from kcm_lite.api.custom.tree import (
     INT_OR_STRING,
     NO_PATH,
     Previous,
@@ -22,10 +22,10 @@ from kcm_lite.api._custom.tree import (
     join,
     properties,
 )
-from kcm_lite.api._objects.equality import json_equal
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote, to_json
 from kcm_lite.api.meta import replace
+from kcm_lite.api.objects.equality import json_equal
 from kcm_lite.api.validation.field import (
     Causes,
     Shown,

@@ -11,7 +11,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, TypeVar, cast
 
-from kcm_lite.api._custom.schemas import defaulted, pruned
+from kcm_lite.api.custom.schemas import defaulted, pruned
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.scheme import Resource
@@ -68,7 +68,7 @@ def null_errors(resource: Resource, obj: Object) -> list[Cause]:
     """Return an error for each null that defaulting would drop. Server-side apply keeps them."""
     if not resource.schema or not isinstance(obj, OpenObject):
         return []
-    from kcm_lite.api._custom.values import validate_nulls  # most clusters have no custom resources
+    from kcm_lite.api.custom.values import validate_nulls  # most clusters have no custom resources
 
     return list(validate_nulls(content(obj), resource.schema))
 

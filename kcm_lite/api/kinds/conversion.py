@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api._codec.fieldtable import canonical, type_of
-from kcm_lite.api._custom.schemas import pruned
-from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
+from kcm_lite.api.codec.fieldtable import canonical, type_of
+from kcm_lite.api.custom.schemas import pruned
+from kcm_lite.api.custom.versions import in_version
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.fieldselectors import FieldSelector
 from kcm_lite.api.scheme import Resource, resource_of

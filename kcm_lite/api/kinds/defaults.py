@@ -16,14 +16,6 @@ from typing import Any, TypeVar
 import msgspec
 from msgspec.structs import asdict
 
-from kcm_lite.api._codec.fieldtable import fields_of, type_of
-from kcm_lite.api._codec.scalars import decode_quantity
-from kcm_lite.api._codec.serial import convert, to_wire
-from kcm_lite.api._kinds.gates import is_enabled
-from kcm_lite.api._objects.frozen import frozen
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._scheduling.priority import DEFAULT_POLICY
-from kcm_lite.api._scheduling.resources import POD_LEVEL, aggregate
 from kcm_lite.api.apps import (
     ROLLING_UPDATE,
     ClaimRetentionPolicy,
@@ -47,6 +39,9 @@ from kcm_lite.api.autoscaling import (
     ResourceMetricSource,
 )
 from kcm_lite.api.batch import ALLOW, NON_INDEXED, CronJob, Job, JobSpec, PodFailurePolicyRule
+from kcm_lite.api.codec.fieldtable import fields_of, type_of
+from kcm_lite.api.codec.scalars import decode_quantity
+from kcm_lite.api.codec.serial import convert, to_wire
 from kcm_lite.api.core import (
     Container,
     LimitRange,
@@ -62,8 +57,13 @@ from kcm_lite.api.core import (
     ResourceQuota,
     VolumeClaimTemplate,
 )
+from kcm_lite.api.kinds.gates import is_enabled
 from kcm_lite.api.meta import OpenObject, replace
+from kcm_lite.api.objects.frozen import frozen
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.quantity import Quantity, parse_quantity
+from kcm_lite.api.scheduling.priority import DEFAULT_POLICY
+from kcm_lite.api.scheduling.resources import POD_LEVEL, aggregate
 from kcm_lite.api.services import OUTSIDE, Endpoints, EndpointSlice, Service, ServiceSpec
 
 S = TypeVar("S", bound=msgspec.Struct)

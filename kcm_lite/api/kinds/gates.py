@@ -9,8 +9,8 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from contextvars import ContextVar
 
-from kcm_lite.api._kinds.releases import using
 from kcm_lite.api.errors import Cause
+from kcm_lite.api.kinds.releases import using
 
 ENABLED_BY_DEFAULT = frozenset({"JobManagedBy", "RetryGenerateName", "StrictIPCIDRValidation"})
 """Of the gates that `is_enabled` is called with, those that the default release enables."""

@@ -10,10 +10,9 @@ from collections.abc import Iterator
 from functools import cache
 from typing import ClassVar, NamedTuple, cast
 
-from kcm_lite.api._kinds.catalog import BUILT_IN, CURRENT_RELEASE, APIResource
-from kcm_lite.api._kinds.rawkinds import CLASSES
-from kcm_lite.api._rules.untyped import untyped_rules
 from kcm_lite.api.errors import StatusError
+from kcm_lite.api.kinds.catalog import BUILT_IN, CURRENT_RELEASE, APIResource
+from kcm_lite.api.kinds.rawkinds import CLASSES
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.scheme import (
     BY_KIND,
@@ -25,11 +24,12 @@ from kcm_lite.api.scheme import (
     define,
     tell_of_new_kinds,
 )
+from kcm_lite.api.validation.builtin.untyped import untyped_rules
 
 _BY_PLURAL = {(entry.api_version, entry.plural): entry for entry in BUILT_IN.values()}
 _OWN_RULES = {
-    "CustomResourceDefinition": "kcm_lite.api._rules.apiextensions:DEFINITION",
-    "PodTemplate": "kcm_lite.api._rules.core.pods:POD_TEMPLATE",
+    "CustomResourceDefinition": "kcm_lite.api.validation.builtin.apiextensions:DEFINITION",
+    "PodTemplate": "kcm_lite.api.validation.builtin.core.pods:POD_TEMPLATE",
 }
 
 

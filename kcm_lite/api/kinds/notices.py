@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import NamedTuple
 
-from kcm_lite.api._kinds.releases import using
+from kcm_lite.api.kinds.releases import using
 
 
 class SimulationWarning(UserWarning):

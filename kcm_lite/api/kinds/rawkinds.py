@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 
-from kcm_lite.api._objects.rawfields import RAW, raw_fields, store
 from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.objects.rawfields import RAW, raw_fields, store
 
 
 class _RawObject(OpenObject, frozen=True, kw_only=True, repr_omit_defaults=True):

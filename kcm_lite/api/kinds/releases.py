@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TypeVar
 
-from kcm_lite.api._kinds.catalog import Release
+from kcm_lite.api.kinds.catalog import Release
 
 T = TypeVar("T")
 

@@ -14,13 +14,6 @@ from collections.abc import Callable, Iterator, MutableMapping
 from functools import cache
 from typing import Any, TypeVar
 
-from kcm_lite.api._codec.fieldtable import type_of
-from kcm_lite.api._kinds import defaults
-from kcm_lite.api._kinds.catalog import BUILT_IN
-from kcm_lite.api._objects.equality import json_equal
-from kcm_lite.api._objects.frozen import frozen
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._objects.semantic import POD_TEMPLATE, semantic_equal, type_at
 from kcm_lite.api.apps import (
     TEMPLATE_GENERATION,
     DaemonSet,
@@ -36,6 +29,7 @@ from kcm_lite.api.batch import (
     Job,
     JobStatus,
 )
+from kcm_lite.api.codec.fieldtable import type_of
 from kcm_lite.api.core import (
     Namespace,
     NamespaceStatus,
@@ -45,7 +39,13 @@ from kcm_lite.api.core import (
     PodIP,
     PodStatus,
 )
+from kcm_lite.api.kinds import defaults
+from kcm_lite.api.kinds.catalog import BUILT_IN
 from kcm_lite.api.meta import Condition, LabelSelector, Object, replace
+from kcm_lite.api.objects.equality import json_equal
+from kcm_lite.api.objects.frozen import frozen
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.objects.semantic import POD_TEMPLATE, semantic_equal, type_at
 from kcm_lite.api.scheme import BY_TYPE, ON_LEAVING, RESOURCES, Resource, Rules, Strategy
 from kcm_lite.api.services import OUTSIDE, EndpointSlice, Service, ServiceSpec
 from kcm_lite.api.validation.field import Causes

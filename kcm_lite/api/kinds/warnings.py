@@ -8,17 +8,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._codec.wire import wire_form
-from kcm_lite.api._kinds.catalog import BUILT_IN, TEMPLATE_PATHS
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.core.placement import PREFERRED, REQUIRED
-from kcm_lite.api._rules.core.security import APPARMOR, SECCOMP
-from kcm_lite.api._rules.core.services import TOPOLOGY_HINTS, TOPOLOGY_MODE
-from kcm_lite.api._rules.networking import INGRESS_CLASS
+from kcm_lite.api.codec.wire import wire_form
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.catalog import BUILT_IN, TEMPLATE_PATHS
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import resource_of
+from kcm_lite.api.validation.builtin.core.placement import PREFERRED, REQUIRED
+from kcm_lite.api.validation.builtin.core.security import APPARMOR, SECCOMP
+from kcm_lite.api.validation.builtin.core.services import TOPOLOGY_HINTS, TOPOLOGY_MODE
+from kcm_lite.api.validation.builtin.networking import INGRESS_CLASS
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.api.validation.meta import STANDARD_FINALIZERS
 

@@ -19,8 +19,8 @@ from typing import Any, NoReturn, TypeVar, Union
 import msgspec
 from msgspec.structs import force_setattr, replace
 
-from kcm_lite.api._objects.memo import CACHES, MOST_KNOWN
-from kcm_lite.api._objects.rawfields import typed_fields
+from kcm_lite.api.objects.memo import CACHES, MOST_KNOWN
+from kcm_lite.api.objects.rawfields import typed_fields
 from kcm_lite.api.services import Endpoints, EndpointSubset
 
 S = TypeVar("S", bound=msgspec.Struct)

@@ -15,8 +15,8 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._objects.rawfields import is_raw
 from kcm_lite.api.meta import OpenObject, OpenStruct
+from kcm_lite.api.objects.rawfields import is_raw
 
 Step = str | int | Callable[[Any], bool]
 """A field name, a list index, or a predicate that selects list items."""

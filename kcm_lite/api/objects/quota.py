@@ -12,18 +12,6 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from datetime import datetime
 from typing import Any
 
-from kcm_lite.api._kinds.defaults import qos_class
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._objects.timestamps import add_seconds
-from kcm_lite.api._scheduling.interpodaffinity import raw_terms
-from kcm_lite.api._scheduling.resources import (
-    FIRST,
-    Quantities,
-    has_pod_level,
-    pod_limits,
-    pod_requests,
-    read,
-)
 from kcm_lite.api.core import (
     Event,
     PersistentVolumeClaim,
@@ -33,8 +21,20 @@ from kcm_lite.api.core import (
     ResourceQuotaSpec,
     ResourceQuotaStatus,
 )
+from kcm_lite.api.kinds.defaults import qos_class
 from kcm_lite.api.meta import Object, OpenObject
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.objects.timestamps import add_seconds
 from kcm_lite.api.quantity import Quantity, parse_quantity
+from kcm_lite.api.scheduling.interpodaffinity import raw_terms
+from kcm_lite.api.scheduling.resources import (
+    FIRST,
+    Quantities,
+    has_pod_level,
+    pod_limits,
+    pod_requests,
+    read,
+)
 from kcm_lite.api.scheme import BY_TYPE, resource_of
 from kcm_lite.api.services import OUTSIDE, Service
 

@@ -11,7 +11,7 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._codec.fieldtable import fields_of
+from kcm_lite.api.codec.fieldtable import fields_of
 from kcm_lite.api.quantity import parse_quantity
 
 POD_SPEC, POD_TEMPLATE = "core.v1.PodSpec", "core.v1.PodTemplateSpec"

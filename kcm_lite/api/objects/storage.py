@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, TypeVar
 
-from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api.core import Node, PersistentVolumeClaim, Pod
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import Object, OpenObject, controller_of, replace
 from kcm_lite.api.quantity import Quantity, parse_quantity
 

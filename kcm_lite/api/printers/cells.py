@@ -9,13 +9,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.scalars import parse_time
-from kcm_lite.api._codec.serial import convert, to_wire
-from kcm_lite.api._objects.conditions import has_condition, is_ready
-from kcm_lite.api._objects.paths import jsonpath, value_at
-from kcm_lite.api._objects.quota import STORAGE_CLASS_ANNOTATION
+from kcm_lite.api.codec.scalars import parse_time
+from kcm_lite.api.codec.serial import convert, to_wire
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import LabelSelector, controller_of
+from kcm_lite.api.objects.conditions import has_condition, is_ready
+from kcm_lite.api.objects.paths import jsonpath, value_at
+from kcm_lite.api.objects.quota import STORAGE_CLASS_ANNOTATION
 from kcm_lite.api.selectors import format_label_selector, selector_text
 
 JSON = Mapping[str, Any]

@@ -10,13 +10,13 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.fieldtable import type_of
-from kcm_lite.api._codec.scalars import DecodeError
-from kcm_lite.api._codec.serial import encode, to_wire
-from kcm_lite.api._objects.paths import jsonpath, value_at
-from kcm_lite.api._printers import cells
-from kcm_lite.api._printers.cells import JSON, NONE, UNKNOWN, UNSET, Row
+from kcm_lite.api.codec.fieldtable import type_of
+from kcm_lite.api.codec.scalars import DecodeError
+from kcm_lite.api.codec.serial import encode, to_wire
 from kcm_lite.api.golang import to_json
+from kcm_lite.api.objects.paths import jsonpath, value_at
+from kcm_lite.api.printers import cells
+from kcm_lite.api.printers.cells import JSON, NONE, UNKNOWN, UNSET, Row
 from kcm_lite.api.scheme import Resource
 
 Cell = Callable[[Row], Any]

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import PodSpec
+from kcm_lite.api.objects.memo import by_identity
 
 EVERY_ADDRESS = "0.0.0.0"
 

@@ -11,10 +11,10 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._codec.serial import DecodeError, convert
-from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api.codec.serial import DecodeError, convert
 from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.api.meta import LabelSelector, LabelSelectorRequirement, replace
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.selectors import (
     NOTHING,
     Labels,

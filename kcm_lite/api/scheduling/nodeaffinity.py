@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import PodSpec
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.selectors import (
     DOES_NOT_EXIST,
     EXISTS,

@@ -12,8 +12,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import Container, PodSpec
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.quantity import Quantity, parse_quantity
 
 Quantities = Mapping[str, Quantity]

@@ -12,15 +12,15 @@ from collections.abc import Iterable
 
 import msgspec
 
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._scheduling.interpodaffinity import (
+from kcm_lite.api.core import Pod, PodSpec, Taint
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.scheduling.interpodaffinity import (
     LabelPairs,
     own_labels,
     selector_with_own_labels,
 )
-from kcm_lite.api._scheduling.nodeaffinity import matches_node
-from kcm_lite.api._scheduling.taints import untolerated
-from kcm_lite.api.core import Pod, PodSpec, Taint
+from kcm_lite.api.scheduling.nodeaffinity import matches_node
+from kcm_lite.api.scheduling.taints import untolerated
 from kcm_lite.api.selectors import Labels, Selector
 
 

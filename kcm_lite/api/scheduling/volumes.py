@@ -9,7 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kcm_lite.api._objects.storage import (
+from kcm_lite.api.core import PersistentVolumeClaim
+from kcm_lite.api.meta import OpenObject, object_key
+from kcm_lite.api.objects.storage import (
     BOUND_BY_CONTROLLER,
     access_modes_of,
     capacity_of,
@@ -23,9 +25,7 @@ from kcm_lite.api._objects.storage import (
     with_annotations,
     with_claim_ref,
 )
-from kcm_lite.api._scheduling.nodeaffinity import parse_term, term_matches
-from kcm_lite.api.core import PersistentVolumeClaim
-from kcm_lite.api.meta import OpenObject, object_key
+from kcm_lite.api.scheduling.nodeaffinity import parse_term, term_matches
 from kcm_lite.api.selectors import Labels, label_selector_as_selector
 
 

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
 from kcm_lite.api import golang
-from kcm_lite.api._codec.serial import to_wire
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote, to_json
 

@@ -9,7 +9,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, TypeVar
 
-from kcm_lite.api._objects.memo import CACHES, MOST_KNOWN
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import (
@@ -19,6 +18,7 @@ from kcm_lite.api.meta import (
     ObjectMeta,
     OwnerReference,
 )
+from kcm_lite.api.objects.memo import CACHES, MOST_KNOWN
 from kcm_lite.api.validation.content import (
     is_dns1123_label,
     is_dns1123_subdomain,

@@ -11,16 +11,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._codec.fieldtable import field_types, is_struct
-from kcm_lite.api._custom.tree import undeclared
-from kcm_lite.api._custom.versions import in_version, null_errors
 from kcm_lite.api.autoscaling import Scale
+from kcm_lite.api.codec.fieldtable import field_types, is_struct
+from kcm_lite.api.custom.tree import undeclared
+from kcm_lite.api.custom.versions import in_version, null_errors
 from kcm_lite.api.errors import BadRequest, StatusError
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver._apply.fieldmanager import (
+from kcm_lite.apiserver.apply.fieldmanager import (
     FieldType,
     children,
     field_type,
@@ -28,7 +28,7 @@ from kcm_lite.apiserver._apply.fieldmanager import (
     item_type,
     root_of,
 )
-from kcm_lite.apiserver._apply.versions import UNDECLARED
+from kcm_lite.apiserver.apply.versions import UNDECLARED
 from kcm_lite.apiserver.registry import invalid
 
 _DUPLICATE = "duplicate entries for key"

@@ -19,20 +19,20 @@ from datetime import datetime
 from functools import reduce
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.fieldtable import fields_of, is_atomic, is_struct, type_of
-from kcm_lite.api._codec.serial import decode, encode, format_time
-from kcm_lite.api._codec.wire import read_object
-from kcm_lite.api._custom.tree import EMBEDDED, MAP_TYPE, properties
-from kcm_lite.api._custom.versions import in_version
-from kcm_lite.api._objects.equality import json_equal
-from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.codec.fieldtable import fields_of, is_atomic, is_struct, type_of
+from kcm_lite.api.codec.serial import decode, encode, format_time
+from kcm_lite.api.codec.wire import read_object
+from kcm_lite.api.custom.tree import EMBEDDED, MAP_TYPE, properties
+from kcm_lite.api.custom.versions import in_version
 from kcm_lite.api.errors import Cause, Conflict
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.objects.equality import json_equal
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Resource, resource_of
-from kcm_lite.apiserver._apply.versions import ConversionError, convert, needs_conversion
-from kcm_lite.apiserver._requests.conversion import requested_version
+from kcm_lite.apiserver.apply.versions import ConversionError, convert, needs_conversion
+from kcm_lite.apiserver.requests.conversion import requested_version
 
 JSON = Mapping[str, Any]
 Path = tuple[str, ...]

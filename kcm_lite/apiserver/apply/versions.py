@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._custom.tree import undeclared
-from kcm_lite.api._custom.versions import marked, version_of
+from kcm_lite.api.codec.serial import decode, encode
+from kcm_lite.api.custom.tree import undeclared
+from kcm_lite.api.custom.versions import marked, version_of
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of

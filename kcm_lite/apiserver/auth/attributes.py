@@ -7,9 +7,9 @@ from contextlib import suppress
 from urllib.parse import unquote
 
 from kcm_lite.api.errors import BadRequest
-from kcm_lite.apiserver._auth.rbac import Attributes
-from kcm_lite.apiserver._requests.rest import integer, selectors
-from kcm_lite.apiserver._requests.url import ParsedRequest
+from kcm_lite.apiserver.auth.rbac import Attributes
+from kcm_lite.apiserver.requests.rest import integer, selectors
+from kcm_lite.apiserver.requests.url import ParsedRequest
 
 
 def request_attributes(parsed: ParsedRequest) -> Attributes:

@@ -6,10 +6,10 @@ import json
 import random
 from importlib.resources import files
 
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, Release
+from kcm_lite.api.kinds.catalog import CURRENT_RELEASE, Release
 from kcm_lite.api.meta import ObjectMeta, OpenObject
 from kcm_lite.api.names import new_uid
-from kcm_lite.apiserver._auth.rbac import KINDS
+from kcm_lite.apiserver.auth.rbac import KINDS
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import commit

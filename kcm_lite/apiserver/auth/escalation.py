@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 
-from kcm_lite.api._codec.fieldtable import normalize, type_of
+from kcm_lite.api.codec.fieldtable import normalize, type_of
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import OpenObject, replace
-from kcm_lite.apiserver._auth.rbac import (
+from kcm_lite.apiserver.auth.rbac import (
     GROUP,
     KINDS,
     Attributes,
@@ -23,7 +23,7 @@ from kcm_lite.apiserver._auth.rbac import (
     grants,
     role_rules,
 )
-from kcm_lite.apiserver._auth.users import User
+from kcm_lite.apiserver.auth.users import User
 from kcm_lite.apiserver.registry import not_found
 from kcm_lite.apiserver.store import Store
 

@@ -6,8 +6,8 @@ See: k8s.io/apiserver ``pkg/endpoints/filters/impersonation``.
 from __future__ import annotations
 
 from kcm_lite.api.errors import BadRequest
-from kcm_lite.apiserver._auth.rbac import Attributes, require
-from kcm_lite.apiserver._auth.users import (
+from kcm_lite.apiserver.auth.rbac import Attributes, require
+from kcm_lite.apiserver.auth.users import (
     AUTHENTICATED,
     UNAUTHENTICATED,
     User,

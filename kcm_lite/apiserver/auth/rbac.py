@@ -9,12 +9,12 @@ import html
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api.errors import Forbidden, NotFound
 from kcm_lite.api.golang import aggregate, quote
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver._auth.users import MASTERS, User, account_username
+from kcm_lite.apiserver.auth.users import MASTERS, User, account_username
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.apiserver.store import Store
 

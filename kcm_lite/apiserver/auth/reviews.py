@@ -8,17 +8,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from kcm_lite.api._codec.fieldtable import canonical, normalize, type_of
-from kcm_lite.api._codec.wire import check_body
+from kcm_lite.api.codec.fieldtable import canonical, normalize, type_of
+from kcm_lite.api.codec.wire import check_body
 from kcm_lite.api.errors import BadRequest, Cause, Invalid, Unauthorized
 from kcm_lite.api.golang import aggregate
 from kcm_lite.api.meta import Object, ObjectMeta, OpenObject, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.validation import field
-from kcm_lite.apiserver._auth.rbac import Attributes, authorize, grants
-from kcm_lite.apiserver._auth.tokens import ISSUER, JSON, authenticate, issue
-from kcm_lite.apiserver._auth.users import User
+from kcm_lite.apiserver.auth.rbac import Attributes, authorize, grants
+from kcm_lite.apiserver.auth.tokens import ISSUER, JSON, authenticate, issue
+from kcm_lite.apiserver.auth.users import User
 from kcm_lite.apiserver.registry import Registry, in_namespace
 from kcm_lite.apiserver.store import Store, Table
 

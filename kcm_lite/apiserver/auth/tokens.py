@@ -15,18 +15,18 @@ from base64 import b64encode, urlsafe_b64decode
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcm_lite.api._certificates.pem import base64url, jws_segment
-from kcm_lite.api._codec.serial import format_time
-from kcm_lite.api._kinds.lookup import untyped
-from kcm_lite.api._objects.timestamps import add_seconds
+from kcm_lite.api.codec.pem import base64url, jws_segment
+from kcm_lite.api.codec.serial import format_time
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import BadRequest, Invalid, NotFound, Unauthorized
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.names import new_uid
+from kcm_lite.api.objects.timestamps import add_seconds
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.api.validation.field import aggregate, invalid
-from kcm_lite.apiserver._auth.users import ADMINISTRATOR, User, account_user, account_username
+from kcm_lite.apiserver.auth.users import ADMINISTRATOR, User, account_user, account_username
 from kcm_lite.apiserver.registry import Registry, conflict, find, key_of
 
 ISSUER = "https://kubernetes.default.svc.cluster.local"

@@ -6,15 +6,15 @@ patch or a server-side apply. Requests from inside the process have no user, and
 
 from __future__ import annotations
 
-from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver._auth.escalation import check_escalation
-from kcm_lite.apiserver._auth.rbac import KINDS, Attributes, Denied, authorize, require
-from kcm_lite.apiserver._auth.users import MASTERS, UserRequest
-from kcm_lite.apiserver._plugins.chain import CREATE, UPDATE, WRITE
+from kcm_lite.apiserver.auth.escalation import check_escalation
+from kcm_lite.apiserver.auth.rbac import KINDS, Attributes, Denied, authorize, require
+from kcm_lite.apiserver.auth.users import MASTERS, UserRequest
+from kcm_lite.apiserver.plugins.chain import CREATE, UPDATE, WRITE
 from kcm_lite.apiserver.registry import Plugin, Registry
 
 

@@ -17,18 +17,18 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._codec.serial import convert, decode, encode, to_wire
-from kcm_lite.api._custom.tree import Schema, field_schema, inner_schema
-from kcm_lite.api._kinds.strategy import STRATEGIES, strategy_of
-from kcm_lite.api._objects.equality import json_equal
-from kcm_lite.api._objects.paths import attribute_names
+from kcm_lite.api.codec.serial import convert, decode, encode, to_wire
+from kcm_lite.api.custom.tree import Schema, field_schema, inner_schema
 from kcm_lite.api.errors import NotFound
+from kcm_lite.api.kinds.strategy import STRATEGIES, strategy_of
 from kcm_lite.api.meta import Object, OpenObject, replace
+from kcm_lite.api.objects.equality import json_equal
+from kcm_lite.api.objects.paths import attribute_names
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Resource
-from kcm_lite.apiserver._plugins.chain import WRITE, enable
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.patch import merge_patch, patched
+from kcm_lite.apiserver.plugins.chain import WRITE, enable
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid
 from kcm_lite.apiserver.server import APIServer
 

@@ -5,13 +5,13 @@ Their strategies skip the slower checks, because they cannot tell a client from 
 
 from __future__ import annotations
 
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._kinds.strategy import STRATEGIES, is_managed
-from kcm_lite.api._rules.untyped import validate_values
+from kcm_lite.api.codec.serial import encode
+from kcm_lite.api.kinds.strategy import STRATEGIES, is_managed
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.services import Endpoints, EndpointSlice
-from kcm_lite.apiserver._plugins.chain import WRITE
+from kcm_lite.api.validation.builtin.untyped import validate_values
+from kcm_lite.apiserver.plugins.chain import WRITE
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid
 
 EXEMPT_AGENTS = ("endpoint-controller", "endpointslice-controller")

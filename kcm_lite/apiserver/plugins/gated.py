@@ -15,24 +15,24 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kcm_lite.api._codec.fieldcheck import availability
-from kcm_lite.api._codec.fieldtable import (
+from kcm_lite.api.batch import JobSpec
+from kcm_lite.api.codec.fieldcheck import availability
+from kcm_lite.api.codec.fieldtable import (
     CRD_SCHEMA,
     ReleaseRange,
     has_kind,
     manifest_fields,
     type_of,
 )
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, Release
-from kcm_lite.api._kinds.notices import warn_dropped
-from kcm_lite.api._kinds.releases import SERVED_RELEASE
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api.batch import JobSpec
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Pod, PodSpec
+from kcm_lite.api.kinds.catalog import CURRENT_RELEASE, Release
+from kcm_lite.api.kinds.notices import warn_dropped
+from kcm_lite.api.kinds.releases import SERVED_RELEASE
 from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._plugins.chain import WRITE
+from kcm_lite.apiserver.plugins.chain import WRITE
 from kcm_lite.apiserver.registry import Plugin, Registry
 
 # A row has a feature gate and its fields. If v1.36 no longer has the gate, the row starts with the

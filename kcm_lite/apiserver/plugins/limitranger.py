@@ -10,17 +10,17 @@ from decimal import Decimal
 from itertools import product
 from typing import Any
 
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._scheduling.resources import (
+from kcm_lite.api.core import Container, LimitRange, Pod, PodSpec
+from kcm_lite.api.golang import aggregate
+from kcm_lite.api.meta import replace
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.quantity import Quantity, parse_quantity
+from kcm_lite.api.scheduling.resources import (
     Quantities,
     container_limits,
     container_requests,
     read,
 )
-from kcm_lite.api.core import Container, LimitRange, Pod, PodSpec
-from kcm_lite.api.golang import aggregate
-from kcm_lite.api.meta import replace
-from kcm_lite.api.quantity import Quantity, parse_quantity
 
 ANNOTATION = "kubernetes.io/limit-ranger"
 """The pod annotation that records which defaults were applied."""

@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.fieldtable import normalize, type_of
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._kinds.lookup import untyped
-from kcm_lite.api._objects.memo import by_identity
+from kcm_lite.api.codec.fieldtable import normalize, type_of
+from kcm_lite.api.codec.serial import convert
 from kcm_lite.api.core import Namespace
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import LabelSelector, Object, OpenObject
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector

@@ -10,17 +10,17 @@ import random
 from collections.abc import Mapping
 from typing import Any, cast
 
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._kinds.lookup import untyped
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._scheduling.resources import read
+from kcm_lite.api.codec.serial import convert
 from kcm_lite.api.core import Container, Pod, PodSpec, Toleration
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.names import generate_name
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.request import Request
+from kcm_lite.api.scheduling.resources import read
 from kcm_lite.api.services import ServiceAccount
-from kcm_lite.apiserver._plugins.chain import CREATE, PODS, forbidden
+from kcm_lite.apiserver.plugins.chain import CREATE, PODS, forbidden
 from kcm_lite.apiserver.registry import Plugin, Registry, key_of
 
 _RUNTIME_CLASS = untyped("node.k8s.io/v1", "RuntimeClass")

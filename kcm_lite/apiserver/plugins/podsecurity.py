@@ -9,19 +9,19 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from kcm_lite.api._codec.fieldtable import normalize
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._kinds.catalog import BUILT_IN, CURRENT_RELEASE, TEMPLATE_PATHS
-from kcm_lite.api._kinds.notices import warn
-from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.codec.fieldtable import normalize
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.catalog import BUILT_IN, CURRENT_RELEASE, TEMPLATE_PATHS
+from kcm_lite.api.kinds.notices import warn
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.request import Request
 from kcm_lite.api.validation import field
-from kcm_lite.apiserver._plugins.chain import WRITE, forbidden
-from kcm_lite.apiserver._plugins.podsecuritystandards import LEVELS, Violation, violations
+from kcm_lite.apiserver.plugins.chain import WRITE, forbidden
+from kcm_lite.apiserver.plugins.podsecuritystandards import LEVELS, Violation, violations
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid
 from kcm_lite.apiserver.store import listing
 

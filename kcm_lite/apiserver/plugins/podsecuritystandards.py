@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.golang import quote
+from kcm_lite.api.objects.paths import value_at
 
 JSON = Mapping[str, Any]
 

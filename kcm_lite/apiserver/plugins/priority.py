@@ -8,14 +8,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api._kinds.lookup import untyped
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._scheduling.priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
 from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.api.errors import Forbidden
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import Object, OpenObject, replace
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._plugins.chain import WRITE, forbidden
+from kcm_lite.api.scheduling.priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
+from kcm_lite.apiserver.plugins.chain import WRITE, forbidden
 from kcm_lite.apiserver.registry import Plugin, Registry
 
 PRIORITY_CLASS_TYPE = untyped(*PRIORITY_CLASS)

@@ -14,8 +14,8 @@ from ipaddress import IPv4Network
 from itertools import chain
 from zlib import crc32
 
-from kcm_lite.api._kinds.strategy import has_health_check
 from kcm_lite.api.errors import InternalError
+from kcm_lite.api.kinds.strategy import has_health_check
 from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.services import HEADLESS, NODE_PORTS, OUTSIDE, Service, ServicePort, ServiceSpec

@@ -8,19 +8,19 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
-from kcm_lite.api._codec.addresses import parse_cidr, parse_ip
-from kcm_lite.api._codec.serial import convert, format_time
-from kcm_lite.api._kinds.lookup import untyped
-from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.codec.addresses import parse_cidr, parse_ip
+from kcm_lite.api.codec.serial import convert, format_time
 from kcm_lite.api.errors import AlreadyExists, StatusError
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.services import HEADLESS, Endpoints, EndpointSlice, Service
 from kcm_lite.api.validation.field import invalid as invalid_value
-from kcm_lite.apiserver._plugins.chain import WRITE, enable
-from kcm_lite.apiserver._plugins.serviceaddresses import NETWORK
-from kcm_lite.apiserver._requests.quiet import separate_uids
+from kcm_lite.apiserver.plugins.chain import WRITE, enable
+from kcm_lite.apiserver.plugins.serviceaddresses import NETWORK
 from kcm_lite.apiserver.registry import Plugin, Registry, invalid, key_of
+from kcm_lite.apiserver.requests.quiet import separate_uids
 from kcm_lite.apiserver.server import APIServer
 
 SERVICE_CIDR = untyped("networking.k8s.io/v1", "ServiceCIDR")

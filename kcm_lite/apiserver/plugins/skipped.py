@@ -6,14 +6,14 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._custom.definition import skipped_checks
-from kcm_lite.api._custom.versions import in_version
+from kcm_lite.api.custom.definition import skipped_checks
+from kcm_lite.api.custom.versions import in_version
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver._plugins.chain import WRITE, enable
-from kcm_lite.apiserver._plugins.matching import (
+from kcm_lite.apiserver.plugins.chain import WRITE, enable
+from kcm_lite.apiserver.plugins.matching import (
     PHASES,
     Write,
     configured,

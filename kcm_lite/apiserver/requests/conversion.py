@@ -13,8 +13,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import cast
 
-from kcm_lite.api._custom.schemas import pruned
-from kcm_lite.api._custom.versions import (
+from kcm_lite.api.custom.schemas import pruned
+from kcm_lite.api.custom.versions import (
     as_stored,
     content,
     in_version,

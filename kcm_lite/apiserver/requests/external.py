@@ -9,21 +9,21 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
-from kcm_lite.api._kinds.warnings import warnings_for
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.events import validate_strictly
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.errors import BadRequest, Forbidden, Invalid, NotFound
+from kcm_lite.api.kinds.warnings import warnings_for
 from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.request import Request, WatchEvent
-from kcm_lite.apiserver._plugins.chain import CREATE, PODS, WRITE, enable
-from kcm_lite.apiserver._requests.fieldvalidation import (
+from kcm_lite.api.validation.builtin.events import validate_strictly
+from kcm_lite.apiserver.plugins.chain import CREATE, PODS, WRITE, enable
+from kcm_lite.apiserver.registry import Plugin, Registry, invalid
+from kcm_lite.apiserver.requests.fieldvalidation import (
     current_object,
     patch_error,
     validate_fields,
 )
-from kcm_lite.apiserver.registry import Plugin, Registry, invalid
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import Sink
 

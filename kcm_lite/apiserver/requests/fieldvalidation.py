@@ -8,21 +8,21 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api._codec.fieldtable import type_of
-from kcm_lite.api._codec.scalars import DecodeError
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._codec.wire import field_errors, read_object, unmarshal_error, wire_form
-from kcm_lite.api._custom.versions import in_version
 from kcm_lite.api.autoscaling import Scale
+from kcm_lite.api.codec.fieldtable import type_of
+from kcm_lite.api.codec.scalars import DecodeError
+from kcm_lite.api.codec.serial import decode, encode
+from kcm_lite.api.codec.wire import field_errors, read_object, unmarshal_error, wire_form
+from kcm_lite.api.custom.versions import in_version
 from kcm_lite.api.errors import BadRequest, Invalid, StatusError
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.validation.field import aggregate, invalid
-from kcm_lite.apiserver._requests.conversion import as_requested
 from kcm_lite.apiserver.patch import PATCHES, plain, well_formed
 from kcm_lite.apiserver.registry import key_of
+from kcm_lite.apiserver.requests.conversion import as_requested
 from kcm_lite.apiserver.store import Table
 from kcm_lite.apiserver.subresources import scale_of
 

@@ -14,12 +14,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from kcm_lite.api._codec.fieldcheck import type_at
-from kcm_lite.api._codec.scalars import DecodeError
-from kcm_lite.api._custom.versions import in_version
-from kcm_lite.api._objects.paths import follow
+from kcm_lite.api.codec.fieldcheck import type_at
+from kcm_lite.api.codec.scalars import DecodeError
+from kcm_lite.api.custom.versions import in_version
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.paths import follow
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.validation.field import invalid

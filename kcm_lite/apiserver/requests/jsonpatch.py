@@ -6,11 +6,11 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES
-from kcm_lite.api._codec.wire import wire_form
-from kcm_lite.api._objects.equality import json_equal
+from kcm_lite.api.codec.serial import encode
+from kcm_lite.api.codec.strictjson import MAX_REQUEST_BYTES
+from kcm_lite.api.codec.wire import wire_form
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.equality import json_equal
 
 
 class JSONPatchError(ValueError):

@@ -11,8 +11,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._codec.wire import (
+from kcm_lite.api.autoscaling import Scale
+from kcm_lite.api.codec.serial import convert
+from kcm_lite.api.codec.wire import (
     cannot_handle,
     check_body,
     check_type_meta,
@@ -21,48 +22,47 @@ from kcm_lite.api._codec.wire import (
     unmarshal_error,
     wire_form,
 )
-from kcm_lite.api._kinds.catalog import BUILT_IN, APIResource
-from kcm_lite.api._kinds.conversion import (
+from kcm_lite.api.core import Binding, Namespace, Pod
+from kcm_lite.api.errors import BadRequest, MethodNotSupported, NotFound, StatusError
+from kcm_lite.api.fieldselectors import parse_field_selector
+from kcm_lite.api.golang import parse_duration, parse_int
+from kcm_lite.api.kinds.catalog import BUILT_IN, APIResource
+from kcm_lite.api.kinds.conversion import (
     from_storage_version,
     to_storage_selector,
     to_storage_version,
 )
-from kcm_lite.api._kinds.lookup import Kinds, entry_of
-from kcm_lite.api._kinds.releases import SERVED_RELEASE, using
-from kcm_lite.api._kinds.strategy import STRATEGIES
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.options import (
+from kcm_lite.api.kinds.lookup import Kinds, entry_of
+from kcm_lite.api.kinds.releases import SERVED_RELEASE, using
+from kcm_lite.api.kinds.strategy import STRATEGIES
+from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, replace
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.request import ObjectList, Request
+from kcm_lite.api.scheme import Resource, resource_of
+from kcm_lite.api.selectors import SelectorError, parse_selector
+from kcm_lite.api.validation.builtin.options import (
     check_options,
     reject_options,
     validate_field_manager,
     validate_initial_events,
     validate_propagation,
 )
-from kcm_lite.api.autoscaling import Scale
-from kcm_lite.api.core import Binding, Namespace, Pod
-from kcm_lite.api.errors import BadRequest, MethodNotSupported, NotFound, StatusError
-from kcm_lite.api.fieldselectors import parse_field_selector
-from kcm_lite.api.golang import parse_duration, parse_int
-from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, replace
-from kcm_lite.api.request import ObjectList, Request
-from kcm_lite.api.scheme import Resource, resource_of
-from kcm_lite.api.selectors import SelectorError, parse_selector
 from kcm_lite.api.validation.field import forbidden, not_supported
-from kcm_lite.apiserver._plugins.crdschema import as_written, definition_of
-from kcm_lite.apiserver._requests.external import Response, require_name
-from kcm_lite.apiserver._requests.fieldvalidation import duplicate_fields_in_patch, invalid_patch
-from kcm_lite.apiserver._requests.floats import (
+from kcm_lite.apiserver.deletion import gc_finalizers
+from kcm_lite.apiserver.plugins.crdschema import as_written, definition_of
+from kcm_lite.apiserver.registry import in_namespace, invalid
+from kcm_lite.apiserver.requests.external import Response, require_name
+from kcm_lite.apiserver.requests.fieldvalidation import duplicate_fields_in_patch, invalid_patch
+from kcm_lite.apiserver.requests.floats import (
     has_whole_float,
     integer_field_error,
     replica_count_errors,
     with_integers,
     written_values,
 )
-from kcm_lite.apiserver._requests.paging import resource_version_error
-from kcm_lite.apiserver._requests.status import success
-from kcm_lite.apiserver._requests.url import ParsedRequest, api_verb, boolean
-from kcm_lite.apiserver.deletion import gc_finalizers
-from kcm_lite.apiserver.registry import in_namespace, invalid
+from kcm_lite.apiserver.requests.paging import resource_version_error
+from kcm_lite.apiserver.requests.status import success
+from kcm_lite.apiserver.requests.url import ParsedRequest, api_verb, boolean
 
 NOT_FOUND = "the server could not find the requested resource"
 NOT_ALLOWED = "the server does not allow this method on the requested resource"

@@ -6,7 +6,7 @@ import re
 from typing import Any
 
 from kcm_lite.api.errors import BadRequest, StatusError
-from kcm_lite.apiserver._requests.paging import ContinueExpired
+from kcm_lite.apiserver.requests.paging import ContinueExpired
 
 _ABOUT = re.compile(
     r"(?:^|[: ])([^ :\"]*) \"((?:[^\"\\]|\\.)*)\""

@@ -6,13 +6,13 @@ import dataclasses
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._certificates import csr
-from kcm_lite.api._kinds.strategy import STRATEGIES, strategy_of
 from kcm_lite.api.core import Pod
+from kcm_lite.api.kinds.strategy import STRATEGIES, strategy_of
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import BY_TYPE, Strategy
-from kcm_lite.apiserver._apply.fieldmanager import POD_SUBRESOURCES, FieldManager
-from kcm_lite.apiserver._auth.users import UserRequest
+from kcm_lite.api.validation.builtin import certificates
+from kcm_lite.apiserver.apply.fieldmanager import POD_SUBRESOURCES, FieldManager
+from kcm_lite.apiserver.auth.users import UserRequest
 from kcm_lite.clock import Clock
 
 CRD_FINALIZER = "customresourcecleanup.apiextensions.k8s.io"
@@ -31,16 +31,16 @@ def kind_strategy(request: Request) -> Strategy[Any]:
 def strategy_for(request: Request, clock: Clock) -> Strategy[Any]:
     """Return the kind's strategy, with the rules that depend on the user and the time."""
     strategy = kind_strategy(request)
-    if csr.is_request(request.type):
+    if certificates.is_request(request.type):
         user = request.user.info() if isinstance(request, UserRequest) else None
-        return csr.strategy(strategy, request.subresource, user, clock.timestamp())
+        return certificates.strategy(strategy, request.subresource, user, clock.timestamp())
     if request.subresource in POD_SUBRESOURCES:
         return _pod_subresource(strategy, request, clock)
     return strategy
 
 
 def _pod_subresource(strategy: Strategy[Pod], request: Request, clock: Clock) -> Strategy[Pod]:
-    from kcm_lite.api._rules.core import podchanges  # few clusters need it
+    from kcm_lite.api.validation.builtin.core import podchanges  # few clusters need it
 
     def prepare(new: Pod, old: Pod) -> Any:
         new = podchanges.prepare(request.subresource, new, old)

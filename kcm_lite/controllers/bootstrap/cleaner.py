@@ -7,7 +7,7 @@ from contextlib import suppress
 
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import DeleteOptions, Preconditions
-from kcm_lite.controllers._bootstrap.tokens import NAMESPACE, SECRET, is_token, seconds_left
+from kcm_lite.controllers.bootstrap.tokens import NAMESPACE, SECRET, is_token, seconds_left
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 

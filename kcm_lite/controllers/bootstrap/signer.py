@@ -12,12 +12,12 @@ from collections.abc import Iterable
 from contextlib import suppress
 from datetime import datetime
 
-from kcm_lite.api._certificates.pem import base64url, jws_segment
+from kcm_lite.api.codec.pem import base64url, jws_segment
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import OpenObject, object_key, replace
 from kcm_lite.client.cache import NAMESPACE_INDEX
-from kcm_lite.controllers._bootstrap.tokens import (
+from kcm_lite.controllers.bootstrap.tokens import (
     NAMESPACE,
     SECRET,
     data_of,

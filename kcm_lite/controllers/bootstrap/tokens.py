@@ -6,8 +6,8 @@ import math
 from base64 import b64decode
 from datetime import datetime
 
-from kcm_lite.api._codec.scalars import DecodeError, parse_time
-from kcm_lite.api._kinds.lookup import untyped
+from kcm_lite.api.codec.scalars import DecodeError, parse_time
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import OpenObject
 
 NAMESPACE, TYPE = "kube-system", "bootstrap.kubernetes.io/token"

@@ -5,36 +5,11 @@ See: upstream ``pkg/controller/certificates``.
 
 from __future__ import annotations
 
-from kcm_lite.reconcile._startup.lazy import LazyBuild, Trigger
+from kcm_lite.controllers.certificates.settings import DEFAULT_FILES, configured_signers, file_flags
+from kcm_lite.reconcile.lazy import LazyBuild, Trigger
 from kcm_lite.reconcile.loop import ControllerContext, Idle, Run
 
-AGENT, QUEUE = "certificate-controller", "certificate"
-DURATION, DEFAULT_FILES = "cluster-signing-duration", "cluster-signing"
-SIGNER_FILES = {
-    "kubernetes.io/kubelet-serving": "cluster-signing-kubelet-serving",
-    "kubernetes.io/kube-apiserver-client-kubelet": "cluster-signing-kubelet-client",
-    "kubernetes.io/kube-apiserver-client": "cluster-signing-kube-apiserver-client",
-    "kubernetes.io/legacy-unknown": "cluster-signing-legacy-unknown",
-}
-"""How each signer's two file flags begin."""
-
 _REQUESTS = Trigger("certificates.k8s.io/v1", "CertificateSigningRequest")
-
-
-def file_flags(prefix: str) -> tuple[str, str]:
-    """Return the flags for a CA's certificate file and key file."""
-    return f"{prefix}-cert-file", f"{prefix}-key-file"
-
-
-def configured_signers(context: ControllerContext) -> dict[str, str]:
-    """Return the flag prefix of each signer that has a certificate and a key."""
-
-    def given(prefix: str) -> bool:
-        return all(context.setting(flag, "") for flag in file_flags(prefix))
-
-    if given(DEFAULT_FILES):
-        return dict.fromkeys(SIGNER_FILES, DEFAULT_FILES)
-    return {signer: prefix for signer, prefix in SIGNER_FILES.items() if given(prefix)}
 
 
 def build(context: ControllerContext) -> Run:
@@ -43,7 +18,7 @@ def build(context: ControllerContext) -> Run:
     A simulated cluster without a command line has no such files, so it generates a CA.
     """
     if configured_signers(context):
-        from kcm_lite.controllers._certificates import signer
+        from kcm_lite.controllers.certificates import signer
 
         return signer.build(context)
     if context.kinds.in_process and file_flags(DEFAULT_FILES)[0] not in context.settings:

@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api._certificates.csr import parse_request
-from kcm_lite.api._kinds.lookup import untyped
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.validation.builtin.certificates import parse_request
 from kcm_lite.client.cache import key_of
 from kcm_lite.client.clientset import Client
-from kcm_lite.controllers._certificates.requests import (
+from kcm_lite.controllers.certificates.requests import (
     CSR,
     condition_types,
     new_limiter,
@@ -40,7 +40,7 @@ def permissions(spec: Mapping[str, Any]) -> list[str]:
     if spec["signerName"] != SIGNER:
         return []
     require_cryptography()
-    from kcm_lite.controllers._certificates.policies import check_kubelet_client, common_name
+    from kcm_lite.controllers.certificates.policies import check_kubelet_client, common_name
 
     request = parse_request(spec["request"])
     if check_kubelet_client(request, spec.get("usages") or ()):

@@ -19,11 +19,11 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.x509.oid import NameOID
 
-from kcm_lite._files import os_error
-from kcm_lite.api._certificates.csr import EXTENDED_USAGES, KEY_USAGES, subject_of
-from kcm_lite.api._certificates.pem import der_blocks
+from kcm_lite.api.codec.pem import der_blocks
 from kcm_lite.api.golang import quote
-from kcm_lite.controllers._certificates.policies import Request, alternative_names
+from kcm_lite.api.validation.builtin.certificates import EXTENDED_USAGES, KEY_USAGES, subject_of
+from kcm_lite.controllers.certificates.policies import Request, alternative_names
+from kcm_lite.util.files import os_error
 
 Key = rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey | ed25519.Ed25519PrivateKey
 

@@ -8,12 +8,12 @@ from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime, timedelta
 
-from kcm_lite.api._certificates.csr import conditions_of, status_of
-from kcm_lite.api._codec.scalars import parse_time
+from kcm_lite.api.codec.scalars import parse_time
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import DeleteOptions, OpenObject, Preconditions
-from kcm_lite.controllers._certificates import AGENT
-from kcm_lite.controllers._certificates.requests import CSR
+from kcm_lite.api.validation.builtin.certificates import conditions_of, status_of
+from kcm_lite.controllers.certificates.requests import CSR
+from kcm_lite.controllers.certificates.settings import AGENT
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 PERIOD = 3600.0

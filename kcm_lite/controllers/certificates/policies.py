@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from cryptography import x509
 from cryptography.x509.oid import NameOID
 
-from kcm_lite.api._certificates.csr import subject_of
+from kcm_lite.api.validation.builtin.certificates import subject_of
 
 NODES, NODE_PREFIX = "system:nodes", "system:node:"
 NAME_TYPES: dict[type[x509.GeneralName], str] = {

@@ -7,16 +7,16 @@ from contextlib import suppress
 from importlib.util import find_spec
 from typing import Any
 
-from kcm_lite._extras import install_hint
-from kcm_lite.api._certificates.csr import conditions_of, status_of
-from kcm_lite.api._kinds.lookup import untyped
 from kcm_lite.api.errors import Conflict, NotFound
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import OpenObject, replace
+from kcm_lite.api.validation.builtin.certificates import conditions_of, status_of
 from kcm_lite.client.ratelimit import RateLimiter
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._certificates import AGENT, QUEUE
-from kcm_lite.reconcile._sync.retry import backoff_limiter
+from kcm_lite.controllers.certificates.settings import AGENT, QUEUE
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop
+from kcm_lite.reconcile.retry import backoff_limiter
+from kcm_lite.util.extras import install_hint
 
 CSR = untyped("certificates.k8s.io/v1", "CertificateSigningRequest")
 WORKERS = 5

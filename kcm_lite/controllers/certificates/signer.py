@@ -9,26 +9,26 @@ from datetime import timedelta
 from functools import cache
 from typing import TYPE_CHECKING
 
-from kcm_lite.api._certificates.csr import MIN_SECONDS, parse_request
 from kcm_lite.api.meta import OpenObject
-from kcm_lite.controllers._certificates import (
-    DURATION,
-    SIGNER_FILES,
-    configured_signers,
-    file_flags,
-)
-from kcm_lite.controllers._certificates.requests import (
+from kcm_lite.api.validation.builtin.certificates import MIN_SECONDS, parse_request
+from kcm_lite.controllers.certificates.requests import (
     condition_types,
     new_loop,
     require_cryptography,
     with_condition,
     with_status,
 )
-from kcm_lite.reconcile._startup.flags import InvalidFlag
+from kcm_lite.controllers.certificates.settings import (
+    DURATION,
+    SIGNER_FILES,
+    configured_signers,
+    file_flags,
+)
+from kcm_lite.reconcile.flags import InvalidFlag
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 if TYPE_CHECKING:
-    from kcm_lite.controllers._certificates.authority import Authority
+    from kcm_lite.controllers.certificates.authority import Authority
 
 YEAR = 365 * 24 * 3600.0
 
@@ -51,8 +51,8 @@ def _build(context: ControllerContext, signers: Mapping[str, Callable[[], Author
         if signer not in signers or conditions & {"Approved", "Denied", "Failed"} != {"Approved"}:
             return
         require_cryptography()
-        from kcm_lite.controllers._certificates.authority import issue
-        from kcm_lite.controllers._certificates.policies import POLICIES
+        from kcm_lite.controllers.certificates.authority import issue
+        from kcm_lite.controllers.certificates.policies import POLICIES
 
         request = parse_request(spec["request"])
         if problem := POLICIES[signer](request, usages):
@@ -80,7 +80,7 @@ def build(context: ControllerContext) -> Run:
         flags = file_flags(prefix)
         try:
             require_cryptography()
-            from kcm_lite.controllers._certificates.authority import AuthorityFiles
+            from kcm_lite.controllers.certificates.authority import AuthorityFiles
 
             if prefix not in loaded:
                 loaded[prefix] = AuthorityFiles(*(context.setting(f, "") for f in flags)).current
@@ -96,7 +96,7 @@ def build_simulated(context: ControllerContext) -> Run:
 
     @cache
     def authority() -> Authority:
-        from kcm_lite.controllers._certificates.authority import generate_authority
+        from kcm_lite.controllers.certificates.authority import generate_authority
 
         return generate_authority(context.rng.randbytes(32), context.clock.timestamp())
 

@@ -11,10 +11,10 @@ from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.cron import parse_schedule
 from kcm_lite.api.meta import object_key
 from kcm_lite.client.metrics import exponential_buckets
-from kcm_lite.controllers._setup.gates import CronJobGates
 from kcm_lite.controllers.cronjob.schedule import format_schedule, next_schedule_time_duration
 from kcm_lite.controllers.cronjob.sync import CONTROLLER_NAME_INDEX, index_by_controller_name, sync
 from kcm_lite.controllers.cronjob.types import AGENT, CronJobController
+from kcm_lite.controllers.setup.gates import CronJobGates
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 

@@ -16,8 +16,8 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Histogram
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._setup.gates import CRON_JOB, CronJobGates
-from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.controllers.setup.gates import CRON_JOB, CronJobGates
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.trace import Trace
 
 AGENT = "cronjob-controller"

@@ -11,7 +11,7 @@ from kcm_lite.api.meta import controller_of, object_key
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.controllers.daemonset.placement import node_should_run
 from kcm_lite.controllers.daemonset.types import DaemonSetController
-from kcm_lite.reconcile._sync.owners import (
+from kcm_lite.reconcile.owners import (
     controlling_owner,
     enqueue_adopters,
     enqueue_affected,

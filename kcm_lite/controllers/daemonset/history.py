@@ -15,7 +15,6 @@ from kcm_lite.api.errors import AlreadyExists
 from kcm_lite.api.meta import controller_of, object_key, replace
 from kcm_lite.api.selectors import Selector
 from kcm_lite.controllers.daemonset.types import DaemonSetController, decide
-from kcm_lite.reconcile._sync.revisions import holds_template, revision_data
 from kcm_lite.reconcile.refmanager import (
     ControllerRefManager,
     claim_objects,
@@ -25,10 +24,12 @@ from kcm_lite.reconcile.revisions import (
     REVISION_LABEL,
     Revisions,
     create_or_find,
+    holds_template,
     in_order,
     new_revision,
     of_owner,
     renumber,
+    revision_data,
     revision_hash,
 )
 

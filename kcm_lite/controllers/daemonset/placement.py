@@ -13,12 +13,12 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._scheduling.nodeaffinity import NODE_NAME, matches_node, named_nodes
-from kcm_lite.api._scheduling.taints import tolerated, untolerated
 from kcm_lite.api.apps import DaemonSet, template_generation
 from kcm_lite.api.core import Node, Pod, PodSpec, PodTemplateSpec, Toleration
 from kcm_lite.api.meta import replace
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.scheduling.nodeaffinity import NODE_NAME, matches_node, named_nodes
+from kcm_lite.api.scheduling.taints import tolerated, untolerated
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 
 

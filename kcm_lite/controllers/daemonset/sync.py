@@ -15,15 +15,7 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import controller_of, object_key, replace
 from kcm_lite.api.selectors import Selector, SelectorError, label_selector_as_selector
 from kcm_lite.client.informer import SharedInformerFactory
-from kcm_lite.controllers._setup.gates import DaemonSetGates
 from kcm_lite.controllers.daemonset import handlers
-from kcm_lite.controllers.daemonset._tracker import (
-    NodeTracker,
-    counted_node,
-    manage_tracked,
-    roll_tracked,
-    track,
-)
 from kcm_lite.controllers.daemonset.history import (
     claim_revisions,
     cleanup_history,
@@ -32,6 +24,13 @@ from kcm_lite.controllers.daemonset.history import (
 from kcm_lite.controllers.daemonset.manage import manage, seniority
 from kcm_lite.controllers.daemonset.placement import is_updated, node_should_run
 from kcm_lite.controllers.daemonset.rolling import rolling_update
+from kcm_lite.controllers.daemonset.tracker import (
+    NodeTracker,
+    counted_node,
+    manage_tracked,
+    roll_tracked,
+    track,
+)
 from kcm_lite.controllers.daemonset.types import (
     AGENT,
     COMPONENT,
@@ -40,7 +39,7 @@ from kcm_lite.controllers.daemonset.types import (
     SyncState,
     decide,
 )
-from kcm_lite.reconcile._incremental import with_counts
+from kcm_lite.controllers.setup.gates import DaemonSetGates
 from kcm_lite.reconcile.consistency import ConsistencyStore, ensure_ready, note_write
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
@@ -59,6 +58,7 @@ from kcm_lite.reconcile.refmanager import (
     recheck_deletion_timestamp,
 )
 from kcm_lite.reconcile.revisions import REVISION_LABEL, REVISION_OWNER_INDEX, index_by_owner
+from kcm_lite.reconcile.trackers import with_counts
 
 
 async def sync_daemon_set(dsc: DaemonSetController, key: str) -> None:

@@ -12,13 +12,15 @@ from kcm_lite.api.apps import DaemonSet
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.selectors import Selector
-from kcm_lite.client._feed import Feed
 from kcm_lite.client.cache import NAMESPACE_INDEX
+from kcm_lite.client.feed import Feed
 from kcm_lite.controllers.daemonset.manage import manage, surge_count
 from kcm_lite.controllers.daemonset.placement import is_updated, node_should_run, target_node
 from kcm_lite.controllers.daemonset.rolling import rolling_update, unavailable_count
 from kcm_lite.controllers.daemonset.types import DaemonSetController, PodsByNode, SyncState
-from kcm_lite.reconcile._incremental import (
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
+from kcm_lite.reconcile.refmanager import Claim, classify
+from kcm_lite.reconcile.trackers import (
     Projection,
     SortedGroups,
     SortedValues,
@@ -26,8 +28,6 @@ from kcm_lite.reconcile._incremental import (
     owned_pods,
     should_track,
 )
-from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
-from kcm_lite.reconcile.refmanager import Claim, classify
 
 
 def counted_node(pod: Pod) -> str:

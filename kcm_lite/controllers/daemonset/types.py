@@ -19,9 +19,9 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Counter, Family
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._setup.gates import DAEMON_SET, DaemonSetGates
-from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.controllers.setup.gates import DAEMON_SET, DaemonSetGates
 from kcm_lite.reconcile.consistency import ConsistencyStore
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.podcontrol import PodControl
 from kcm_lite.trace import Trace

@@ -12,7 +12,7 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import OwnerReference, controller_of, object_key
 from kcm_lite.client.cache import CONTROLLER_UID_INDEX, Tombstone, key_of, last_state
 from kcm_lite.controllers.deployment.types import DeploymentController
-from kcm_lite.reconcile._sync.owners import controlling_owner, potential_adopters, resolve_owner
+from kcm_lite.reconcile.owners import controlling_owner, potential_adopters, resolve_owner
 from kcm_lite.reconcile.podutil import filter_pods_by_owner
 
 

@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import datetime
 
-from kcm_lite.api._objects import conditions as _conditions
 from kcm_lite.api.apps import REPLICA_FAILURE, Deployment, DeploymentStatus, ReplicaSet
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Condition, object_key, replace
+from kcm_lite.api.objects import conditions as _conditions
 from kcm_lite.controllers.deployment.limits import (
     EPOCH,
     UNLIMITED,

@@ -13,13 +13,13 @@ import json
 from collections.abc import Sequence
 from typing import Any
 
-from kcm_lite.api._codec.serial import to_wire
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._objects.semantic import POD_TEMPLATE, semantic_equal
 from kcm_lite.api.apps import Deployment, ReplicaSet
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.core import PodTemplateSpec
 from kcm_lite.api.meta import LabelSelector, ObjectMeta, replace
 from kcm_lite.api.names import safe_encode_string
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.objects.semantic import POD_TEMPLATE, semantic_equal
 from kcm_lite.controllers.deployment.limits import new_rs_new_replicas
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 

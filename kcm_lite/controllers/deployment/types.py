@@ -17,7 +17,7 @@ from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.trace import Trace
 
 

@@ -10,17 +10,11 @@ from kcm_lite.api.meta import object_key
 from kcm_lite.api.services import EndpointSlice, Service
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.client.informer import SharedInformer, SharedInformerFactory
+from kcm_lite.controllers.endpointslice.state import EndpointSliceController
 from kcm_lite.controllers.endpointslice.sync import sync_service
-from kcm_lite.controllers.endpointslice.types import (
-    AGENT,
-    MANAGER,
-    EndpointSliceController,
-    Written,
-    is_ours,
-    service_key,
-)
-from kcm_lite.reconcile._sync.retry import backoff_limiter
+from kcm_lite.controllers.endpointslice.types import AGENT, MANAGER, Written, is_ours, service_key
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
+from kcm_lite.reconcile.retry import backoff_limiter
 from kcm_lite.reconcile.servicepods import MAX_RETRIES, services_to_update
 
 QUEUE = "endpoint_slice"

@@ -11,33 +11,26 @@ See: chapter *Endpoints*; upstream ``k8s.io/endpointslice/reconciler.go``.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
 
 from kcm_lite.api.meta import replace
 from kcm_lite.api.services import Endpoint, EndpointPort, EndpointSlice, Service
-from kcm_lite.controllers.endpointslice._slices import is_owned, place, with_endpoints
 from kcm_lite.controllers.endpointslice.content import Ports, has_labels_of, new_slice
+from kcm_lite.controllers.endpointslice.slices import (
+    Identity,
+    Plan,
+    Wanted,
+    is_owned,
+    place,
+    with_endpoints,
+)
+
 
 # %% book/kubernetes/25_endpoints.ipynb#ep-plan
-Identity = tuple[tuple[str, ...], str | None, str]
-Wanted = dict[Identity, Endpoint]
-"""The desired endpoints, keyed by addresses, hostname and pod name."""
-
-
 def identity(endpoint: Endpoint) -> Identity:
     """Return the key that identifies an endpoint across updates."""
     pod = endpoint.target_ref.name if endpoint.target_ref is not None else ""
     addresses = endpoint.addresses
     return tuple(addresses if len(addresses) == 1 else sorted(addresses)), endpoint.hostname, pod
-
-
-@dataclass(slots=True)
-class Plan:
-    """The writes that bring the slices of a service up to date."""
-
-    create: list[EndpointSlice] = field(default_factory=list)
-    update: list[EndpointSlice] = field(default_factory=list)
-    delete: list[EndpointSlice] = field(default_factory=list)
 
 
 # %% book/kubernetes/25_endpoints.ipynb#ep-pack

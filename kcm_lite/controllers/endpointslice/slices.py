@@ -5,17 +5,27 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
+from dataclasses import dataclass, field
 
 from kcm_lite.api.meta import replace
 from kcm_lite.api.services import Endpoint, EndpointSlice, Service
 from kcm_lite.controllers.endpointslice.content import labels_of
 
-if TYPE_CHECKING:
-    from kcm_lite.controllers.endpointslice.packing import Plan, Wanted
-
-
 # %% book/kubernetes/25_endpoints.ipynb#ep-slices
+Identity = tuple[tuple[str, ...], str | None, str]
+Wanted = dict[Identity, Endpoint]
+"""The desired endpoints, keyed by addresses, hostname and pod name."""
+
+
+@dataclass(slots=True)
+class Plan:
+    """The writes that bring the slices of a service up to date."""
+
+    create: list[EndpointSlice] = field(default_factory=list)
+    update: list[EndpointSlice] = field(default_factory=list)
+    delete: list[EndpointSlice] = field(default_factory=list)
+
+
 def _pop_endpoints(desired: Wanted, limit: int) -> list[Endpoint]:
     """Remove and return the first ``limit`` endpoints."""
     return [desired.pop(key) for key in [*desired][: max(limit, 0)]]

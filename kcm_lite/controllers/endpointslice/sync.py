@@ -8,32 +8,39 @@ from __future__ import annotations
 from datetime import datetime
 from functools import partial
 
-from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.golang import aggregate
 from kcm_lite.api.meta import object_key, replace, split_key
+from kcm_lite.api.objects.frozen import frozen
 from kcm_lite.api.services import EndpointSlice, Service
-from kcm_lite.client._labels import candidates
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
-from kcm_lite.controllers.endpointslice._tracker import SliceTracker
+from kcm_lite.client.labelindex import candidates
 from kcm_lite.controllers.endpointslice.content import Ports, endpoint_of, ports_of
-from kcm_lite.controllers.endpointslice.packing import Plan, Wanted, identity, plan_writes
+from kcm_lite.controllers.endpointslice.packing import identity, plan_writes
+from kcm_lite.controllers.endpointslice.slices import Plan, Wanted
+from kcm_lite.controllers.endpointslice.state import EndpointSliceController
+from kcm_lite.controllers.endpointslice.tracker import SliceTracker
 from kcm_lite.controllers.endpointslice.types import (
     AGENT,
     GOING,
     MANAGER,
     SERVICE_NAME,
-    EndpointSliceController,
     Entry,
     Written,
     is_ours,
 )
-from kcm_lite.reconcile._incremental import should_track_selector
-from kcm_lite.reconcile._sync.endpoints import record_slices, stamped
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
-from kcm_lite.reconcile.servicepods import annotated, can_be_reached, has_endpoints, pods_of
+from kcm_lite.reconcile.servicepods import (
+    annotated,
+    can_be_reached,
+    has_endpoints,
+    pods_of,
+    record_slices,
+    stamped,
+)
+from kcm_lite.reconcile.trackers import should_track_selector
 
 
 async def sync_service(ec: EndpointSliceController, key: str) -> None:

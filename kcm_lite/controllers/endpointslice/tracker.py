@@ -7,13 +7,12 @@ from collections.abc import Iterable, Sequence
 from functools import cache, partial
 from typing import NamedTuple
 
-from kcm_lite.api._objects.frozen import frozen
 from kcm_lite.api.core import Node, Pod
+from kcm_lite.api.objects.frozen import frozen
 from kcm_lite.api.services import Endpoint, EndpointSlice, Service
-from kcm_lite.client._feed import Feed
-from kcm_lite.client._labels import CandidateFeed
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
-from kcm_lite.controllers.endpointslice._slices import is_owned, place, with_endpoints
+from kcm_lite.client.feed import Feed
+from kcm_lite.client.labelindex import CandidateFeed
 from kcm_lite.controllers.endpointslice.content import (
     Ports,
     endpoint_of,
@@ -21,9 +20,17 @@ from kcm_lite.controllers.endpointslice.content import (
     new_slice,
     ports_of,
 )
-from kcm_lite.controllers.endpointslice.packing import Identity, Plan, Wanted, identity, reuse
-from kcm_lite.reconcile._incremental import Projection
+from kcm_lite.controllers.endpointslice.packing import identity, reuse
+from kcm_lite.controllers.endpointslice.slices import (
+    Identity,
+    Plan,
+    Wanted,
+    is_owned,
+    place,
+    with_endpoints,
+)
 from kcm_lite.reconcile.servicepods import can_be_reached, selects
+from kcm_lite.reconcile.trackers import Projection
 
 
 class _Backend(NamedTuple):

@@ -11,10 +11,10 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
-from kcm_lite.api._codec.serial import to_wire
-from kcm_lite.api._kinds.catalog import BUILT_IN
-from kcm_lite.api._kinds.lookup import Kinds, NotServed
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.errors import Conflict, NotFound
+from kcm_lite.api.kinds.catalog import BUILT_IN
+from kcm_lite.api.kinds.lookup import Kinds, NotServed
 from kcm_lite.api.meta import DeleteOptions, Object, OwnerReference, Preconditions
 from kcm_lite.api.scheme import BY_KIND, Resource
 from kcm_lite.client.clientset import Client
@@ -30,16 +30,16 @@ from kcm_lite.controllers.garbagecollector.graph import (
     process_delete,
     remember_absent,
 )
-from kcm_lite.reconcile._startup.monitors import (
+from kcm_lite.reconcile.decisions import record_decision
+from kcm_lite.reconcile.monitors import (
     PERIOD,
     collected_kinds,
     monitored_type,
     unreliable,
     wait_for_new,
 )
-from kcm_lite.reconcile._sync.decisions import record_decision
-from kcm_lite.reconcile._sync.retry import DEFAULT_BACKOFF, retry_on_conflict
 from kcm_lite.reconcile.refmanager import release_patch
+from kcm_lite.reconcile.retry import DEFAULT_BACKOFF, retry_on_conflict
 from kcm_lite.trace import Trace
 
 # %% book/kubernetes/19_garbage_collection.ipynb#f7f84693

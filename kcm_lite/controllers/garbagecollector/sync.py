@@ -8,7 +8,7 @@ See: chapter *Garbage collection*; upstream ``pkg/controller/garbagecollector``.
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference
 from kcm_lite.client.cache import Tombstone
 from kcm_lite.client.clientset import Client
@@ -16,7 +16,6 @@ from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.client.metrics import Registry
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._setup.standalone import standalone_context
 from kcm_lite.controllers.garbagecollector import dump
 from kcm_lite.controllers.garbagecollector.attempts import (
     NAME,
@@ -35,13 +34,14 @@ from kcm_lite.controllers.garbagecollector.graph import (
     process_update,
     unlink,
 )
-from kcm_lite.reconcile._startup.monitors import (
+from kcm_lite.controllers.setup.standalone import standalone_context
+from kcm_lite.reconcile.loop import ControllerContext, Run
+from kcm_lite.reconcile.monitors import (
     MonitoringLoop,
     collected_kinds,
     monitored_type,
     stop_unserved,
 )
-from kcm_lite.reconcile.loop import ControllerContext, Run
 from kcm_lite.trace import Trace
 
 # %% book/kubernetes/19_garbage_collection.ipynb#c40d744a

@@ -15,9 +15,9 @@ from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from kcm_lite.api._scheduling.resources import pod_requests
 from kcm_lite.api.core import Pod
 from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.scheduling.resources import pod_requests
 from kcm_lite.client.resourcemetrics import PodMetric
 from kcm_lite.reconcile.podutil import is_pod_ready, pod_ready_condition
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from contextlib import suppress
 
-from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.autoscaling import (
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerStatus,
@@ -16,6 +15,7 @@ from kcm_lite.api.autoscaling import (
 )
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Condition, object_key, replace
+from kcm_lite.api.objects.conditions import find_condition
 from kcm_lite.controllers.horizontalpodautoscaler.types import HorizontalController, SyncState
 
 ABLE_TO_SCALE, SCALING_ACTIVE = "AbleToScale", "ScalingActive"

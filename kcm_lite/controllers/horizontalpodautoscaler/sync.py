@@ -9,14 +9,13 @@ from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
 
-from kcm_lite.api._objects.conditions import has_condition
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler, MetricStatus, Scale
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import object_key, replace
+from kcm_lite.api.objects.conditions import has_condition
 from kcm_lite.client.cache import Tombstone, key_of
 from kcm_lite.client.clientset import get_scale, update_scale
-from kcm_lite.controllers._setup.gates import AutoscalerGates
 from kcm_lite.controllers.horizontalpodautoscaler.behavior import Bounds, normalize, note_scaling
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import StartUp
 from kcm_lite.controllers.horizontalpodautoscaler.metrics import (
@@ -45,9 +44,10 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import (
     SyncState,
     decide,
 )
-from kcm_lite.reconcile._sync.retry import retry_on_conflict
+from kcm_lite.controllers.setup.gates import AutoscalerGates
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
+from kcm_lite.reconcile.retry import retry_on_conflict
 
 
 class _Recommendation(NamedTuple):

@@ -14,8 +14,8 @@ from kcm_lite.api.meta import Object, object_key
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import RESOURCES, Resource
 from kcm_lite.api.selectors import SelectorError, parse_selector
-from kcm_lite.client._labels import select
 from kcm_lite.client.clientset import get_scale
+from kcm_lite.client.labelindex import select
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import Tolerances
 from kcm_lite.controllers.horizontalpodautoscaler.status import (
     ABLE_TO_SCALE,
@@ -29,7 +29,7 @@ from kcm_lite.controllers.horizontalpodautoscaler.types import (
     Memory,
     SyncState,
 )
-from kcm_lite.reconcile._startup.monitors import refresh_for_scale
+from kcm_lite.reconcile.monitors import refresh_for_scale
 
 
 async def read_target(hc: HorizontalController, hpa: HorizontalPodAutoscaler) -> SyncState:

@@ -8,9 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler, Scale
 from kcm_lite.api.core import Pod
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.selectors import Selector, label_selector_as_selector
 from kcm_lite.client.clientset import Client
@@ -19,10 +19,10 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.resourcemetrics import MetricsClient
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._setup.gates import AUTOSCALER, AutoscalerGates
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import StartUp, Tolerances
-from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.controllers.setup.gates import AUTOSCALER, AutoscalerGates
 from kcm_lite.reconcile.consistency import ConsistencyStore
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.trace import Trace
 
 AGENT = "horizontal-pod-autoscaler"

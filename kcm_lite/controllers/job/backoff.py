@@ -15,9 +15,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-from kcm_lite.api._objects.timestamps import add_seconds
 from kcm_lite.api.batch import INDEX_FAILURE_COUNT, INDEX_IGNORED_FAILURE_COUNT
 from kcm_lite.api.core import ContainerStatus, Pod
+from kcm_lite.api.objects.timestamps import add_seconds
 from kcm_lite.controllers.job.indexes import number_in
 from kcm_lite.reconcile.podutil import pod_ready_condition
 

@@ -25,13 +25,13 @@ from kcm_lite.controllers.job.handlers import resolve_controller_ref
 from kcm_lite.controllers.job.pods import has_tracking_finalizer
 from kcm_lite.controllers.job.tracking import REMOVE_FINALIZER
 from kcm_lite.controllers.job.types import JobController, OrphanKey, decide
-from kcm_lite.reconcile._incremental.mirrors import is_as_tested
 from kcm_lite.reconcile.podutil import filter_pods_by_owner
 from kcm_lite.reconcile.refmanager import (
     ControllerRefManager,
     claim_objects,
     recheck_deletion_timestamp,
 )
+from kcm_lite.reconcile.trackers.mirrors import is_as_tested
 
 
 # %% book/kubernetes/12_job_policies.ipynb#da809569

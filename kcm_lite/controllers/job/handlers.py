@@ -14,7 +14,7 @@ from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
 from kcm_lite.client.cache import NAMESPACE_INDEX, Tombstone, last_state
 from kcm_lite.controllers.job.pods import has_tracking_finalizer
 from kcm_lite.controllers.job.types import JobController, OrphanKey
-from kcm_lite.reconcile._sync.owners import resolve_owner
+from kcm_lite.reconcile.owners import resolve_owner
 
 # %% book/kubernetes/12_job_policies.ipynb#237c4b3f
 SYNC_BATCH_PERIOD = 1.0

@@ -11,7 +11,6 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any
 
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.batch import (
     COMPLETION_INDEX,
     INDEX_FAILURE_COUNT,
@@ -23,6 +22,7 @@ from kcm_lite.api.batch import (
 from kcm_lite.api.core import Container, Pod, PodSpec, PodTemplateSpec
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import replace
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.controllers.job.backoff import remaining_time_of, remaining_time_per_index
 from kcm_lite.controllers.job.indexes import (
     UNKNOWN,

@@ -26,7 +26,6 @@ from kcm_lite.client.metrics import Registry
 from kcm_lite.client.ratelimit import ItemExponentialFailureRateLimiter
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._setup.standalone import standalone_context
 from kcm_lite.controllers.job import handlers
 from kcm_lite.controllers.job.backoff import next_record
 from kcm_lite.controllers.job.claims import claim_pods, sync_orphan_pod
@@ -62,6 +61,7 @@ from kcm_lite.controllers.job.types import (
     decide,
     record_wait,
 )
+from kcm_lite.controllers.setup.standalone import standalone_context
 from kcm_lite.reconcile.consistency import ConsistencyStore, ensure_ready, note_write
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run

@@ -22,8 +22,8 @@ from kcm_lite.clock import Clock
 from kcm_lite.controllers.job.backoff import BackoffRecord
 from kcm_lite.controllers.job.indexes import Intervals
 from kcm_lite.controllers.job.metrics import JobMetrics
-from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.consistency import ConsistencyStore
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.reconcile.expectations import ControllerExpectations
 from kcm_lite.reconcile.podcontrol import PodControl
 from kcm_lite.trace import Trace

@@ -9,6 +9,6 @@ def build(context: ControllerContext) -> Run:
     """Build the node IPAM controller, if ``--allocate-node-cidrs`` is set."""
     if not context.setting("allocate-node-cidrs", False):
         return Idle("disabled because --allocate-node-cidrs is not set")
-    from kcm_lite.controllers._nodeipam import allocator
+    from kcm_lite.controllers.nodeipam import allocator
 
     return allocator.build(context)

@@ -6,14 +6,14 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
-from kcm_lite.api._rules.core.nodes import pod_cidrs
 from kcm_lite.api.core import Node
 from kcm_lite.api.errors import NotFound, StatusError
+from kcm_lite.api.validation.builtin.core.nodes import pod_cidrs
 from kcm_lite.client.cache import last_state
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Registry
-from kcm_lite.controllers._nodeipam.cidrset import EXHAUSTED, CIDRSet, Network, parse_network
-from kcm_lite.controllers._nodeipam.flags import parse_ranges
+from kcm_lite.controllers.nodeipam.cidrset import EXHAUSTED, CIDRSet, Network, parse_network
+from kcm_lite.controllers.nodeipam.flags import parse_ranges
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 AGENT, QUEUE, WORKERS, ATTEMPTS = "node-controller", "cidrallocator_node", 30, 3

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ipaddress import IPv4Network, IPv6Network
 
-from kcm_lite.api._codec.addresses import parse_cidr
+from kcm_lite.api.codec.addresses import parse_cidr
 from kcm_lite.client.metrics import Registry, exponential_buckets
 
 Network = IPv4Network | IPv6Network

@@ -6,8 +6,8 @@ import logging
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.controllers._nodeipam.cidrset import Network, parse_network
-from kcm_lite.reconcile._startup.flags import InvalidFlag
+from kcm_lite.controllers.nodeipam.cidrset import Network, parse_network
+from kcm_lite.reconcile.flags import InvalidFlag
 
 CLUSTER, SERVICES, MASK = "cluster-cidr", "service-cluster-ip-range", "node-cidr-mask-size"
 DEFAULT_MASKS = {4: 24, 6: 64}

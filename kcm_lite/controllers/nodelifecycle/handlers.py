@@ -9,9 +9,8 @@ from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import object_key
 from kcm_lite.client.cache import Tombstone, last_state
-from kcm_lite.controllers._setup.gates import NodeLifecycleGates
-from kcm_lite.controllers.nodelifecycle._leasecheck import LEASES
 from kcm_lite.controllers.nodelifecycle.health import NODE_LEASES
+from kcm_lite.controllers.nodelifecycle.leasecheck import LEASES
 from kcm_lite.controllers.nodelifecycle.sync import (
     is_on_unready_node,
     monitor_node_health,
@@ -24,6 +23,7 @@ from kcm_lite.controllers.nodelifecycle.taints import (
     stale_labels,
 )
 from kcm_lite.controllers.nodelifecycle.types import AGENT, QUEUE, NodeLifecycleController, Settings
+from kcm_lite.controllers.setup.gates import NodeLifecycleGates
 from kcm_lite.reconcile.consistency import ConsistencyStore
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podstatus import NODE_NAME_INDEX, index_by_node_name

@@ -10,11 +10,11 @@ from __future__ import annotations
 from datetime import datetime
 from typing import NamedTuple
 
-from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Node
 from kcm_lite.api.meta import Condition, replace
-from kcm_lite.controllers.nodelifecycle._leasecheck import confirm_lease
+from kcm_lite.api.objects.conditions import find_condition
+from kcm_lite.controllers.nodelifecycle.leasecheck import confirm_lease
 from kcm_lite.controllers.nodelifecycle.types import NodeHealth, NodeLifecycleController
 
 # %% book/kubernetes/24_when_a_node_dies.ipynb#nd-leases

@@ -8,8 +8,8 @@ from __future__ import annotations
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.controllers.nodelifecycle.types import AGENT, NodeLifecycleController
-from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.consistency import ConsistencyError
+from kcm_lite.reconcile.decisions import record_decision
 
 LEASES = "leases.coordination.k8s.io"
 ALL_NODES = ""  # a stale cache affects every node, so they share one key

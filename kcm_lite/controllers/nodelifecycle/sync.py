@@ -12,8 +12,8 @@ from contextlib import suppress
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Condition, ObjectMeta, replace
-from kcm_lite.controllers.nodelifecycle._leasecheck import UnconfirmedLeaseError
 from kcm_lite.controllers.nodelifecycle.health import Observed, try_update_node_health
+from kcm_lite.controllers.nodelifecycle.leasecheck import UnconfirmedLeaseError
 from kcm_lite.controllers.nodelifecycle.taints import (
     has_taint,
     mark_node_as_reachable,
@@ -29,7 +29,7 @@ from kcm_lite.controllers.nodelifecycle.types import (
     zone_of,
 )
 from kcm_lite.controllers.nodelifecycle.zones import add_evictor_for_new_zone, handle_disruption
-from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.reconcile.podstatus import NODE_NAME_INDEX, update_pod_condition
 from kcm_lite.reconcile.podutil import pod_ready_condition
 

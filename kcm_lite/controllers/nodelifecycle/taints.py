@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from kcm_lite.api._codec.serial import to_wire
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.core import Node, Taint
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import replace
@@ -23,7 +23,7 @@ from kcm_lite.controllers.nodelifecycle.types import (
     node_condition,
     zone_of,
 )
-from kcm_lite.reconcile._sync.retry import retry_on_conflict
+from kcm_lite.reconcile.retry import retry_on_conflict
 
 Taints = tuple[Taint, ...]
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
-from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Node, NodeStatus, Pod, Taint
 from kcm_lite.api.meta import Condition
+from kcm_lite.api.objects.conditions import find_condition
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder
 from kcm_lite.client.informer import Cache

@@ -19,7 +19,7 @@ from kcm_lite.api.meta import Condition
 from kcm_lite.controllers.nodelifecycle.evictor import RateLimitedTimedQueue
 from kcm_lite.controllers.nodelifecycle.taints import mark_node_as_reachable
 from kcm_lite.controllers.nodelifecycle.types import AGENT, NodeLifecycleController, zone_of
-from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.reconcile.decisions import record_decision
 
 # %% book/kubernetes/24_when_a_node_dies.ipynb#nd-zones
 INITIAL, NORMAL = "Initial", "Normal"

@@ -12,7 +12,7 @@ from kcm_lite.api.meta import OwnerReference, controller_of, object_key
 from kcm_lite.api.selectors import SelectorError
 from kcm_lite.client.cache import NAMESPACE_INDEX, Tombstone, last_state
 from kcm_lite.controllers.replicaset.types import ReplicaSetController, W
-from kcm_lite.reconcile._sync.owners import resolve_owner
+from kcm_lite.reconcile.owners import resolve_owner
 from kcm_lite.reconcile.podutil import is_pod_ready
 
 

@@ -15,8 +15,8 @@ from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import controller_of, object_key
 from kcm_lite.api.selectors import SelectorError
-from kcm_lite.client._labels import matching
 from kcm_lite.client.cache import CONTROLLER_UID_INDEX
+from kcm_lite.client.labelindex import matching
 from kcm_lite.controllers.replicaset.types import Found, ReplicaSetController, W, decide
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating, new_controller_ref
 from kcm_lite.reconcile.podtally import ACTIVE

@@ -11,11 +11,11 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
-from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.apps import REPLICA_FAILURE, ReplicaSetStatus
 from kcm_lite.api.core import PodTemplateSpec, ReplicationControllerStatus
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Condition, object_key, replace
+from kcm_lite.api.objects.conditions import find_condition
 from kcm_lite.controllers.replicaset.types import (
     Found,
     ReplicaSetController,

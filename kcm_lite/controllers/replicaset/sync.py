@@ -22,7 +22,6 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache, SharedInformer, SharedInformerFactory
 from kcm_lite.client.metrics import Registry
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._setup.standalone import standalone_context
 from kcm_lite.controllers.replicaset import handlers
 from kcm_lite.controllers.replicaset.manage import manage_replicas
 from kcm_lite.controllers.replicaset.status import (
@@ -42,7 +41,7 @@ from kcm_lite.controllers.replicaset.types import (
     WorkloadKind,
     decide,
 )
-from kcm_lite.reconcile._incremental.mirrors import is_as_tested
+from kcm_lite.controllers.setup.standalone import standalone_context
 from kcm_lite.reconcile.consistency import ConsistencyStore, ensure_ready, note_write
 from kcm_lite.reconcile.expectations import UIDTrackingControllerExpectations
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
@@ -61,6 +60,7 @@ from kcm_lite.reconcile.refmanager import (
     claim_objects,
     recheck_deletion_timestamp,
 )
+from kcm_lite.reconcile.trackers.mirrors import is_as_tested
 from kcm_lite.trace import Trace
 
 

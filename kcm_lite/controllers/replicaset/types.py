@@ -20,8 +20,8 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Registry, exponential_buckets
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.reconcile._sync.decisions import record_decision
 from kcm_lite.reconcile.consistency import ConsistencyStore
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.reconcile.expectations import UIDTrackingControllerExpectations
 from kcm_lite.reconcile.podcontrol import PodControl
 from kcm_lite.reconcile.podtally import PodState, PodTally

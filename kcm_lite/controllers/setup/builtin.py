@@ -10,7 +10,6 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from kcm_lite.api._objects.storage import has_ephemeral_volume
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
@@ -23,10 +22,11 @@ from kcm_lite.api.core import (
     ResourceQuota,
 )
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.storage import has_ephemeral_volume
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.api.services import Endpoints, Service, ServiceAccount
-from kcm_lite.controllers._nodettl import lacks_ttl
-from kcm_lite.reconcile._startup.lazy import LazyBuild, Trigger
+from kcm_lite.controllers.nodettl import lacks_ttl
+from kcm_lite.reconcile.lazy import LazyBuild, Trigger
 from kcm_lite.reconcile.loop import ControllerContext, Run
 
 Build = Callable[[ControllerContext], Run]
@@ -81,7 +81,7 @@ _SIGNERS = ("", "-kubelet-serving", "-kubelet-client", "-kube-apiserver-client",
 # A cluster builds the controllers in this order, which is also the order of their event handlers.
 _add(
     "persistentvolumeclaim-protection",
-    "_volume.claimprotection",
+    "volume.claimprotection",
     agent="pvc-protection-controller",
     kind=PersistentVolumeClaim,
     queue="pvcprotection",
@@ -185,15 +185,15 @@ _add("ttl-after-finished", "ttlafterfinished", kind=Job)
 
 _add(
     "clusterrole-aggregation",
-    "_clusterroleaggregation",
+    "clusterroleaggregation",
     Trigger("rbac.authorization.k8s.io/v1", "ClusterRole"),
     queue="ClusterRoleAggregator",
 )
 # Simulated nodes register with their TTL, so that a simulation needs no writes for it.
-_add("ttl", "_nodettl", Trigger("v1", "Node", lacks_ttl, on_update=True), queue="ttlcontroller")
+_add("ttl", "nodettl", Trigger("v1", "Node", lacks_ttl, on_update=True), queue="ttlcontroller")
 _add(
     "bootstrap-signer",
-    "_bootstrap.signer",
+    "bootstrap.signer",
     Trigger("v1", "ConfigMap", lambda config_map: config_map.metadata.name == "cluster-info"),
     agent="bootstrap-signer",
     queue="bootstrap_signer_queue",
@@ -201,7 +201,7 @@ _add(
 )
 _add(
     "token-cleaner",
-    "_bootstrap.cleaner",
+    "bootstrap.cleaner",
     Trigger("v1", "Secret"),
     agent="token-cleaner",
     queue="token_cleaner",
@@ -209,7 +209,7 @@ _add(
 )
 _add(
     "certificatesigningrequest-signing",
-    "_certificates",
+    "certificates",
     agent="certificate-controller",
     queue="certificate",
     flags="cluster-signing-duration "
@@ -217,20 +217,20 @@ _add(
 )
 _add(
     "certificatesigningrequest-approving",
-    "_certificates.approver",
+    "certificates.approver",
     _CSRS,
     agent="certificate-controller",
     queue="certificate",
 )
 _add(
     "certificatesigningrequest-cleaner",
-    "_certificates.cleaner",
+    "certificates.cleaner",
     _CSRS,
     agent="certificate-controller",
 )
 _add(
     "node-ipam",
-    "_nodeipam",
+    "nodeipam",
     agent="node-controller",
     queue="cidrallocator_node",
     flags="allocate-node-cidrs cidr-allocator-type cluster-cidr node-cidr-mask-size"
@@ -238,14 +238,14 @@ _add(
 )
 _add(
     "ephemeral-volume",
-    "_volume.ephemeral",
+    "volume.ephemeral",
     Trigger("v1", "Pod", has_ephemeral_volume),
     queue="ephemeral_volume",
     flags="concurrent-ephemeralvolume-syncs",
 )
 _add(
     "persistentvolume-attach-detach",
-    "_volume.attachdetach.handlers",
+    "volume.attachdetach.handlers",
     _VOLUMES,
     agent="attachdetach-controller",
     queue="attachdetach",
@@ -254,7 +254,7 @@ _add(
 # PVCs are not a trigger: without volumes or classes, a simulation assumes that they are bound.
 _add(
     "persistentvolume-binder",
-    "_volume.binder.handlers",
+    "volume.binder.handlers",
     _VOLUMES,
     Trigger("storage.k8s.io/v1", "StorageClass"),
     agent="persistent-volume-binder",
@@ -264,14 +264,14 @@ _add(
 )
 _add(
     "persistentvolume-expander",
-    "_volume.expander",
+    "volume.expander",
     _VOLUMES,
     agent="expand-controller",
     queue="volume_expand",
 )
 _add(
     "persistentvolume-protection",
-    "_volume.protection",
+    "volume.protection",
     _VOLUMES,
     agent="pv-protection-controller",
     queue="pvprotection",

@@ -6,7 +6,7 @@ import random
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.clock import Clock

@@ -8,20 +8,21 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import datetime
 
-from kcm_lite.api._codec.scalars import DecodeError
-from kcm_lite.api._kinds.defaults import default_pod_template
 from kcm_lite.api.apps import ControllerRevision, StatefulSet
+from kcm_lite.api.codec.scalars import DecodeError
 from kcm_lite.api.core import Pod
+from kcm_lite.api.kinds.defaults import default_pod_template
 from kcm_lite.api.meta import controller_of, replace
 from kcm_lite.controllers.statefulset.identity import revision_of
 from kcm_lite.controllers.statefulset.types import StatefulSetController, SyncState, decide
-from kcm_lite.reconcile._sync.revisions import holds_template, revision_data
 from kcm_lite.reconcile.refmanager import adoption_patch, recheck_deletion_timestamp
 from kcm_lite.reconcile.revisions import (
     Revisions,
     create_or_find,
+    holds_template,
     new_revision,
     renumber,
+    revision_data,
     revision_hash,
     template_data,
     template_of,

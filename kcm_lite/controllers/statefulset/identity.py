@@ -10,10 +10,10 @@ from __future__ import annotations
 import re
 from functools import lru_cache
 
-from kcm_lite.api._objects.memo import MOST_KNOWN
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import replace
+from kcm_lite.api.objects.memo import MOST_KNOWN
 from kcm_lite.controllers.statefulset.types import SyncState
 from kcm_lite.reconcile.podcontrol import get_pod_from_template, new_controller_ref
 from kcm_lite.reconcile.revisions import REVISION_LABEL, template_of

@@ -17,7 +17,7 @@ from kcm_lite.controllers.statefulset.identity import (
     with_storage,
 )
 from kcm_lite.controllers.statefulset.types import StatefulSetController, wrote
-from kcm_lite.reconcile._sync.retry import DEFAULT_BACKOFF, retry_on_conflict
+from kcm_lite.reconcile.retry import DEFAULT_BACKOFF, retry_on_conflict
 
 
 async def create_pod(ssc: StatefulSetController, sts: StatefulSet, pod: Pod) -> None:

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kcm_lite.api._objects.conditions import find_condition, set_conditions
 from kcm_lite.api.apps import StatefulSetStatus
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Condition, object_key, replace
+from kcm_lite.api.objects.conditions import find_condition, set_conditions
 from kcm_lite.controllers.statefulset.identity import ordinal, revision_of
 from kcm_lite.controllers.statefulset.pods import delete_pod
 from kcm_lite.controllers.statefulset.replicas import manage_replicas

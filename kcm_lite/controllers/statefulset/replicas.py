@@ -44,9 +44,9 @@ from kcm_lite.controllers.statefulset.types import (
     decide,
     metric_labels,
 )
-from kcm_lite.reconcile._incremental import LARGE_SCALE_UP
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_available
 from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
+from kcm_lite.reconcile.trackers import LARGE_SCALE_UP
 
 
 # %% book/kubernetes/21_statefulset_daemonset.ipynb#sd-availability

@@ -14,13 +14,13 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.controllers.statefulset.identity import revision_of
 from kcm_lite.controllers.statefulset.types import StatefulSetController, SyncState, wrote
-from kcm_lite.reconcile._sync.retry import DEFAULT_RETRY, retry_on_conflict
 from kcm_lite.reconcile.podutil import (
     find_min_next_availability_check,
     is_pod_available,
     is_pod_ready,
     pod_ready_condition,
 )
+from kcm_lite.reconcile.retry import DEFAULT_RETRY, retry_on_conflict
 
 COMPARED = (
     *("replicas", "ready_replicas", "available_replicas", "current_replicas", "updated_replicas"),

@@ -13,21 +13,21 @@ from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import controller_of, object_key
 from kcm_lite.api.selectors import Selector, SelectorError, label_selector_as_selector
 from kcm_lite.client.cache import Tombstone, last_state
-from kcm_lite.controllers._setup.gates import StatefulSetGates
-from kcm_lite.controllers.statefulset._recreate import recreate_replicas
-from kcm_lite.controllers.statefulset._tracker import ReplicaTracker, manage_tracked_replicas, track
+from kcm_lite.controllers.setup.gates import StatefulSetGates
 from kcm_lite.controllers.statefulset.history import (
     adopt_orphan_revisions,
     get_revisions,
     truncate_history,
 )
 from kcm_lite.controllers.statefulset.identity import parent_and_ordinal
+from kcm_lite.controllers.statefulset.recreate import recreate_replicas
 from kcm_lite.controllers.statefulset.replicas import manage_replicas, max_unavailable
 from kcm_lite.controllers.statefulset.status import (
     completed,
     plan_availability_check,
     update_status,
 )
+from kcm_lite.controllers.statefulset.tracker import ReplicaTracker, manage_tracked_replicas, track
 from kcm_lite.controllers.statefulset.types import (
     AGENT,
     StatefulSetController,
@@ -35,9 +35,9 @@ from kcm_lite.controllers.statefulset.types import (
     decide,
     metric_labels,
 )
-from kcm_lite.reconcile._sync.owners import enqueue_adopters, enqueue_affected, enqueue_owners
 from kcm_lite.reconcile.consistency import ConsistencyStore, note_write
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
+from kcm_lite.reconcile.owners import enqueue_adopters, enqueue_affected, enqueue_owners
 from kcm_lite.reconcile.podcontrol import RealPodControl
 from kcm_lite.reconcile.podutil import (
     POD_CONTROLLER_INDEX,

@@ -15,8 +15,8 @@ from kcm_lite.api.apps import StatefulSet, StatefulSetStatus
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import object_key, replace
 from kcm_lite.api.selectors import Selector
-from kcm_lite.client._feed import Feed
 from kcm_lite.client.cache import NAMESPACE_INDEX
+from kcm_lite.client.feed import Feed
 from kcm_lite.controllers.statefulset.claims import has_unexpected_controller, known, owners_match
 from kcm_lite.controllers.statefulset.identity import (
     identity_matches,
@@ -35,7 +35,10 @@ from kcm_lite.controllers.statefulset.replicas import (
 )
 from kcm_lite.controllers.statefulset.status import COMPARED, calculate_status, is_running_and_ready
 from kcm_lite.controllers.statefulset.types import StatefulSetController, SyncState
-from kcm_lite.reconcile._incremental import (
+from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available
+from kcm_lite.reconcile.refmanager import Claim, classify
+from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
+from kcm_lite.reconcile.trackers import (
     LARGE_SCALE_UP,
     Projection,
     SortedGroups,
@@ -45,9 +48,6 @@ from kcm_lite.reconcile._incremental import (
     should_track,
     with_counts,
 )
-from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available
-from kcm_lite.reconcile.refmanager import Claim, classify
-from kcm_lite.reconcile.slowstart import SLOW_START_INITIAL_BATCH_SIZE, slow_start_batch
 
 
 class ReplicaTracker:

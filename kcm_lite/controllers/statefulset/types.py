@@ -18,9 +18,9 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.client.metrics import Registry
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._setup.gates import STATEFUL_SET, StatefulSetGates
-from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.controllers.setup.gates import STATEFUL_SET, StatefulSetGates
 from kcm_lite.reconcile.consistency import ConsistencyStore
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.reconcile.podcontrol import PodControl
 from kcm_lite.trace import Trace
 

@@ -13,7 +13,7 @@ from typing import Generic, TypeVar
 from kcm_lite.api.meta import Object, object_key
 from kcm_lite.client.cache import IndexFunc
 from kcm_lite.client.informer import Cache
-from kcm_lite.reconcile._sync.retry import is_newer
+from kcm_lite.reconcile.retry import is_newer
 
 _O = TypeVar("_O", bound=Object)
 

@@ -9,17 +9,17 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
-from kcm_lite.api._objects.conditions import find_condition, has_condition
-from kcm_lite.api._objects.storage import POD_CLAIM_INDEX, claims_of, needs_volumes, uses_claim
 from kcm_lite.api.core import PROTECTION, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Condition, object_key, replace
+from kcm_lite.api.objects.conditions import find_condition, has_condition
+from kcm_lite.api.objects.storage import POD_CLAIM_INDEX, claims_of, needs_volumes, uses_claim
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._setup.gates import CLAIM_PROTECTION, ClaimProtectionGates
-from kcm_lite.reconcile._sync.decisions import record_decision
+from kcm_lite.controllers.setup.gates import CLAIM_PROTECTION, ClaimProtectionGates
+from kcm_lite.reconcile.decisions import record_decision
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.trace import Trace
 

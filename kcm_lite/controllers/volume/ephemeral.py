@@ -10,17 +10,17 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._objects.storage import (
+from kcm_lite.api.codec.serial import convert
+from kcm_lite.api.core import PersistentVolumeClaim, Pod, VolumeClaimTemplate
+from kcm_lite.api.errors import StatusError
+from kcm_lite.api.meta import ObjectMeta, object_key
+from kcm_lite.api.objects.storage import (
     POD_CLAIM_INDEX,
     claims_of,
     foreign_claim,
     has_ephemeral_volume,
     pod_claims,
 )
-from kcm_lite.api.core import PersistentVolumeClaim, Pod, VolumeClaimTemplate
-from kcm_lite.api.errors import StatusError
-from kcm_lite.api.meta import ObjectMeta, object_key
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 

@@ -8,9 +8,9 @@ See: upstream ``pkg/controller/volume/expand``.
 
 from __future__ import annotations
 
-from kcm_lite.api._objects import storage
 from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.meta import object_key
+from kcm_lite.api.objects import storage
 from kcm_lite.api.quantity import Quantity, parse_quantity
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 

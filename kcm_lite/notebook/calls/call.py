@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from types import CodeType
 
-from kcm_lite.notebook._calls.names import GoFunction
+from kcm_lite.notebook.calls.names import GoFunction
 
 Site = tuple[CodeType, int]
 """One of the functions in a call's ``lines``, and a line number in its file."""

@@ -11,9 +11,9 @@ from functools import cache
 from types import CodeType
 from typing import Any
 
-from kcm_lite.notebook._calls import names, tree
-from kcm_lite.notebook._calls.call import Call
-from kcm_lite.notebook._calls.sources import Source
+from kcm_lite.notebook.calls import names, tree
+from kcm_lite.notebook.calls.call import Call
+from kcm_lite.notebook.calls.sources import Source
 
 Listing = tuple[int, tuple[int, ...]]
 ChildSite = tuple[int, int, int]

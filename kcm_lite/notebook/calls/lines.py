@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from types import CodeType, FrameType
 
-from kcm_lite.notebook._calls.call import Call, Site
-from kcm_lite.notebook._calls.names import go_functions
+from kcm_lite.notebook.calls.call import Call, Site
+from kcm_lite.notebook.calls.names import go_functions
 
 
 class LineRecorder:

@@ -75,14 +75,14 @@ class GoFunction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 @cache
 def _anchors() -> dict[str, dict[str, str]]:
     """Return each function's lines, such as ``L7-L10``, which ``tools/go_names.py`` has written."""
-    text = files("kcm_lite.notebook._calls").joinpath("go_lines.json").read_text(encoding="utf-8")
+    text = files("kcm_lite.notebook.calls").joinpath("go_lines.json").read_text(encoding="utf-8")
     return dict(json.loads(text))
 
 
 @cache
 def go_functions() -> tuple[GoFunction, ...]:
     """Return the rows of the table."""
-    text = files("kcm_lite.notebook._calls").joinpath("go_names.toml").read_text(encoding="utf-8")
+    text = files("kcm_lite.notebook.calls").joinpath("go_names.toml").read_text(encoding="utf-8")
     return tuple(
         msgspec.convert({"subject": subject, "file": file, "full_name": name, **row}, GoFunction)
         for subject, by_file in tomllib.loads(text).items()

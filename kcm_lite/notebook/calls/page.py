@@ -41,4 +41,4 @@ def _script() -> str:
 
 
 def _asset(name: str) -> str:
-    return files("kcm_lite.notebook._calls").joinpath(name).read_text(encoding="utf-8")
+    return files("kcm_lite.notebook.calls").joinpath(name).read_text(encoding="utf-8")

@@ -28,20 +28,20 @@ from dataclasses import dataclass
 from types import FrameType
 from typing import Any
 
-from kcm_lite import _edits
 from kcm_lite.client.clientset import Client
 from kcm_lite.clock import VirtualClock
 from kcm_lite.eventloop import Loop
-from kcm_lite.notebook._calls import summaries
-from kcm_lite.notebook._calls.call import Call, Site
-from kcm_lite.notebook._calls.lines import LineRecorder
-from kcm_lite.notebook._calls.names import (
+from kcm_lite.notebook.calls import summaries
+from kcm_lite.notebook.calls.call import Call, Site
+from kcm_lite.notebook.calls.lines import LineRecorder
+from kcm_lite.notebook.calls.names import (
     MAIN,
     ROOT_CALLERS,
     WORKER_LOOPS,
     GoFunction,
     go_functions,
 )
+from kcm_lite.util import edits
 
 MAX_CALLS = 20_000
 RUN_BATCH = "_run_batch"
@@ -94,7 +94,7 @@ class Recorder:
 
     def start(self) -> None:
         """Begin to record."""
-        _edits.FAST_PATHS_BYPASSED = True
+        edits.FAST_PATHS_BYPASSED = True
         sys.settrace(self._on_call)
 
     def stop(self) -> None:
@@ -105,7 +105,7 @@ class Recorder:
         self.displaced = current != self._on_call
         if current is None or not self.displaced:  # a debugger that is still stepping keeps control
             sys.settrace(self._previous)
-        _edits.FAST_PATHS_BYPASSED = False
+        edits.FAST_PATHS_BYPASSED = False
         self._activations.clear()
         self._task_creators.clear()
         self._task_sites.clear()

@@ -8,15 +8,15 @@ from difflib import get_close_matches
 from functools import cache
 from typing import Any
 
-from kcm_lite.api._codec.secretvalues import redact, secret_data
-from kcm_lite.controllers._setup.builtin import ALL_REGISTERED
-from kcm_lite.notebook._calls import page, tree
-from kcm_lite.notebook._calls.call import Call
-from kcm_lite.notebook._calls.data import describe
-from kcm_lite.notebook._calls.names import TTL_STEPS, WORKER_STEPS, go_functions
-from kcm_lite.notebook._calls.recorder import MAX_CALLS, Recorder
-from kcm_lite.sim._library.durations import unknown_durations
+from kcm_lite.api.codec.secretvalues import redact, secret_data
+from kcm_lite.controllers.setup.builtin import ALL_REGISTERED
+from kcm_lite.notebook.calls import page, tree
+from kcm_lite.notebook.calls.call import Call
+from kcm_lite.notebook.calls.data import describe
+from kcm_lite.notebook.calls.names import TTL_STEPS, WORKER_STEPS, go_functions
+from kcm_lite.notebook.calls.recorder import MAX_CALLS, Recorder
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.waiting.durations import unknown_durations
 from kcm_lite.trace import ApiWrite
 
 AGENTS = {

@@ -6,11 +6,11 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from kcm_lite import _edits
-from kcm_lite.viz._plotting.jupyter import current_shell
+from kcm_lite.util import edits
+from kcm_lite.viz.jupyter import current_shell
 
 if TYPE_CHECKING:
-    from kcm_lite.notebook._calls.recording import Calls
+    from kcm_lite.notebook.calls.recording import Calls
     from kcm_lite.sim.cluster import Cluster
 
 
@@ -43,14 +43,14 @@ def follow_calls(
         ValueError: The tree cannot have a function with a name in ``unfold``.
         RuntimeError: Another ``follow_calls`` block is running.
     """
-    from kcm_lite.notebook._calls import recorder, recording
+    from kcm_lite.notebook.calls import recorder, recording
     from kcm_lite.sim import Cluster, Sandbox
 
     if isinstance(cluster, Sandbox):
         raise TypeError("follow_calls records the full manager; for a Sandbox, use step_through")
     if not isinstance(cluster, Cluster):
         raise TypeError(f"follow_calls needs a Cluster, but got a {type(cluster).__name__}")
-    if _edits.FAST_PATHS_BYPASSED:
+    if edits.FAST_PATHS_BYPASSED:
         raise RuntimeError("follow_calls is already recording; end that block first")
     names = (unfold,) if isinstance(unfold, str) else tuple(unfold)
     recording.check_names(names, workers=workers)

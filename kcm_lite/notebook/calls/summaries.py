@@ -20,7 +20,7 @@ from kcm_lite.controllers.deployment.revisions import next_revision
 from kcm_lite.controllers.job.handlers import SYNC_BATCH_PERIOD
 from kcm_lite.controllers.job.indexes import format_indexes
 from kcm_lite.controllers.job.types import OrphanKey
-from kcm_lite.notebook._calls.names import GoFunction
+from kcm_lite.notebook.calls.names import GoFunction
 
 UNKNOWN = "?"
 """Stands for a summary that cannot be made, because a reader has changed the function."""

@@ -7,8 +7,8 @@ from collections.abc import Collection, Hashable, Iterator
 from dataclasses import dataclass, field
 from itertools import groupby
 
-from kcm_lite.notebook._calls.call import Call
-from kcm_lite.notebook._calls.names import INFORMER
+from kcm_lite.notebook.calls.call import Call
+from kcm_lite.notebook.calls.names import INFORMER
 
 MAX_GAP = 0.1
 """Repeats that are more seconds apart are not merged, because their delays tell a story."""

@@ -8,13 +8,13 @@ from functools import reduce
 from html import escape
 from pathlib import Path
 
-from kcm_lite._files import write_file
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.edits import header
-from kcm_lite._workbook.modules import answer_in
-from kcm_lite._workbook.transfer import UNUSED_ANSWERS, is_unused
-from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._exercises import Feedback, evaluate
+from kcm_lite.notebook.answers import Feedback, evaluate
+from kcm_lite.notebook.package import loading
+from kcm_lite.util.files import write_file
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.edits import header
+from kcm_lite.workbook.modules import answer_in
+from kcm_lite.workbook.transfer import UNUSED_ANSWERS, is_unused
 
 folder = Path()
 """The folder of the notebooks, which has `UNUSED_ANSWERS`. Opening a chapter sets it."""
@@ -33,7 +33,7 @@ _verdicts: dict[str, bool] = {}
 def check_answer(blank: Cell) -> Feedback:
     """Check the answer in the package that was loaded last."""
     name, *method = blank.target.split(".")
-    function = reduce(getattr, method, package.namespace_of(blank.module)[name])
+    function = reduce(getattr, method, loading.namespace_of(blank.module)[name])
     return evaluate(f"mini.{blank.target}", function)
 
 
@@ -63,7 +63,7 @@ def check_answers(cells: Sequence[Cell], files: Path) -> Iterator[str]:
     """Check each answer in a new copy of the finished package, and yield a warning if it fails."""
     for blank in cells:
         if blank.target and answer_in(blank):
-            with package.loaded(cells, files):
+            with loading.loaded(cells, files):
                 passed = check_answer(blank).passed
             if not passed:
                 yield f"your {blank.target} fails the check in {blank.filename}."

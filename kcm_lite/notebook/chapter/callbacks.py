@@ -21,7 +21,7 @@ from inspect import getmembers_static
 from types import BuiltinMethodType, FunctionType, MethodType
 from typing import Any, Protocol
 
-from kcm_lite.notebook._chapters import uses
+from kcm_lite.notebook.package import uses
 
 POLL_SECONDS = 0.02
 HELD = "A widget's input waits until this cell ends, because its callback could affect the cell.\n"

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import re
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS
-from kcm_lite._workbook.edits import header
-from kcm_lite._workbook.starters import functions_to_replace, starter
-from kcm_lite.notebook._chapters import kernel
-from kcm_lite.viz._plotting.jupyter import current_shell
+from kcm_lite.notebook.chapter import kernel
+from kcm_lite.viz.jupyter import current_shell
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import SHIPPED_CHAPTERS
+from kcm_lite.workbook.edits import header
+from kcm_lite.workbook.starters import functions_to_replace, starter
 
 
 def start_from_my_code(feature: str) -> None:

@@ -7,11 +7,11 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
 
-from kcm_lite._values import plain
-from kcm_lite.notebook._chapters import blanks, kernel
-from kcm_lite.notebook._chapters.notices import Notices
-from kcm_lite.notebook._plots import Plot
-from kcm_lite.sim._sandbox import closing_sandboxes
+from kcm_lite.notebook.chapter import blanks, kernel
+from kcm_lite.notebook.chapter.notices import Notices
+from kcm_lite.notebook.plots import Plot
+from kcm_lite.sim.sandbox import closing_sandboxes
+from kcm_lite.util.values import plain
 from kcm_lite.viz.explorer import Control, Explorer
 from kcm_lite.viz.show import is_static
 

@@ -7,9 +7,11 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.carry import Edit, edits_in
-from kcm_lite._workbook.cells import (
+from kcm_lite.notebook.chapter import blanks, unsaved
+from kcm_lite.notebook.updates import merging
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.carry import Edit, edits_in
+from kcm_lite.workbook.cells import (
     CHAPTERS,
     NOTEBOOKS,
     Cell,
@@ -22,18 +24,17 @@ from kcm_lite._workbook.cells import (
     notebooks_in,
     unknown_chapters,
 )
-from kcm_lite._workbook.damage import find_unreadable, unreadable_notebooks
-from kcm_lite._workbook.editions import Edition
-from kcm_lite._workbook.page import Page
-from kcm_lite._workbook.recognition import (
+from kcm_lite.workbook.damage import find_unreadable, unreadable_notebooks
+from kcm_lite.workbook.editions import Edition
+from kcm_lite.workbook.page import Page
+from kcm_lite.workbook.recognition import (
     Notebook,
     Reading,
     editions_of,
     missing_lines,
     read_notebook,
 )
-from kcm_lite._workbook.workbook import Workbook, check_directives
-from kcm_lite.notebook._chapters import blanks, unsaved, updates
+from kcm_lite.workbook.workbook import Workbook, check_directives
 
 REMEDY = (
     "To move on, keep a copy of that notebook in another folder, replace it with the book's "
@@ -83,19 +84,19 @@ class Folder:
         """Return the workbook on which a cell of the open chapter runs."""
         work, edition_of = self._work(page, chapters_up_to(page.chapter)[:-1], with_unsaved=True)
         is_download = any(cell.id == position and "download" in cell.tags for cell in page.cells)
-        return updates.for_run(work, edition_of[page.chapter], page.chapter, is_download)
+        return merging.for_run(work, edition_of[page.chapter], page.chapter, is_download)
 
     def for_download(
         self, page: Page | None, chapters: Sequence[int], own_edition: bool = False
     ) -> Workbook:
         """Return the workbook for a download of some chapters, with the edits that have run."""
         work, _ = self._work(page, chapters, with_unsaved=True)
-        return updates.for_download(work, chapters, own_edition)
+        return merging.for_download(work, chapters, own_edition)
 
     def as_saved(self, chapters: Sequence[int]) -> Workbook:
         """Return what a download of some chapters would have if no kernel were running."""
         work, _ = self._work(None, chapters, with_unsaved=False)
-        return updates.for_download(work, chapters)
+        return merging.for_download(work, chapters)
 
     def unsaved_cells(self, page: Page | None, chapters: Sequence[int]) -> list[Cell]:
         """Return the cells of some chapters that have run with another text than the saved one."""
@@ -108,7 +109,7 @@ class Folder:
 
     def _work(
         self, page: Page | None, chapters: Sequence[int], with_unsaved: bool
-    ) -> tuple[updates.Work, dict[int, Edition]]:
+    ) -> tuple[merging.Work, dict[int, Edition]]:
         """Read the cells of all chapters. The open page has just followed its own file.
 
         Raises:
@@ -144,7 +145,7 @@ class Folder:
             for chapter in chapters:
                 for cell in cells[chapter]:  # a merge would take such a cell for a removed one
                     check_directives(cell)
-        return updates.Work(current, cells_of, edits, REMEDY, warnings), edition_of
+        return merging.Work(current, cells_of, edits, REMEDY, warnings), edition_of
 
     def _read(self, chapter: int, is_needed: bool) -> Notebook:
         try:

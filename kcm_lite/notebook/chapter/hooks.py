@@ -12,12 +12,12 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, NamedTuple, Protocol
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.modules import answer_in, split_blank
-from kcm_lite.notebook._chapters import bindings, uses
-from kcm_lite.notebook._chapters.callbacks import Callbacks
-from kcm_lite.notebook._chapters.workspace import NO_CELL, Workspace
-from kcm_lite.notebook._live.kernel import call_of
+from kcm_lite.notebook.chapter.callbacks import Callbacks
+from kcm_lite.notebook.chapter.workspace import NO_CELL, Workspace
+from kcm_lite.notebook.live.kernel import call_of
+from kcm_lite.notebook.package import bindings, uses
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.modules import answer_in, split_blank
 
 WITHOUT_PACKAGE = re.compile(
     r"^(open_chapter|(\w+ *= *)?(download_work|load_work))\(", re.MULTILINE

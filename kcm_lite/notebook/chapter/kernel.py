@@ -21,8 +21,17 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import (
+from kcm_lite.notebook.chapter import blanks, pasting, unsaved
+from kcm_lite.notebook.chapter.folder import Folder, locate
+from kcm_lite.notebook.chapter.hooks import Hooks, Place, Request
+from kcm_lite.notebook.chapter.notices import Notices
+from kcm_lite.notebook.chapter.workspace import Workspace
+from kcm_lite.notebook.live import NOT_APPLIED
+from kcm_lite.notebook.package import loading
+from kcm_lite.viz.jupyter import current_shell
+from kcm_lite.viz.show import is_static
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import (
     BOOK_VERSION,
     CHAPTERS,
     NOTEBOOKS,
@@ -33,23 +42,15 @@ from kcm_lite._workbook.cells import (
     find_notebook,
     last_needed,
 )
-from kcm_lite._workbook.edits import log_notices, unused_definitions
-from kcm_lite._workbook.marks import with_docstrings_of
-from kcm_lite._workbook.modules import assemble, names_in, parse
-from kcm_lite._workbook.page import Page, is_same_text
-from kcm_lite._workbook.recognition import missing_lines, read_notebook
-from kcm_lite._workbook.workbook import Workbook, check_directives
-from kcm_lite.notebook._chapters import blanks, package, pasting, unsaved
-from kcm_lite.notebook._chapters.folder import Folder, locate
-from kcm_lite.notebook._chapters.hooks import Hooks, Place, Request
-from kcm_lite.notebook._chapters.notices import Notices
-from kcm_lite.notebook._chapters.workspace import Workspace
-from kcm_lite.notebook._live import NOT_APPLIED
-from kcm_lite.viz._plotting.jupyter import current_shell
-from kcm_lite.viz.show import is_static
+from kcm_lite.workbook.edits import log_notices, unused_definitions
+from kcm_lite.workbook.marks import with_docstrings_of
+from kcm_lite.workbook.modules import assemble, names_in, parse
+from kcm_lite.workbook.page import Page, is_same_text
+from kcm_lite.workbook.recognition import missing_lines, read_notebook
+from kcm_lite.workbook.workbook import Workbook, check_directives
 
 MISSING_NAME = re.compile(
-    rf"'(\w+)' is not defined|cannot import name '(\w+)'|No module named '{package.NAME}\.(\w+)'"
+    rf"'(\w+)' is not defined|cannot import name '(\w+)'|No module named '{loading.NAME}\.(\w+)'"
 )
 """Matches the errors of a package that lacks a name or a module."""
 
@@ -249,7 +250,7 @@ class Chapter:
             cells = tuple(map(self._for_debugger, workbook.exported(index)))
             self.workspace.load(workbook, cells, is_kept=is_furthest)
         except Exception as error:
-            text = package.describe(error)
+            text = loading.describe(error)
             cell = workbook.cells[index]
             if cell.module and cell.filename in text and not for_own_cell:
                 self._reject_early_use(text, workbook.cells, index)
@@ -374,7 +375,7 @@ def open_chapter(number: int) -> None:
     opened.start()
 
 
-def _is_ended_by(experiment: package.Experiment, cell: Cell) -> bool:
+def _is_ended_by(experiment: loading.Experiment, cell: Cell) -> bool:
     """Return whether one of the book's cells ends an experiment.
 
     An example starts without the changes of its last run, so that undoing an edit restores its

@@ -16,8 +16,8 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import copy_context
 
-from kcm_lite.notebook._chapters.package import Experiment, Package
-from kcm_lite.notebook._chapters.patches import Patch, is_simple
+from kcm_lite.notebook.package.loading import Experiment, Package
+from kcm_lite.notebook.package.patches import Patch, is_simple
 
 Change = Experiment | Patch
 

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from html import escape
 
-from kcm_lite._workbook.cells import Cell, source_of
-from kcm_lite._workbook.edits import edited_cells
-from kcm_lite._workbook.later_versions import Repetition, repeat
-from kcm_lite._workbook.modules import Statement
-from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.workbook.cells import Cell, source_of
+from kcm_lite.workbook.edits import edited_cells
+from kcm_lite.workbook.later_versions import Repetition, repeat
+from kcm_lite.workbook.modules import Statement
 
 
 def offer_paste(

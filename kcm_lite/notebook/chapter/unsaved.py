@@ -24,10 +24,10 @@ from pathlib import Path
 
 import msgspec
 
-from kcm_lite._files import write_file
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.page import Page, is_same_text
-from kcm_lite._workbook.recognition import Notebook
+from kcm_lite.util.files import write_file
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.page import Page, is_same_text
+from kcm_lite.workbook.recognition import Notebook
 
 RECORDS = ".unsaved-edits"
 SAVED_ONLY = "KCM_LITE_SAVED_ONLY"

@@ -20,16 +20,16 @@ from types import FunctionType, ModuleType
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
 
-from kcm_lite._workbook.cells import SCRATCH, Cell, CellError
-from kcm_lite._workbook.modules import names_in, split_blank
-from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import package, toolkit, uses
-from kcm_lite.notebook._chapters.notices import Change, Notices
-from kcm_lite.notebook._chapters.package import Experiment, Package
-from kcm_lite.notebook._chapters.patches import Patch
-from kcm_lite.notebook._live import source
-from kcm_lite.notebook._live.patching import MISSING, store
-from kcm_lite.sim import _sandbox
+from kcm_lite.notebook.chapter.notices import Change, Notices
+from kcm_lite.notebook.live import source
+from kcm_lite.notebook.live.patching import MISSING, store
+from kcm_lite.notebook.package import loading, toolkit, uses
+from kcm_lite.notebook.package.loading import Experiment, Package
+from kcm_lite.notebook.package.patches import Patch
+from kcm_lite.sim import sandbox
+from kcm_lite.workbook.cells import SCRATCH, Cell, CellError
+from kcm_lite.workbook.modules import names_in, split_blank
+from kcm_lite.workbook.workbook import Workbook
 
 NO_CELL = Cell(0, "", "")
 
@@ -62,8 +62,8 @@ class Workspace:
         self._aside: dict[str, Any] = {}
         self._imported: set[str] = set()
         self._running = NO_CELL
-        self._packages: WeakKeyDictionary[_sandbox.Connection, Package] = WeakKeyDictionary()
-        self._observed: WeakSet[_sandbox.Connection] = WeakSet()  # during the running cell
+        self._packages: WeakKeyDictionary[sandbox.Connection, Package] = WeakKeyDictionary()
+        self._observed: WeakSet[sandbox.Connection] = WeakSet()  # during the running cell
         self._elsewhere: list[Patch] = []
         self._warned: set[str] = set()
         self._unshared: set[str] = set()  # the running example has its own variables of these names
@@ -78,7 +78,7 @@ class Workspace:
         toolkit.check_module_names(cells, files)
         self._book = {cell.id: cell for cell in workbook.book if cell.module}
         wanted = Package(cells, self._in_effect(cells), files, on_patch=self._follow_patch)
-        self._imported |= {name for name in list(sys.modules) if package.has_module(name)}
+        self._imported |= {name for name in list(sys.modules) if loading.has_module(name)}
         kept = (each for each in (self._package, self._kept) if each == wanted)
         wanted = next(kept, wanted)
         wanted.activate()
@@ -111,7 +111,7 @@ class Workspace:
         found = self._patches(self._kept) + self._patches(self._package)
         patches = {each.target: each for each in found}
         self.notices.start([*self.experiments.values(), *patches.values()], is_example)
-        _sandbox.observer = self._observe
+        sandbox.observer = self._observe
         if self._package.variables and is_example and not cell.module and SCRATCH not in cell.tags:
             self._unshare_variables(cell)
 
@@ -130,9 +130,9 @@ class Workspace:
             names = uses.reachable(names_read, self._namespace)
             self.notices.remind(self.notices.unmentioned(earlier, names), self._package)
         self._running = NO_CELL  # a thread's later change does not belong to this cell
-        _sandbox.observer = None
+        sandbox.observer = None
 
-    def _observe(self, process: _sandbox.Connection) -> None:
+    def _observe(self, process: sandbox.Connection) -> None:
         if process not in self._observed and self._package.is_active:
             self._observed.add(process)
             # A manager from an earlier cell still runs the package with which it started.
@@ -303,7 +303,7 @@ class Workspace:
                 raise
             raise CellError(
                 f"Your package does not load with this {name}, so it keeps its own.\n"
-                f"{package.describe(error)}Correct the definition, or choose another name."
+                f"{loading.describe(error)}Correct the definition, or choose another name."
             ) from None
         self.notices.announce(experiment, self._package.module_of(name).rpartition(".")[2])
 
@@ -352,7 +352,7 @@ class Workspace:
     def _repeat_imports(self) -> None:
         """Each load makes new modules, so update what plain cells have imported from the old."""
         for name, value in list(self._namespace.items()):
-            if isinstance(value, ModuleType) and package.has_module(value.__name__):
+            if isinstance(value, ModuleType) and loading.has_module(value.__name__):
                 for module in sorted(self._imported):
                     with suppress(ImportError):  # it comes from a later cell
                         importlib.import_module(module)
@@ -370,7 +370,7 @@ def _report_end(patches: Iterable[Patch]) -> None:
 def _is_from_package(name: str, value: object) -> bool:
     """A function under another name is one that the reader has kept, for example to wrap it."""
     is_definition = isinstance(value, FunctionType | type) and value.__name__ == name
-    return is_definition and package.has_module(str(value.__module__))
+    return is_definition and loading.has_module(str(value.__module__))
 
 
 def _is_from_library(name: str, value: object) -> bool:
@@ -382,5 +382,5 @@ def _is_from_library(name: str, value: object) -> bool:
 
 
 def _is_imported(value: object) -> bool:
-    origin = getattr(value, "__module__", package.NAME)
-    return isinstance(value, ModuleType) or not origin.startswith((package.NAME, "__main__"))
+    origin = getattr(value, "__module__", loading.NAME)
+    return isinstance(value, ModuleType) or not origin.startswith((loading.NAME, "__main__"))

@@ -15,11 +15,11 @@ import dis
 from collections.abc import Callable, Iterator, Sequence
 from types import CodeType
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import OPERATOR_CHAPTERS, Cell
-from kcm_lite._workbook.modules import Definition, Module, Statement, assemble, defined_names
-from kcm_lite._workbook.ordering import run_at_load
-from kcm_lite.notebook._chapters import imports, traps
+from kcm_lite.notebook.package import imports, traps
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import OPERATOR_CHAPTERS, Cell
+from kcm_lite.workbook.modules import Definition, Module, Statement, assemble, defined_names
+from kcm_lite.workbook.ordering import run_at_load
 
 NOTEBOOK_BUILTINS = {"display", "get_ipython", "__IPYTHON__", "execfile", "runfile"}
 

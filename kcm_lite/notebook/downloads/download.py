@@ -12,33 +12,25 @@ from html import escape
 from pathlib import Path
 from urllib.parse import quote
 
-from kcm_lite._files import write_file
-from kcm_lite._workbook import editions, pythons, transfer
-from kcm_lite._workbook.cells import CHAPTERS, FOLDER, MANAGER_CHAPTERS, Cell
-from kcm_lite._workbook.edits import (
+from kcm_lite.notebook.chapter import blanks, kernel
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.downloads import library, project, saving, wheel, work_file
+from kcm_lite.notebook.package import loading, toolkit
+from kcm_lite.util.files import write_file
+from kcm_lite.viz.jupyter import current_shell
+from kcm_lite.viz.show import WIDTH
+from kcm_lite.workbook import editions, pythons, transfer
+from kcm_lite.workbook.cells import CHAPTERS, FOLDER, MANAGER_CHAPTERS, Cell
+from kcm_lite.workbook.edits import (
     edited_cells,
     lost_edits,
     rearranged_cells,
     unused_definitions,
 )
-from kcm_lite._workbook.later_versions import repeat
-from kcm_lite._workbook.modules import answer_in, assemble
-from kcm_lite._workbook.page import Page
-from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import (
-    blanks,
-    kernel,
-    library,
-    package,
-    project,
-    saving,
-    toolkit,
-    wheel,
-    work_file,
-)
-from kcm_lite.notebook._chapters.folder import Folder
-from kcm_lite.viz._plotting.jupyter import current_shell
-from kcm_lite.viz.show import WIDTH
+from kcm_lite.workbook.later_versions import repeat
+from kcm_lite.workbook.modules import answer_in, assemble
+from kcm_lite.workbook.page import Page
+from kcm_lite.workbook.workbook import Workbook
 
 Place = Callable[[Cell], str]
 Offer = Callable[[Cell, bool], None]
@@ -228,7 +220,7 @@ def _print_lost_edits(
 
 
 def _extra_libraries(cells: Sequence[Cell]) -> dict[str, Cell]:
-    available = {*sys.stdlib_module_names, "aiohttp", "yaml", package.NAME}
+    available = {*sys.stdlib_module_names, "aiohttp", "yaml", loading.NAME}
     found = {
         (getattr(node, "module", "") or alias.name).partition(".")[0]: statement.cell
         for module in assemble(cells).values()

@@ -7,12 +7,12 @@ from functools import lru_cache
 from pathlib import Path
 
 import kcm_lite
-from kcm_lite._outputs import file_without_outputs
-from kcm_lite._workbook import images
-from kcm_lite._workbook.cells import CHAPTERS, FOLDER, book_notebook
-from kcm_lite._workbook.saves import saved_content
-from kcm_lite.notebook._chapters import archives, wheel
-from kcm_lite.sim._loader import examples
+from kcm_lite.notebook.downloads import archives, wheel
+from kcm_lite.sim.manifests import examples
+from kcm_lite.workbook import images
+from kcm_lite.workbook.cells import CHAPTERS, FOLDER, book_notebook
+from kcm_lite.workbook.outputs import file_without_outputs
+from kcm_lite.workbook.saves import saved_content
 
 PACKAGE = Path(kcm_lite.__file__).parent
 NAME = archives.wheel_name(PACKAGE.name, kcm_lite.__version__)

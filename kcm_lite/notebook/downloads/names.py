@@ -7,8 +7,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.modules import Module, assemble
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.modules import Module, assemble
 
 CONSTANTS = {"name": "OPERATOR", "group": "GROUP", "namespace": "DEFAULT_NAMESPACE"}
 """The constant in the reader's ``names.py`` for each argument of a download."""

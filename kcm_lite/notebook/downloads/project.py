@@ -7,21 +7,13 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
-from kcm_lite._files import write_file
-from kcm_lite._workbook.cells import Cell, CellError
-from kcm_lite._workbook.editions import Edition, current
-from kcm_lite._workbook.modules import assemble, imported_from
-from kcm_lite.api._codec.yaml import ManifestError, load_documents
-from kcm_lite.notebook._chapters import (
-    archives,
-    delivery,
-    library,
-    names,
-    package,
-    shared_namespace,
-    toolkit,
-    wheel,
-)
+from kcm_lite.api.codec.yaml import ManifestError, load_documents
+from kcm_lite.notebook.downloads import archives, delivery, library, names, shared_namespace, wheel
+from kcm_lite.notebook.package import loading, toolkit
+from kcm_lite.util.files import write_file
+from kcm_lite.workbook.cells import Cell, CellError
+from kcm_lite.workbook.editions import Edition, current
+from kcm_lite.workbook.modules import assemble, imported_from
 
 TEMPLATE = toolkit.FOLDER.parent
 """Apart from the toolkit, its files have placeholders for names, and the extra suffix ``.txt``."""
@@ -56,7 +48,7 @@ def build(
         chosen: The ``name``, ``group`` and ``namespace``, if they differ from those in the cells.
 
     Raises:
-        Exception: The package does not load (see `package.load`), or a manifest or name is bad.
+        Exception: The package does not load (see `loading.load`), or a manifest or name is bad.
     """
     folder = toolkit.folder_of(edition)
     if edition and all(cell.module != "names" for cell in edition.cells):
@@ -64,9 +56,9 @@ def build(
     else:
         constants, cells = {}, names.renamed(cells, chosen)
     toolkit.check_module_names(cells, folder)
-    with package.loaded(cells, folder):
-        constants |= package.namespace_of("names")
-        manifests = package.namespace_of("manifests")
+    with loading.loaded(cells, folder):
+        constants |= loading.namespace_of("names")
+        manifests = loading.namespace_of("manifests")
         if "operator" in toolkit.sources(folder):
             _check_command(warn)
     delivery.check(book or (edition or current()).cells, cells, warn)
@@ -77,13 +69,13 @@ def build(
     if imported_from(assemble(cells), "manifests"):
         warn("your code imports manifests.py, which will not follow edits to the YAML files.")
     else:
-        del files[f"{package.NAME}/manifests.py"]
+        del files[f"{loading.NAME}/manifests.py"]
     for warning in names.outdated_mentions(files, values):
         warn(warning)
     if edition and edition.warning:
         warn(edition.warning)
     for module, text in toolkit.sources(folder).items():
-        files[f"{package.NAME}/{module}.py"] = text.encode()
+        files[f"{loading.NAME}/{module}.py"] = text.encode()
     for name, text in _read_template(folder.parent).items():
         text = constants["with_names"](text.replace("KCM_LITE_WHEEL", library.NAME))
         files.setdefault(HIDDEN.get(name, name), text.encode())  # a cell can replace a manifest
@@ -116,7 +108,7 @@ def _read_template(folder: Path) -> dict[str, str]:
 def _check_command(warn: Callable[[str], None]) -> None:
     """The command is a file, so it does not follow when the reader renames what it imports."""
     try:
-        importlib.import_module(f"{package.NAME}.operator")
+        importlib.import_module(f"{loading.NAME}.operator")
     except ImportError as error:
         problem = str(error).partition(" (")[0]
         warn(f"the operator will not start until you edit my_manager/operator.py: {problem}.")

@@ -10,15 +10,15 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 
-from kcm_lite._outputs import file_without_outputs, without_outputs
-from kcm_lite._workbook import images, transfer
-from kcm_lite._workbook.cells import CHAPTERS, FOLDER, Cell, CellError, Json, unknown_chapters
-from kcm_lite._workbook.page import Page
-from kcm_lite._workbook.recognition import Notebook
-from kcm_lite._workbook.saves import saved_content
-from kcm_lite._workbook.transfer import UNUSED_ANSWERS
-from kcm_lite.notebook._chapters import unsaved
-from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.notebook.chapter import unsaved
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.workbook import images, transfer
+from kcm_lite.workbook.cells import CHAPTERS, FOLDER, Cell, CellError, Json, unknown_chapters
+from kcm_lite.workbook.outputs import file_without_outputs, without_outputs
+from kcm_lite.workbook.page import Page
+from kcm_lite.workbook.recognition import Notebook
+from kcm_lite.workbook.saves import saved_content
+from kcm_lite.workbook.transfer import UNUSED_ANSWERS
 
 LEFT_OUT = "left-out"
 

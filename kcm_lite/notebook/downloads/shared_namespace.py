@@ -11,8 +11,8 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping
 
-from kcm_lite.api._codec.yaml import load_documents
-from kcm_lite.notebook._chapters.names import DEFAULTS
+from kcm_lite.api.codec.yaml import load_documents
+from kcm_lite.notebook.downloads.names import DEFAULTS
 
 RBAC = "manifests/2-rbac.yaml"
 README = "README.md"

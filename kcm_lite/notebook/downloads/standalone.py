@@ -8,9 +8,11 @@ from functools import partial
 from pathlib import Path
 from types import ModuleType
 
-from kcm_lite._workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, CellError
-from kcm_lite.notebook._chapters import blanks, delivery, download, kernel, package, toolkit
-from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.notebook.chapter import blanks, kernel
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.downloads import delivery, download
+from kcm_lite.notebook.package import loading, toolkit
+from kcm_lite.workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, CellError
 
 
 def load_package(folder: str | os.PathLike[str] | None = None) -> ModuleType:
@@ -57,12 +59,12 @@ def load_package(folder: str | os.PathLike[str] | None = None) -> ModuleType:
     # Checking the answers runs the cells too, so the load whose side effects must last comes later.
     offer_repeat = partial(download.offer_repeat_in_jupyter, notebooks.place_of)
     download.print_warnings(workbook, notebooks.place_of, offer_repeat)
-    was_loaded = package.NAME in sys.modules
-    package.load(cells, files)
+    was_loaded = loading.NAME in sys.modules
+    loading.load(cells, files)
     try:
         delivery.check(workbook.book, cells, download.warn)
     except CellError as error:  # it stops a download, but the package works here
         download.warn(str(error))
     if was_loaded:
         print("Loaded my_manager again. Repeat your imports from it, or they keep the old code.")
-    return sys.modules[package.NAME]
+    return sys.modules[loading.NAME]

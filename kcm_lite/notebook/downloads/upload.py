@@ -12,15 +12,16 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from kcm_lite._files import write_file
-from kcm_lite._workbook import images, loading, pythons, transfer
-from kcm_lite._workbook.cells import CHAPTERS, FOLDER
-from kcm_lite._workbook.recognition import missing_lines, recognize
-from kcm_lite._workbook.saves import saved_content
-from kcm_lite._workbook.transfer import REPLACED, UNUSED_ANSWERS, SavedWork, WorkError
-from kcm_lite.notebook._chapters import blanks, download
-from kcm_lite.notebook._chapters.folder import Folder
-from kcm_lite.viz._plotting.jupyter import current_shell
+from kcm_lite.notebook.chapter import blanks
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.downloads import download
+from kcm_lite.util.files import write_file
+from kcm_lite.viz.jupyter import current_shell
+from kcm_lite.workbook import images, loading, pythons, transfer
+from kcm_lite.workbook.cells import CHAPTERS, FOLDER
+from kcm_lite.workbook.recognition import missing_lines, recognize
+from kcm_lite.workbook.saves import saved_content
+from kcm_lite.workbook.transfer import REPLACED, UNUSED_ANSWERS, SavedWork, WorkError
 
 RELOAD = (
     "If one of these notebooks is open, choose File > Reload Notebook from Disk there.\n"

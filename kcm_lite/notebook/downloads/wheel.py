@@ -8,11 +8,12 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import kcm_lite
-from kcm_lite._files import write_file
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import FOLDER, OPERATOR_CHAPTERS, Cell, CellError
-from kcm_lite._workbook.modules import Import, assemble, defined_names
-from kcm_lite.notebook._chapters import archives, delivery, imports, package
+from kcm_lite.notebook.downloads import archives, delivery
+from kcm_lite.notebook.package import imports, loading
+from kcm_lite.util.files import write_file
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import FOLDER, OPERATOR_CHAPTERS, Cell, CellError
+from kcm_lite.workbook.modules import Import, assemble, defined_names
 
 COMMAND = "my-manager"
 HEADER = "# Built from the chapters of kcm-lite, with your edits.\n"
@@ -29,7 +30,7 @@ Requires-Python: >=3.11
 Requires-Dist: aiohttp>=3.12
 Requires-Dist: PyYAML>=6
 """
-SCRIPTS = f"[console_scripts]\n{COMMAND} = {package.NAME}.__main__:main\n"
+SCRIPTS = f"[console_scripts]\n{COMMAND} = {loading.NAME}.__main__:main\n"
 
 
 def build(
@@ -47,7 +48,7 @@ def build(
     """
     cells = [cell for cell in cells if cell.chapter not in OPERATOR_CHAPTERS]
     check_imports(cells)
-    with package.loaded(cells, files=None):  # to check it
+    with loading.loaded(cells, files=None):  # to check it
         files = package_files(cells)
     delivery.check(book or editions.current().cells, cells, warn)
     # pip skips a version that is already installed. The letter stops it from reading a number.
@@ -59,8 +60,8 @@ def build(
         "entry_points.txt": SCRIPTS.encode(),
     }
     directory.mkdir(parents=True, exist_ok=True)
-    path = directory / archives.wheel_name(package.NAME, version)
-    content = archives.wheel_files(package.NAME, version, files, info)
+    path = directory / archives.wheel_name(loading.NAME, version)
+    content = archives.wheel_files(loading.NAME, version, files, info)
     write_file(path, archives.zipped(content, compress=False))
     return path
 
@@ -96,7 +97,7 @@ def package_files(cells: Sequence[Cell]) -> dict[str, bytes]:
     files = {f"{name}.py": HEADER + module.source() for name, module in modules}
     files.setdefault("__init__.py", HEADER)
     files["py.typed"] = ""
-    return {f"{package.NAME}/{name}": text.encode() for name, text in files.items()}
+    return {f"{loading.NAME}/{name}": text.encode() for name, text in files.items()}
 
 
 def licenses() -> dict[str, bytes]:

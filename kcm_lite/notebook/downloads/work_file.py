@@ -12,15 +12,15 @@ import zipfile
 from itertools import count
 from pathlib import Path, PurePosixPath
 
-from kcm_lite._files import replacing
-from kcm_lite._outputs import file_without_outputs
-from kcm_lite._workbook import editions, loading, transfer
-from kcm_lite._workbook.cells import Json
-from kcm_lite._workbook.outlines import outline
-from kcm_lite._workbook.recognition import Reading, has_invented_id, shape_of
-from kcm_lite._workbook.transfer import REPLACED, WorkError
-from kcm_lite.notebook._chapters import archives
-from kcm_lite.notebook._chapters.saving import LEFT_OUT, Files, Warn
+from kcm_lite.notebook.downloads import archives
+from kcm_lite.notebook.downloads.saving import LEFT_OUT, Files, Warn
+from kcm_lite.util.files import replacing
+from kcm_lite.workbook import editions, loading, transfer
+from kcm_lite.workbook.cells import Json
+from kcm_lite.workbook.outlines import outline
+from kcm_lite.workbook.outputs import file_without_outputs
+from kcm_lite.workbook.recognition import Reading, has_invented_id, shape_of
+from kcm_lite.workbook.transfer import REPLACED, WorkError
 
 
 def replaced_notebooks(folder: Path, room: int, warn: Warn) -> Files:

@@ -9,14 +9,14 @@ from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 
-from kcm_lite._files import write_file
-from kcm_lite._workbook.transfer import WorkError, read_work
-from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._grading.attempt import Failure
-from kcm_lite.notebook._grading.grade import Grade
-from kcm_lite.notebook._grading.grader import Grader
-from kcm_lite.notebook._grading.submissions import has_chapter
-from kcm_lite.notebook._guard.watchdog import without_real_sleep
+from kcm_lite.notebook.grading.attempt import Failure
+from kcm_lite.notebook.grading.grade import Grade
+from kcm_lite.notebook.grading.grader import Grader
+from kcm_lite.notebook.grading.submissions import has_chapter
+from kcm_lite.notebook.guard.watchdog import without_real_sleep
+from kcm_lite.notebook.package import loading
+from kcm_lite.util.files import write_file
+from kcm_lite.workbook.transfer import WorkError, read_work
 
 MAX_BYTES = 900 * 2**20
 
@@ -49,7 +49,7 @@ def main(path: Path, result: Path) -> None:
     except (WorkError, Failure) as error:
         grade.error = str(error)
     except Exception as error:
-        grade.error = f"The check of {grade.step} has failed: {package.describe(error)}"
+        grade.error = f"The check of {grade.step} has failed: {loading.describe(error)}"
     save("")
 
 

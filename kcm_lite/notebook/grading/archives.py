@@ -8,8 +8,8 @@ import zipfile
 from dataclasses import dataclass
 from pathlib import Path
 
-from kcm_lite._workbook import transfer
-from kcm_lite._workbook.transfer import WorkError
+from kcm_lite.workbook import transfer
+from kcm_lite.workbook.transfer import WorkError
 
 MAX_BYTES = 1_000_000_000
 MAX_FILES = 100_000

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypeVar
 
-from kcm_lite._workbook.cells import CellError
-from kcm_lite.notebook._guard.lines import raising_lines
-from kcm_lite.notebook._guard.watchdog import Endless, watchdog
+from kcm_lite.notebook.guard.lines import raising_lines
+from kcm_lite.notebook.guard.watchdog import Endless, watchdog
+from kcm_lite.workbook.cells import CellError
 
 T = TypeVar("T")
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import SHIPPED_CHAPTERS
 
 
 class Exercise(NamedTuple):

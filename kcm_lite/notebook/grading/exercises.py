@@ -9,13 +9,13 @@ from functools import lru_cache, partial
 from types import CodeType
 from unittest.mock import patch
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._exercises import UNANSWERED, Answer, Feedback, evaluate
-from kcm_lite.notebook._grading.attempt import Failure, attempt
-from kcm_lite.notebook._grading.catalog import Exercise
-from kcm_lite.notebook._grading.magics import get_ipython
-from kcm_lite.notebook._grading.statements import Statement, is_own, needed, split
+from kcm_lite.notebook.answers import UNANSWERED, Answer, Feedback, evaluate
+from kcm_lite.notebook.grading.attempt import Failure, attempt
+from kcm_lite.notebook.grading.catalog import Exercise
+from kcm_lite.notebook.grading.magics import get_ipython
+from kcm_lite.notebook.grading.statements import Statement, is_own, needed, split
+from kcm_lite.notebook.package import loading
+from kcm_lite.workbook.cells import Cell
 
 
 def places(exercise: Exercise, cells: Sequence[Cell]) -> list[Cell]:
@@ -60,7 +60,7 @@ class _Run:
         self._function = exercise.function
         self._verdicts: dict[str, Feedback] = {}
         self._problems: dict[Statement, str] = {}
-        self._namespace = package.current | {"__name__": "__main__", "get_ipython": get_ipython}
+        self._namespace = loading.current | {"__name__": "__main__", "get_ipython": get_ipython}
         self._namespace["check"] = self._namespace["__check__"] = self._check
         checking = {each.cell.id for each in statements if self._name in each.reads}
         with patch("kcm_lite.notebook.check", self._check):
@@ -96,7 +96,7 @@ class _Run:
 
     def _put_variables_aside(self) -> None:
         """In the book's cells, a variable such as ``size = 3`` hides no function of the package."""
-        for name, value in package.current.items():
+        for name, value in loading.current.items():
             if not name.isupper() and not callable(self._namespace.get(name)):
                 self._namespace[name] = value
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from kcm_lite.notebook._rules.result import NOT_STARTED, NOT_YET, PASSED
+from kcm_lite.notebook.rules.result import NOT_STARTED, NOT_YET, PASSED
 
 
 class Count(NamedTuple):

@@ -7,17 +7,18 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from kcm_lite._workbook.cells import CHAPTERS, SHIPPED_CHAPTERS, Cell
-from kcm_lite._workbook.edits import unused_definitions
-from kcm_lite._workbook.modules import answer_in, parse
-from kcm_lite.notebook._chapters import blanks, package
-from kcm_lite.notebook._exercises import UNANSWERED, Feedback
-from kcm_lite.notebook._grading import exercises, magics, work
-from kcm_lite.notebook._grading.attempt import Failure, attempt
-from kcm_lite.notebook._grading.catalog import EXERCISES, FEATURE_CELLS, Exercise
-from kcm_lite.notebook._grading.grade import Grade
-from kcm_lite.notebook._rules.check import check_manager
-from kcm_lite.notebook._rules.result import NOT_STARTED, NOT_YET, PASSED, CheckResult, RuleResult
+from kcm_lite.notebook.answers import UNANSWERED, Feedback
+from kcm_lite.notebook.chapter import blanks
+from kcm_lite.notebook.grading import exercises, magics, work
+from kcm_lite.notebook.grading.attempt import Failure, attempt
+from kcm_lite.notebook.grading.catalog import EXERCISES, FEATURE_CELLS, Exercise
+from kcm_lite.notebook.grading.grade import Grade
+from kcm_lite.notebook.package import loading
+from kcm_lite.notebook.rules.check import check_manager
+from kcm_lite.notebook.rules.result import NOT_STARTED, NOT_YET, PASSED, CheckResult, RuleResult
+from kcm_lite.workbook.cells import CHAPTERS, SHIPPED_CHAPTERS, Cell
+from kcm_lite.workbook.edits import unused_definitions
+from kcm_lite.workbook.modules import answer_in, parse
 
 FEATURE_OF = {cell_id: name for name, ids in FEATURE_CELLS.items() for cell_id in ids}
 
@@ -163,8 +164,8 @@ class Grader:
         others = [cell_id for cell_id, name in FEATURE_OF.items() if name not in features]
         if work.load_error(work.without(self._workbook, others), SHIPPED_CHAPTERS):
             work.load(self._workbook, SHIPPED_CHAPTERS)  # one feature uses a helper of another
-        run = package.namespace_of("manager")["run"]
-        new_config = package.namespace_of("options")["new_config"]
+        run = loading.namespace_of("manager")["run"]
+        new_config = loading.namespace_of("options")["new_config"]
         return check_manager(run, new_config, show=False, **selection)
 
 

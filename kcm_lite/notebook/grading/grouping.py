@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from kcm_lite._workbook import images
-from kcm_lite._workbook.cells import CHAPTERS, NOTEBOOKS, is_chapter
+from kcm_lite.workbook import images
+from kcm_lite.workbook.cells import CHAPTERS, NOTEBOOKS, is_chapter
 
 USUAL_NAMES = {"book", "notebooks", "my-work", "my-operator", "kcm-lite"}
 """These names come from the book, so they say nothing about the student."""

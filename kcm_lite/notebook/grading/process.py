@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from kcm_lite.notebook._grading.grade import Grade
+from kcm_lite.notebook.grading.grade import Grade
 
 
 def grade_in_process(path: Path, timeout: float) -> Grade:

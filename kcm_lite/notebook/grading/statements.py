@@ -15,12 +15,12 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from types import CodeType, MappingProxyType
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.modules import Import
-from kcm_lite._workbook.outlines import outline
-from kcm_lite._workbook.shapes import shape
-from kcm_lite.notebook._grading import magics
+from kcm_lite.notebook.grading import magics
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.modules import Import
+from kcm_lite.workbook.outlines import outline
+from kcm_lite.workbook.shapes import shape
 
 ANY = "*"
 """Stands for the names that a statement can bind without spelling them out."""

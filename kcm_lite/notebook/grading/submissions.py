@@ -14,9 +14,9 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from tempfile import mkdtemp
 
-from kcm_lite._workbook import transfer
-from kcm_lite._workbook.cells import NOTEBOOKS, find_notebook
-from kcm_lite.notebook._grading import archives, grouping
+from kcm_lite.notebook.grading import archives, grouping
+from kcm_lite.workbook import transfer
+from kcm_lite.workbook.cells import NOTEBOOKS, find_notebook
 
 IGNORED = transfer.IGNORED | {"__pycache__", "node_modules", "dist", "kcm_lite", "tests"}
 """A clone has downloads and copies of the book in such folders."""

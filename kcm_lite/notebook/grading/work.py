@@ -6,14 +6,15 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from kcm_lite._workbook.cells import CHAPTERS, MANAGER_CHAPTERS, Cell, CellError
-from kcm_lite._workbook.directives import LOOKS_LIKE_DIRECTIVE
-from kcm_lite._workbook.edits import edited_cells
-from kcm_lite._workbook.recognition import Notebook
-from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import blanks, package, toolkit
-from kcm_lite.notebook._chapters.folder import Folder
-from kcm_lite.notebook._grading.attempt import Failure, attempt
+from kcm_lite.notebook.chapter import blanks
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.grading.attempt import Failure, attempt
+from kcm_lite.notebook.package import loading, toolkit
+from kcm_lite.workbook.cells import CHAPTERS, MANAGER_CHAPTERS, Cell, CellError
+from kcm_lite.workbook.directives import LOOKS_LIKE_DIRECTIVE
+from kcm_lite.workbook.edits import edited_cells
+from kcm_lite.workbook.recognition import Notebook
+from kcm_lite.workbook.workbook import Workbook
 
 
 class StudentFolder(Folder):
@@ -86,7 +87,7 @@ def without(workbook: Workbook, ids: Collection[str]) -> Workbook:
 def load(workbook: Workbook, last: int) -> None:
     """Load the package as it stands at the end of a chapter, or raise a `Failure`."""
     position = sum(cell.chapter <= last for cell in workbook.cells) - 1
-    attempt(lambda: package.load(workbook.exported(position), toolkit.folder_of(workbook.edition)))
+    attempt(lambda: loading.load(workbook.exported(position), toolkit.folder_of(workbook.edition)))
 
 
 def load_error(workbook: Workbook, last: int) -> str:

@@ -13,9 +13,9 @@ from typing import Any, NamedTuple
 DEBUGGERS = "bdb", "pdb", "pydevd", "_pydevd_bundle"
 _CALLERS = {
     "kcm_lite.eventloop",
-    "kcm_lite.notebook._exercises",
-    "kcm_lite.notebook._grading.attempt",
-    "kcm_lite.notebook._rules.judge",
+    "kcm_lite.notebook.answers",
+    "kcm_lite.notebook.grading.attempt",
+    "kcm_lite.notebook.rules.judge",
 }
 
 

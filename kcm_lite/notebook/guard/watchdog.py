@@ -24,8 +24,8 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from types import FrameType
 
-from kcm_lite.notebook._guard import memory
-from kcm_lite.notebook._guard.lines import (
+from kcm_lite.notebook.guard import memory
+from kcm_lite.notebook.guard.lines import (
     DEBUGGERS,
     Line,
     is_readers,
@@ -33,7 +33,7 @@ from kcm_lite.notebook._guard.lines import (
     running_frames,
     running_lines,
 )
-from kcm_lite.sim._sandbox import current_connection
+from kcm_lite.sim.sandbox import current_connection
 
 INTERVAL = 0.01
 LOOKS = 300

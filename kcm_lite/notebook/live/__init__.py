@@ -19,9 +19,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from kcm_lite._edits import EDIT_COUNTS, EDITED_MODULES, MODULES_WITH_EDITED_CODE
-from kcm_lite._workbook.directives import EXPORT
-from kcm_lite.notebook._live.modules import (
+from kcm_lite.notebook.live.modules import (
     Change,
     LoadedPackage,
     compiled,
@@ -30,9 +28,11 @@ from kcm_lite.notebook._live.modules import (
     shipped_source,
     shipped_statements,
 )
-from kcm_lite.notebook._live.source import Statement, parse, undefined_globals
-from kcm_lite.reconcile._incremental.digests import canonical
+from kcm_lite.notebook.live.source import Statement, parse, undefined_globals
+from kcm_lite.reconcile.trackers.digests import canonical
+from kcm_lite.util.edits import EDIT_COUNTS, EDITED_MODULES, MODULES_WITH_EDITED_CODE
 from kcm_lite.viz.show import WIDTH
+from kcm_lite.workbook.directives import EXPORT
 
 NOT_APPLIED = "This cell was not applied. The last working version is still in use."
 _CachedFunction = type(cache(len))

@@ -12,12 +12,12 @@ import sys
 import tempfile
 from pathlib import Path
 
-from kcm_lite._edits import EDITED_MODULES
-from kcm_lite._files import write_file
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
-from kcm_lite.notebook._live import SESSION
-from kcm_lite.notebook._live.modules import shipped_source
-from kcm_lite.notebook._live.source import parse, undefined_globals
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
+from kcm_lite.notebook.live import SESSION
+from kcm_lite.notebook.live.modules import shipped_source
+from kcm_lite.notebook.live.source import parse, undefined_globals
+from kcm_lite.util.edits import EDITED_MODULES
+from kcm_lite.util.files import write_file
 
 FOLDERS = ("book", "examples", "kcm_lite", "tools")
 FILES = ("LICENSE", "NOTICE", "README.md", "_toc.yml", "pyproject.toml", "setup.py")

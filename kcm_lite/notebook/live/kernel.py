@@ -6,10 +6,11 @@ import ast
 import sys
 from typing import Any
 
+from kcm_lite.notebook.live import NOT_APPLIED, SESSION
+from kcm_lite.viz.jupyter import current_shell
+
 # Also matches a misplaced or misspelled directive, which the session then rejects.
-from kcm_lite._workbook.directives import LOOKS_LIKE_EXPORT
-from kcm_lite.notebook._live import NOT_APPLIED, SESSION
-from kcm_lite.viz._plotting.jupyter import current_shell
+from kcm_lite.workbook.directives import LOOKS_LIKE_EXPORT
 
 
 class ExportedCells(ast.NodeTransformer):

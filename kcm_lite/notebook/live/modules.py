@@ -17,8 +17,8 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any, NamedTuple
 
-from kcm_lite.notebook._live.patching import MISSING, Journal, store
-from kcm_lite.notebook._live.source import DottedName, Function, Statement, Uses, parse
+from kcm_lite.notebook.live.patching import MISSING, Journal, store
+from kcm_lite.notebook.live.source import DottedName, Function, Statement, Uses, parse
 
 
 class Change(NamedTuple):

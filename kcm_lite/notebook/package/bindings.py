@@ -24,7 +24,7 @@ import sys
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any, Protocol, TypeVar
 
-from kcm_lite.notebook._live.kernel import call_of
+from kcm_lite.notebook.live.kernel import call_of
 
 FUNCTIONS = {"globals", "locals", "vars", "exec", "eval"}
 ATTRIBUTES = {"__main__", "__globals__", "f_globals", "user_ns"}

@@ -5,8 +5,8 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator
 
-from kcm_lite._workbook.modules import Import, Module
-from kcm_lite.notebook._chapters import toolkit
+from kcm_lite.notebook.package import toolkit
+from kcm_lite.workbook.modules import Import, Module
 
 PACKAGE = toolkit.FOLDER.name
 

@@ -20,8 +20,12 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
-from kcm_lite._workbook.cells import Cell, CellError
-from kcm_lite._workbook.modules import (
+from kcm_lite.notebook.live.patching import MISSING
+from kcm_lite.notebook.live.source import undefined_globals
+from kcm_lite.notebook.package import bindings, toolkit, traps
+from kcm_lite.notebook.package.patches import Patch, Snapshot, is_simple
+from kcm_lite.workbook.cells import Cell, CellError
+from kcm_lite.workbook.modules import (
     Module,
     Statement,
     assemble,
@@ -29,10 +33,6 @@ from kcm_lite._workbook.modules import (
     needed_at_load,
     replaced_by_answer,
 )
-from kcm_lite.notebook._chapters import bindings, toolkit, traps
-from kcm_lite.notebook._chapters.patches import Patch, Snapshot, is_simple
-from kcm_lite.notebook._live.patching import MISSING
-from kcm_lite.notebook._live.source import undefined_globals
 
 NAME = "my_manager"
 """The name of the reader's package."""
@@ -302,7 +302,7 @@ class _Loader(importlib.abc.Loader):
 
     @cached_property
     def digest_of_cells(self) -> str:
-        """What `kcm_lite._edits.code_in_memory` reads."""
+        """What `kcm_lite.util.edits.code_in_memory` reads."""
         sources = repr([(cell.module, cell.source) for cell in self.cells])
         return hashlib.sha256(sources.encode()).hexdigest()
 

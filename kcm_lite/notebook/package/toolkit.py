@@ -10,10 +10,10 @@ from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
 
-from kcm_lite._workbook.cells import OPERATOR_CHAPTERS, Cell, CellError
-from kcm_lite._workbook.editions import Edition
+from kcm_lite.workbook.cells import OPERATOR_CHAPTERS, Cell, CellError
+from kcm_lite.workbook.editions import Edition
 
-FOLDER = Path(__file__).with_name("template") / "my_manager"
+FOLDER = Path(__file__).parents[1] / "template" / "my_manager"
 
 
 def folder_of(edition: Edition | None) -> Path:

@@ -5,10 +5,10 @@ from __future__ import annotations
 import ast
 from collections.abc import Sequence
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import Cell, CellError
-from kcm_lite._workbook.modules import Module, Statement, parse
-from kcm_lite.notebook._chapters.imports import own_modules, reached
+from kcm_lite.notebook.package.imports import own_modules, reached
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import Cell, CellError
+from kcm_lite.workbook.modules import Module, Statement, parse
 
 
 def reject_use_of_replaced(statement: Statement, name: str | None, module: Module) -> None:

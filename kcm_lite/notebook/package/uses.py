@@ -11,8 +11,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 from types import CodeType, FunctionType, MethodType, ModuleType
 
-from kcm_lite.notebook._chapters import package
-from kcm_lite.sim._sandbox import Sandbox
+from kcm_lite.notebook.package import loading
+from kcm_lite.sim.sandbox import Sandbox
 
 MODIFYING_METHODS = {
     *("add", "append", "extend", "insert", "setdefault", "update"),
@@ -80,18 +80,18 @@ def can_use_package(names: Iterable[str], namespace: Mapping[str, object]) -> bo
     """Return whether code with these names can run the package or change it."""
     for name in reachable(names, namespace):
         value = namespace.get(name)
-        if isinstance(value, Sandbox) or name in (package.NAME, "get_ipython", "globals", "patch"):
+        if isinstance(value, Sandbox) or name in (loading.NAME, "get_ipython", "globals", "patch"):
             return True
-        if isinstance(value, ModuleType) and package.has_module(value.__name__):
+        if isinstance(value, ModuleType) and loading.has_module(value.__name__):
             return True
-        if name in package.current and (name.isupper() or _is_from_cell(value)):
+        if name in loading.current and (name.isupper() or _is_from_cell(value)):
             return True
     return False
 
 
 def _is_from_cell(definition: object) -> bool:
     module = str(getattr(definition, "__module__", ""))
-    return module == "__main__" or package.has_module(module)
+    return module == "__main__" or loading.has_module(module)
 
 
 def _names_in_code(code: CodeType) -> Iterator[str]:

@@ -8,14 +8,15 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from kcm_lite._workbook.cells import MANAGER_CHAPTERS, NOTEBOOKS
-from kcm_lite._workbook.edits import edited_cells
-from kcm_lite._workbook.modules import answer_in
-from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import blanks, package, toolkit
-from kcm_lite.notebook._chapters.folder import Folder
-from kcm_lite.notebook._guard.watchdog import watchdog
-from kcm_lite.notebook._rules.check import check_manager
+from kcm_lite.notebook.chapter import blanks
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.guard.watchdog import watchdog
+from kcm_lite.notebook.package import loading, toolkit
+from kcm_lite.notebook.rules.check import check_manager
+from kcm_lite.workbook.cells import MANAGER_CHAPTERS, NOTEBOOKS
+from kcm_lite.workbook.edits import edited_cells
+from kcm_lite.workbook.modules import answer_in
+from kcm_lite.workbook.workbook import Workbook
 
 
 def load(folder: Folder) -> Workbook:
@@ -27,7 +28,7 @@ def load(folder: Folder) -> Workbook:
         print(f"Warning: {warning}")
     cells = workbook.exported(len(workbook.cells) - 1)
     with watchdog(lambda frame: None):
-        package.load(cells, toolkit.folder_of(workbook.edition))
+        loading.load(cells, toolkit.folder_of(workbook.edition))
     return workbook
 
 
@@ -53,10 +54,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         return 2
     try:
         workbook = load(folder)
-        run = importlib.import_module(f"{package.NAME}.manager").run
-        new_config = importlib.import_module(f"{package.NAME}.options").new_config
+        run = importlib.import_module(f"{loading.NAME}.manager").run
+        new_config = importlib.import_module(f"{loading.NAME}.options").new_config
     except (Exception, SystemExit) as error:
-        print(f"The package does not load.\n{package.describe(error)}", end="", file=sys.stderr)
+        print(f"The package does not load.\n{loading.describe(error)}", end="", file=sys.stderr)
         print("To grade the other answers, use kcm-lite check-notebooks.", file=sys.stderr)
         return 2
     result = check_manager(run, new_config)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import difflib
 
-from kcm_lite.notebook._rules.chapters import (
+from kcm_lite.notebook.rules.chapters import (
     deployment,
     expectations,
     job,
@@ -12,8 +12,8 @@ from kcm_lite.notebook._rules.chapters import (
     replicaset,
     startup,
 )
-from kcm_lite.notebook._rules.features import events, indexed, proportional, suspend, ttl
-from kcm_lite.notebook._rules.rule import Group, Rule
+from kcm_lite.notebook.rules.features import events, indexed, proportional, suspend, ttl
+from kcm_lite.notebook.rules.rule import Group, Rule
 
 CHAPTERS = [each.GROUP for each in (startup, options, replicaset, job, deployment, expectations)]
 FEATURES = [each.GROUP for each in (events, suspend, ttl, proportional, indexed)]

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from kcm_lite._values import plain_arguments
-from kcm_lite.notebook._rules import show as display
-from kcm_lite.notebook._rules.result import (
+from kcm_lite.notebook.rules import show as display
+from kcm_lite.notebook.rules.result import (
     NOT_RUN,
     NOT_STARTED,
     NOT_YET,
@@ -15,6 +14,7 @@ from kcm_lite.notebook._rules.result import (
     CheckResult,
     RuleResult,
 )
+from kcm_lite.util.values import plain_arguments
 
 
 @plain_arguments
@@ -46,8 +46,8 @@ def check_manager(
         TypeError: ``run`` or ``new_config`` is not a function.
         ValueError: The chapter, feature or rule does not exist.
     """
-    from kcm_lite.notebook._rules import catalog
-    from kcm_lite.notebook._rules.judge import Judge
+    from kcm_lite.notebook.rules import catalog
+    from kcm_lite.notebook.rules.judge import Judge
 
     for name, function in ("run", run), ("new_config", new_config):
         if not callable(function):
@@ -91,6 +91,6 @@ def check_manager(
 
 def manager_rules() -> dict[str, str]:
     """Return the sentence of each rule of `check_manager`, by the rule's name."""
-    from kcm_lite.notebook._rules.catalog import RULES
+    from kcm_lite.notebook.rules.catalog import RULES
 
     return {name: rule.sentence for name, rule in RULES.items()}

@@ -6,14 +6,14 @@ import textwrap
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 
-from kcm_lite.notebook._guard.lines import Line, raising_lines, waiting_lines
-from kcm_lite.notebook._guard.watchdog import Endless
-from kcm_lite.notebook._rules.expected import Broken, in_words
-from kcm_lite.notebook._rules.output import Output
-from kcm_lite.notebook._rules.rule import Group, Rule
-from kcm_lite.notebook._rules.show import fill
-from kcm_lite.notebook._rules.story import Exited, Story
-from kcm_lite.notebook._rules.timeline import last_steps
+from kcm_lite.notebook.guard.lines import Line, raising_lines, waiting_lines
+from kcm_lite.notebook.guard.watchdog import Endless
+from kcm_lite.notebook.rules.expected import Broken, in_words
+from kcm_lite.notebook.rules.output import Output
+from kcm_lite.notebook.rules.rule import Group, Rule
+from kcm_lite.notebook.rules.show import fill
+from kcm_lite.notebook.rules.story import Exited, Story
+from kcm_lite.notebook.rules.timeline import last_steps
 
 MAX_LINES = 5
 """How many of the reader's calls, and of the lines that they have printed, are shown."""

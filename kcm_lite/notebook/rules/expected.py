@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass
 
-from kcm_lite.notebook._plots import Plot
+from kcm_lite.notebook.plots import Plot
 
 
 @dataclass

@@ -8,23 +8,23 @@ from contextlib import closing, contextmanager
 from dataclasses import replace
 from typing import Any, NamedTuple
 
-from kcm_lite._workbook.modules import names_in
-from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._guard.lines import DEBUGGERS
-from kcm_lite.notebook._guard.watchdog import (
+from kcm_lite.notebook.guard.lines import DEBUGGERS
+from kcm_lite.notebook.guard.watchdog import (
     TURN,
     Endless,
     OutOfMemory,
     watchdog,
     without_real_sleep,
 )
-from kcm_lite.notebook._rules.diagnosis import explain, explain_absence
-from kcm_lite.notebook._rules.expected import Broken
-from kcm_lite.notebook._rules.output import captured
-from kcm_lite.notebook._rules.result import NOT_RUN, NOT_STARTED, NOT_YET, PASSED, RuleResult
-from kcm_lite.notebook._rules.rule import Group, Rule
-from kcm_lite.notebook._rules.show import fill
-from kcm_lite.notebook._rules.story import Run, Start, Story
+from kcm_lite.notebook.package import loading
+from kcm_lite.notebook.rules.diagnosis import explain, explain_absence
+from kcm_lite.notebook.rules.expected import Broken
+from kcm_lite.notebook.rules.output import captured
+from kcm_lite.notebook.rules.result import NOT_RUN, NOT_STARTED, NOT_YET, PASSED, RuleResult
+from kcm_lite.notebook.rules.rule import Group, Rule
+from kcm_lite.notebook.rules.show import fill
+from kcm_lite.notebook.rules.story import Run, Start, Story
+from kcm_lite.workbook.modules import names_in
 
 MAX_ENDLESS = 3
 """Each endless loop takes seconds to detect, so a check ends after this many."""
@@ -126,7 +126,7 @@ class Judge:
 
 def _without_later_functions(rule: Rule, run: Run) -> Rule:
     """A chapter's hint must not name a function that only a later chapter defines."""
-    names = {name for cell in package.cells_of(run) for name in names_in(cell)}
+    names = {name for cell in loading.cells_of(run) for name in names_in(cell)}
     known = tuple(name for name in rule.functions if name.partition(".")[0] in names)
     return replace(rule, functions=known or rule.functions)
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.notebook._chapters.stories import is_active
-from kcm_lite.sim._manifests.workloads import workload
+from kcm_lite.notebook.stories import is_active
+from kcm_lite.sim.manifests.workloads import workload
 
 Json = dict[str, Any]
 

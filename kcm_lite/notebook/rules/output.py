@@ -10,7 +10,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any, TextIO, cast
 
-from kcm_lite.notebook._guard.lines import DEBUGGERS, is_within
+from kcm_lite.notebook.guard.lines import DEBUGGERS, is_within
 
 MAX_CHARACTERS = 10_000
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from kcm_lite.notebook._plots import Plot
+from kcm_lite.notebook.plots import Plot
 from kcm_lite.sim import Sandbox
 
 PASSED = "passed"

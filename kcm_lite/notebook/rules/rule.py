@@ -7,10 +7,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from kcm_lite._workbook.cells import NOTEBOOKS
+from kcm_lite.workbook.cells import NOTEBOOKS
 
 if TYPE_CHECKING:
-    from kcm_lite.notebook._rules.story import Start
+    from kcm_lite.notebook.rules.story import Start
 
 Play = Callable[["Start"], None]
 

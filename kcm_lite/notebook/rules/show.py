@@ -8,12 +8,9 @@ import textwrap
 from collections.abc import Callable, Iterator, Sequence
 from html import escape
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell
-from kcm_lite._workbook.modules import answer_in, parse
-from kcm_lite.notebook import _exercises
-from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._rules.result import (
+from kcm_lite.notebook import answers
+from kcm_lite.notebook.package import loading
+from kcm_lite.notebook.rules.result import (
     NOT_RUN,
     NOT_STARTED,
     NOT_YET,
@@ -21,10 +18,14 @@ from kcm_lite.notebook._rules.result import (
     CheckResult,
     RuleResult,
 )
-from kcm_lite.notebook._rules.rule import Group, Rule
-from kcm_lite.sim import Sandbox, _sandbox
-from kcm_lite.viz._plotting.jupyter import current_shell
+from kcm_lite.notebook.rules.rule import Group, Rule
+from kcm_lite.sim import sandbox as sandboxes
+from kcm_lite.sim.sandbox import Sandbox
+from kcm_lite.viz.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH, is_static
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import SHIPPED_CHAPTERS, Cell
+from kcm_lite.workbook.modules import answer_in, parse
 
 MAX_LISTED = 10
 """One bug can break most rules, and a long list would push its explanation out of sight."""
@@ -40,7 +41,7 @@ def fill(text: str, first: str = "") -> str:
 
 def announce_experiments() -> None:
     """Let a chapter name the reader's experiments now, because a story's output is hidden."""
-    if _sandbox.observer:
+    if sandboxes.observer:
         with Sandbox(controllers=[], nodes=0) as sandbox:
             sandbox.call(lambda connection: asyncio.sleep(0))
 
@@ -61,7 +62,7 @@ def group_line(group: Group, results: Sequence[RuleResult], status: str) -> None
 
 def blanks(run: object) -> None:
     """Say which blanks the reader has written, if the manager comes from their cells."""
-    found = [c for c in package.cells_of(run) if c.target and c.chapter < SHIPPED_CHAPTERS]
+    found = [c for c in loading.cells_of(run) if c.target and c.chapter < SHIPPED_CHAPTERS]
     if not found or is_static():
         return
     written = [cell.target for cell in found if answer_in(cell)]
@@ -86,13 +87,13 @@ def verdict(result: CheckResult, rules: Sequence[Rule], run: object) -> None:
         if is_static():  # a stored output knows nothing about the reader's code
             print(f"The book's manager follows {amount}. Run this cell to check yours.")
             return
-        _exercises.show_verdict(True)
+        answers.show_verdict(True)
         print(f"Passed: your manager follows {amount}.")
         return
     if result.passed:
         print("\nThe six chapters pass, but a feature is unfinished.")
     print()
-    _exercises.show_verdict(False)
+    answers.show_verdict(False)
     first, *others = result.failures
     print(first.explanation)
     failed = [rule for rule in rules if result.rules[rule.name].status == NOT_YET]
@@ -114,7 +115,7 @@ def verdict(result: CheckResult, rules: Sequence[Rule], run: object) -> None:
 
 def _edited_names(run: object) -> set[str]:
     """Return the functions and methods in a manager's cells whose code is not the book's."""
-    cells = [cell for cell in package.cells_of(run) if cell.module]
+    cells = [cell for cell in loading.cells_of(run) if cell.module]
     if not cells:
         return set()
     written = {cell.target for cell in cells if cell.target and answer_in(cell)}

@@ -12,14 +12,14 @@ from functools import partial
 from itertools import chain, repeat
 from typing import Any
 
-from kcm_lite.notebook._chapters.stories import is_active
-from kcm_lite.notebook._guard.lines import Line, running_lines
-from kcm_lite.notebook._guard.watchdog import Endless
-from kcm_lite.notebook._plots import Plot
-from kcm_lite.notebook._rules.expected import Broken, Range, at_least, at_most
-from kcm_lite.notebook._rules.objects import DEPLOYMENT, NEVER_READY, Json, image_of, rejected
-from kcm_lite.notebook._rules.output import Output
-from kcm_lite.notebook._rules.traffic import RecordingTransport, Sent, Traffic
+from kcm_lite.notebook.guard.lines import Line, running_lines
+from kcm_lite.notebook.guard.watchdog import Endless
+from kcm_lite.notebook.plots import Plot
+from kcm_lite.notebook.rules.expected import Broken, Range, at_least, at_most
+from kcm_lite.notebook.rules.objects import DEPLOYMENT, NEVER_READY, Json, image_of, rejected
+from kcm_lite.notebook.rules.output import Output
+from kcm_lite.notebook.rules.traffic import RecordingTransport, Sent, Traffic
+from kcm_lite.notebook.stories import is_active
 from kcm_lite.sim import Sandbox
 from kcm_lite.trace import ApiWrite
 

@@ -7,13 +7,13 @@ from collections.abc import Iterator
 from itertools import groupby
 from typing import NamedTuple
 
-from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.notebook._rules.expected import in_words
-from kcm_lite.notebook._rules.objects import Json, image_of
-from kcm_lite.notebook._rules.story import Story
-from kcm_lite.notebook._rules.traffic import Sent
+from kcm_lite.notebook.rules.expected import in_words
+from kcm_lite.notebook.rules.objects import Json, image_of
+from kcm_lite.notebook.rules.story import Story
+from kcm_lite.notebook.rules.traffic import Sent
 from kcm_lite.sim.cluster import CLUSTER
 from kcm_lite.trace import ApiWrite, Note
 

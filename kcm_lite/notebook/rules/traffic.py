@@ -15,8 +15,8 @@ from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.client.transport import Watch
-from kcm_lite.notebook._guard.lines import Line, running_lines
-from kcm_lite.notebook._guard.watchdog import Endless
+from kcm_lite.notebook.guard.lines import Line, running_lines
+from kcm_lite.notebook.guard.watchdog import Endless
 from kcm_lite.sim.faults.wire import FaultyWire
 
 MAX_REQUESTS = 1500

@@ -5,7 +5,7 @@ from __future__ import annotations
 from string import ascii_lowercase
 
 from kcm_lite.mini.objects import condition, controller_of, is_terminating
-from kcm_lite.notebook._steps.moments import Change, Json
+from kcm_lite.notebook.steps.moments import Change, Json
 
 COST = "controller.kubernetes.io/pod-deletion-cost"
 LOST = {"orphan": "adopted", "UID": "UIDs cleared"}

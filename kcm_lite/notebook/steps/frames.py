@@ -12,9 +12,9 @@ from functools import cache, lru_cache
 from types import CodeType, FrameType
 from typing import NamedTuple
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.directives import MINI_EXPORT
-from kcm_lite.notebook._steps.moments import Source
+from kcm_lite.notebook.steps.moments import Source
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.directives import MINI_EXPORT
 
 HELPERS = ("client.py", "controller.py", "desired.py", "fields.py", "pods.py")
 """These modules send requests for others, so the line that calls them explains more."""

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 
 from kcm_lite.mini.client import plural_of
-from kcm_lite.notebook._steps.facts import Names, counted, difference, state_of, verb_of
-from kcm_lite.notebook._steps.moments import Change, Moment
+from kcm_lite.notebook.steps.facts import Names, counted, difference, state_of, verb_of
+from kcm_lite.notebook.steps.moments import Change, Moment
 
 MAX_STEPS = 60
 TOGETHER = 0.05

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any
 
-from kcm_lite.notebook._steps.moments import Bucket, Json, Objects
+from kcm_lite.notebook.steps.moments import Bucket, Json, Objects
 
 
 def key_of(obj: Json) -> tuple[str, str]:

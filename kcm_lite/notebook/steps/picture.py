@@ -5,11 +5,11 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterator, Sequence
 
-from kcm_lite.notebook._steps import moments
-from kcm_lite.notebook._steps.causes import DIRTY, cause_of, outcome
-from kcm_lite.notebook._steps.facts import Names, counted, difference, facts_of, state_of, verb_of
-from kcm_lite.notebook._steps.moments import Moment, Objects, View
-from kcm_lite.notebook._steps.narration import (
+from kcm_lite.notebook.steps import moments
+from kcm_lite.notebook.steps.causes import DIRTY, cause_of, outcome
+from kcm_lite.notebook.steps.facts import Names, counted, difference, facts_of, state_of, verb_of
+from kcm_lite.notebook.steps.moments import Moment, Objects, View
+from kcm_lite.notebook.steps.narration import (
     changed_facts,
     expected,
     objects_of,

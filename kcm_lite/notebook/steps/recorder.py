@@ -11,14 +11,14 @@ from collections.abc import Callable, Collection
 from types import CodeType, FrameType
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.secretvalues import secret_data
-from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.codec.secretvalues import secret_data
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.eventloop import Tasks
-from kcm_lite.notebook._steps import frames
-from kcm_lite.notebook._steps.moments import Action, Moment, Objects, Source, Task, View
-from kcm_lite.notebook._steps.parts import Parts, key_of
-from kcm_lite.notebook._steps.watches import Watches
-from kcm_lite.sim._sandbox import VERBS, Connection, Sandbox, current_connection
+from kcm_lite.notebook.steps import frames
+from kcm_lite.notebook.steps.moments import Action, Moment, Objects, Source, Task, View
+from kcm_lite.notebook.steps.parts import Parts, key_of
+from kcm_lite.notebook.steps.watches import Watches
+from kcm_lite.sim.sandbox import VERBS, Connection, Sandbox, current_connection
 from kcm_lite.trace import ApiWrite
 
 MAX_MOMENTS, MAX_WORK = 600, 3_000_000

@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from kcm_lite._values import plain_arguments
-from kcm_lite.viz._plotting.jupyter import current_shell
+from kcm_lite.util.values import plain_arguments
+from kcm_lite.viz.jupyter import current_shell
 
 if TYPE_CHECKING:
     from kcm_lite.sim import Sandbox
@@ -39,8 +39,8 @@ def step_through(
             ReplicaSet, Deployment and Job with its spec.
         only_writes: Leave out the steps of the informers, the queue and the workers.
     """
-    from kcm_lite.api._codec.secretvalues import redact
-    from kcm_lite.notebook._steps import narration, picture, recorder
+    from kcm_lite.api.codec.secretvalues import redact
+    from kcm_lite.notebook.steps import narration, picture, recorder
 
     recording, previous = recorder.Recorder(sandbox, start), sys.gettrace()
     error = None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from kcm_lite.apiserver.store import selects
-from kcm_lite.notebook._steps.moments import Change
+from kcm_lite.notebook.steps.moments import Change
 from kcm_lite.trace import ApiWrite
 
 

@@ -16,13 +16,15 @@ from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite.api._codec.yaml import load_documents
+from kcm_lite.api.codec.yaml import load_documents
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
-from kcm_lite.notebook._chapters import package, stories, trial
+from kcm_lite.notebook import stories
+from kcm_lite.notebook.package import loading
+from kcm_lite.notebook.updates import trial
 from kcm_lite.sim import Sandbox
-from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.report.history import accepted_writes
+from kcm_lite.workbook.cells import Cell
 
 SECONDS_PER_STEP = 5
 
@@ -34,11 +36,11 @@ def problems(cells: tuple[Cell, ...], toolkit: Path) -> dict[str, str]:
     name = "starts"
     with trial.unnoticed():
         try:
-            with package.loaded(cells, toolkit), trial.running_operator() as sandbox:
+            with loading.loaded(cells, toolkit), trial.running_operator() as sandbox:
                 for name, step in _Life(sandbox).steps():
                     found[name] = step()
         except (Exception, SystemExit) as error:
-            found[name] = f"it fails:\n{package.describe(error).rstrip()}"
+            found[name] = f"it fails:\n{loading.describe(error).rstrip()}"
     return found
 
 
@@ -46,7 +48,7 @@ class _Life:
     """The steps for the package that is loaded. Each returns its problem, if it has one."""
 
     def __init__(self, sandbox: Sandbox) -> None:
-        manifests = package.namespace_of("manifests")
+        manifests = loading.namespace_of("manifests")
         crd = load_documents(manifests["CRD"])[0].raw["spec"]
         examples = (document.raw for document in load_documents(manifests["EXAMPLE"]))
         example = next(raw for raw in examples if raw["kind"] == crd["names"]["kind"])

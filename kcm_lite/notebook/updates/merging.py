@@ -16,18 +16,19 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
-from kcm_lite._workbook.carry import Edit, Obstacle, carry
-from kcm_lite._workbook.cells import (
+from kcm_lite.notebook.package import toolkit
+from kcm_lite.notebook.updates import lease_guard, lifecycle, trial
+from kcm_lite.workbook.carry import Edit, Obstacle, carry
+from kcm_lite.workbook.cells import (
     MANAGER_CHAPTERS,
     OPERATOR_CHAPTERS,
     SHIPPED_CHAPTERS,
     Cell,
     chapters_up_to,
 )
-from kcm_lite._workbook.editions import Edition, released
-from kcm_lite._workbook.modules import names_in
-from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import lease_guard, lifecycle, toolkit, trial
+from kcm_lite.workbook.editions import Edition, released
+from kcm_lite.workbook.modules import names_in
+from kcm_lite.workbook.workbook import Workbook
 
 
 @dataclass

@@ -15,11 +15,12 @@ from contextlib import closing, contextmanager, redirect_stdout
 from functools import lru_cache
 from pathlib import Path
 
-from kcm_lite._workbook.cells import OPERATOR_CHAPTERS, Cell, CellError
-from kcm_lite._workbook.modules import defined_names
-from kcm_lite.notebook._chapters import package, stories
+from kcm_lite.notebook import stories
+from kcm_lite.notebook.package import loading
 from kcm_lite.sim import Sandbox
-from kcm_lite.sim._manifests.workloads import workload
+from kcm_lite.sim.manifests.workloads import workload
+from kcm_lite.workbook.cells import OPERATOR_CHAPTERS, Cell, CellError
+from kcm_lite.workbook.modules import defined_names
 
 
 @lru_cache(maxsize=100)
@@ -27,12 +28,12 @@ def failure(cells: tuple[Cell, ...], toolkit: Path) -> str:
     """Return the error of some exported cells, or an empty string if they pass."""
     with unnoticed():
         try:
-            with package.loaded(cells, toolkit):
+            with loading.loaded(cells, toolkit):
                 _run_manager()
                 if any(cell.chapter in OPERATOR_CHAPTERS for cell in cells):
                     _run_operator()
         except (Exception, SystemExit) as error:
-            return package.describe(error)
+            return loading.describe(error)
     return ""
 
 
@@ -52,12 +53,12 @@ def cannot_vouch_for(kept: Cell, book: Sequence[Cell]) -> bool:
 
     For example, an old ``Config`` passes the trial without a field that only the command reads.
     """
-    if kept.module in package.HTTP_SIDE:
+    if kept.module in loading.HTTP_SIDE:
         return True
     needed = {
         node.attr
         for cell in book
-        if cell.module in package.HTTP_SIDE
+        if cell.module in loading.HTTP_SIDE
         for node in ast.walk(ast.parse(cell.source))
         if isinstance(node, ast.Attribute)
     }
@@ -76,7 +77,7 @@ def _members(cell: Cell) -> Iterator[str]:
 
 
 def _run_manager() -> None:
-    run, config = package.namespace_of("manager")["run"], package.current["new_config"]()
+    run, config = loading.namespace_of("manager")["run"], loading.current["new_config"]()
     with closing(Sandbox(lag=stories.LAG, detail=False).start(run, config)) as sandbox:
         sandbox.apply(workload("ReplicaSet", "replicaset", replicas=3))
         sandbox.apply(workload("Deployment", "deployment", replicas=2))
@@ -95,8 +96,8 @@ def _run_manager() -> None:
 @contextmanager
 def running_operator() -> Iterator[Sandbox]:
     """Start the loaded package's operator in a sandbox that has its CRD and its example."""
-    run, manifests = package.namespace_of("manager")["run"], package.namespace_of("manifests")
-    config = importlib.import_module(f"{package.NAME}.operator").operator_config()
+    run, manifests = loading.namespace_of("manager")["run"], loading.namespace_of("manifests")
+    config = importlib.import_module(f"{loading.NAME}.operator").operator_config()
     with closing(Sandbox(controllers=[], detail=False)) as sandbox:
         sandbox.ensure_namespace(config.lease["namespace"])
         sandbox.apply(manifests["CRD"])

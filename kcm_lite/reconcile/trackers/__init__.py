@@ -13,17 +13,17 @@ from typing import Any, Generic, TypeVar
 
 import msgspec
 
-from kcm_lite import _edits
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.selectors import Labels, Selector
-from kcm_lite.client._feed import Feed
-from kcm_lite.client._labels import count_candidates
 from kcm_lite.client.cache import Indexer
-from kcm_lite.reconcile._incremental.mirrors import is_as_tested
+from kcm_lite.client.feed import Feed
+from kcm_lite.client.labelindex import count_candidates
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 from kcm_lite.reconcile.podutil import POD_CONTROLLER_INDEX, pod_controller_index_key
 from kcm_lite.reconcile.refmanager import Claim, classify
+from kcm_lite.reconcile.trackers.mirrors import is_as_tested
+from kcm_lite.util import edits
 
 T = TypeVar("T", bound=Object)
 S = TypeVar("S", bound=msgspec.Struct)
@@ -41,7 +41,7 @@ def should_track(tracker: str, size: int) -> bool:
 
     Any edit to code in a running kernel disables it, because its results may predate the edit.
     """
-    return size >= MIN_TRACKED and not _edits.MODULES_WITH_EDITED_CODE and is_as_tested(tracker)
+    return size >= MIN_TRACKED and not edits.MODULES_WITH_EDITED_CODE and is_as_tested(tracker)
 
 
 def should_track_selector(tracker: str, pods: Indexer[Pod], namespace: str, labels: Labels) -> bool:

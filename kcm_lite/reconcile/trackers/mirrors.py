@@ -13,8 +13,8 @@ import json
 from functools import cache
 from pathlib import Path
 
-from kcm_lite import _edits
-from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
+from kcm_lite.reconcile.trackers.digests import code_digest, file_digest
+from kcm_lite.util import edits
 
 RECORD = Path(__file__).with_suffix(".json")
 PRECOMPUTED = RECORD.with_name("changed.txt")
@@ -44,7 +44,7 @@ def changed_modules() -> frozenset[str]:
 
 def is_as_tested(tracker: str) -> bool:
     """Whether a tracker may run: no code that it mirrors is edited, and no calls are recorded."""
-    if _edits.FAST_PATHS_BYPASSED:
+    if edits.FAST_PATHS_BYPASSED:
         return False
-    edited = changed_modules() | _edits.MODULES_WITH_EDITED_CODE
+    edited = changed_modules() | edits.MODULES_WITH_EDITED_CODE
     return not edited or edited.isdisjoint(MIRRORED[tracker])

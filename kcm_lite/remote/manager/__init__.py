@@ -1,1 +1,1 @@
-"""The parts of the controller manager that only a real API server needs."""
+"""Run the full manager against a real API server. Start with `run`."""

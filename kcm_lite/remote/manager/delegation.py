@@ -14,13 +14,13 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._certificates.pem import der_blocks
-from kcm_lite.apiserver._auth.users import MASTERS
-from kcm_lite.client._kubeconfig import BadKubeconfig, read_access
-from kcm_lite.manager._security.users import User
+from kcm_lite.api.codec.pem import der_blocks
+from kcm_lite.apiserver.auth.users import MASTERS
+from kcm_lite.client.kubeconfig import BadKubeconfig, read_access
 from kcm_lite.manager.config import Config
+from kcm_lite.manager.users import User
 from kcm_lite.manager.validation import InvalidOptions, Problem
-from kcm_lite.remote._manager.transport import ManagerTransport
+from kcm_lite.remote.manager.transport import ManagerTransport
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 

@@ -18,24 +18,24 @@ from math import inf
 from pathlib import Path
 
 from kcm_lite.api.errors import StatusError
-from kcm_lite.client._kubeconfig import Access, BadKubeconfig, Kubeconfig
-from kcm_lite.client._log import logger
 from kcm_lite.client.clientset import Client
+from kcm_lite.client.kubeconfig import Access, BadKubeconfig, Kubeconfig
+from kcm_lite.client.log import logger
 from kcm_lite.clock import RealClock
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.controllers.registry import agent_of
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from kcm_lite.eventloop import YOUNG
-from kcm_lite.manager._runtime.process import ManagerRunner
-from kcm_lite.manager._runtime.report import effective_flags, log_omissions
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.leading import Manager, start
+from kcm_lite.manager.process import ManagerRunner
 from kcm_lite.manager.registry import new_controller_descriptors
 from kcm_lite.manager.start import new_context
+from kcm_lite.manager.startupreport import effective_flags, log_omissions
 from kcm_lite.manager.validation import InvalidOptions, Problem
-from kcm_lite.remote._manager.delegation import delegate
-from kcm_lite.remote._manager.standby import find_conflict, own_identity, read_lease
-from kcm_lite.remote._manager.transport import ManagerTransport
-from kcm_lite.remote._manager.version import follow_server
+from kcm_lite.remote.manager.delegation import delegate
+from kcm_lite.remote.manager.standby import find_conflict, own_identity, read_lease
+from kcm_lite.remote.manager.transport import ManagerTransport
+from kcm_lite.remote.manager.version import follow_server
 from kcm_lite.remote.requests import Call
 
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
-from kcm_lite.client._log import READS, WRITES, log_failure, logger, was_logged
+from kcm_lite.client.log import READS, WRITES, log_failure, logger, was_logged
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 

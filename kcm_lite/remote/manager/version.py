@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from kcm_lite.api._kinds.catalog import NEWEST_RELEASE
+from kcm_lite.api.kinds.catalog import NEWEST_RELEASE
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import (
     TODAY,

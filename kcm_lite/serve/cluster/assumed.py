@@ -7,9 +7,9 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver.registry import key_of
-from kcm_lite.serve._cluster.notices import Notices
-from kcm_lite.sim._library.durations import assumed_container
+from kcm_lite.serve.cluster.notices import Notices
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.waiting.durations import assumed_container
 
 
 def log_assumed_successes(cluster: Cluster) -> None:

@@ -11,10 +11,10 @@ from collections.abc import Callable
 
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.request import WatchEvent
-from kcm_lite.apiserver._auth.rbac import Attributes, authorize
-from kcm_lite.apiserver._auth.users import User, account_groups, account_username
-from kcm_lite.sim._kubelet.config import Reference
+from kcm_lite.apiserver.auth.rbac import Attributes, authorize
+from kcm_lite.apiserver.auth.users import User, account_groups, account_username
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.kubelet.config import Reference
 
 _MAX_NAMES = 10_000
 

@@ -15,23 +15,23 @@ from collections.abc import Callable, Iterator, Sized
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._codec.redaction import contains_secret
+from kcm_lite.api.codec.redaction import contains_secret
 from kcm_lite.api.errors import InternalError, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._auth.writes import AUTHORIZATION
-from kcm_lite.apiserver._plugins.chain import enable
-from kcm_lite.apiserver._requests.external import STRICT_EVENTS, isolate_watchers, limit_pods
+from kcm_lite.apiserver.auth.writes import AUTHORIZATION
 from kcm_lite.apiserver.extensions import Extensions
+from kcm_lite.apiserver.plugins.chain import enable
+from kcm_lite.apiserver.requests.external import STRICT_EVENTS, isolate_watchers, limit_pods
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.store import new_bookmark
 from kcm_lite.apiserver.transport import Latency, Watch, send
 from kcm_lite.clock import VirtualClock
 from kcm_lite.eventloop import SECOND, entered, spin
-from kcm_lite.manager._runtime.process import Pacer
-from kcm_lite.serve._cluster.notices import SkippedChecks
-from kcm_lite.serve._cluster.retention import Snapshots
-from kcm_lite.serve._webhooks.runner import Runner
+from kcm_lite.manager.process import Pacer
+from kcm_lite.serve.cluster.notices import SkippedChecks
+from kcm_lite.serve.cluster.retention import Snapshots
+from kcm_lite.serve.webhooks.runner import Runner
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.wire import Answer, FaultyWire
 

@@ -6,7 +6,7 @@ import itertools
 from contextlib import suppress
 from ipaddress import IPv4Network
 
-from kcm_lite.api._codec.addresses import parse_ip
+from kcm_lite.api.codec.addresses import parse_ip
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.request import WatchEvent

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 from contextlib import suppress
 
-from kcm_lite.api._codec.addresses import parse_ip
+from kcm_lite.api.codec.addresses import parse_ip
 from kcm_lite.api.core import Node, PodIP
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import replace

@@ -8,15 +8,15 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterable
 
-from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api.errors import InternalError, StatusError
+from kcm_lite.api.kinds.notices import collect
 from kcm_lite.api.meta import replace
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._plugins.skipped import report_skipped_admission, skipped_outside_admission
-from kcm_lite.apiserver._requests.external import Response, respond
+from kcm_lite.apiserver.plugins.skipped import report_skipped_admission, skipped_outside_admission
+from kcm_lite.apiserver.requests.external import Response, respond
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.serve._webhooks.client import Services
-from kcm_lite.serve._webhooks.dispatch import Webhooks
+from kcm_lite.serve.webhooks.client import Services
+from kcm_lite.serve.webhooks.dispatch import Webhooks
 
 MAX_NOTICES = 1000
 

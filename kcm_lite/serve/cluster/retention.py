@@ -10,17 +10,17 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kcm_lite.api._codec.serial import encode_plan, struct_decoder
-from kcm_lite.api._kinds.strategy import STRATEGIES
-from kcm_lite.api._objects.frozen import freeze_plans
-from kcm_lite.api._objects.memo import clear_caches
-from kcm_lite.api._objects.paths import attribute_names
+from kcm_lite.api.codec.serial import encode_plan, struct_decoder
 from kcm_lite.api.core import Event
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import object_key
+from kcm_lite.api.objects.frozen import freeze_plans
+from kcm_lite.api.objects.memo import clear_caches
+from kcm_lite.api.objects.paths import attribute_names
 from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.apiserver._plugins.chain import forget_kind
-from kcm_lite.apiserver._requests.paging import check_snapshot
+from kcm_lite.apiserver.plugins.chain import forget_kind
+from kcm_lite.apiserver.requests.paging import check_snapshot
 from kcm_lite.apiserver.server import APIServer, route
 from kcm_lite.apiserver.store import Store, Table, commit
 from kcm_lite.clock import Clock

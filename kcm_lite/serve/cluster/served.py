@@ -6,8 +6,8 @@ from collections.abc import Collection
 from typing import Any
 
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.scenario._setup.arguments import cluster_arguments
 from kcm_lite.sim.scenario.parse import Scenario
+from kcm_lite.sim.scenario.settings import cluster_arguments
 
 
 class ServedCluster(Cluster):

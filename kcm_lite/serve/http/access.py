@@ -9,15 +9,15 @@ from urllib.parse import unquote
 
 from aiohttp import web
 
-from kcm_lite.api._codec.strictjson import sanitize
+from kcm_lite.api.codec.strictjson import sanitize
 from kcm_lite.api.errors import Unauthorized
-from kcm_lite.apiserver._auth.attributes import request_attributes
-from kcm_lite.apiserver._auth.impersonation import impersonate
-from kcm_lite.apiserver._auth.rbac import require
-from kcm_lite.apiserver._auth.tokens import authenticate
-from kcm_lite.apiserver._auth.users import User
-from kcm_lite.apiserver._requests.url import ParsedRequest
+from kcm_lite.apiserver.auth.attributes import request_attributes
+from kcm_lite.apiserver.auth.impersonation import impersonate
+from kcm_lite.apiserver.auth.rbac import require
+from kcm_lite.apiserver.auth.tokens import authenticate
+from kcm_lite.apiserver.auth.users import User
 from kcm_lite.apiserver.registry import Registry
+from kcm_lite.apiserver.requests.url import ParsedRequest
 
 _EXTRA_HEADER = "impersonate-extra-"
 

@@ -6,16 +6,16 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from kcm_lite.api._kinds.releases import SERVED_RELEASE, using
+from kcm_lite.api.kinds.releases import SERVED_RELEASE, using
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import Resource
-from kcm_lite.apiserver._auth.reviews import review
-from kcm_lite.apiserver._auth.users import ADMINISTRATOR, User, UserRequest
-from kcm_lite.apiserver._requests.external import Response
-from kcm_lite.apiserver._requests.rest import Reply, RequestInfo, is_review, parse, reply_to
-from kcm_lite.serve._cluster.live import Live
-from kcm_lite.serve._http.codecs import PATCH_TYPES, media_of, read_body, read_patch, repeated_keys
+from kcm_lite.apiserver.auth.reviews import review
+from kcm_lite.apiserver.auth.users import ADMINISTRATOR, User, UserRequest
+from kcm_lite.apiserver.requests.external import Response
+from kcm_lite.apiserver.requests.rest import Reply, RequestInfo, is_review, parse, reply_to
+from kcm_lite.serve.cluster.live import Live
+from kcm_lite.serve.http.codecs import PATCH_TYPES, media_of, read_body, read_patch, repeated_keys
 
 
 @dataclass(frozen=True)

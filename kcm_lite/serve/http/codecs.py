@@ -11,19 +11,19 @@ from contextlib import suppress
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.documents import parts
-from kcm_lite.api._codec.strictjson import duplicate_fields, loads
-from kcm_lite.api._codec.wire import wire_form
-from kcm_lite.api._codec.yamlreader import read_value
-from kcm_lite.api._printers.cells import Row
-from kcm_lite.api._printers.columns import BUILT_IN, Column, columns_of
 from kcm_lite.api.autoscaling import Scale
+from kcm_lite.api.codec.documents import parts
+from kcm_lite.api.codec.strictjson import duplicate_fields, loads
+from kcm_lite.api.codec.wire import wire_form
+from kcm_lite.api.codec.yamlreader import read_value
 from kcm_lite.api.errors import BadRequest, StatusError
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
+from kcm_lite.api.printers.cells import Row
+from kcm_lite.api.printers.columns import BUILT_IN, Column, columns_of
 from kcm_lite.api.scheme import Resource
-from kcm_lite.apiserver._requests.floats import with_integers
-from kcm_lite.serve import protobuf
+from kcm_lite.apiserver.requests.floats import with_integers
+from kcm_lite.serve.http import protobuf
 
 JSON, YAML = "application/json", "application/yaml"
 STREAMS = "application/json;stream=watch, application/vnd.kubernetes.protobuf;stream=watch"

@@ -18,14 +18,14 @@ from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.errors import BadRequest, Conflict, Forbidden, NotFound
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import ServiceAccount
-from kcm_lite.apiserver._auth.users import MASTERS, User
-from kcm_lite.apiserver._requests.rest import UnknownPath
+from kcm_lite.apiserver.auth.users import MASTERS, User
+from kcm_lite.apiserver.requests.rest import UnknownPath
 from kcm_lite.eventloop import entered
-from kcm_lite.serve._cluster.live import Live
-from kcm_lite.serve._cluster.notices import Notices
+from kcm_lite.serve.cluster.live import Live
+from kcm_lite.serve.cluster.notices import Notices
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults._runtime.plans import entry_of, read_plan, unfired
-from kcm_lite.sim.faults._runtime.target import matching_pods
+from kcm_lite.sim.faults.plans import entry_of, read_plan, unfired
+from kcm_lite.sim.faults.target import matching_pods
 from kcm_lite.sim.faults.types import Fault, Window
 from kcm_lite.sim.input.check import BadInput, Check, Problem, anything, integer, record, string
 from kcm_lite.sim.input.durations import duration

@@ -10,8 +10,8 @@ from base64 import b64encode
 from collections.abc import Iterator
 from typing import Any
 
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, LATEST, APIResource
-from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api.kinds.catalog import CURRENT_RELEASE, LATEST, APIResource
+from kcm_lite.api.kinds.lookup import Kinds
 
 AGGREGATED = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
 

@@ -16,16 +16,16 @@ from typing import Any
 import msgspec
 from aiohttp import web
 
-from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES, sanitize
-from kcm_lite.api._codec.yaml import dump
-from kcm_lite.api._custom.versions import deprecation_warning
-from kcm_lite.api._kinds.catalog import DEPRECATED, LATEST
-from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.codec.strictjson import MAX_REQUEST_BYTES, sanitize
+from kcm_lite.api.codec.yaml import dump
+from kcm_lite.api.custom.versions import deprecation_warning
 from kcm_lite.api.errors import InternalError, MethodNotSupported, NotFound, StatusError
+from kcm_lite.api.kinds.catalog import DEPRECATED, LATEST
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.request import ObjectList, WatchEvent
-from kcm_lite.apiserver._auth.rbac import Denied
-from kcm_lite.apiserver._requests.rest import (
+from kcm_lite.apiserver.auth.rbac import Denied
+from kcm_lite.apiserver.requests.rest import (
     NOT_ALLOWED,
     NOT_FOUND,
     REVIEWS,
@@ -39,17 +39,17 @@ from kcm_lite.apiserver._requests.rest import (
     selectors,
     verb_of,
 )
-from kcm_lite.apiserver._requests.status import status_of
-from kcm_lite.apiserver._requests.url import parse_url
+from kcm_lite.apiserver.requests.status import status_of
+from kcm_lite.apiserver.requests.url import parse_url
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.client.metrics import Registry
-from kcm_lite.manager._security.pki import self_signed, server_tls_context
-from kcm_lite.serve import discovery, openapi
-from kcm_lite.serve._cluster.live import Live
-from kcm_lite.serve._cluster.notices import Notices
-from kcm_lite.serve._http.access import authorized_user
-from kcm_lite.serve._http.calls import Call, dispatch
-from kcm_lite.serve._http.codecs import (
+from kcm_lite.manager.pki import self_signed, server_tls_context
+from kcm_lite.serve.cluster.live import Live
+from kcm_lite.serve.cluster.notices import Notices
+from kcm_lite.serve.http import discovery, openapi
+from kcm_lite.serve.http.access import authorized_user
+from kcm_lite.serve.http.calls import Call, dispatch
+from kcm_lite.serve.http.codecs import (
     JSON,
     ResponseFormat,
     TooLarge,
@@ -58,8 +58,8 @@ from kcm_lite.serve._http.codecs import (
     table_of,
     warning_header,
 )
-from kcm_lite.serve._http.control import CONTROL_PREFIX, handle_control
-from kcm_lite.serve._http.watches import Broken, begin, stream
+from kcm_lite.serve.http.control import CONTROL_PREFIX, handle_control
+from kcm_lite.serve.http.watches import Broken, begin, stream
 from kcm_lite.sim.cluster import Cluster
 
 HOST = "127.0.0.1"

@@ -12,10 +12,10 @@ from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Any
 
-from kcm_lite.api._codec.fieldtable import Field, fields_of, is_atomic, type_of
-from kcm_lite.api._codec.protobuf import encode_field
-from kcm_lite.api._custom.openapi import METADATA_DESCRIPTIONS, in_version_two, published
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE, LATEST, APIResource
+from kcm_lite.api.codec.fieldtable import Field, fields_of, is_atomic, type_of
+from kcm_lite.api.codec.protobuf import encode_field
+from kcm_lite.api.custom.openapi import METADATA_DESCRIPTIONS, in_version_two, published
+from kcm_lite.api.kinds.catalog import CURRENT_RELEASE, LATEST, APIResource
 
 Schema = dict[str, Any]
 

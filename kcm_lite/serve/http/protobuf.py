@@ -10,15 +10,15 @@ from base64 import b64encode
 from datetime import UTC, datetime
 from typing import Any
 
-from kcm_lite.api._codec import protobuf
-from kcm_lite.api._codec.fieldtable import (
+from kcm_lite.api.codec import protobuf
+from kcm_lite.api.codec.fieldtable import (
     CRD_SCHEMA,
     SCHEMA_UNIONS,
     canonical,
     protobuf_fields,
     type_of,
 )
-from kcm_lite.api._codec.strictjson import loads
+from kcm_lite.api.codec.strictjson import loads
 from kcm_lite.api.errors import BadRequest
 
 MEDIA = "application/vnd.kubernetes.protobuf"

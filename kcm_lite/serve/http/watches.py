@@ -12,12 +12,12 @@ from operator import length_hint
 
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.request import WatchClosed, WatchEvent
-from kcm_lite.apiserver._requests.rest import integer, watch_options
-from kcm_lite.apiserver._requests.status import status_of
-from kcm_lite.apiserver._requests.url import boolean
+from kcm_lite.apiserver.requests.rest import integer, watch_options
+from kcm_lite.apiserver.requests.status import status_of
+from kcm_lite.apiserver.requests.url import boolean
 from kcm_lite.apiserver.transport import Watch, wake
-from kcm_lite.serve._cluster.live import Live
-from kcm_lite.serve._http.calls import Call
+from kcm_lite.serve.cluster.live import Live
+from kcm_lite.serve.http.calls import Call
 
 SHORTEST = 1800.0
 """The default watch timeout in seconds. Random jitter extends it by up to 100%."""

@@ -9,21 +9,21 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.serial import convert, decode, encode
-from kcm_lite.api._codec.wire import read_object, wire_form, with_empty_lists
-from kcm_lite.api._custom.versions import marked
-from kcm_lite.api._kinds.conversion import from_storage_version, to_storage_version
-from kcm_lite.api._kinds.notices import skip, warn
-from kcm_lite.api._objects.equality import json_equal
+from kcm_lite.api.codec.serial import convert, decode, encode
+from kcm_lite.api.codec.wire import read_object, wire_form, with_empty_lists
+from kcm_lite.api.custom.versions import marked
 from kcm_lite.api.errors import BadRequest, StatusError
 from kcm_lite.api.golang import aggregate, quote
+from kcm_lite.api.kinds.conversion import from_storage_version, to_storage_version
+from kcm_lite.api.kinds.notices import skip, warn
 from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.objects.equality import json_equal
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver._auth.users import UserRequest
-from kcm_lite.apiserver._plugins.chain import forbidden
-from kcm_lite.apiserver._plugins.crdschema import as_document, crd_of
-from kcm_lite.apiserver._plugins.matching import (
+from kcm_lite.apiserver.auth.users import UserRequest
+from kcm_lite.apiserver.plugins.chain import forbidden
+from kcm_lite.apiserver.plugins.crdschema import as_document, crd_of
+from kcm_lite.apiserver.plugins.matching import (
     JSON,
     Write,
     configured,
@@ -32,15 +32,15 @@ from kcm_lite.apiserver._plugins.matching import (
     selects,
     unless_conditions,
 )
-from kcm_lite.apiserver._requests.conversion import as_requested, to_version
-from kcm_lite.apiserver._requests.fieldvalidation import preview
-from kcm_lite.apiserver._requests.jsonpatch import JSONPatchError, edit_wire_form, json_patch
-from kcm_lite.apiserver._requests.strategies import kind_strategy
 from kcm_lite.apiserver.registry import in_namespace
+from kcm_lite.apiserver.requests.conversion import as_requested, to_version
+from kcm_lite.apiserver.requests.fieldvalidation import preview
+from kcm_lite.apiserver.requests.jsonpatch import JSONPatchError, edit_wire_form, json_patch
+from kcm_lite.apiserver.requests.strategies import kind_strategy
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.serve._webhooks.client import CallError, Services, endpoint_of
-from kcm_lite.serve._webhooks.exchange import Call, Progress, internal_error, review_version
-from kcm_lite.serve._webhooks.review import Verdict, admission_request
+from kcm_lite.serve.webhooks.client import CallError, Services, endpoint_of
+from kcm_lite.serve.webhooks.exchange import Call, Progress, internal_error, review_version
+from kcm_lite.serve.webhooks.review import Verdict, admission_request
 
 
 class _Invocation(NamedTuple):
@@ -165,7 +165,7 @@ class Admission:
     ) -> bool:
         if not (conditions := webhook.get("matchConditions")):
             return True
-        from kcm_lite.api._custom.cel.admission import evaluate_conditions  # slow to import
+        from kcm_lite.api.custom.cel.admission import evaluate_conditions  # slow to import
 
         holds, errors, unsupported = evaluate_conditions(conditions, request)
         if holds and unsupported:

@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kcm_lite.api._codec.serial import DecodeError, decode, encode
-from kcm_lite.api._custom.versions import marked, version_of
+from kcm_lite.api.codec.serial import DecodeError, decode, encode
+from kcm_lite.api.custom.versions import marked, version_of
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object, OpenObject, replace
@@ -20,8 +20,8 @@ from kcm_lite.api.validation.field import aggregate
 from kcm_lite.api.validation.meta import validate_annotations, validate_labels
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.store import Store
-from kcm_lite.serve._webhooks.client import CallError, Endpoint, Services, endpoint_of
-from kcm_lite.serve._webhooks.exchange import Call, Exchange, Response, review_version
+from kcm_lite.serve.webhooks.client import CallError, Endpoint, Services, endpoint_of
+from kcm_lite.serve.webhooks.exchange import Call, Exchange, Response, review_version
 
 TIMEOUT = 30
 

@@ -7,31 +7,31 @@ from collections.abc import Callable, Sequence
 from functools import partial, reduce
 from typing import Any
 
-from kcm_lite.api._codec.serial import convert, to_wire
-from kcm_lite.api._custom.versions import version_of
-from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api.codec.serial import convert, to_wire
 from kcm_lite.api.core import Namespace
+from kcm_lite.api.custom.versions import version_of
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta, OpenObject, object_key, replace
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._plugins.chain import WRITE, enable
-from kcm_lite.apiserver._plugins.matching import PHASES, TYPES
-from kcm_lite.apiserver._requests.conversion import (
+from kcm_lite.apiserver.deletion import begin, check_options, check_preconditions
+from kcm_lite.apiserver.extensions import AGENT, DEFINITIONS
+from kcm_lite.apiserver.plugins.chain import WRITE, enable
+from kcm_lite.apiserver.plugins.matching import PHASES, TYPES
+from kcm_lite.apiserver.registry import Plugin, Registry, chain, key_of
+from kcm_lite.apiserver.requests.conversion import (
     all_as_requested,
     as_requested,
     requested_version,
     to_storage,
 )
-from kcm_lite.apiserver._requests.strategies import kind_strategy
-from kcm_lite.apiserver.deletion import begin, check_options, check_preconditions
-from kcm_lite.apiserver.extensions import AGENT, DEFINITIONS
-from kcm_lite.apiserver.registry import Plugin, Registry, chain, key_of
+from kcm_lite.apiserver.requests.strategies import kind_strategy
 from kcm_lite.apiserver.server import APIServer, route
 from kcm_lite.apiserver.store import listing
 from kcm_lite.apiserver.subresources import scale_of, with_replicas
-from kcm_lite.serve._webhooks.admission import Admission
-from kcm_lite.serve._webhooks.client import Services, WebhookClient
-from kcm_lite.serve._webhooks.conversion import converter_of
-from kcm_lite.serve._webhooks.exchange import Exchange, Progress, Suspended
+from kcm_lite.serve.webhooks.admission import Admission
+from kcm_lite.serve.webhooks.client import Services, WebhookClient
+from kcm_lite.serve.webhooks.conversion import converter_of
+from kcm_lite.serve.webhooks.exchange import Exchange, Progress, Suspended
 from kcm_lite.sim.faults.wire import Answer
 
 _WITH_PLUGINS = frozenset({"", "status", "approval"})

@@ -19,7 +19,7 @@ import msgspec
 from kcm_lite.api.errors import Cause, InternalError, ServerTimeout
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
-from kcm_lite.serve._webhooks.client import CallError, Endpoint, WebhookClient
+from kcm_lite.serve.webhooks.client import CallError, Endpoint, WebhookClient
 
 T = TypeVar("T", bound="Response")
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._codec.serial import to_wire
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.errors import (
     BadRequest,
     Conflict,
@@ -24,10 +24,10 @@ from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import DeleteOptions
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver._auth.users import User, UserRequest, account_user
-from kcm_lite.apiserver._plugins.matching import Write
-from kcm_lite.serve._webhooks.client import CallError
-from kcm_lite.serve._webhooks.exchange import InvalidResponse, Response
+from kcm_lite.apiserver.auth.users import User, UserRequest, account_user
+from kcm_lite.apiserver.plugins.matching import Write
+from kcm_lite.serve.webhooks.client import CallError
+from kcm_lite.serve.webhooks.exchange import InvalidResponse, Response
 
 _ERRORS = {
     kind.code: kind

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from typing import Any
 
 from kcm_lite.api.request import Request
-from kcm_lite.serve._webhooks.dispatch import Webhooks
-from kcm_lite.serve._webhooks.exchange import Suspended
+from kcm_lite.serve.webhooks.dispatch import Webhooks
+from kcm_lite.serve.webhooks.exchange import Suspended
 from kcm_lite.sim.faults.wire import Answer
 
 

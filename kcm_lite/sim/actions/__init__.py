@@ -1,1 +1,1 @@
-"""The timed actions of a scenario, such as applying manifests and draining a node."""
+"""Changes to a running cluster that take several steps, such as a drain or a Helm upgrade."""

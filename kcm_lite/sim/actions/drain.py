@@ -9,17 +9,17 @@ from __future__ import annotations
 from asyncio import Task
 from dataclasses import dataclass, field
 
-from kcm_lite.api._rules.core.pods import MIRROR_POD
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import NotFound, StatusError, TooManyRequests
 from kcm_lite.api.meta import DeleteOptions, controller_of, object_key, replace
 from kcm_lite.api.request import WatchEvent
+from kcm_lite.api.validation.builtin.core.pods import MIRROR_POD
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults._runtime.target import evict
+from kcm_lite.sim.faults.target import evict
 from kcm_lite.sim.kubectl import CommandError
-from kcm_lite.sim.report._common.history import noted
+from kcm_lite.sim.kubelet.podstatus import PodState
+from kcm_lite.sim.report.history import noted
 from kcm_lite.trace import Note, Trace
 
 AGAIN = 5.0

@@ -11,28 +11,20 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Se
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from kcm_lite.api._codec.yaml import Document
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.batch import Job, is_condition_true, is_job_finished
+from kcm_lite.api.codec.yaml import Document
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Conflict, StatusError
 from kcm_lite.api.meta import DeleteOptions, Object
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._plugins.chain import enable
-from kcm_lite.apiserver._plugins.podreferences import SERVICE_ACCOUNT
 from kcm_lite.apiserver.extensions import DEFINITIONS
+from kcm_lite.apiserver.plugins.chain import enable
+from kcm_lite.apiserver.plugins.podreferences import SERVICE_ACCOUNT
 from kcm_lite.apiserver.registry import Registry
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim._kubelet.config import references
-from kcm_lite.sim._manifests.files import HELM_HOOK
-from kcm_lite.sim._manifests.reading import Key, Loaded, key_of
-from kcm_lite.sim.apply import configuration
-from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.kubectl import RESTARTED_AT, CommandError, complaint
-from kcm_lite.sim.nodes.profile import Override
-from kcm_lite.sim.report._common.history import accepted_writes
-from kcm_lite.sim.scenario._actions.newpods import describe_new_pods
-from kcm_lite.sim.scenario._actions.release import (
+from kcm_lite.sim.actions.newpods import describe_new_pods
+from kcm_lite.sim.actions.release import (
     AppliedRelease,
     HelmPlan,
     Item,
@@ -42,7 +34,15 @@ from kcm_lite.sim.scenario._actions.release import (
     refusal_of,
     stored,
 )
-from kcm_lite.sim.scenario._actions.serverside import apply_on_server
+from kcm_lite.sim.actions.serverside import apply_on_server
+from kcm_lite.sim.apply import configuration
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.kubectl import RESTARTED_AT, CommandError, complaint
+from kcm_lite.sim.kubelet.config import references
+from kcm_lite.sim.manifests.files import HELM_HOOK
+from kcm_lite.sim.manifests.reading import Key, Loaded, key_of
+from kcm_lite.sim.nodes.profile import Override
+from kcm_lite.sim.report.history import accepted_writes
 from kcm_lite.trace import Note
 
 RELEASE_NAME, RELEASE_NAMESPACE = "meta.helm.sh/release-name", "meta.helm.sh/release-namespace"

@@ -15,13 +15,13 @@ from kcm_lite.api.core import PodTemplateSpec
 from kcm_lite.api.meta import Object, controller_of, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.controllers.deployment.templates import HASH_LABEL, equal_ignore_hash
-from kcm_lite.reconcile._sync.revisions import holds_template
-from kcm_lite.reconcile.revisions import REVISION_LABEL
-from kcm_lite.sim._manifests.reading import Key
+from kcm_lite.reconcile.revisions import REVISION_LABEL, holds_template
+from kcm_lite.sim.actions.release import Result
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.manifests.reading import Key
+from kcm_lite.sim.manifests.workloadkinds import Workload
 from kcm_lite.sim.nodes.profile import Override
-from kcm_lite.sim.report._common.templates import is_new_template
-from kcm_lite.sim.scenario._actions.release import Result
+from kcm_lite.sim.report.templates import is_new_template
 
 ROLLING: tuple[type[Object], ...] = (Deployment, StatefulSet, DaemonSet)
 
@@ -93,3 +93,8 @@ def _narrowed(overrides: Iterable[Override], revision: Object) -> list[Override]
 def _add(cluster: Cluster, overrides: Iterable[Override]) -> None:
     profile = cluster.kubelets.profile
     cluster.kubelets.profile = replace(profile, overrides=(*profile.overrides, *overrides))
+
+
+def template_of(target: Workload) -> PodTemplateSpec:
+    """Return a workload's pod template."""
+    return pod_template(target) or PodTemplateSpec()

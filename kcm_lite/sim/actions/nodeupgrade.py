@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Node
 from kcm_lite.api.errors import StatusError
+from kcm_lite.api.objects.conditions import is_ready
+from kcm_lite.sim.actions.drain import begin_drain, cordon, give_up_drain
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.kubectl import CommandError, complaint
 from kcm_lite.sim.nodes.machines import report_node
-from kcm_lite.sim.scenario._actions.drain import begin_drain, cordon, give_up_drain
 from kcm_lite.trace import Note
 
 POLL = 1.0

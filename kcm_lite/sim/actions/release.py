@@ -6,21 +6,28 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._codec.yaml import Document
-from kcm_lite.api._kinds.catalog import BUILT_IN_GROUPS
-from kcm_lite.api._rules.immutability import changes_in
 from kcm_lite.api.batch import Job
+from kcm_lite.api.codec.serial import encode
+from kcm_lite.api.codec.yaml import Document
 from kcm_lite.api.errors import NotFound, StatusError
+from kcm_lite.api.kinds.catalog import BUILT_IN_GROUPS
 from kcm_lite.api.meta import Object
+from kcm_lite.api.validation.builtin.immutability import changes_in
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
-from kcm_lite.sim._manifests.files import Skipped, is_scenario, skip_notes, without_test_hooks
-from kcm_lite.sim._manifests.reading import Key, Loaded, key_of, read_documents
+from kcm_lite.sim.actions.running import assume_bound
 from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.kubectl import CommandError, complaint
-from kcm_lite.sim.scenario._actions.running import assume_bound
+from kcm_lite.sim.manifests.acceptances import Ref as Ref
+from kcm_lite.sim.manifests.files import (
+    Skipped,
+    is_scenario,
+    skip_notes,
+    without_test_hooks,
+)
+from kcm_lite.sim.manifests.reading import Key, Loaded, key_of, read_documents
+from kcm_lite.sim.report.history import noted
 from kcm_lite.trace import Note, Refusal
 
 FIRST_KINDS = ("Namespace", DEFINITIONS.kind)
@@ -264,3 +271,9 @@ def stored(cluster: Cluster, key: Key) -> Object | None:
         return cluster.server.get(resource.type, namespace if resource.namespaced else "", name)
     except NotFound:
         return None
+
+
+def upgrade_time(cluster: Cluster) -> float | None:
+    """Return when the manifests of ``--apply`` were applied, if they were."""
+    found = (a.t for a in noted(cluster.trace, AppliedRelease) if a.release.where == "--apply")
+    return next(found, None)

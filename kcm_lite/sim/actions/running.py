@@ -6,15 +6,15 @@ import dataclasses
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from kcm_lite.api._objects.storage import request_of
 from kcm_lite.api.core import PersistentVolumeClaim, PodSpec
 from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.objects.storage import request_of
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._plugins.chain import enable
+from kcm_lite.apiserver.plugins.chain import enable
 from kcm_lite.apiserver.registry import Registry
-from kcm_lite.sim._manifests.references import products_of
-from kcm_lite.sim._storage.state import BOUND
 from kcm_lite.sim.cluster import CLUSTER, Cluster
+from kcm_lite.sim.manifests.references import products_of
+from kcm_lite.sim.storage.state import BOUND
 from kcm_lite.trace import Note
 
 ABSENT = "an object of the old version is invalid, so it is treated as absent"

@@ -6,14 +6,14 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._kinds.conversion import from_old_version
+from kcm_lite.api.kinds.conversion import from_old_version
 from kcm_lite.api.meta import Object
-from kcm_lite.apiserver._apply.check import repeated_items
-from kcm_lite.apiserver._apply.fieldmanager import root_of, specified_fields
+from kcm_lite.apiserver.apply.check import repeated_items
+from kcm_lite.apiserver.apply.fieldmanager import root_of, specified_fields
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.sim._manifests.reading import Loaded
 from kcm_lite.sim.apply import configuration
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.manifests.reading import Loaded
 
 Manifest = Mapping[str, Any]
 

@@ -9,8 +9,8 @@ from contextlib import contextmanager
 from datetime import timedelta
 from typing import Any, SupportsFloat
 
-from kcm_lite.api._kinds.notices import SimulationWarning
 from kcm_lite.api.errors import NotFound
+from kcm_lite.api.kinds.notices import SimulationWarning
 from kcm_lite.api.meta import replace
 from kcm_lite.api.scheme import Resource
 from kcm_lite.apiserver.server import APIServer

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple, ParamSpec
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.controllers.context import Gates
 from kcm_lite.manager.featuregates import FeatureGates, parse_version
-from kcm_lite.sim._arguments import seconds_of
+from kcm_lite.sim.arguments import seconds_of
 from kcm_lite.sim.input.check import BadInput, Problem
 
 _P = ParamSpec("_P")

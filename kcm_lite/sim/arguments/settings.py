@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from kcm_lite._values import reject_nan
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS, ALL_REGISTERED
-from kcm_lite.manager._runtime.report import RecordedSettings
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS, ALL_REGISTERED
 from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.options import new_options
-from kcm_lite.reconcile._startup.lazy import LazyBuild
-from kcm_lite.sim._arguments import warn
+from kcm_lite.manager.startupreport import RecordedSettings
+from kcm_lite.reconcile.lazy import LazyBuild
+from kcm_lite.sim.arguments import warn
 from kcm_lite.sim.input.check import BadInput, Problem, nearest
+from kcm_lite.util.values import reject_nan
 
 ARGUMENTS = {
     "kube-api-qps": "qps",

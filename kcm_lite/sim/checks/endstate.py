@@ -19,14 +19,14 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Event, Namespace, Node, Pod
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.scheme import RESOURCES, resource_of
 from kcm_lite.api.services import Endpoints, EndpointSlice, ServiceAccount
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.reconcile.servicepods import TRIGGER_TIME
-from kcm_lite.sim.checks._state import is_ready
+from kcm_lite.sim.checks.state import is_ready
 from kcm_lite.sim.cluster import Cluster
 
 UNCOMPARED = (Event, Namespace, Node, ServiceAccount)

@@ -64,7 +64,7 @@ from kcm_lite.controllers.tainteviction import min_toleration_seconds, no_execut
 from kcm_lite.controllers.ttlafterfinished import AGENT as TTL
 from kcm_lite.controllers.ttlafterfinished import needs_cleanup
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
-from kcm_lite.sim.checks._state import LAG, ClusterState, Rule, apply_write, is_ready
+from kcm_lite.sim.checks.state import LAG, ClusterState, Rule, apply_write, is_ready
 from kcm_lite.trace import ApiWrite, Trace
 
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object

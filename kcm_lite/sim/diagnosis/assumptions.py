@@ -9,31 +9,31 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._codec.serial import to_wire
-from kcm_lite.api._objects.storage import allows_multi_attach, attachable_name, pod_claims, spec_of
-from kcm_lite.api._scheduling.interpodaffinity import pod_terms
-from kcm_lite.api._scheduling.nodeaffinity import label_demands, named_nodes
-from kcm_lite.api._scheduling.priority import SYSTEM_CLASSES
 from kcm_lite.api.apps import Deployment
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.core import Namespace, PersistentVolumeClaim, Pod, PodSpec
-from kcm_lite.apiserver._plugins.podsecurity import ENFORCE_LABEL
+from kcm_lite.api.objects.storage import allows_multi_attach, attachable_name, pod_claims, spec_of
+from kcm_lite.api.scheduling.interpodaffinity import pod_terms
+from kcm_lite.api.scheduling.nodeaffinity import label_demands, named_nodes
+from kcm_lite.api.scheduling.priority import SYSTEM_CLASSES
+from kcm_lite.apiserver.plugins.podsecurity import ENFORCE_LABEL
 from kcm_lite.controllers.deployment.limits import is_rolling_update, max_unavailable, wanted
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.reconcile.revisions import REVISION_LABEL
-from kcm_lite.sim._analysis.changes import upgrade_time
-from kcm_lite.sim._analysis.pastobjects import PastObjects
-from kcm_lite.sim._analysis.services import pod_from_template
-from kcm_lite.sim._analysis.volumes import RECREATE, remedy_for_sharing
-from kcm_lite.sim._kubelet.config import references
-from kcm_lite.sim._kubelet.startchecks import defect_of, run_as, unsafe_sysctls
-from kcm_lite.sim._manifests.kinds import resource_named
-from kcm_lite.sim._manifests.references import products_of
-from kcm_lite.sim._scheduler.scoring import HOSTNAME
-from kcm_lite.sim._storage.state import BOUND, DEFAULT
+from kcm_lite.sim.actions.release import upgrade_time
+from kcm_lite.sim.actions.running import Assumed
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.pastobjects import PastObjects
+from kcm_lite.sim.diagnosis.services import pod_from_template
+from kcm_lite.sim.diagnosis.volumes import RECREATE, remedy_for_sharing
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import accepted_writes, grouped, noted, owner_uid
-from kcm_lite.sim.scenario._actions.running import Assumed
+from kcm_lite.sim.kubelet.config import references
+from kcm_lite.sim.kubelet.startchecks import defect_of, run_as, unsafe_sysctls
+from kcm_lite.sim.manifests.kinds import resource_named
+from kcm_lite.sim.manifests.references import products_of
+from kcm_lite.sim.report.history import accepted_writes, grouped, noted, owner_uid
+from kcm_lite.sim.scheduler.scoring import HOSTNAME
+from kcm_lite.sim.storage.state import BOUND, DEFAULT
 from kcm_lite.trace import Trace
 
 CLAIM = PersistentVolumeClaim.KIND

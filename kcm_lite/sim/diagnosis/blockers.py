@@ -10,48 +10,48 @@ from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import Any, NamedTuple
 
-from kcm_lite.api._objects.conditions import find_condition, is_ready
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._scheduling.interpodaffinity import pod_terms
-from kcm_lite.api._scheduling.nodeaffinity import label_demands, named_nodes, requirement
-from kcm_lite.api._scheduling.resources import pod_requests
-from kcm_lite.api._scheduling.taints import untolerated
-from kcm_lite.api._scheduling.topologyspread import spreads
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Event, Namespace, Node, Pod, PodSpec, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.api.objects.conditions import find_condition, is_ready
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.scheduling.interpodaffinity import pod_terms
+from kcm_lite.api.scheduling.nodeaffinity import label_demands, named_nodes, requirement
+from kcm_lite.api.scheduling.resources import pod_requests
+from kcm_lite.api.scheduling.taints import untolerated
+from kcm_lite.api.scheduling.topologyspread import spreads
 from kcm_lite.api.selectors import Selector, SelectorError
 from kcm_lite.controllers.deployment.limits import active, by_creation, is_rolling_update, wanted
 from kcm_lite.controllers.deployment.proportions import is_saturated
 from kcm_lite.controllers.deployment.revisions import DESIRED_REPLICAS, number_of
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
-from kcm_lite.sim._analysis.commands import command_problem, endless_command
-from kcm_lite.sim._analysis.containers import Restarts, container_problem, restarts_by_workload
-from kcm_lite.sim._analysis.volumes import (
+from kcm_lite.sim.actions.drain import Drain, drains, is_drained
+from kcm_lite.sim.actions.nodeupgrade import NodeUpgrade
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.commands import command_problem, endless_command
+from kcm_lite.sim.diagnosis.containers import Restarts, container_problem, restarts_by_workload
+from kcm_lite.sim.diagnosis.volumes import (
     binding_problem,
     mount_problem,
     node_problem,
     volume_hints,
 )
-from kcm_lite.sim._kubelet.nodefit import NODE_AFFINITY, NODE_PORTS, OUT_OF
-from kcm_lite.sim._kubelet.probes import fatal_probe
-from kcm_lite.sim._kubelet.startchecks import HOOK_FAILED, START_ERROR
-from kcm_lite.sim._scheduler.binder import other_scheduler
-from kcm_lite.sim._scheduler.filters import (
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.kubelet.nodefit import NODE_AFFINITY, NODE_PORTS, OUT_OF
+from kcm_lite.sim.kubelet.probes import fatal_probe
+from kcm_lite.sim.kubelet.startchecks import HOOK_FAILED, START_ERROR
+from kcm_lite.sim.report.history import grouped, is_owned_by, noted, owner_uid
+from kcm_lite.sim.report.wording import counted, first_names, format_taint
+from kcm_lite.sim.scheduler.binder import other_scheduler
+from kcm_lite.sim.scheduler.filters import (
     ANTI_AFFINITY_MISMATCH,
     EXISTING_ANTI_AFFINITY,
     SPREAD_LABEL_MISSING,
     SPREAD_MISMATCH,
     TAINTED,
 )
-from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import grouped, is_owned_by, noted, owner_uid
-from kcm_lite.sim.report._common.wording import counted, first_names, format_taint
-from kcm_lite.sim.scenario._actions.drain import Drain, drains, is_drained
-from kcm_lite.sim.scenario._actions.nodeupgrade import NodeUpgrade
 from kcm_lite.trace import ApiWrite
 
 COMBINED_EVENT_PREFIX = "(combined from similar events): "

@@ -6,18 +6,18 @@ from collections.abc import Callable, Iterator
 from math import inf
 
 from kcm_lite.api.core import Container, PodSpec
-from kcm_lite.sim._analysis.containers import statuses_of
-from kcm_lite.sim._kubelet.config import Reference
-from kcm_lite.sim._kubelet.containers import (
+from kcm_lite.sim.diagnosis.containers import statuses_of
+from kcm_lite.sim.kubelet.config import Reference
+from kcm_lite.sim.kubelet.containers import (
     command_verdict,
     is_sidecar,
     post_start_result,
     runs_own_command,
 )
-from kcm_lite.sim._kubelet.podstatus import PodState
-from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
-from kcm_lite.sim._kubelet.shell.mistakes import Verdict
-from kcm_lite.sim._kubelet.startchecks import start_error
+from kcm_lite.sim.kubelet.podstatus import PodState
+from kcm_lite.sim.kubelet.runtime import BACKOFF_RESET
+from kcm_lite.sim.kubelet.shell.mistakes import Verdict
+from kcm_lite.sim.kubelet.startchecks import start_error
 from kcm_lite.sim.nodes.profile import Behaviour
 
 SIDECAR = "restartPolicy: Always, which makes it a sidecar"

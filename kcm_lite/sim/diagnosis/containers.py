@@ -6,12 +6,12 @@ import re
 from collections.abc import Container
 from dataclasses import dataclass, field
 
-from kcm_lite.api._printers.cells import pod_status
 from kcm_lite.api.core import ContainerStatus, Pod
+from kcm_lite.api.printers.cells import pod_status
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
-from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
-from kcm_lite.sim.report._common.wording import counted
+from kcm_lite.sim.kubelet.runtime import BACKOFF_RESET
+from kcm_lite.sim.report.history import accepted_writes, owner_uid
+from kcm_lite.sim.report.wording import counted
 from kcm_lite.trace import Trace
 
 CRASH_LOOP = "CrashLoopBackOff"

@@ -5,16 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
-from kcm_lite.api._objects.conditions import has_condition
 from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.cron import parse_schedule
+from kcm_lite.api.objects.conditions import has_condition
 from kcm_lite.controllers.cronjob.schedule import format_schedule
 from kcm_lite.controllers.cronjob.types import AGENT
 from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET
-from kcm_lite.sim._analysis.containers import statuses_of
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
+from kcm_lite.sim.diagnosis.containers import statuses_of
+from kcm_lite.sim.report.history import accepted_writes, owner_uid
 
 CREATE_TIME, START_TIME = 1.0, 30.0
 """Seconds that a Job may take to be created, and a pod to start, before the report mentions it."""

@@ -4,22 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from kcm_lite.api._codec.fieldtable import kinds
-from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.codec.fieldtable import kinds
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.meta import replace
 from kcm_lite.api.services import Service
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer
 from kcm_lite.client.informer import Cache
 from kcm_lite.reconcile.servicepods import find_port, pods_of
-from kcm_lite.sim._analysis.changes import LONG_RUNNING
-from kcm_lite.sim._manifests.reading import Inert, key_of
-from kcm_lite.sim._manifests.references import KNOWN_KINDS, Backend, backends_of
+from kcm_lite.sim.actions.newpods import pod_template
+from kcm_lite.sim.actions.release import stored
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
-from kcm_lite.sim.report._common.history import grouped, owner_uid
-from kcm_lite.sim.scenario._actions.newpods import pod_template
-from kcm_lite.sim.scenario._actions.release import stored
+from kcm_lite.sim.manifests.reading import Inert, key_of
+from kcm_lite.sim.manifests.references import KNOWN_KINDS, Backend, backends_of
+from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING
+from kcm_lite.sim.report.history import grouped, owner_uid
 
 
 def service_warnings(cluster: Cluster) -> list[str]:

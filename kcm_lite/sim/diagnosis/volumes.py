@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence, Set
 
-from kcm_lite.api._objects.storage import (
+from kcm_lite.api.core import Event, PersistentVolumeClaim, Pod
+from kcm_lite.api.meta import OpenObject, controller_of
+from kcm_lite.api.objects.storage import (
     NO_PROVISIONER,
     VOLUME_ATTACHMENT,
     allows_multi_attach,
@@ -13,27 +15,25 @@ from kcm_lite.api._objects.storage import (
     request_of,
     spec_of,
 )
-from kcm_lite.api._volumematching import mismatch
-from kcm_lite.api.core import Event, PersistentVolumeClaim, Pod
-from kcm_lite.api.meta import OpenObject, controller_of
+from kcm_lite.api.scheduling.volumes import mismatch
 from kcm_lite.controllers.podgc import OUT_OF_SERVICE
-from kcm_lite.sim._scheduler.filters import (
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.report.wording import first_names
+from kcm_lite.sim.scheduler.filters import (
     CLAIM_IN_USE,
     NO_VOLUMES,
     VOLUME_AFFINITY_MISMATCH,
     VOLUME_ZONE_MISMATCH,
 )
-from kcm_lite.sim._storage.scheduling import (
+from kcm_lite.sim.storage.scheduling import (
     UNBOUND_IMMEDIATE,
     allows,
     claims_of,
     class_of,
     zones_of,
 )
-from kcm_lite.sim._storage.state import is_bound
-from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.wording import first_names
+from kcm_lite.sim.storage.state import is_bound
 from kcm_lite.trace import ApiWrite
 
 RECREATE = "use strategy: {type: Recreate} to terminate the old pod first"

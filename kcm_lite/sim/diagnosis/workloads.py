@@ -14,15 +14,15 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._objects.conditions import has_condition
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._objects.semantic import POD_SPEC, semantic_equal
 from kcm_lite.api.apps import REPLICA_FAILURE, DaemonSet, Deployment, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.cron import Every, parse_schedule
 from kcm_lite.api.meta import Condition, Object, OwnerReference, replace
+from kcm_lite.api.objects.conditions import has_condition
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.objects.semantic import POD_SPEC, semantic_equal
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.controllers.cronjob.jobs import finished_condition
 from kcm_lite.controllers.cronjob.schedule import format_schedule
@@ -30,7 +30,9 @@ from kcm_lite.controllers.deployment.limits import wanted
 from kcm_lite.controllers.deployment.status import DONE, PROGRESSING, find_condition
 from kcm_lite.controllers.horizontalpodautoscaler.status import ABLE_TO_SCALE, SCALING_ACTIVE
 from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT
-from kcm_lite.sim._analysis.blockers import (
+from kcm_lite.sim.actions.release import upgrade_time
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.blockers import (
     FinalState,
     blockers_of,
     describe_pods,
@@ -38,22 +40,21 @@ from kcm_lite.sim._analysis.blockers import (
     suspension_of,
     unavailable_pods,
 )
-from kcm_lite.sim._analysis.changes import Ref, upgrade_time
-from kcm_lite.sim._analysis.commands import fatal_command
-from kcm_lite.sim._analysis.cronruns import CronRuns, cron_runs
-from kcm_lite.sim._analysis.services import pod_from_template
-from kcm_lite.sim._kubelet.containers import exit_of, init_exit_of, is_scripted, is_sidecar
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.commands import fatal_command
+from kcm_lite.sim.diagnosis.cronruns import CronRuns, cron_runs
+from kcm_lite.sim.diagnosis.services import pod_from_template
 from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.kubelet.containers import exit_of, init_exit_of, is_scripted, is_sidecar
+from kcm_lite.sim.manifests.acceptances import Ref
+from kcm_lite.sim.nodes.load import METRICS_DELAY, lacks_metrics
 from kcm_lite.sim.nodes.profile import Behaviour, behaviour_of
-from kcm_lite.sim.report._common.history import is_owned_by
-from kcm_lite.sim.report._common.wording import counted, first_names
 from kcm_lite.sim.report.deployments import Course, courses
+from kcm_lite.sim.report.history import is_owned_by
 from kcm_lite.sim.report.jobs import JobCourse, job_courses
 from kcm_lite.sim.report.timeline import bare, name_of
 from kcm_lite.sim.report.verdicts import verdict_of
-from kcm_lite.sim.scenario._setup.autoscalers import METRICS_DELAY, lacks_metrics
+from kcm_lite.sim.report.wording import counted, first_names
 from kcm_lite.trace import ApiWrite
 
 

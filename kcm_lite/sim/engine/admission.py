@@ -6,26 +6,26 @@ import dataclasses
 from collections.abc import Iterable
 from contextlib import suppress
 
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._scheduling.priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
+from kcm_lite.api.codec.serial import convert
 from kcm_lite.api.core import Namespace, Node, Pod, Taint
 from kcm_lite.api.errors import AlreadyExists
 from kcm_lite.api.meta import Object, controller_of, replace
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._plugins.chain import CREATE, PODS, WRITE, enable
-from kcm_lite.apiserver._plugins.podsecurity import POD_SECURITY
-from kcm_lite.apiserver._plugins.priority import (
+from kcm_lite.api.scheduling.priority import DEFAULT_POLICY, PRIORITY_CLASS, SYSTEM_CLASSES
+from kcm_lite.apiserver.admission import NOT_READY
+from kcm_lite.apiserver.plugins.chain import CREATE, PODS, WRITE, enable
+from kcm_lite.apiserver.plugins.podsecurity import POD_SECURITY
+from kcm_lite.apiserver.plugins.priority import (
     PRIORITY_CLASS_TYPE,
     SINGLE_DEFAULT,
     priority,
     priority_classes,
     with_priority,
 )
-from kcm_lite.apiserver._requests.quiet import separate_uids
-from kcm_lite.apiserver.admission import NOT_READY
 from kcm_lite.apiserver.registry import Plugin, Registry
+from kcm_lite.apiserver.requests.quiet import separate_uids
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.sim._manifests.reading import Inert
+from kcm_lite.sim.manifests.reading import Inert
 
 
 class AssumedPriorityClasses:

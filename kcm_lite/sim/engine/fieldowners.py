@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._apply.fieldmanager import FieldManager
-from kcm_lite.apiserver._auth.users import UserRequest
-from kcm_lite.apiserver._plugins.chain import UPDATE
+from kcm_lite.apiserver.apply.fieldmanager import FieldManager
+from kcm_lite.apiserver.auth.users import UserRequest
+from kcm_lite.apiserver.plugins.chain import UPDATE
 from kcm_lite.apiserver.registry import Plugin, Registry
-from kcm_lite.controllers._setup.builtin import ALL_REGISTERED
+from kcm_lite.controllers.setup.builtin import ALL_REGISTERED
 
 _MANAGERS = {"scheduler": "kube-scheduler", "user": "kubectl"}  # by user agent
 

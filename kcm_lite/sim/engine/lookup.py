@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.errors import NotFound
+from kcm_lite.api.kinds.catalog import BUILT_IN
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.kubectl import Target
-from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
-from kcm_lite.sim.report._common.wording import first_names
+from kcm_lite.sim.report.history import accepted_writes, owner_uid
+from kcm_lite.sim.report.wording import first_names
 
 
 def stored(cluster: Cluster, target: Target) -> Any:

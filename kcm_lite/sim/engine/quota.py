@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from kcm_lite.api._objects.semantic import semantic_equal
 from kcm_lite.api.core import Pod, ResourceQuota
 from kcm_lite.api.meta import Object, object_key, replace
+from kcm_lite.api.objects.semantic import semantic_equal
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver.admission import quota_status
 from kcm_lite.apiserver.server import APIServer

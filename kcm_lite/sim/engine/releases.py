@@ -6,18 +6,18 @@ import random
 from functools import cache, partial
 from typing import Any
 
-from kcm_lite.api._codec.fieldtable import OLDEST_RELEASE
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
-from kcm_lite.api._kinds.gates import feature_gates
+from kcm_lite.api.codec.fieldtable import OLDEST_RELEASE
 from kcm_lite.api.errors import Cause, Invalid
+from kcm_lite.api.kinds.catalog import CURRENT_RELEASE
+from kcm_lite.api.kinds.gates import feature_gates
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._plugins.gated import disabled_fields
 from kcm_lite.apiserver.admission import ADMISSION
+from kcm_lite.apiserver.plugins.gated import disabled_fields
 from kcm_lite.apiserver.registry import Plugin
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
 from kcm_lite.manager.featuregates import FeatureGates, parse_release, text_of
-from kcm_lite.sim.input._gates import is_on, value_hint, why_disabled
+from kcm_lite.sim.input.gates import is_on, value_hint, why_disabled
 from kcm_lite.trace import Trace
 
 

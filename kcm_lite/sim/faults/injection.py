@@ -9,24 +9,24 @@ from functools import partial
 from random import Random
 from typing import Any, TypeVar
 
-from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api.errors import InternalError, ServerTimeout, TooManyRequests
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import BY_TYPE
 from kcm_lite.apiserver.admission import NOT_READY, UNREACHABLE
 from kcm_lite.apiserver.registry import conflict
-from kcm_lite.controllers._setup.gates import NodeLifecycleGates
 from kcm_lite.controllers.nodelifecycle.types import Settings
+from kcm_lite.controllers.setup.gates import NodeLifecycleGates
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim._manifests.kinds import CustomKind
 from kcm_lite.sim.faults import types as faults
-from kcm_lite.sim.faults._runtime.target import FaultTarget, disrupt_pod, running_pods
 from kcm_lite.sim.faults.stalereplica import OlderReplica, version_at
+from kcm_lite.sim.faults.target import FaultTarget, disrupt_pod, running_pods
 from kcm_lite.sim.faults.wire import Fate, WatchRule
 from kcm_lite.sim.input.chance import draw
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.manifests.kinds import CustomKind
 from kcm_lite.trace import Note
 
 T = TypeVar("T")

@@ -8,14 +8,14 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields
 from typing import Any
 
-from kcm_lite._values import plain
-from kcm_lite.api._kinds.lookup import Kinds
-from kcm_lite.api._kinds.notices import SimulationWarning
-from kcm_lite.sim._manifests.kinds import CustomKind, Unknown, resource_named
-from kcm_lite.sim.faults._runtime.injection import Injection
+from kcm_lite.api.kinds.lookup import Kinds
+from kcm_lite.api.kinds.notices import SimulationWarning
+from kcm_lite.sim.faults.injection import Injection
 from kcm_lite.sim.faults.types import Fault, camel, check_fault
 from kcm_lite.sim.input.chance import Exponential, LogNormal, Range
 from kcm_lite.sim.input.check import BadInput, Problem
+from kcm_lite.sim.manifests.kinds import CustomKind, Unknown, resource_named
+from kcm_lite.util.values import plain
 
 Plan = Fault | Mapping[str, Any] | Iterable[Fault | Mapping[str, Any]]
 

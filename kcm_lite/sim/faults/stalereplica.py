@@ -15,7 +15,7 @@ from kcm_lite.api.errors import Invalid
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import ObjectList, Request
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver._requests.paging import rewind
+from kcm_lite.apiserver.requests.paging import rewind
 from kcm_lite.apiserver.store import Store, selects
 from kcm_lite.apiserver.transport import Watch
 from kcm_lite.sim.faults.wire import FaultyWire

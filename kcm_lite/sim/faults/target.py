@@ -13,10 +13,10 @@ from kcm_lite.api.request import Request
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
 from kcm_lite.controllers.context import Gates
-from kcm_lite.sim._kubelet.kubelet import Kubelets
-from kcm_lite.sim._kubelet.podstatus import PodState
 from kcm_lite.sim.faults.process import ManagerProcess
 from kcm_lite.sim.faults.wire import FaultyWire
+from kcm_lite.sim.kubelet.kubelet import Kubelets
+from kcm_lite.sim.kubelet.podstatus import PodState
 from kcm_lite.sim.nodes.machines import Machines
 from kcm_lite.trace import Trace
 

@@ -20,8 +20,6 @@ from collections.abc import Iterator, Mapping
 from dataclasses import MISSING, dataclass, field, fields
 from typing import Any, ClassVar
 
-from kcm_lite._values import plain
-from kcm_lite.sim._manifests.kinds import CustomKind, check_kind
 from kcm_lite.sim.input.chance import Exponential, Range, Times, rate, times
 from kcm_lite.sim.input.check import (
     BadInput,
@@ -41,6 +39,8 @@ from kcm_lite.sim.input.check import (
     which_node,
 )
 from kcm_lite.sim.input.durations import duration
+from kcm_lite.sim.manifests.kinds import CustomKind, check_kind
+from kcm_lite.util.values import plain
 
 VERBS = ("create", "get", "list", "update", "patch", "delete", "deletecollection")
 ERRORS: Mapping[str, str] = {

@@ -6,8 +6,8 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from kcm_lite.api._objects.paths import follow
-from kcm_lite.sim.input._amounts import amount_of
+from kcm_lite.api.objects.paths import follow
+from kcm_lite.sim.input.amounts import amount_of
 from kcm_lite.sim.input.check import Problem, show
 
 COMPARISONS = ("equals", "notEquals", "atLeast", "atMost", "contains", "matches")

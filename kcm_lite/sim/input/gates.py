@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._kinds.gates import GatedCause
-from kcm_lite.api._kinds.releases import how_to_select
 from kcm_lite.api.errors import Cause
+from kcm_lite.api.kinds.gates import GatedCause
+from kcm_lite.api.kinds.releases import how_to_select
 from kcm_lite.manager.featuregates import FeatureGates, known_gates, parse_release, text_of
 
 

@@ -12,7 +12,7 @@ import subprocess
 import sys
 from functools import cache
 
-from kcm_lite.api._custom import patterns
+from kcm_lite.api.custom import patterns
 from kcm_lite.sim.input.check import BadInput, Problem
 
 TIMEOUT = 3  # seconds

@@ -8,14 +8,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import ConfigMap, Container, PodSpec
 from kcm_lite.api.meta import Object, OpenObject
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.request import WatchEvent
-from kcm_lite.apiserver._plugins.podreferences import TOKEN_VOLUME
+from kcm_lite.apiserver.plugins.podreferences import TOKEN_VOLUME
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.sim._manifests.kinds import resource_named
-from kcm_lite.sim._storage.mounts import used_volumes
+from kcm_lite.sim.manifests.kinds import resource_named
+from kcm_lite.sim.storage.mounts import used_volumes
 
 FIELDS = {"ConfigMap": "configMap", "Secret": "secret"}
 """The prefix of the fields that refer to each kind."""

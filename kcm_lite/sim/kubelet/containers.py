@@ -6,14 +6,14 @@ import math
 import re
 from collections.abc import Iterable, Sequence
 
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.meta import replace
-from kcm_lite.sim._kubelet.shell.assumed import assumed_result
-from kcm_lite.sim._kubelet.shell.commands import Result, interpret, script_of
-from kcm_lite.sim._kubelet.shell.expansion import expand_references, variables_of
-from kcm_lite.sim._kubelet.shell.mistakes import Verdict, is_builtin, is_command_line, verdict_of
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.sim.kubelet.shell.assumed import assumed_result
+from kcm_lite.sim.kubelet.shell.commands import Result, interpret, script_of
+from kcm_lite.sim.kubelet.shell.expansion import expand_references, variables_of
+from kcm_lite.sim.kubelet.shell.mistakes import Verdict, is_builtin, is_command_line, verdict_of
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
 SIDECAR_NAME = re.compile(

@@ -25,16 +25,17 @@ from kcm_lite.api.request import Request, WatchEvent
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import TERMINAL, is_pod_ready, is_pod_terminal
-from kcm_lite.sim._kubelet.config import ConfigSources
-from kcm_lite.sim._kubelet.containers import (
+from kcm_lite.sim.input.chance import Chance
+from kcm_lite.sim.kubelet.config import ConfigSources
+from kcm_lite.sim.kubelet.containers import (
     KILLED,
     stop_of,
     stop_without_handler,
     with_job_index,
 )
-from kcm_lite.sim._kubelet.nodefit import depends_on_other_pods, misfit, port_conflict
-from kcm_lite.sim._kubelet.podevents import PodEvents
-from kcm_lite.sim._kubelet.podstatus import (
+from kcm_lite.sim.kubelet.nodefit import depends_on_other_pods, misfit, port_conflict
+from kcm_lite.sim.kubelet.podevents import PodEvents
+from kcm_lite.sim.kubelet.podstatus import (
     HOST_IPS,
     OWN_CONDITIONS,
     PodState,
@@ -44,19 +45,18 @@ from kcm_lite.sim._kubelet.podstatus import (
     runtime_status,
     started_status,
 )
-from kcm_lite.sim._kubelet.probes import probe_of, ready_time, startup_time
-from kcm_lite.sim._kubelet.runtime import SYNC_DELAY, Environment, PodRuntime
-from kcm_lite.sim._kubelet.startchecks import OS_LABEL, rejection, setup_error
-from kcm_lite.sim._kubelet.startplan import StartPlan
-from kcm_lite.sim._kubelet.transitions import GRIDDED, TransitionQueue
-from kcm_lite.sim._scheduler.binder import Binder
-from kcm_lite.sim._scheduler.podinfo import demands_of
-from kcm_lite.sim._storage.driver import Driver
-from kcm_lite.sim._storage.mounts import Mounts
-from kcm_lite.sim.input.chance import Chance
+from kcm_lite.sim.kubelet.probes import probe_of, ready_time, startup_time
+from kcm_lite.sim.kubelet.runtime import SYNC_DELAY, Environment, PodRuntime
+from kcm_lite.sim.kubelet.startchecks import OS_LABEL, rejection, setup_error
+from kcm_lite.sim.kubelet.startplan import StartPlan
+from kcm_lite.sim.kubelet.transitions import GRIDDED, TransitionQueue
 from kcm_lite.sim.nodes.heartbeats import INTERVAL, Heartbeats
 from kcm_lite.sim.nodes.machines import Machines, register_new_nodes, report_node
 from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Exit, Profile, behaviour_of
+from kcm_lite.sim.scheduler.binder import Binder
+from kcm_lite.sim.scheduler.podinfo import demands_of
+from kcm_lite.sim.storage.driver import Driver
+from kcm_lite.sim.storage.mounts import Mounts
 
 TOO_LONG = "Pod was active on the node longer than the specified deadline"
 _ENDS_POD = (

@@ -11,7 +11,7 @@ from typing import Any
 
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.golang import quote
-from kcm_lite.sim._kubelet.config import Reference, volume_references
+from kcm_lite.sim.kubelet.config import Reference, volume_references
 
 _WRITTEN_BY_KUBELET = ("configMap", "secret", "projected", "downwardAPI")
 

@@ -5,14 +5,14 @@ See: upstream ``pkg/kubelet/lifecycle/predicate.go``.
 
 from __future__ import annotations
 
-from kcm_lite.api._scheduling.hostports import collide
-from kcm_lite.api._scheduling.nodeaffinity import meets
-from kcm_lite.api._scheduling.priority import HIGHEST
-from kcm_lite.api._scheduling.resources import insufficient
-from kcm_lite.sim._kubelet.podstatus import PodState
-from kcm_lite.sim._scheduler.filters import NODE_AFFINITY_MISMATCH
-from kcm_lite.sim._scheduler.podinfo import PodInfo
+from kcm_lite.api.scheduling.hostports import collide
+from kcm_lite.api.scheduling.nodeaffinity import meets
+from kcm_lite.api.scheduling.priority import HIGHEST
+from kcm_lite.api.scheduling.resources import insufficient
+from kcm_lite.sim.kubelet.podstatus import PodState
 from kcm_lite.sim.nodes.machines import Machine
+from kcm_lite.sim.scheduler.filters import NODE_AFFINITY_MISMATCH
+from kcm_lite.sim.scheduler.podinfo import PodInfo
 
 NODE_AFFINITY, OUT_OF = "NodeAffinity", "OutOf"
 NODE_PORTS = "NodePorts"

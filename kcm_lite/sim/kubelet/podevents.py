@@ -31,8 +31,8 @@ from kcm_lite.client.events import (
     make_event,
 )
 from kcm_lite.clock import Clock
-from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET, backoff_message
-from kcm_lite.sim._kubelet.startchecks import START_ERROR
+from kcm_lite.sim.kubelet.runtime import BACKOFF_RESET, backoff_message
+from kcm_lite.sim.kubelet.startchecks import START_ERROR
 from kcm_lite.sim.nodes.machines import Machines
 
 SCHEDULER, KUBELET = "default-scheduler", "kubelet"

@@ -9,8 +9,6 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._objects.frozen import frozen
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import (
     Container,
     ContainerState,
@@ -21,12 +19,14 @@ from kcm_lite.api.core import (
     PodStatus,
 )
 from kcm_lite.api.meta import Condition, replace
+from kcm_lite.api.objects.frozen import frozen
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.reconcile.podutil import TERMINAL
-from kcm_lite.sim._kubelet.containers import is_sidecar
-from kcm_lite.sim._kubelet.runtime import ContainerRun, PodRuntime, creating, terminated
-from kcm_lite.sim._kubelet.startplan import StartPlan
-from kcm_lite.sim._scheduler.podinfo import NOTHING, Demands, NodeUsage
+from kcm_lite.sim.kubelet.containers import is_sidecar
+from kcm_lite.sim.kubelet.runtime import ContainerRun, PodRuntime, creating, terminated
+from kcm_lite.sim.kubelet.startplan import StartPlan
 from kcm_lite.sim.nodes.profile import Behaviour
+from kcm_lite.sim.scheduler.podinfo import NOTHING, Demands, NodeUsage
 
 OWN_CONDITIONS = (
     "PodReadyToStartContainers",

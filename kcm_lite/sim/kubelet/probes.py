@@ -11,9 +11,9 @@ import math
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import Container, PodSpec
-from kcm_lite.sim._kubelet.shell.commands import interpret
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.sim.kubelet.shell.commands import interpret
 
 PERIOD = 10  # the default periodSeconds
 PROBE_HANDLERS = ("exec", "grpc", "httpGet", "tcpSocket")

@@ -1,6 +1,6 @@
 """Run the containers of one pod individually: pull, start, probe, kill and restart them.
 
-Most pods start, become ready and stop as a whole, which `kcm_lite.sim._kubelet.kubelet` does much
+Most pods start, become ready and stop as a whole, which `kcm_lite.sim.kubelet.kubelet` does much
 more cheaply. A pod gets a `PodRuntime` only if it needs one.
 
 See: upstream ``pkg/kubelet/kuberuntime`` and ``pkg/kubelet/images``.
@@ -15,7 +15,6 @@ from functools import lru_cache, partial
 from math import inf
 from typing import NamedTuple
 
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.core import (
     Container,
     ContainerState,
@@ -27,10 +26,11 @@ from kcm_lite.api.core import (
 )
 from kcm_lite.api.golang import format_duration
 from kcm_lite.api.meta import Condition, replace
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.clock import Clock
-from kcm_lite.sim._kubelet import probes
-from kcm_lite.sim._kubelet.config import ConfigSources, env_references, volume_references
-from kcm_lite.sim._kubelet.containers import (
+from kcm_lite.sim.kubelet import probes
+from kcm_lite.sim.kubelet.config import ConfigSources, env_references, volume_references
+from kcm_lite.sim.kubelet.containers import (
     cannot_pull,
     exit_of,
     ignores_sigterm,
@@ -42,7 +42,7 @@ from kcm_lite.sim._kubelet.containers import (
     stop_of,
     stop_without_handler,
 )
-from kcm_lite.sim._kubelet.startchecks import (
+from kcm_lite.sim.kubelet.startchecks import (
     CONFIG_ERROR,
     HOOK_FAILED,
     INVALID_IMAGE,
@@ -53,8 +53,8 @@ from kcm_lite.sim._kubelet.startchecks import (
     setup_error,
     start_error,
 )
-from kcm_lite.sim._storage.mounts import Mounts
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
+from kcm_lite.sim.storage.mounts import Mounts
 
 INITIAL_BACKOFF, MAX_BACKOFF = 10.0, 300.0
 BACKOFF_RESET = 600.0

@@ -13,20 +13,20 @@ from collections.abc import Callable, Iterator, Mapping
 from collections.abc import Container as Names
 from typing import Any, NamedTuple
 
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._objects.storage import pod_claims
 from kcm_lite.api.core import Container, PersistentVolumeClaim, Pod, PodSpec
 from kcm_lite.api.golang import quote
-from kcm_lite.apiserver._plugins.podsecuritystandards import SAFE_SYSCTLS
-from kcm_lite.sim._kubelet.config import Reference
-from kcm_lite.sim._kubelet.containers import missing_program, post_start_result, runs_own_command
-from kcm_lite.sim._kubelet.mountchecks import mount_error
-from kcm_lite.sim._kubelet.probes import probe_of
-from kcm_lite.sim._kubelet.shell.expansion import REFERENCE, expand_references, variables_of
-from kcm_lite.sim._kubelet.shell.mistakes import is_builtin
-from kcm_lite.sim._storage.mounts import used_volumes
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.objects.storage import pod_claims
+from kcm_lite.apiserver.plugins.podsecuritystandards import SAFE_SYSCTLS
+from kcm_lite.sim.kubelet.config import Reference
+from kcm_lite.sim.kubelet.containers import missing_program, post_start_result, runs_own_command
+from kcm_lite.sim.kubelet.mountchecks import mount_error
+from kcm_lite.sim.kubelet.probes import probe_of
+from kcm_lite.sim.kubelet.shell.expansion import REFERENCE, expand_references, variables_of
+from kcm_lite.sim.kubelet.shell.mistakes import is_builtin
 from kcm_lite.sim.nodes.profile import Behaviour
+from kcm_lite.sim.storage.mounts import used_volumes
 
 INVALID_IMAGE, CONFIG_ERROR = "InvalidImageName", "CreateContainerConfigError"
 HOOK_FAILED, START_ERROR = "FailedPostStartHook", "StartError"

@@ -6,15 +6,15 @@ from math import inf
 from typing import NamedTuple
 
 from kcm_lite.api.core import Container, PodSpec
-from kcm_lite.sim._kubelet import probes
-from kcm_lite.sim._kubelet.config import Reference, references
-from kcm_lite.sim._kubelet.containers import (
+from kcm_lite.sim.kubelet import probes
+from kcm_lite.sim.kubelet.config import Reference, references
+from kcm_lite.sim.kubelet.containers import (
     exit_of,
     ignores_sigterm,
     is_scripted,
     post_start_result,
 )
-from kcm_lite.sim._kubelet.startchecks import defect_of, start_error, unsafe_sysctls
+from kcm_lite.sim.kubelet.startchecks import defect_of, start_error, unsafe_sysctls
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 
 

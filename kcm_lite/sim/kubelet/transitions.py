@@ -16,7 +16,7 @@ from functools import lru_cache
 
 from kcm_lite.clock import Clock
 from kcm_lite.eventloop import SECOND
-from kcm_lite.sim._kubelet.podstatus import PodState
+from kcm_lite.sim.kubelet.podstatus import PodState
 
 GRIDDED = frozenset({"ready", "exit", "step", "term"})
 """The transitions that ``gap`` aligns."""

@@ -10,15 +10,15 @@ from typing import Any
 
 from kcm_lite.client.leaderelection import new_identity
 from kcm_lite.client.metrics import Registry
-from kcm_lite.manager._runtime.process import debug_handlers
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
 from kcm_lite.manager.leading import Manager, start
+from kcm_lite.manager.process import debug_handlers
 from kcm_lite.reconcile.loop import DebugHandler
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import Process
-from kcm_lite.sim.scenario._setup.arguments import cluster_arguments
 from kcm_lite.sim.scenario.parse import Scenario
+from kcm_lite.sim.scenario.settings import cluster_arguments
 from kcm_lite.trace import Trace
 
 HOST = "kcm-lite"

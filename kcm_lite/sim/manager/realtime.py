@@ -12,9 +12,9 @@ from collections.abc import Callable
 from typing import Any
 
 from kcm_lite.api.errors import StatusError
-from kcm_lite.manager._runtime.process import ManagerRunner, Pacer
 from kcm_lite.manager.config import CompletedConfig
-from kcm_lite.sim._arguments import Duration, seconds_of
+from kcm_lite.manager.process import ManagerRunner, Pacer
+from kcm_lite.sim.arguments import Duration, seconds_of
 from kcm_lite.sim.manager.cluster import ManagedCluster
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import play

@@ -16,7 +16,6 @@ import random
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from kcm_lite._values import plain_arguments, reject_nan
 from kcm_lite.api.coordination import Lease
 from kcm_lite.client.leaderelection import check_durations, new_identity
 from kcm_lite.manager.command import answer
@@ -26,6 +25,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import Process
 from kcm_lite.sim.input.durations import START
 from kcm_lite.trace import ApiWrite, Note
+from kcm_lite.util.values import plain_arguments, reject_nan
 
 SOURCE = "manager"
 MAIN_LEASE = "kube-controller-manager"

@@ -8,12 +8,13 @@ import re
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.yaml import read_text
-from kcm_lite.api._codec.yamlreader import Unreadable, read_value
-from kcm_lite.api._codec.yamlscalars import means_itself
-from kcm_lite.api._kinds.catalog import BUILT_IN
-from kcm_lite.sim._manifests.references import KNOWN_KINDS
+from kcm_lite.api.codec.yaml import read_text
+from kcm_lite.api.codec.yamlreader import Unreadable, read_value
+from kcm_lite.api.codec.yamlscalars import means_itself
+from kcm_lite.api.kinds.catalog import BUILT_IN
+from kcm_lite.api.meta import Object
 from kcm_lite.sim.input.check import BadInput, Problem, choice, record, show, string
+from kcm_lite.sim.manifests.references import KNOWN_KINDS
 
 DEFAULT_FILE = ".kcm-lite-accept.yaml"
 
@@ -110,3 +111,8 @@ _ENTRY = record(
     },
     required=("finding", "object", "reason"),
 )
+
+
+def ref_to(obj: Object) -> Ref:
+    """Return an object's kind, namespace and name."""
+    return obj.KIND, obj.metadata.namespace, obj.metadata.name

@@ -9,8 +9,8 @@ from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import ReplicationController
 from kcm_lite.api.validation.meta import ORPHAN
-from kcm_lite.sim._manifests.exported import metadata_of, owners_of
-from kcm_lite.sim._manifests.reading import Loaded
+from kcm_lite.sim.manifests.exported import metadata_of, owners_of
+from kcm_lite.sim.manifests.reading import Loaded
 
 _Entry = TypeVar("_Entry", bound=tuple[Any, ...])
 _WORKLOADS = (CronJob, DaemonSet, Deployment, Job, ReplicaSet, ReplicationController, StatefulSet)

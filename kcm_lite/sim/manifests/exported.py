@@ -11,15 +11,15 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.serial import convert, to_wire
-from kcm_lite.api._objects.storage import BIND_COMPLETED, with_annotations
-from kcm_lite.api._rules.core.pods import MIRROR_POD
 from kcm_lite.api.apps import RECREATE, DaemonSet, Deployment, ReplicaSet
+from kcm_lite.api.codec.serial import convert, to_wire
 from kcm_lite.api.core import Namespace, Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference, controller_of, replace
+from kcm_lite.api.objects.storage import BIND_COMPLETED, with_annotations
+from kcm_lite.api.validation.builtin.core.pods import MIRROR_POD
 from kcm_lite.controllers.context import TODAY, Gates
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
-from kcm_lite.sim._manifests.reading import LIVE_UID, Inert, Key, Loaded, key_of
+from kcm_lite.sim.manifests.reading import LIVE_UID, Inert, Key, Loaded, key_of
 
 FRESH: dict[str, Any] = {
     "uid": "",

@@ -8,9 +8,9 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.yaml import SUFFIXES, Document, NoMap, load_documents, read_text
-from kcm_lite.sim._manifests.foreign import folder_to_render, foreign
+from kcm_lite.api.codec.yaml import SUFFIXES, Document, NoMap, load_documents, read_text
 from kcm_lite.sim.input.check import BadInput, Problem
+from kcm_lite.sim.manifests.foreign import folder_to_render, foreign
 
 
 def is_scenario(raw: Any) -> bool:

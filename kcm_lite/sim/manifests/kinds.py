@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.scheme import Resource
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.controllers.context import CONTROLLERS
-from kcm_lite.sim._manifests.reading import DEFINED
-from kcm_lite.sim._manifests.reading import custom_kinds as custom_kinds
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from kcm_lite.sim.input.check import BadInput, Problem, choice, nearest
+from kcm_lite.sim.manifests.reading import DEFINED
+from kcm_lite.sim.manifests.reading import custom_kinds as custom_kinds
 
 
 class Unknown(ValueError):

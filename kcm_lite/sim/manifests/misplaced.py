@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._codec.fieldtable import is_struct, manifest_fields, type_of
+from kcm_lite.api.codec.fieldtable import is_struct, manifest_fields, type_of
 
 
 def valid_paths(raw: Mapping[str, Any], path: str) -> list[str]:

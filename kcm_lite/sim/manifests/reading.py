@@ -8,31 +8,31 @@ from contextvars import ContextVar
 from random import Random
 from typing import Any, NamedTuple, TypeVar, cast
 
-from kcm_lite.api._codec.serial import DecodeError, decode
-from kcm_lite.api._codec.yaml import Document
-from kcm_lite.api._custom.definition import default_definition, resource_of_definition
-from kcm_lite.api._custom.schemas import unknown as unknown_fields
-from kcm_lite.api._kinds.catalog import LATEST, no_match
-from kcm_lite.api._kinds.conversion import from_old_version, to_storage_version
-from kcm_lite.api._kinds.gates import feature_gates
-from kcm_lite.api._kinds.lookup import Kinds
-from kcm_lite.api._kinds.strategy import STRATEGIES
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._scheduling.priority import PRIORITY_CLASS
 from kcm_lite.api.batch import CONTROLLER_UID, JOB_NAME, LEGACY_CONTROLLER_UID, LEGACY_JOB_NAME, Job
+from kcm_lite.api.codec.serial import DecodeError, decode
+from kcm_lite.api.codec.yaml import Document
 from kcm_lite.api.core import Pod
+from kcm_lite.api.custom.definition import default_definition, resource_of_definition
+from kcm_lite.api.custom.schemas import unknown as unknown_fields
 from kcm_lite.api.errors import Cause, NotFound
+from kcm_lite.api.kinds.catalog import LATEST, no_match
+from kcm_lite.api.kinds.conversion import from_old_version, to_storage_version
+from kcm_lite.api.kinds.gates import feature_gates
+from kcm_lite.api.kinds.lookup import Kinds
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import Object, ObjectMeta, OpenObject, OwnerReference, replace
 from kcm_lite.api.names import generate_name, new_uid
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.scheduling.priority import PRIORITY_CLASS
 from kcm_lite.api.scheme import BY_KIND, RESOURCES, Resource, resource_of
-from kcm_lite.apiserver._plugins.crdschema import as_written, definition_of
 from kcm_lite.apiserver.extensions import DEFINITIONS
+from kcm_lite.apiserver.plugins.crdschema import as_written, definition_of
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.manager.featuregates import FeatureGates, parse_release
-from kcm_lite.sim._manifests.rejections import described, refused, with_remedy, wrong_fields
-from kcm_lite.sim._manifests.unserved import is_misspelled_group, misspelled_group_error
-from kcm_lite.sim.input._gates import value_hint
 from kcm_lite.sim.input.check import BadInput, Problem, show
+from kcm_lite.sim.input.gates import value_hint
+from kcm_lite.sim.manifests.rejections import described, refused, with_remedy, wrong_fields
+from kcm_lite.sim.manifests.unserved import is_misspelled_group, misspelled_group_error
 
 T = TypeVar("T", bound=Object)
 

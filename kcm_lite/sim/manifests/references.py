@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from kcm_lite.api._objects.paths import jsonpath, value_at
-from kcm_lite.sim._manifests.reading import Inert
+from kcm_lite.api.objects.paths import jsonpath, value_at
+from kcm_lite.sim.manifests.reading import Inert
 
 
 class _ToService(NamedTuple):

@@ -7,16 +7,16 @@ from collections.abc import Iterable, Mapping
 from difflib import get_close_matches
 from typing import Any
 
-from kcm_lite.api._codec.fieldcheck import Reading, availability, check_fields
-from kcm_lite.api._codec.fieldtable import OLDEST_RELEASE, kinds
-from kcm_lite.api._codec.redaction import REDACTED, is_secret, valueless_keys
-from kcm_lite.api._codec.scalars import DecodeError
-from kcm_lite.api._codec.yaml import RENDER
-from kcm_lite.api._kinds.catalog import CURRENT_RELEASE
-from kcm_lite.api._rules.untyped import validate_stored
+from kcm_lite.api.codec.fieldcheck import Reading, availability, check_fields
+from kcm_lite.api.codec.fieldtable import OLDEST_RELEASE, kinds
+from kcm_lite.api.codec.redaction import REDACTED, is_secret, valueless_keys
+from kcm_lite.api.codec.scalars import DecodeError
+from kcm_lite.api.codec.yaml import RENDER
+from kcm_lite.api.kinds.catalog import CURRENT_RELEASE
+from kcm_lite.api.validation.builtin.untyped import validate_stored
 from kcm_lite.manager.featuregates import parse_release
-from kcm_lite.sim._manifests.misplaced import valid_paths
 from kcm_lite.sim.input.check import Problem, nearest, show
+from kcm_lite.sim.manifests.misplaced import valid_paths
 
 MAX_SEARCHES = 20
 """How many errors of a manifest are checked for a misplaced field. Each check walks its schema."""

@@ -5,23 +5,41 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Mapping
 from io import IOBase
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from kcm_lite._values import plain
-from kcm_lite.api._codec.yaml import Document, load_documents
+from kcm_lite.api.codec.yaml import Document, load_documents
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
-from kcm_lite.sim._library.item import Item
-from kcm_lite.sim._manifests.reading import (
+from kcm_lite.sim.apply import apply
+from kcm_lite.sim.input.check import BadInput, Problem
+from kcm_lite.sim.manifests.reading import (
+    Loaded,
     crds_of_classes,
     custom_kinds,
     in_namespace,
     read_documents,
     read_manifest,
 )
-from kcm_lite.sim.apply import apply
-from kcm_lite.sim.input.check import BadInput, Problem
-from kcm_lite.sim.kubectl import CommandError, pod_spec_of
+from kcm_lite.util.values import plain
+
+
+class Item(NamedTuple):
+    """An object to apply, with its manifest and its place in a file, if it has them.
+
+    Attributes:
+        is_from_export: Whether it was read together with a file's exported objects.
+        resumes: Whether it is new here, and continues from its state in another cluster.
+        is_implied: Whether it is a node that the input only refers to.
+    """
+
+    obj: Loaded
+    manifest: Mapping[str, Any] | None = None
+    location: str = ""
+    is_from_export: bool = False
+    has_exported_owner: bool = False
+    resumes: bool = False
+    is_implied: bool = False
+
 
 if TYPE_CHECKING:
     from kcm_lite.sim.cluster import Cluster
@@ -97,8 +115,7 @@ def _read_paths(
     cluster: Cluster, sources: list[Any], namespace: str
 ) -> tuple[list[Item], list[str]]:
     # The site downloads modules when they are imported, and its cells read no files.
-    from kcm_lite.sim._loader import examples
-    from kcm_lite.sim._manifests import files
+    from kcm_lite.sim.manifests import examples, files
 
     paths = [examples.resolve(os.path.expanduser(source)) for source in sources]
     documents, skipped = files.read_files(paths)
@@ -118,15 +135,3 @@ def _read_paths(
 def has_uids(items: list[Item]) -> bool:
     """Return whether an API server has stored any of the items before."""
     return any(isinstance(item.obj, Object) and item.obj.metadata.uid for item in items)
-
-
-def read_image(obj: Object, text: str) -> dict[str, str]:
-    """Parse ``[NAME=]IMAGE`` as ``--set-image`` does."""
-    from kcm_lite.sim._loader.whatif import new_images
-
-    pod_spec_of(obj)  # rejects an object that has no containers
-    problems: list[Problem] = []
-    images = new_images(obj, [text], problems, must_change=False)
-    if problems:
-        raise CommandError(problems[0].message)
-    return images

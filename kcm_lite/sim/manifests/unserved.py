@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kcm_lite.api._kinds.catalog import BUILT_IN, BUILT_IN_GROUPS
+from kcm_lite.api.kinds.catalog import BUILT_IN, BUILT_IN_GROUPS
 
 
 def is_misspelled_group(api_version: str, kind: str) -> bool:

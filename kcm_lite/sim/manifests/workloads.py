@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite._values import plain
+from kcm_lite.util.values import plain
 
 
 def workload(

@@ -12,11 +12,11 @@ import math
 from contextlib import suppress
 from datetime import timedelta
 
-from kcm_lite.api._objects.storage import with_annotations
 from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.core import Node
 from kcm_lite.api.errors import Forbidden, NotFound, StatusError
 from kcm_lite.api.meta import ObjectMeta, OwnerReference, replace
+from kcm_lite.api.objects.storage import with_annotations
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock

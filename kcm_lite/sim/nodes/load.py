@@ -23,8 +23,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any
 
-from kcm_lite._values import plain
-from kcm_lite.api.autoscaling import CrossVersionObjectReference
+from kcm_lite.api.autoscaling import CrossVersionObjectReference, HorizontalPodAutoscaler
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import Struct
@@ -35,9 +34,10 @@ from kcm_lite.apiserver.subresources import scale_of
 from kcm_lite.client.resourcemetrics import MetricsClient, MetricsError, PodMetric
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import is_pod_ready
-from kcm_lite.sim._manifests.kinds import Unknown, resource_named
 from kcm_lite.sim.input.check import BadInput, Problem, integer, mapping, record, show, string
 from kcm_lite.sim.input.durations import duration
+from kcm_lite.sim.manifests.kinds import Unknown, resource_named
+from kcm_lite.util.values import plain
 
 RESOURCES = ("cpu", "memory")
 SCRAPE = 15.0
@@ -299,3 +299,15 @@ def _limit(pod: Pod, metric: str, default: int) -> int:
 
 def _no_metrics(api: str) -> MetricsError:
     return MetricsError(f"no metrics returned from {api} metrics API")
+
+
+METRICS_DELAY = 3 * SCRAPE
+"""The longest wait for a new pod's first sample window, the next scrape and the next sync."""
+
+_NO_METRICS = ("no metrics returned", "did not receive metrics")
+
+
+def lacks_metrics(autoscaler: HorizontalPodAutoscaler) -> bool:
+    """Return whether the last sync found no metrics. Only the condition's message says so."""
+    failed = (c.message for c in autoscaler.status.conditions if c.status == "False")
+    return any(text in message for message in failed for text in _NO_METRICS)

@@ -9,21 +9,21 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._objects.conditions import is_ready
-from kcm_lite.api._objects.frozen import frozen
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._objects.storage import with_annotations
-from kcm_lite.api._scheduling.resources import amounts, read
 from kcm_lite.api.core import Node, NodeSpec, NodeStatus, Taint
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.api.meta import Condition, Object, ObjectMeta, replace
+from kcm_lite.api.objects.conditions import is_ready
+from kcm_lite.api.objects.frozen import frozen
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.objects.storage import with_annotations
 from kcm_lite.api.request import Request, WatchEvent
-from kcm_lite.apiserver._plugins.chain import WRITE, enable
+from kcm_lite.api.scheduling.resources import amounts, read
+from kcm_lite.apiserver.plugins.chain import WRITE, enable
 from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
-from kcm_lite.controllers._nodettl import ANNOTATION as TTL
-from kcm_lite.controllers._nodettl import initial_ttl, lacks_ttl
+from kcm_lite.controllers.nodettl import ANNOTATION as TTL
+from kcm_lite.controllers.nodettl import initial_ttl, lacks_ttl
 from kcm_lite.sim.nodes.shape import CAPACITY, PLAIN, NodeShape
 
 PRESSURES = (

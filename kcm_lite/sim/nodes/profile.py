@@ -17,7 +17,6 @@ from typing import Any
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Condition, Struct, controller_of, object_key, replace
-from kcm_lite.sim._manifests.reading import DEFAULT_VERSION, SCENARIO_VERSION
 from kcm_lite.sim.input.chance import Chance, Range, share, span
 from kcm_lite.sim.input.check import (
     BadInput,
@@ -35,6 +34,7 @@ from kcm_lite.sim.input.check import (
     string,
     strings,
 )
+from kcm_lite.sim.manifests.reading import DEFAULT_VERSION, SCENARIO_VERSION
 
 EXIT_AFTER = "exit.after"  # the one range that is inside another key
 COMPLETION_INDEX = "batch.kubernetes.io/job-completion-index"

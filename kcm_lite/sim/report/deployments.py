@@ -16,9 +16,9 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kcm_lite.api._objects.semantic import semantic_equal
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.meta import object_key, replace
+from kcm_lite.api.objects.semantic import semantic_equal
 from kcm_lite.controllers.daemonset.manage import surge_count
 from kcm_lite.controllers.daemonset.rolling import unavailable_count
 from kcm_lite.controllers.deployment.limits import (
@@ -30,9 +30,9 @@ from kcm_lite.controllers.deployment.limits import (
 from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
 from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT as _AUTOSCALER
 from kcm_lite.controllers.statefulset.replicas import max_unavailable
-from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
-from kcm_lite.sim.report._common.podhistory import Counts, PodHistory
-from kcm_lite.sim.report._common.templates import is_new_template
+from kcm_lite.sim.report.history import accepted_writes, owner_uid
+from kcm_lite.sim.report.podhistory import Counts, PodHistory
+from kcm_lite.sim.report.templates import is_new_template
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.trace import ApiWrite, Trace
 

@@ -82,9 +82,9 @@ from kcm_lite.api.scheme import BY_KIND, Resource
 from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import accepted_writes
-from kcm_lite.sim.report._common.wording import omitted
+from kcm_lite.sim.report.history import accepted_writes
 from kcm_lite.sim.report.timeline import TOLD_ANYWAY, happenings, is_furniture
+from kcm_lite.sim.report.wording import omitted
 from kcm_lite.trace import ApiWrite, Decision, Delivery, QueueOp, SyncEnd, SyncStart, Trace
 
 BEHIND = re.compile(r"read version: (\d+) is not as new as written version: (\d+) .* (\S+)")

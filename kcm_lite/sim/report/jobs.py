@@ -9,7 +9,7 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Condition, controller_of, object_key
 from kcm_lite.controllers.job.types import AGENT
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim.report._common.history import owner_uid
+from kcm_lite.sim.report.history import owner_uid
 from kcm_lite.trace import ApiWrite, Decision, Trace
 
 BACKOFF = "back-off"

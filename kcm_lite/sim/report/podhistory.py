@@ -17,13 +17,13 @@ from operator import itemgetter
 
 import msgspec
 
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import DaemonSet, ReplicaSet, StatefulSet
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available
 from kcm_lite.sim.input.durations import START
-from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
+from kcm_lite.sim.report.history import accepted_writes, owner_uid
 from kcm_lite.trace import ApiWrite, Trace
 
 FRACTION = START.microsecond / 1e6  # fractional second of the wall clock at t=0

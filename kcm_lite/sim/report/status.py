@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.apps import DaemonSet, Deployment
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import Pod
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim.report._common.podhistory import REPLICA_CONTROLLERS
+from kcm_lite.sim.report.podhistory import REPLICA_CONTROLLERS
 
 REPLICATED = (Deployment, *REPLICA_CONTROLLERS)
 

@@ -62,8 +62,8 @@ def table(
         wide: Whether to include the ``-o wide`` columns.
         printer_columns: For a custom resource, its version's ``additionalPrinterColumns``.
     """
-    from kcm_lite.api._printers import cells  # a simulation that prints no table starts faster
-    from kcm_lite.api._printers.columns import columns_of
+    from kcm_lite.api.printers import cells  # a simulation that prints no table starts faster
+    from kcm_lite.api.printers.columns import columns_of
 
     columns = [c for c in columns_of(resource, printer_columns) if wide or not c.priority]
     registered = dict(resource.columns)  # these headings keep their case, as keys of each row

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._objects.semantic import POD_TEMPLATE, semantic_equal
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.core import PodTemplateSpec
+from kcm_lite.api.objects.semantic import POD_TEMPLATE, semantic_equal
 
 
 def is_new_template(

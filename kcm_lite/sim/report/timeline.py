@@ -13,10 +13,14 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._codec.redaction import hide_empty_keys, redact
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._objects.conditions import is_ready
-from kcm_lite.api._objects.storage import (
+from kcm_lite.api.codec.redaction import hide_empty_keys, redact
+from kcm_lite.api.codec.serial import encode
+from kcm_lite.api.coordination import Lease
+from kcm_lite.api.core import Event, Node, PersistentVolumeClaim, Pod
+from kcm_lite.api.meta import Object, OpenObject, controller_of, replace
+from kcm_lite.api.names import ALPHABET
+from kcm_lite.api.objects.conditions import is_ready
+from kcm_lite.api.objects.storage import (
     BIND_COMPLETED,
     BOUND_BY_CONTROLLER,
     CONTROLLER_MANAGED_ATTACH,
@@ -25,15 +29,11 @@ from kcm_lite.api._objects.storage import (
     VOLUME_ATTACHMENT,
     spec_of,
 )
-from kcm_lite.api.coordination import Lease
-from kcm_lite.api.core import Event, Node, PersistentVolumeClaim, Pod
-from kcm_lite.api.meta import Object, OpenObject, controller_of, replace
-from kcm_lite.api.names import ALPHABET
 from kcm_lite.api.services import Endpoints, EndpointSlice, ServiceAccount
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.controllers.nodelifecycle.health import NODE_LEASES
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.wording import counted, format_taint
+from kcm_lite.sim.report.wording import counted, format_taint
 from kcm_lite.trace import ApiWrite, Note, Record, Refusal, Trace
 
 CLOSE = 0.5  # similar events within this many seconds are merged

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job, is_condition_true
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.controllers.deployment.limits import deployment_complete
 
 VERDICTS = ("complete", "progressing", "failing")

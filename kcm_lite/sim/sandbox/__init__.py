@@ -14,29 +14,29 @@ from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
 from typing import Any, NamedTuple, Self, cast
 
-from kcm_lite._offline import go_offline
-from kcm_lite._values import plain_arguments
-from kcm_lite.api._codec.wire import wire_form
+from kcm_lite.api.codec.wire import wire_form
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import WatchClosed
-from kcm_lite.apiserver._plugins.chain import enable
-from kcm_lite.apiserver._requests import rest
-from kcm_lite.apiserver._requests.external import STRICT_EVENTS
-from kcm_lite.apiserver._requests.status import status_of
-from kcm_lite.apiserver._requests.url import ParsedRequest, boolean, parse_url
+from kcm_lite.apiserver.plugins.chain import enable
+from kcm_lite.apiserver.requests import rest
+from kcm_lite.apiserver.requests.external import STRICT_EVENTS
+from kcm_lite.apiserver.requests.status import status_of
+from kcm_lite.apiserver.requests.url import ParsedRequest, boolean, parse_url
 from kcm_lite.apiserver.store import new_bookmark
 from kcm_lite.apiserver.transport import Latency, send
 from kcm_lite.eventloop import Handle
-from kcm_lite.sim._arguments import Duration, seconds_of, warn
-from kcm_lite.sim._arguments.rules import checks_arguments
-from kcm_lite.sim._fieldowners import FIELD_OWNERS
-from kcm_lite.sim._sandbox.exchange import Exchange, document_of, find_resource
-from kcm_lite.sim._sandbox.journal import Journal
-from kcm_lite.sim._sandbox.programs import Program, Programs
+from kcm_lite.sim.arguments import Duration, seconds_of, warn
+from kcm_lite.sim.arguments.rules import checks_arguments
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults._runtime.plans import Plan
+from kcm_lite.sim.engine.fieldowners import FIELD_OWNERS
+from kcm_lite.sim.faults.plans import Plan
 from kcm_lite.sim.faults.process import Process
+from kcm_lite.sim.sandbox.exchange import Exchange, document_of, find_resource
+from kcm_lite.sim.sandbox.journal import Journal
+from kcm_lite.sim.sandbox.programs import Program, Programs
+from kcm_lite.util.offline import go_offline
+from kcm_lite.util.values import plain_arguments
 
 Json = dict[str, Any]
 VERBS = {"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}

@@ -8,19 +8,19 @@ from __future__ import annotations
 from contextlib import nullcontext, suppress
 from typing import Any
 
-from kcm_lite.api._codec.serial import decode
-from kcm_lite.api._kinds.lookup import Kinds
-from kcm_lite.api._kinds.releases import SERVED_RELEASE, using
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.errors import AlreadyExists, BadRequest, NotFound
+from kcm_lite.api.kinds.lookup import Kinds
+from kcm_lite.api.kinds.releases import SERVED_RELEASE, using
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import ObjectList, Request
-from kcm_lite.apiserver._requests import rest
-from kcm_lite.apiserver._requests.external import Response, execute
-from kcm_lite.apiserver._requests.url import ParsedRequest
+from kcm_lite.apiserver.requests import rest
+from kcm_lite.apiserver.requests.external import Response, execute
+from kcm_lite.apiserver.requests.url import ParsedRequest
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.client.transport import Transport
-from kcm_lite.sim._sandbox.journal import Journal
-from kcm_lite.sim._sandbox.requestbody import JsonBody, as_received
+from kcm_lite.sim.sandbox.journal import Journal
+from kcm_lite.sim.sandbox.requestbody import JsonBody, as_received
 
 Json = dict[str, Any]
 

@@ -19,11 +19,11 @@ from typing import Any, NamedTuple
 
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._apply.fieldmanager import FieldManager, record_scaling
-from kcm_lite.apiserver._auth.rbac import GROUP
-from kcm_lite.apiserver._requests.strategies import kind_strategy
+from kcm_lite.apiserver.apply.fieldmanager import FieldManager, record_scaling
+from kcm_lite.apiserver.auth.rbac import GROUP
 from kcm_lite.apiserver.registry import Registry, key_of
-from kcm_lite.sim._fieldowners import manager_name
+from kcm_lite.apiserver.requests.strategies import kind_strategy
+from kcm_lite.sim.engine.fieldowners import manager_name
 from kcm_lite.trace import ApiWrite, Trace
 
 Entries = tuple[Any, ...]

@@ -12,13 +12,16 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Node, Pod, Taint
 from kcm_lite.api.meta import DeleteOptions, replace
-from kcm_lite.sim._kubelet.podstatus import PodState
-from kcm_lite.sim._manifests.kinds import resource_named
+from kcm_lite.api.objects.conditions import is_ready
+from kcm_lite.sim.actions import helm
+from kcm_lite.sim.actions.drain import cordon, drain
+from kcm_lite.sim.actions.newpods import describe_new_pods
+from kcm_lite.sim.actions.nodeupgrade import NodeUpgrade, begin_upgrade
+from kcm_lite.sim.actions.release import apply_release
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults._runtime.target import evict, matching_pods
+from kcm_lite.sim.faults.target import evict, matching_pods
 from kcm_lite.sim.faults.types import KINDS
 from kcm_lite.sim.input.check import (
     Check,
@@ -37,14 +40,11 @@ from kcm_lite.sim.input.check import (
 )
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.kubectl import CommandError, Rollout, pod_spec_of
+from kcm_lite.sim.kubelet.podstatus import PodState
+from kcm_lite.sim.manifests.kinds import resource_named
 from kcm_lite.sim.nodes.machines import node_object, report_node
 from kcm_lite.sim.nodes.profile import snake
 from kcm_lite.sim.nodes.shape import NodeShape, amounts
-from kcm_lite.sim.scenario._actions import helm
-from kcm_lite.sim.scenario._actions.drain import cordon, drain
-from kcm_lite.sim.scenario._actions.newpods import describe_new_pods
-from kcm_lite.sim.scenario._actions.nodeupgrade import NodeUpgrade, begin_upgrade
-from kcm_lite.sim.scenario._actions.release import apply_release
 
 Args = Mapping[str, Any]
 Do = Callable[[Cluster, Args], object]

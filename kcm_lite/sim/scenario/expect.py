@@ -31,14 +31,12 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._codec.fieldcheck import type_at
-from kcm_lite.api._codec.redaction import REDACTED, mask, redact
-from kcm_lite.api._codec.scalars import DecodeError
-from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.codec.fieldcheck import type_at
+from kcm_lite.api.codec.redaction import REDACTED, mask, redact
+from kcm_lite.api.codec.scalars import DecodeError
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Event, Pod
-from kcm_lite.sim._manifests.kinds import resource_named
-from kcm_lite.sim.input._amounts import amount_of
-from kcm_lite.sim.input._pattern import Pattern
+from kcm_lite.sim.input.amounts import amount_of
 from kcm_lite.sim.input.check import (
     Check,
     Problem,
@@ -54,7 +52,9 @@ from kcm_lite.sim.input.check import (
 )
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.input.fields import COMPARISONS, Step, holds, steps_of, walk
-from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.input.pattern import Pattern
+from kcm_lite.sim.manifests.kinds import resource_named
+from kcm_lite.sim.report.history import accepted_writes
 from kcm_lite.sim.report.verdicts import VERDICTS, verdict_of
 from kcm_lite.sim.scenario import filters
 from kcm_lite.sim.scenario.filters import Key, filter_of, object_key

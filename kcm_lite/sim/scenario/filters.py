@@ -5,13 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Event
 from kcm_lite.api.meta import controller_of
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
 from kcm_lite.controllers.registry import agent_of
-from kcm_lite.sim._manifests.kinds import check_kind
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from kcm_lite.sim.faults.wire import UNCOUNTED
 from kcm_lite.sim.input.check import (
     Check,
@@ -25,6 +24,7 @@ from kcm_lite.sim.input.check import (
     strings,
 )
 from kcm_lite.sim.input.durations import duration
+from kcm_lite.sim.manifests.kinds import check_kind
 from kcm_lite.trace import ApiWrite
 
 PHASES = ("Pending", "Running", "Succeeded", "Failed", "Unknown")

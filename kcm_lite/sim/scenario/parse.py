@@ -9,7 +9,7 @@ A scenario is one YAML document::
     node: {allocatable: {cpu: 4}}    # their resources, labels and taints
     kubelet: {readyAfter: 1.0}       # pod behavior: kcm_lite.sim.nodes.profile
     objects: [...]                   # manifests, applied in order at t=0
-    actions:                         # kcm_lite.sim.scenario._actions.table
+    actions:                         # kcm_lite.sim.scenario.actions
     - {at: 5, do: scale, kind: ReplicaSet, name: web, replicas: 5}
     load:                            # autoscaling metrics: kcm_lite.sim.nodes.load
     - {target: deployment/web, metric: cpu, total: {0: 500m, 5m: 4}}
@@ -36,11 +36,10 @@ from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any
 
-from kcm_lite._values import plain, reject_nan
-from kcm_lite.api._codec.yaml import Document
-from kcm_lite.api._kinds.catalog import NEWEST_RELEASE
-from kcm_lite.api._kinds.releases import RELEASE_OPTION, using
+from kcm_lite.api.codec.yaml import Document
 from kcm_lite.api.core import Node
+from kcm_lite.api.kinds.catalog import NEWEST_RELEASE
+from kcm_lite.api.kinds.releases import RELEASE_OPTION, using
 from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
 from kcm_lite.controllers.registry import REGISTERED
@@ -49,19 +48,7 @@ from kcm_lite.manager.featuregates import TODAY, text_of
 from kcm_lite.manager.flags import FlagError, flags_of, parse
 from kcm_lite.manager.options import new_options
 from kcm_lite.manager.validation import Names, find_problems
-from kcm_lite.reconcile._startup.flags import InvalidFlag
-from kcm_lite.sim._manifests.acceptances import DEFAULT_FILE, Acceptance
-from kcm_lite.sim._manifests.exported import Unsettled
-from kcm_lite.sim._manifests.files import Skipped
-from kcm_lite.sim._manifests.files import is_scenario as is_scenario
-from kcm_lite.sim._manifests.kinds import custom_kinds
-from kcm_lite.sim._manifests.reading import (
-    DEFAULT_VERSION,
-    SCENARIO_VERSION,
-    Inert,
-    Loaded,
-    check_manifest,
-)
+from kcm_lite.reconcile.flags import InvalidFlag
 from kcm_lite.sim.faults.types import Fault, check_fault
 from kcm_lite.sim.input.check import (
     BadInput,
@@ -77,14 +64,27 @@ from kcm_lite.sim.input.check import (
     string,
 )
 from kcm_lite.sim.input.durations import duration, moment
+from kcm_lite.sim.manifests.acceptances import DEFAULT_FILE, Acceptance
+from kcm_lite.sim.manifests.exported import Unsettled
+from kcm_lite.sim.manifests.files import Skipped
+from kcm_lite.sim.manifests.files import is_scenario as is_scenario
+from kcm_lite.sim.manifests.kinds import custom_kinds
+from kcm_lite.sim.manifests.reading import (
+    DEFAULT_VERSION,
+    SCENARIO_VERSION,
+    Inert,
+    Loaded,
+    check_manifest,
+)
 from kcm_lite.sim.nodes.heartbeats import INTERVAL
 from kcm_lite.sim.nodes.load import Load, check_load
 from kcm_lite.sim.nodes.profile import Profile, check_profile, snake
 from kcm_lite.sim.nodes.shape import PLAIN as PLAIN_NODE
 from kcm_lite.sim.nodes.shape import NodeShape, check_shape
-from kcm_lite.sim.scenario._actions.steps import Step, check_action, objects_of
-from kcm_lite.sim.scenario._placeholders import substituted
 from kcm_lite.sim.scenario.expect import Expectation, check_expect
+from kcm_lite.sim.scenario.placeholders import substituted
+from kcm_lite.sim.scenario.steps import Step, check_action, objects_of
+from kcm_lite.util.values import plain, reject_nan
 
 VERSION = SCENARIO_VERSION
 """The latest supported version of the scenario format. Older versions are also supported."""
@@ -123,7 +123,7 @@ class Scenario:
         heartbeat: The interval between node heartbeats, in seconds.
         settings: The values of the manager flags that controllers read, by flag name.
         live: Whether the objects were exported from a running cluster. See
-            `kcm_lite.sim.scenario._setup.restore`.
+            `kcm_lite.sim.snapshots.restore`.
     """
 
     id: str
@@ -385,7 +385,7 @@ def _flags(
             notes.append(f"--{wrong.flag} is ignored because its value is invalid: {wrong.message}")
     if settings.get("allocate-node-cidrs"):
         try:
-            resolve_name("kcm_lite.controllers._nodeipam.flags:parse_ranges")(settings)
+            resolve_name("kcm_lite.controllers.nodeipam.flags:parse_ranges")(settings)
         except InvalidFlag as error:
             del settings["allocate-node-cidrs"]
             why = f"--{error.flag} is invalid: {error}"

@@ -13,20 +13,20 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api._codec.redaction import REDACTED, is_secret
-from kcm_lite.api._codec.yaml import ManifestError
-from kcm_lite.api._kinds.catalog import LATEST
+from kcm_lite.api.codec.redaction import REDACTED, is_secret
+from kcm_lite.api.codec.yaml import ManifestError
 from kcm_lite.api.errors import StatusError
-from kcm_lite.sim._manifests.files import read_files
-from kcm_lite.sim._manifests.kinds import Unknown, resource_named
-from kcm_lite.sim._manifests.reading import check_manifest
+from kcm_lite.api.kinds.catalog import LATEST
+from kcm_lite.sim.actions.release import read_release, refusal_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import KINDS, check_fault
 from kcm_lite.sim.input.check import BadInput, Problem, choice, mapping, record, show, string
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.kubectl import CommandError
-from kcm_lite.sim.scenario._actions.release import read_release, refusal_of
-from kcm_lite.sim.scenario._actions.table import ACTIONS, Args
+from kcm_lite.sim.manifests.files import read_files
+from kcm_lite.sim.manifests.kinds import Unknown, resource_named
+from kcm_lite.sim.manifests.reading import check_manifest
+from kcm_lite.sim.scenario.actions import ACTIONS, Args
 from kcm_lite.trace import Refusal
 
 

@@ -18,9 +18,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from kcm_lite.api._codec.yaml import Document, load_documents
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.batch import Job
+from kcm_lite.api.codec.yaml import Document, load_documents
 from kcm_lite.api.meta import controller_of
 from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
 from kcm_lite.sim.nodes.profile import KEYS

@@ -9,8 +9,6 @@ from copy import copy
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._objects.conditions import find_condition
-from kcm_lite.api._objects.storage import claims_of as claim_keys
 from kcm_lite.api.core import Binding, Namespace, ObjectReference, Pod
 from kcm_lite.api.errors import Conflict, Forbidden, NotFound, StatusError
 from kcm_lite.api.meta import (
@@ -21,6 +19,8 @@ from kcm_lite.api.meta import (
     object_key,
     replace,
 )
+from kcm_lite.api.objects.conditions import find_condition
+from kcm_lite.api.objects.storage import claims_of as claim_keys
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver.server import APIServer
@@ -29,15 +29,15 @@ from kcm_lite.client.events import EventLog, EventNames, Occurrence, make_event
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
 from kcm_lite.reconcile.podutil import TERMINAL
-from kcm_lite.sim._scheduler.occupancy import Occupancy
-from kcm_lite.sim._scheduler.podinfo import Demands, PodInfo, demands_of
-from kcm_lite.sim._scheduler.preemption import PREEMPTED, Preemption
-from kcm_lite.sim._scheduler.scheduler import Diagnosis, Scheduler
-from kcm_lite.sim._scheduler.siblings import Siblings
-from kcm_lite.sim._storage.scheduling import Claims, VolumeRules, claims_of
-from kcm_lite.sim._storage.state import BINDER, CLASSES, VOLUMES, Storage
-from kcm_lite.sim._storage.waiting import Waiting
 from kcm_lite.sim.nodes.machines import Machines
+from kcm_lite.sim.scheduler.occupancy import Occupancy
+from kcm_lite.sim.scheduler.podinfo import Demands, PodInfo, demands_of
+from kcm_lite.sim.scheduler.preemption import PREEMPTED, Preemption
+from kcm_lite.sim.scheduler.scheduler import Diagnosis, Scheduler
+from kcm_lite.sim.scheduler.siblings import Siblings
+from kcm_lite.sim.storage.scheduling import Claims, VolumeRules, claims_of
+from kcm_lite.sim.storage.state import BINDER, CLASSES, VOLUMES, Storage
+from kcm_lite.sim.storage.waiting import Waiting
 from kcm_lite.trace import Decision
 
 RETRY = 1.0  # minimum seconds between scheduling attempts for a pod

@@ -9,17 +9,17 @@ from collections import Counter
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
-from kcm_lite.api._scheduling.hostports import collide
-from kcm_lite.api._scheduling.interpodaffinity import pod_terms
-from kcm_lite.api._scheduling.nodeaffinity import meets
-from kcm_lite.api._scheduling.resources import insufficient
-from kcm_lite.api._scheduling.taints import UNSCHEDULABLE, tolerated, untolerated
-from kcm_lite.api._scheduling.topologyspread import Spread, spreads
 from kcm_lite.api.core import Pod
-from kcm_lite.sim._scheduler.occupancy import Occupancy, Tally
-from kcm_lite.sim._scheduler.podinfo import Demands
-from kcm_lite.sim._storage.scheduling import VolumeDemands
+from kcm_lite.api.scheduling.hostports import collide
+from kcm_lite.api.scheduling.interpodaffinity import pod_terms
+from kcm_lite.api.scheduling.nodeaffinity import meets
+from kcm_lite.api.scheduling.resources import insufficient
+from kcm_lite.api.scheduling.taints import UNSCHEDULABLE, tolerated, untolerated
+from kcm_lite.api.scheduling.topologyspread import Spread, spreads
 from kcm_lite.sim.nodes.machines import Machine
+from kcm_lite.sim.scheduler.occupancy import Occupancy, Tally
+from kcm_lite.sim.scheduler.podinfo import Demands
+from kcm_lite.sim.storage.scheduling import VolumeDemands
 
 CORDONED = "node(s) were unschedulable"
 TAINTED = "node(s) had untolerated taint(s)"

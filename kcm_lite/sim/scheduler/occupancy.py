@@ -12,15 +12,15 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TypeVar
 
-from kcm_lite.api._objects.storage import claims_of
-from kcm_lite.api._scheduling.interpodaffinity import PodTerm, pod_terms, preferred_terms
-from kcm_lite.api._scheduling.topologyspread import Spread
 from kcm_lite.api.core import Namespace, Pod
+from kcm_lite.api.objects.storage import claims_of
 from kcm_lite.api.request import WatchEvent
+from kcm_lite.api.scheduling.interpodaffinity import PodTerm, pod_terms, preferred_terms
+from kcm_lite.api.scheduling.topologyspread import Spread
 from kcm_lite.api.selectors import Labels, Selector
-from kcm_lite.client._labels import required_labels
-from kcm_lite.sim._scheduler.podinfo import NodeUsage, PodInfo, demands_of
+from kcm_lite.client.labelindex import required_labels
 from kcm_lite.sim.nodes.machines import Machines
+from kcm_lite.sim.scheduler.podinfo import NodeUsage, PodInfo, demands_of
 
 K = TypeVar("K")
 Label = tuple[str, str]

@@ -7,13 +7,13 @@ from typing import Protocol
 
 import msgspec
 
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._scheduling.hostports import HostPort, host_ports
-from kcm_lite.api._scheduling.nodeaffinity import NodeDemands, named_nodes, node_demands
-from kcm_lite.api._scheduling.resources import requested_amounts, scored_amounts
 from kcm_lite.api.core import Pod, PodSpec, Toleration
-from kcm_lite.sim._storage.scheduling import VolumeDemands
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.scheduling.hostports import HostPort, host_ports
+from kcm_lite.api.scheduling.nodeaffinity import NodeDemands, named_nodes, node_demands
+from kcm_lite.api.scheduling.resources import requested_amounts, scored_amounts
 from kcm_lite.sim.nodes.profile import Behaviour
+from kcm_lite.sim.storage.scheduling import VolumeDemands
 
 
 class Demands(msgspec.Struct, frozen=True, eq=False):

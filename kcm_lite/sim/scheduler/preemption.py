@@ -10,20 +10,20 @@ from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from typing import NamedTuple
 
-from kcm_lite.api._objects.conditions import find_condition
 from kcm_lite.api.core import Pod
+from kcm_lite.api.objects.conditions import find_condition
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.api.selectors import label_selector_as_selector
-from kcm_lite.sim._scheduler.filters import (
+from kcm_lite.sim.nodes.machines import Machine
+from kcm_lite.sim.scheduler.filters import (
     NEVER_PREEMPTS,
     NO_VICTIMS,
     FilterFailure,
     first_failure,
     topology_counts,
 )
-from kcm_lite.sim._scheduler.occupancy import Occupancy
-from kcm_lite.sim._scheduler.podinfo import Demands, PodInfo
-from kcm_lite.sim.nodes.machines import Machine
+from kcm_lite.sim.scheduler.occupancy import Occupancy
+from kcm_lite.sim.scheduler.podinfo import Demands, PodInfo
 
 PREEMPTED = "PreemptionByScheduler"
 STILL_TERMINATING = "not eligible due to a terminating pod on the nominated node."

@@ -10,11 +10,11 @@ from bisect import bisect_left, insort
 from collections.abc import Hashable, Iterable, Sequence
 
 from kcm_lite.api.core import PodSpec
-from kcm_lite.sim._scheduler.filters import filter_by_capacity
-from kcm_lite.sim._scheduler.occupancy import Occupancy, Tally
-from kcm_lite.sim._scheduler.podinfo import demands_of
-from kcm_lite.sim._scheduler.scoring import Candidate, node_traits, resource_score
 from kcm_lite.sim.nodes.machines import Machine
+from kcm_lite.sim.scheduler.filters import filter_by_capacity
+from kcm_lite.sim.scheduler.occupancy import Occupancy, Tally
+from kcm_lite.sim.scheduler.podinfo import demands_of
+from kcm_lite.sim.scheduler.scoring import Candidate, node_traits, resource_score
 
 
 class Ranking:

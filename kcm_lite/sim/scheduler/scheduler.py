@@ -12,7 +12,8 @@ from typing import NamedTuple
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.policy import PodDisruptionBudget
-from kcm_lite.sim._scheduler.filters import (
+from kcm_lite.sim.nodes.machines import Machine, Machines
+from kcm_lite.sim.scheduler.filters import (
     NO_CLAIMS,
     NO_NODES,
     NO_STATE,
@@ -25,18 +26,17 @@ from kcm_lite.sim._scheduler.filters import (
     topology_counts,
     unavailable,
 )
-from kcm_lite.sim._scheduler.occupancy import Occupancy
-from kcm_lite.sim._scheduler.podinfo import Demands, demands_of
-from kcm_lite.sim._scheduler.preemption import (
+from kcm_lite.sim.scheduler.occupancy import Occupancy
+from kcm_lite.sim.scheduler.podinfo import Demands, demands_of
+from kcm_lite.sim.scheduler.preemption import (
     NOTHING_TO_PREEMPT,
     Preemption,
     find_preemption,
     ineligible,
 )
-from kcm_lite.sim._scheduler.ranking import Ranking
-from kcm_lite.sim._scheduler.scoring import Candidate, Preferences, preferences_of, scores, unbeaten
-from kcm_lite.sim._scheduler.siblings import Siblings
-from kcm_lite.sim.nodes.machines import Machine, Machines
+from kcm_lite.sim.scheduler.ranking import Ranking
+from kcm_lite.sim.scheduler.scoring import Candidate, Preferences, preferences_of, scores, unbeaten
+from kcm_lite.sim.scheduler.siblings import Siblings
 
 MAX_TEMPLATES = 4096
 """The number of pod templates whose feasible nodes are cached. The oldest is dropped."""

@@ -15,16 +15,16 @@ from typing import NamedTuple
 
 import msgspec
 
-from kcm_lite.api._scheduling.interpodaffinity import preferred_terms
-from kcm_lite.api._scheduling.nodeaffinity import preferred_weight
-from kcm_lite.api._scheduling.taints import count_prefer_no_schedule
-from kcm_lite.api._scheduling.topologyspread import Spread, spread_constraints
 from kcm_lite.api.core import Pod, PodSpec
-from kcm_lite.sim._scheduler.occupancy import Occupancy, Tally
-from kcm_lite.sim._scheduler.podinfo import Demands, NodeUsage
-from kcm_lite.sim._scheduler.siblings import Siblings
-from kcm_lite.sim._storage.scheduling import ZONE
+from kcm_lite.api.scheduling.interpodaffinity import preferred_terms
+from kcm_lite.api.scheduling.nodeaffinity import preferred_weight
+from kcm_lite.api.scheduling.taints import count_prefer_no_schedule
+from kcm_lite.api.scheduling.topologyspread import Spread, spread_constraints
 from kcm_lite.sim.nodes.machines import Machine
+from kcm_lite.sim.scheduler.occupancy import Occupancy, Tally
+from kcm_lite.sim.scheduler.podinfo import Demands, NodeUsage
+from kcm_lite.sim.scheduler.siblings import Siblings
+from kcm_lite.sim.storage.scheduling import ZONE
 
 MAX_SCORE = 100
 TAINT_WEIGHT, NODE_AFFINITY_WEIGHT, SPREAD_WEIGHT, POD_AFFINITY_WEIGHT = 3, 2, 2, 2

@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from kcm_lite.api._objects.conditions import is_ready
-from kcm_lite.api._scheduling.taints import tolerated
 from kcm_lite.api.apps import (
     REPLICA_FAILURE,
     DaemonSet,
@@ -22,24 +20,26 @@ from kcm_lite.api.apps import (
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Node, Pod, Taint
 from kcm_lite.api.meta import Object, object_key, replace
+from kcm_lite.api.objects.conditions import is_ready
+from kcm_lite.api.scheduling.taints import tolerated
 from kcm_lite.apiserver.admission import NOT_READY
 from kcm_lite.controllers.daemonset.placement import GENERATION_LABEL
 from kcm_lite.controllers.deployment.status import PROGRESSING
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.reconcile.revisions import REVISION_LABEL
-from kcm_lite.sim._analysis.containers import (
+from kcm_lite.sim.diagnosis.containers import (
     STARTING_REASONS,
     container_problem,
     statuses_of,
     waiting_reason,
 )
-from kcm_lite.sim._analysis.pendingpods import waiting_pods, why_unschedulable
-from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
-from kcm_lite.sim.report._common.history import grouped, owner_uid
-from kcm_lite.sim.report._common.status import REPLICATED, has_finished, is_observed, reported_ready
-from kcm_lite.sim.report._common.wording import counted, format_taint
+from kcm_lite.sim.kubelet.runtime import BACKOFF_RESET
+from kcm_lite.sim.report.history import grouped, owner_uid
+from kcm_lite.sim.report.status import REPLICATED, has_finished, is_observed, reported_ready
 from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.report.wording import counted, format_taint
+from kcm_lite.sim.snapshots.pendingpods import waiting_pods, why_unschedulable
 
 _WORKLOADS = (*REPLICATED, Job)
 _STUCK_CONDITIONS = ((PROGRESSING, "False"), (REPLICA_FAILURE, "True"))

@@ -11,31 +11,30 @@ from functools import partial
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
-from kcm_lite._notes import log_note
-from kcm_lite.api._scheduling.nodeaffinity import matches_node
 from kcm_lite.api.apps import DaemonSet, StatefulSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Node, Pod, PodStatus
 from kcm_lite.api.errors import Invalid, NotFound
 from kcm_lite.api.meta import Object, ObjectMeta, replace
+from kcm_lite.api.scheduling.nodeaffinity import matches_node
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_ready, is_pod_terminal
-from kcm_lite.sim._analysis.exports import Exported, Remedies, exported_workloads
-from kcm_lite.sim._library.item import Item
-from kcm_lite.sim._library.sources import store
-from kcm_lite.sim._manifests.deleted import without_deleted
-from kcm_lite.sim._manifests.exported import (
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.notes import log_note
+from kcm_lite.sim.manifests.deleted import without_deleted
+from kcm_lite.sim.manifests.exported import (
     adapted,
     is_static,
     metadata_of,
     owners_of,
     placed_pods,
 )
-from kcm_lite.sim._manifests.reading import Key, Loaded, key_of
-from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.history import grouped, is_owned_by, owner_uid
-from kcm_lite.sim.report._common.status import has_finished
-from kcm_lite.sim.report._common.wording import counted, first_names
-from kcm_lite.sim.scenario._setup.restore import Restorer
+from kcm_lite.sim.manifests.reading import Key, Loaded, key_of
+from kcm_lite.sim.manifests.sources import Item, store
+from kcm_lite.sim.report.history import grouped, is_owned_by, owner_uid
+from kcm_lite.sim.report.status import has_finished
+from kcm_lite.sim.report.wording import counted, first_names
+from kcm_lite.sim.snapshots.comparison import Exported, Remedies, exported_workloads
+from kcm_lite.sim.snapshots.restore import Restorer
 from kcm_lite.trace import ApiWrite
 
 _REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -285,7 +284,7 @@ def _choose_nodes(
             by_node[pod.spec.node_name].append(pod)
     if all(_can_be_scheduled(cluster, pod) for group in by_node.values() for pod in group):
         return {}, []
-    from kcm_lite.sim._loader.snapshot import nodes_of_pods  # most dumps need no loader
+    from kcm_lite.sim.snapshots.pods import nodes_of_pods  # most dumps need no loader
 
     used = {pod.spec.node_name for pod in pods}
     free = [name for name in cluster.machines.by_name if name not in used]

@@ -6,18 +6,18 @@ import re
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 
-from kcm_lite.api._objects.conditions import find_condition, is_ready
-from kcm_lite.api._scheduling.resources import pod_requests
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.api.meta import Condition, Object, object_key
+from kcm_lite.api.objects.conditions import find_condition, is_ready
+from kcm_lite.api.scheduling.resources import pod_requests
 from kcm_lite.controllers.deployment.limits import EPOCH, min_available, wanted
 from kcm_lite.controllers.deployment.status import DONE, PROGRESSING
 from kcm_lite.controllers.deployment.templates import HASH_LABEL
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim._manifests.exported import deployment_of
-from kcm_lite.sim.report._common.history import grouped, is_owned_by, owner_uid
+from kcm_lite.sim.manifests.exported import deployment_of
+from kcm_lite.sim.report.history import grouped, is_owned_by, owner_uid
 
 _PROVISIONING = ("unbound immediate PersistentVolumeClaims", "waiting for ephemeral volume")
 _OCCUPIED = re.compile(

@@ -5,31 +5,31 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from kcm_lite.api._objects.conditions import has_condition
-from kcm_lite.api._scheduling.nodeaffinity import node_demands
 from kcm_lite.api.apps import DaemonSet, Deployment
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import ContainerStateTerminated, ContainerStatus, Node, Pod, PodSpec
 from kcm_lite.api.meta import Object, controller_of, object_key, replace
+from kcm_lite.api.objects.conditions import has_condition
+from kcm_lite.api.scheduling.nodeaffinity import node_demands
 from kcm_lite.api.selectors import IN, Requirement, Selector
 from kcm_lite.controllers.deployment.status import PROGRESSING
 from kcm_lite.controllers.deployment.templates import HASH_LABEL
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_ready, is_pod_terminal
 from kcm_lite.reconcile.revisions import REVISION_LABEL
-from kcm_lite.sim._analysis.containers import (
+from kcm_lite.sim.diagnosis.containers import (
     CRASH_LOOP,
     LOOP_RESTARTS,
     STARTING_REASONS,
     statuses_of,
     waiting_reason,
 )
-from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
-from kcm_lite.sim._manifests.exported import deployment_of, placed_pods
 from kcm_lite.sim.input.durations import START
+from kcm_lite.sim.kubelet.runtime import BACKOFF_RESET
+from kcm_lite.sim.manifests.exported import deployment_of, placed_pods
 from kcm_lite.sim.nodes.machines import node_object, own_labels
 from kcm_lite.sim.nodes.profile import Exit, Match, Override
 from kcm_lite.sim.nodes.shape import NodeShape
-from kcm_lite.sim.report._common.history import grouped, is_owned_by
+from kcm_lite.sim.report.history import grouped, is_owned_by
 
 
 def broken_pods(objects: Iterable[Object]) -> tuple[list[Override], list[str]]:

@@ -11,9 +11,6 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from itertools import chain, repeat
 
-from kcm_lite.api._codec.serial import convert, to_wire
-from kcm_lite.api._kinds.defaults import default_pod_template
-from kcm_lite.api._objects.conditions import find_condition, has_condition
 from kcm_lite.api.apps import (
     TEMPLATE_GENERATION,
     ControllerRevision,
@@ -26,9 +23,12 @@ from kcm_lite.api.apps import (
     template_generation,
 )
 from kcm_lite.api.batch import Job, JobStatus, is_job_finished
+from kcm_lite.api.codec.serial import convert, to_wire
 from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.errors import AlreadyExists, StatusError
+from kcm_lite.api.kinds.defaults import default_pod_template
 from kcm_lite.api.meta import Condition, Object, object_key, replace
+from kcm_lite.api.objects.conditions import find_condition, has_condition
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver.registry import record
 from kcm_lite.apiserver.store import commit
@@ -38,11 +38,11 @@ from kcm_lite.controllers.deployment.status import DONE, PROGRESSING
 from kcm_lite.controllers.statefulset.history import HASH_LABEL
 from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.reconcile.revisions import REVISION_LABEL, new_revision, template_data, template_of
-from kcm_lite.sim._manifests.reading import Loaded
 from kcm_lite.sim.apply import apply
 from kcm_lite.sim.cluster import CLUSTER, Cluster
 from kcm_lite.sim.kubectl import CommandError
-from kcm_lite.sim.report._common.history import grouped, owner_uid
+from kcm_lite.sim.manifests.reading import Loaded
+from kcm_lite.sim.report.history import grouped, owner_uid
 
 PROGRAM = ("image", "command", "args", "env")
 """The container fields that reveal whether a pod was created from an older template."""

@@ -10,9 +10,12 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, cast
 
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._objects.storage import (
+from kcm_lite.api.codec.serial import convert
+from kcm_lite.api.core import PersistentVolumeClaim
+from kcm_lite.api.errors import AlreadyExists, StatusError
+from kcm_lite.api.meta import OpenObject, object_key, replace
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.objects.storage import (
     DEFAULT_CLASS,
     PERSISTENT_VOLUME,
     PROVISIONED_BY,
@@ -29,20 +32,17 @@ from kcm_lite.api._objects.storage import (
     with_annotations,
     with_claim_ref,
 )
-from kcm_lite.api._volumematching import bound_to
-from kcm_lite.api.core import PersistentVolumeClaim
-from kcm_lite.api.errors import AlreadyExists, StatusError
-from kcm_lite.api.meta import OpenObject, object_key, replace
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.request import WatchEvent
+from kcm_lite.api.scheduling.volumes import bound_to
 from kcm_lite.api.selectors import Labels
-from kcm_lite.apiserver._requests.quiet import separate_uids
+from kcm_lite.apiserver.requests.quiet import separate_uids
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.client.events import EventLog, EventNames, Occurrence, make_event
 from kcm_lite.clock import Clock
-from kcm_lite.sim._storage.scheduling import ZONE, allows, class_of
-from kcm_lite.sim._storage.state import Storage, is_bound
 from kcm_lite.sim.nodes.machines import Machine, Machines
+from kcm_lite.sim.storage.scheduling import ZONE, allows, class_of
+from kcm_lite.sim.storage.state import Storage, is_bound
 
 PROVISIONER, RESIZER, ATTACHER = "csi-provisioner", "csi-resizer", "csi-attacher"
 

@@ -9,7 +9,9 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import NamedTuple, cast
 
-from kcm_lite.api._objects.storage import (
+from kcm_lite.api.core import Node, Pod, PodSpec
+from kcm_lite.api.meta import OpenObject, replace
+from kcm_lite.api.objects.storage import (
     CONTROLLER_MANAGED_ATTACH,
     PERSISTENT_VOLUME,
     attachable_name,
@@ -17,16 +19,14 @@ from kcm_lite.api._objects.storage import (
     volumes_attached,
     with_annotations,
 )
-from kcm_lite.api._volumematching import is_accessible
-from kcm_lite.api.core import Node, Pod, PodSpec
-from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.request import WatchEvent
+from kcm_lite.api.scheduling.volumes import is_accessible
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim._storage.state import ATTACH_DETACH, Storage, is_bound
-from kcm_lite.sim._storage.waiting import Waiting
 from kcm_lite.sim.nodes.machines import Machines
+from kcm_lite.sim.storage.state import ATTACH_DETACH, Storage, is_bound
+from kcm_lite.sim.storage.waiting import Waiting
 
 AGENT = "kubelet"
 

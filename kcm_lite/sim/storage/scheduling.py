@@ -11,7 +11,9 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kcm_lite.api._objects.storage import (
+from kcm_lite.api.core import PersistentVolumeClaim, Pod
+from kcm_lite.api.meta import Object, OpenObject
+from kcm_lite.api.objects.storage import (
     NO_PROVISIONER,
     SELECTED_NODE,
     claim_class,
@@ -23,12 +25,10 @@ from kcm_lite.api._objects.storage import (
     waits_for_consumer,
     with_annotations,
 )
-from kcm_lite.api._volumematching import bound_to, is_accessible, preference
-from kcm_lite.api.core import PersistentVolumeClaim, Pod
-from kcm_lite.api.meta import Object, OpenObject
+from kcm_lite.api.scheduling.volumes import bound_to, is_accessible, preference
 from kcm_lite.api.selectors import Labels
-from kcm_lite.sim._storage.state import BINDER, Storage, is_bound
 from kcm_lite.sim.nodes.machines import Machines
+from kcm_lite.sim.storage.state import BINDER, Storage, is_bound
 
 UNBOUND_IMMEDIATE = "pod has unbound immediate PersistentVolumeClaims"
 

@@ -12,8 +12,10 @@ from typing import Any, cast
 
 import msgspec
 
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._objects.storage import (
+from kcm_lite.api.codec.serial import convert
+from kcm_lite.api.core import PersistentVolumeClaim
+from kcm_lite.api.meta import Object, OpenObject, object_key, replace
+from kcm_lite.api.objects.storage import (
     BETA_STORAGE_CLASS,
     BIND_COMPLETED,
     CSI_DRIVER,
@@ -29,12 +31,10 @@ from kcm_lite.api._objects.storage import (
     spec_of,
     volume_class,
 )
-from kcm_lite.api._volumematching import is_candidate
-from kcm_lite.api.core import PersistentVolumeClaim
-from kcm_lite.api.meta import Object, OpenObject, object_key, replace
 from kcm_lite.api.request import WatchEvent
+from kcm_lite.api.scheduling.volumes import is_candidate
 from kcm_lite.apiserver.server import APIServer
-from kcm_lite.sim._manifests.reading import Inert, Loaded
+from kcm_lite.sim.manifests.reading import Inert, Loaded
 
 BINDER = "persistentvolume-binder-controller"
 ATTACH_DETACH = "persistentvolume-attach-detach-controller"

@@ -1,1 +1,1 @@
-"""Connects the methods of `Cluster` to the loader and the analysis of ``kcm-lite simulate``."""
+"""Run a cluster until a condition holds, and say why if it never will. Start with `wait`."""

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from kcm_lite.api._codec.serial import to_wire
-from kcm_lite.api._objects.conditions import find_condition
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.core import Event, Namespace, Pod
-from kcm_lite.sim._analysis.blockers import (
+from kcm_lite.api.objects.conditions import find_condition
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.blockers import (
     FinalState,
     blockers_of,
     describe_pods,
@@ -18,17 +19,16 @@ from kcm_lite.sim._analysis.blockers import (
     terminating_namespaces,
     unschedulable_pods,
 )
-from kcm_lite.sim._analysis.containers import statuses_of
-from kcm_lite.sim._analysis.workloads import WorkloadOutcome, outdated_pods, workload_outcomes
-from kcm_lite.sim._library.goals import conditions_of, is_canary, matches_pods, pods_of
-from kcm_lite.sim._library.lookup import is_custom, last_job, stored
-from kcm_lite.sim._loader.whatif import LONG_RUNNING, WORKLOADS
-from kcm_lite.sim._sandbox import Sandbox
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.containers import statuses_of
+from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome, outdated_pods, workload_outcomes
+from kcm_lite.sim.engine.lookup import is_custom, last_job, stored
 from kcm_lite.sim.kubectl import Target
-from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
-from kcm_lite.sim.report._common.status import has_finished, is_observed
+from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING, WORKLOADS
+from kcm_lite.sim.report.history import accepted_writes, owner_uid
+from kcm_lite.sim.report.status import has_finished, is_observed
 from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.sandbox import Sandbox
+from kcm_lite.sim.waiting.goals import conditions_of, is_canary, matches_pods, pods_of
 from kcm_lite.trace import ApiWrite
 
 MAX_BLOCKERS = 2

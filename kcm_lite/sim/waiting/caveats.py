@@ -11,11 +11,11 @@ from typing import Any
 
 from kcm_lite.api.apps import DaemonSet, Deployment, StatefulSet
 from kcm_lite.api.core import Pod
-from kcm_lite.sim._analysis.assumptions import assumptions_of
-from kcm_lite.sim._analysis.workloads import outdated_pods
-from kcm_lite.sim._library.goals import is_canary, is_overdue, pods_of
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.assumptions import assumptions_of
+from kcm_lite.sim.diagnosis.workloads import outdated_pods
 from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.waiting.goals import is_canary, is_overdue, pods_of
 from kcm_lite.trace import ApiWrite
 
 

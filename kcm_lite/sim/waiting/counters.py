@@ -16,7 +16,7 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._codec.yaml import dump_as
+from kcm_lite.api.codec.yaml import dump_as
 
 ZERO_WHEN_HEALTHY = {"unavailableReplicas", "numberUnavailable", "numberMisscheduled"}
 """A function that tests one of these for 0 is not waiting for a workload to have no pods."""

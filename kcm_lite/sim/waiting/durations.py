@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.api.meta import controller_of
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim._analysis.guesses import started_pods
-from kcm_lite.sim._kubelet.containers import command_verdict, exit_of, is_scripted
-from kcm_lite.sim._library.goals import pods_of
-from kcm_lite.sim._library.lookup import last_job
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.pastobjects import started_pods
+from kcm_lite.sim.engine.lookup import last_job
 from kcm_lite.sim.kubectl import Target
+from kcm_lite.sim.kubelet.containers import command_verdict, exit_of, is_scripted
 from kcm_lite.sim.nodes.profile import Behaviour
-from kcm_lite.sim.report._common.history import owner_uid
+from kcm_lite.sim.report.history import owner_uid
+from kcm_lite.sim.waiting.goals import pods_of
 
 
 def unknown_durations(cluster: Cluster, target: Target | None = None) -> list[str]:

@@ -7,14 +7,14 @@ from collections.abc import Iterator
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Container, Pod
 from kcm_lite.api.meta import controller_of
-from kcm_lite.sim._analysis.blockers import FinalState
-from kcm_lite.sim._kubelet.containers import exit_of, init_exit_of, is_sidecar
-from kcm_lite.sim._kubelet.podstatus import PodState
-from kcm_lite.sim._kubelet.runtime import BACKOFF_RESET
-from kcm_lite.sim._library.lookup import last_job
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.blockers import FinalState
+from kcm_lite.sim.engine.lookup import last_job
+from kcm_lite.sim.kubelet.containers import exit_of, init_exit_of, is_sidecar
+from kcm_lite.sim.kubelet.podstatus import PodState
+from kcm_lite.sim.kubelet.runtime import BACKOFF_RESET
 from kcm_lite.sim.nodes.profile import Exit
-from kcm_lite.sim.report._common.history import accepted_writes, is_owned_by
+from kcm_lite.sim.report.history import accepted_writes, is_owned_by
 from kcm_lite.sim.report.verdicts import verdict_of
 
 _CLEANERS = ("ttl-after-finished-controller", "cronjob-controller")

@@ -9,25 +9,25 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite._notes import log_note
-from kcm_lite.api._codec.serial import to_wire
-from kcm_lite.api._objects.conditions import has_condition, is_ready
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.apps import Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.conditions import has_condition, is_ready
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.scheme import Resource
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim._kubelet.containers import exit_of
-from kcm_lite.sim._library.counters import Status
-from kcm_lite.sim._library.lookup import kind_with_article
-from kcm_lite.sim._loader.whatif import LONG_RUNNING, WORKLOADS
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.lookup import kind_with_article
 from kcm_lite.sim.input.check import nearest
-from kcm_lite.sim.report._common.history import owner_uid
-from kcm_lite.sim.report._common.status import CONDITIONS, has_finished, is_observed, reported_ready
+from kcm_lite.sim.input.notes import log_note
+from kcm_lite.sim.kubelet.containers import exit_of
+from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING, WORKLOADS
+from kcm_lite.sim.report.history import owner_uid
+from kcm_lite.sim.report.status import CONDITIONS, has_finished, is_observed, reported_ready
 from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.waiting.counters import Status
 
 Condition = str | Callable[[dict[str, Any]], Any] | None
 

@@ -10,20 +10,20 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from kcm_lite._notes import log_note
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.core import Pod
-from kcm_lite.sim._analysis.workloads import autoscaler_outcomes
-from kcm_lite.sim._library.causes import causes, main_causes
-from kcm_lite.sim._library.caveats import caveats
-from kcm_lite.sim._library.durations import assumed_durations, expired_durations, unknown_durations
-from kcm_lite.sim._library.lookup import stored
-from kcm_lite.sim._loader.whatif import WORKLOADS
-from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.workloads import autoscaler_outcomes
+from kcm_lite.sim.engine.lookup import stored
 from kcm_lite.sim.input.check import nearest
+from kcm_lite.sim.input.notes import log_note
 from kcm_lite.sim.kubectl import Target
+from kcm_lite.sim.manifests.kinds import resource_named
+from kcm_lite.sim.manifests.workloadkinds import WORKLOADS
 from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.waiting.causes import causes, main_causes
+from kcm_lite.sim.waiting.caveats import caveats
+from kcm_lite.sim.waiting.durations import assumed_durations, expired_durations, unknown_durations
 
 
 def warn_about_caveats(cluster: Cluster, obj: Any) -> None:

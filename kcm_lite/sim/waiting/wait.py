@@ -10,33 +10,33 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.apps import DaemonSet, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.eventloop import Handle
-from kcm_lite.sim._analysis.blockers import FinalState, unavailable_pods
-from kcm_lite.sim._analysis.workloads import next_runs
-from kcm_lite.sim._arguments import Duration, checked, seconds_of
-from kcm_lite.sim._kubelet.runtime import MAX_BACKOFF
-from kcm_lite.sim._library.diagnosis import error_lines, log_expired_durations, warn_about_caveats
-from kcm_lite.sim._library.durations import unknown_durations
-from kcm_lite.sim._library.goals import (
+from kcm_lite.sim.arguments import Duration, checked, seconds_of
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.blockers import FinalState, unavailable_pods
+from kcm_lite.sim.diagnosis.workloads import next_runs
+from kcm_lite.sim.engine.lookup import look_up, not_found, stored
+from kcm_lite.sim.input.durations import duration
+from kcm_lite.sim.kubectl import Target
+from kcm_lite.sim.kubelet.runtime import MAX_BACKOFF
+from kcm_lite.sim.report.history import is_owned_by
+from kcm_lite.sim.report.status import has_finished, is_observed
+from kcm_lite.sim.sandbox import Sandbox
+from kcm_lite.sim.waiting.durations import unknown_durations
+from kcm_lite.sim.waiting.goals import (
     Condition,
     Goal,
     is_overdue,
     matches_pods,
 )
-from kcm_lite.sim._library.lookup import look_up, not_found, stored
-from kcm_lite.sim._loader.whatif import DAY, WhatIf, time_limit
-from kcm_lite.sim._sandbox import Sandbox
-from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.input.durations import duration
-from kcm_lite.sim.kubectl import Target
-from kcm_lite.sim.report._common.history import is_owned_by
-from kcm_lite.sim.report._common.status import has_finished, is_observed
+from kcm_lite.sim.waiting.limits import DAY, time_limit
+from kcm_lite.sim.waiting.messages import error_lines, log_expired_durations, warn_about_caveats
 from kcm_lite.trace import ApiWrite
 
 REACTION = 2.0
@@ -277,7 +277,7 @@ def _may_be_created(cluster: Cluster, target: Target) -> bool:
 def _default_timeout(cluster: Cluster, obj: Any) -> float:
     """Return the command's time limit, which for a CronJob starts at its next run."""
     end = cluster.kubelets.profile.default.exit
-    limit = time_limit([obj], WhatIf(duration=end.after if end else cluster._job_duration))
+    limit = time_limit([obj], [end.after if end else cluster._job_duration])
     if isinstance(obj, Job) and obj.spec.template.spec.restart_policy == "OnFailure":
         restarts = obj.spec.backoff_limit or 0  # they need not change the Job's status
         limit = max(limit, min(restarts * MAX_BACKOFF, DAY))

@@ -7,15 +7,15 @@ from collections.abc import Callable, Collection, Sequence
 from traceback import walk_tb
 from typing import NamedTuple
 
-from kcm_lite.api._codec.secretvalues import redact
+from kcm_lite.api.codec.secretvalues import redact
 from kcm_lite.eventloop import spin
-from kcm_lite.sim._manifests.kinds import CustomKind
 from kcm_lite.sim.faults.types import DropWatch, WatchLag
-from kcm_lite.testing._search.differences import Difference
-from kcm_lite.testing._search.faults import Fault
-from kcm_lite.testing._search.generated import step_name
-from kcm_lite.testing._search.states import Snapshots
-from kcm_lite.testing._search.workload import NeedsWebhook, Player, RunFailed, Step, left_out
+from kcm_lite.sim.manifests.kinds import CustomKind
+from kcm_lite.testing.faultsearch.differences import Difference
+from kcm_lite.testing.faultsearch.faults import Fault
+from kcm_lite.testing.faultsearch.generated import step_name
+from kcm_lite.testing.faultsearch.states import Snapshots
+from kcm_lite.testing.faultsearch.workload import NeedsWebhook, Player, RunFailed, Step, left_out
 
 Compare = Callable[[Player, Snapshots], list[Difference]]
 

@@ -13,21 +13,21 @@ from pathlib import Path
 from threading import Event
 from typing import Any
 
-from kcm_lite._extras import install_hint
-from kcm_lite._progress import ProgressLine
-from kcm_lite._values import plain_arguments
 from kcm_lite.api.meta import Object
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
-from kcm_lite.sim._arguments import warn
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
+from kcm_lite.sim.arguments import warn
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.nodes.profile import parse_profile
-from kcm_lite.testing._search import report
-from kcm_lite.testing._search.faults import Fault, alternate
-from kcm_lite.testing._search.fields import Ignored
-from kcm_lite.testing._search.isolation import isolated_steps
-from kcm_lite.testing._search.runs import Run, VirtualRun
-from kcm_lite.testing._search.search import Inconclusive, Map, Outcome, Search
-from kcm_lite.testing._search.workload import Limits, OutOfTime, Step
+from kcm_lite.testing.faultsearch import report
+from kcm_lite.testing.faultsearch.faults import Fault, alternate
+from kcm_lite.testing.faultsearch.fields import Ignored
+from kcm_lite.testing.faultsearch.isolation import isolated_steps
+from kcm_lite.testing.faultsearch.runs import Run, VirtualRun
+from kcm_lite.testing.faultsearch.search import Inconclusive, Map, Outcome, Search
+from kcm_lite.testing.faultsearch.workload import Limits, OutOfTime, Step
+from kcm_lite.util.extras import install_hint
+from kcm_lite.util.progress import ProgressLine
+from kcm_lite.util.values import plain_arguments
 
 Operator = Sequence[str | Path] | str | Callable[..., Awaitable[object]]
 
@@ -235,7 +235,7 @@ def _run_factory(
     if sys.platform == "win32":
         raise ValueError("operator: a command needs process groups, which Windows lacks; use WSL")
     try:
-        from kcm_lite.testing._search.external import ExternalRun
+        from kcm_lite.testing.faultsearch.external import ExternalRun
     except ModuleNotFoundError as error:
         error.add_note(f"Testing a command requires the serve extra: {install_hint('serve')}")
         raise

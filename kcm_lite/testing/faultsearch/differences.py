@@ -7,8 +7,8 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from kcm_lite.api._codec.secretvalues import redact
-from kcm_lite.testing._search.generated import GENERATED
+from kcm_lite.api.codec.secretvalues import redact
+from kcm_lite.testing.faultsearch.generated import GENERATED
 
 Objects = Sequence[tuple[str, Mapping[str, str]]]
 """The label and the fields of each object."""

@@ -23,16 +23,16 @@ from typing import Any
 from unittest.mock import patch
 
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._auth.tokens import sign
-from kcm_lite.serve._cluster.live import NO_LATENCY, GuardedLive
-from kcm_lite.serve._cluster.notices import SkippedChecks
-from kcm_lite.serve._http.handler import ApiHandler, certificate, listening
-from kcm_lite.serve._webhooks.exchange import Suspended
+from kcm_lite.apiserver.auth.tokens import sign
+from kcm_lite.serve.cluster.live import NO_LATENCY, GuardedLive
+from kcm_lite.serve.cluster.notices import SkippedChecks
 from kcm_lite.serve.command import begin
+from kcm_lite.serve.http.handler import ApiHandler, certificate, listening
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
+from kcm_lite.serve.webhooks.exchange import Suspended
 from kcm_lite.sim.scenario.parse import DEFAULT, Scenario
-from kcm_lite.testing._isolation.network import cluster_variables
-from kcm_lite.testing._search.runs import Run
+from kcm_lite.testing.faultsearch.runs import Run
+from kcm_lite.testing.isolation.network import cluster_variables
 
 _TICK = 0.05
 

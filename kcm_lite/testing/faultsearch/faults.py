@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator
 from itertools import zip_longest
 from typing import NamedTuple
 
-from kcm_lite.testing._search.generated import step_name
-from kcm_lite.testing._search.workload import Player
+from kcm_lite.testing.faultsearch.generated import step_name
+from kcm_lite.testing.faultsearch.workload import Player
 
 
 class Fault(NamedTuple):

@@ -7,12 +7,12 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.fieldtable import fields_of, type_of
-from kcm_lite.api._codec.secretvalues import secret_data
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api.codec.fieldtable import fields_of, type_of
+from kcm_lite.api.codec.secretvalues import secret_data
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, replace
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED, REVISION_HISTORY
 from kcm_lite.reconcile.servicepods import TRIGGER_TIME
 

@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 from typing import NamedTuple
 
-from kcm_lite.api._codec.secretvalues import encodings
+from kcm_lite.api.codec.secretvalues import encodings
 
 GENERATED = "<generated>"
 

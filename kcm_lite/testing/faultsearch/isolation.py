@@ -24,7 +24,7 @@ def isolated_steps() -> Iterator[None]:
     if sys.platform == "emscripten":  # a browser has no kubeconfig, and would download the modules
         yield
         return
-    from kcm_lite.testing._isolation.environment import without_cluster
+    from kcm_lite.testing.isolation.environment import without_cluster
 
     with _lock:
         if not _searches:

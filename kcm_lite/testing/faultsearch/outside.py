@@ -16,9 +16,9 @@ from typing import Any
 import msgspec
 
 from kcm_lite.api.meta import Object, ObjectMeta, OpenObject
-from kcm_lite.testing._search.fields import compared_fields, object_name, without_times
-from kcm_lite.testing._search.timers import PROCESS
-from kcm_lite.testing._search.wire import OperatorWire
+from kcm_lite.testing.faultsearch.fields import compared_fields, object_name, without_times
+from kcm_lite.testing.faultsearch.timers import PROCESS
+from kcm_lite.testing.faultsearch.wire import OperatorWire
 
 _LOCKS = (type(Lock()), type(RLock()))
 _REMEDY = "keep the state in dictionaries, lists, sets and dataclasses"

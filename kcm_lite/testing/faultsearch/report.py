@@ -6,10 +6,10 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from itertools import groupby
 
-from kcm_lite.testing._search.attempt import Result, describe
-from kcm_lite.testing._search.faults import Fault
-from kcm_lite.testing._search.generated import step_name
-from kcm_lite.testing._search.search import Outcome, Search
+from kcm_lite.testing.faultsearch.attempt import Result, describe
+from kcm_lite.testing.faultsearch.faults import Fault
+from kcm_lite.testing.faultsearch.generated import step_name
+from kcm_lite.testing.faultsearch.search import Outcome, Search
 
 Outcomes = Mapping[Fault, Outcome]
 

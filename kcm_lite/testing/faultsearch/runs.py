@@ -12,13 +12,13 @@ from functools import partial
 from typing import Any
 
 from kcm_lite.apiserver.transport import Latency
-from kcm_lite.sim._manifests.kinds import controllers_named
-from kcm_lite.sim._sandbox import Sandbox
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import ManagerProcess
-from kcm_lite.testing._search.outside import Fake, attach
-from kcm_lite.testing._search.timers import PROCESS, Timers
-from kcm_lite.testing._search.wire import OperatorWire
+from kcm_lite.sim.manifests.kinds import controllers_named
+from kcm_lite.sim.sandbox import Sandbox
+from kcm_lite.testing.faultsearch.outside import Fake, attach
+from kcm_lite.testing.faultsearch.timers import PROCESS, Timers
+from kcm_lite.testing.faultsearch.wire import OperatorWire
 
 
 class Run:

@@ -25,10 +25,10 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from itertools import pairwise
 
-from kcm_lite.testing._search.attempt import finding_of
-from kcm_lite.testing._search.generated import step_name
-from kcm_lite.testing._search.wire import SAME_SYNC
-from kcm_lite.testing._search.workload import Player, Step, Window
+from kcm_lite.testing.faultsearch.attempt import finding_of
+from kcm_lite.testing.faultsearch.generated import step_name
+from kcm_lite.testing.faultsearch.wire import SAME_SYNC
+from kcm_lite.testing.faultsearch.workload import Player, Step, Window
 
 _LONGEST_PERIOD = 25 * 3600.0
 """A day on which daylight saving time ends."""

@@ -12,7 +12,7 @@ from functools import partial
 from threading import Lock
 from typing import Any, cast
 
-from kcm_lite.testing._search.attempt import (
+from kcm_lite.testing.faultsearch.attempt import (
     Attempt,
     Compare,
     NeedsOperator,
@@ -21,15 +21,15 @@ from kcm_lite.testing._search.attempt import (
     finding_of,
     output_of,
 )
-from kcm_lite.testing._search.differences import Difference, leaks, unexplained
-from kcm_lite.testing._search.faults import Fault, find_faults
-from kcm_lite.testing._search.fields import Ignored
-from kcm_lite.testing._search.generated import step_name
-from kcm_lite.testing._search.runs import Run
-from kcm_lite.testing._search.schedule import Timetable
-from kcm_lite.testing._search.states import SETUP, Baseline, Snapshots
-from kcm_lite.testing._search.timers import LATENESS
-from kcm_lite.testing._search.workload import (
+from kcm_lite.testing.faultsearch.differences import Difference, leaks, unexplained
+from kcm_lite.testing.faultsearch.faults import Fault, find_faults
+from kcm_lite.testing.faultsearch.fields import Ignored
+from kcm_lite.testing.faultsearch.generated import step_name
+from kcm_lite.testing.faultsearch.runs import Run
+from kcm_lite.testing.faultsearch.schedule import Timetable
+from kcm_lite.testing.faultsearch.states import SETUP, Baseline, Snapshots
+from kcm_lite.testing.faultsearch.timers import LATENESS
+from kcm_lite.testing.faultsearch.workload import (
     Limits,
     Player,
     RunFailed,

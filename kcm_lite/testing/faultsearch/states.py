@@ -13,13 +13,13 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from kcm_lite.api._codec.fieldtable import type_of
+from kcm_lite.api.codec.fieldtable import type_of
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.api.services import Service
-from kcm_lite.testing._search.differences import Difference, Objects, compare
-from kcm_lite.testing._search.fields import TIME, Ignored, compared_fields, object_name
-from kcm_lite.testing._search.generated import Generated, Place
+from kcm_lite.testing.faultsearch.differences import Difference, Objects, compare
+from kcm_lite.testing.faultsearch.fields import TIME, Ignored, compared_fields, object_name
+from kcm_lite.testing.faultsearch.generated import Generated, Place
 
 SETUP = -1
 """The number of the snapshot from before the operator's startup, which is step 0."""

@@ -16,7 +16,7 @@ from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.apiserver.transport import Latency, Watch, end, hand_over
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.wire import Answer, FaultyWire
-from kcm_lite.testing._search.fields import ROUTINE, Ignored, classify
+from kcm_lite.testing.faultsearch.fields import ROUTINE, Ignored, classify
 from kcm_lite.trace import ApiWrite
 
 SAME_SYNC = 1.0

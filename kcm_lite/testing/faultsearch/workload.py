@@ -11,16 +11,16 @@ from pathlib import Path
 from threading import Event
 from typing import NamedTuple
 
-from kcm_lite.api._codec.secretvalues import secret_data
-from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api.codec.secretvalues import secret_data
 from kcm_lite.api.core import Pod
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim._manifests.files import read_files
 from kcm_lite.sim.cluster import Cluster, Manifest
+from kcm_lite.sim.manifests.files import read_files
 from kcm_lite.sim.scenario.run import has_converged
-from kcm_lite.testing._search.fields import ROUTINE, classify, object_name
-from kcm_lite.testing._search.runs import Run
-from kcm_lite.testing._search.states import SETUP, Snapshot, Snapshots
+from kcm_lite.testing.faultsearch.fields import ROUTINE, classify, object_name
+from kcm_lite.testing.faultsearch.runs import Run
+from kcm_lite.testing.faultsearch.states import SETUP, Snapshot, Snapshots
 from kcm_lite.trace import ApiWrite
 
 Step = str | Path | Manifest | Sequence[Manifest] | Callable[[Cluster], object]

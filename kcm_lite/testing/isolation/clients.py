@@ -15,8 +15,8 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
-from kcm_lite.client._kubeconfig import Access
-from kcm_lite.testing._isolation.network import Check, address_of
+from kcm_lite.client.kubeconfig import Access
+from kcm_lite.testing.isolation.network import Check, address_of
 
 MODULES = {
     f"{package}.{module}": module

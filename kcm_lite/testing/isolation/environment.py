@@ -12,10 +12,10 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from pathlib import Path
 
-from kcm_lite.client._kubeconfig import read_access
-from kcm_lite.testing._isolation.clients import MODULES, ClientGuard, ClientPatcher
-from kcm_lite.testing._isolation.imports import when_imported
-from kcm_lite.testing._isolation.network import (
+from kcm_lite.client.kubeconfig import read_access
+from kcm_lite.testing.isolation.clients import MODULES, ClientGuard, ClientPatcher
+from kcm_lite.testing.isolation.imports import when_imported
+from kcm_lite.testing.isolation.network import (
     block_configured_servers,
     cluster_variables,
     rejecting_own_clusters,

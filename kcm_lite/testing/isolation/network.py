@@ -12,7 +12,7 @@ from typing import Any
 from unittest.mock import patch
 from urllib.parse import urlsplit
 
-from kcm_lite.testing._server.process import served_ports
+from kcm_lite.testing.server.process import served_ports
 
 Check = Callable[[str, int], None]
 """Raises an error if a client must not reach a host and port: no OSError, which it would retry."""

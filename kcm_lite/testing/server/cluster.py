@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite.serve.kubeconfig import write_private
-from kcm_lite.sim.faults._runtime.plans import (
+from kcm_lite.sim.faults.plans import (
     STARTUP_PLAN,
     Plan,
     entry_of,
@@ -20,8 +20,8 @@ from kcm_lite.sim.faults._runtime.plans import (
     report_unfired,
 )
 from kcm_lite.sim.faults.types import Fault, PodChaos
-from kcm_lite.testing._server.admin import Admin
-from kcm_lite.testing._server.process import ServerProcess
+from kcm_lite.testing.server.admin import Admin
+from kcm_lite.testing.server.process import ServerProcess
 
 SHUTDOWN_SECONDS = 10.0
 """Seconds to wait for the server to shut down gracefully."""

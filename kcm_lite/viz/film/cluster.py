@@ -11,10 +11,10 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from kcm_lite.api._objects.conditions import has_condition, is_ready
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import controller_of
+from kcm_lite.api.objects.conditions import has_condition, is_ready
 from kcm_lite.trace import ApiWrite, Delivery, Note, Record, SyncStart, Trace
 from kcm_lite.viz.film.beats import Change, Draft, Way, absorb, drop, fold, gather, mark, put
 from kcm_lite.viz.rows import pod_state

@@ -8,9 +8,9 @@ from typing import Any, NamedTuple
 from kcm_lite.api.core import Pod
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CrashManager, NodeDeath
-from kcm_lite.viz.film._narration import Narration, narrate
 from kcm_lite.viz.film.beats import Beat, Run, put
 from kcm_lite.viz.film.cluster import drafts_of
+from kcm_lite.viz.film.narration import Narration, narrate
 
 DEADLINE = 30
 SHOP = f"""

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from kcm_lite.trace import QueueOp
-from kcm_lite.viz.film._narration import Narration, display_time
 from kcm_lite.viz.film.beats import Beat, Change, Flight, Way, drop, put
+from kcm_lite.viz.film.narration import Narration, display_time
 
 STEPS = {
     "new": Narration(

@@ -11,11 +11,11 @@ Film of A new shop: 8 steps
 
 from __future__ import annotations
 
-from kcm_lite._values import plain_arguments
 from kcm_lite.trace import QueueOp, Trace
-from kcm_lite.viz.film._narration import Narration, narrate
+from kcm_lite.util.values import plain_arguments
 from kcm_lite.viz.film.beats import Run
 from kcm_lite.viz.film.cluster import drafts_of
+from kcm_lite.viz.film.narration import Narration, narrate
 from kcm_lite.viz.film.page import Film
 from kcm_lite.viz.film.pokes import POKES, record
 from kcm_lite.viz.film.queue import beats_of

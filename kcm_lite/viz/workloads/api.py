@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING, Any
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
-from kcm_lite.sim._library.diagnosis import notes
-from kcm_lite.sim._library.lookup import is_custom, look_up, not_found
-from kcm_lite.sim._loader.whatif import BATCH, WORKLOADS
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.lookup import is_custom, look_up, not_found
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.kubectl import Target
-from kcm_lite.viz._workloads import output
-from kcm_lite.viz._workloads.figures import attempts_figure, counts_figure
+from kcm_lite.sim.manifests.workloadkinds import BATCH, WORKLOADS
+from kcm_lite.sim.waiting.messages import notes
+from kcm_lite.viz.workloads import output
+from kcm_lite.viz.workloads.figures import attempts_figure, counts_figure
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -73,7 +73,7 @@ def to_pandas(cluster: Cluster, what: str, *, namespace: str = "") -> pd.DataFra
     """
     _check_cluster("to_pandas", cluster)
     output.require("to_pandas", "pandas")
-    from kcm_lite.viz._workloads.tables import TABLES, counts_table
+    from kcm_lite.viz.workloads.tables import TABLES, counts_table
 
     if not isinstance(what, str) or "/" in what:
         return counts_table(cluster, _workload(cluster, what, namespace, WORKLOADS)[1])

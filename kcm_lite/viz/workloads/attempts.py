@@ -23,11 +23,11 @@ from kcm_lite.api.meta import Object
 from kcm_lite.controllers.job import backoff
 from kcm_lite.controllers.job.types import AGENT
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim._analysis.containers import CRASH_LOOP, statuses_of, waiting_reason
-from kcm_lite.sim._kubelet.containers import is_sidecar
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.containers import CRASH_LOOP, statuses_of, waiting_reason
+from kcm_lite.sim.kubelet.containers import is_sidecar
 from kcm_lite.sim.nodes.profile import COMPLETION_INDEX
-from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
+from kcm_lite.sim.report.history import accepted_writes, owner_uid
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.trace import ApiWrite, Note
 

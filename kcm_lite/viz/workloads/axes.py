@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from kcm_lite.viz._plotting.parts import Json
 from kcm_lite.viz.figures import STEPS, time_axis
+from kcm_lite.viz.parts import Json
 
 SHORT_RUN = 1200
 """The time up to which seconds are easy to read."""

@@ -9,10 +9,10 @@ from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.controllers.deployment.revisions import revision
-from kcm_lite.sim._analysis.containers import CRASH_LOOP, statuses_of, waiting_reason
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
+from kcm_lite.sim.diagnosis.containers import CRASH_LOOP, statuses_of, waiting_reason
 from kcm_lite.sim.report.deployments import courses
+from kcm_lite.sim.report.history import accepted_writes, owner_uid
 from kcm_lite.trace import ApiWrite
 from kcm_lite.viz.rows import pod_state
 

@@ -10,23 +10,23 @@ from itertools import cycle
 from math import inf
 from typing import Any
 
-from kcm_lite.api._printers.cells import pod_status
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod
+from kcm_lite.api.printers.cells import pod_status
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.controllers.cronjob.jobs import finished_condition
-from kcm_lite.sim._analysis.containers import CRASH_LOOP
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.history import accepted_writes
-from kcm_lite.sim.report._common.wording import counted
+from kcm_lite.sim.diagnosis.containers import CRASH_LOOP
+from kcm_lite.sim.report.history import accepted_writes
 from kcm_lite.sim.report.timeline import name_of
 from kcm_lite.sim.report.verdicts import verdict_of
-from kcm_lite.viz._plotting.parts import Json, annotation, bars, step_line, until
-from kcm_lite.viz._workloads.attempts import SYNC_TIME, Attempt, Span, attempts_of
-from kcm_lite.viz._workloads.axes import axis_traces, time_axes
-from kcm_lite.viz._workloads.counts import Counts, Steps
+from kcm_lite.sim.report.wording import counted
 from kcm_lite.viz.figures import COLOURS, SETS, Figure
+from kcm_lite.viz.parts import Json, annotation, bars, step_line, until
+from kcm_lite.viz.workloads.attempts import SYNC_TIME, Attempt, Span, attempts_of
+from kcm_lite.viz.workloads.axes import axis_traces, time_axes
+from kcm_lite.viz.workloads.counts import Counts, Steps
 
 STATES = {
     "backoff": "rgba(141, 153, 168, 0.6)",

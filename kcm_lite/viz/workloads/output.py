@@ -6,7 +6,7 @@ from collections.abc import Callable
 from importlib import import_module
 from typing import Any
 
-from kcm_lite._extras import install_hint
+from kcm_lite.util.extras import install_hint
 
 
 def require(function: str, library: str) -> None:

@@ -6,17 +6,17 @@ from typing import Any
 
 import pandas as pd
 
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim._analysis.containers import statuses_of
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.diagnosis.containers import statuses_of
+from kcm_lite.sim.report.history import accepted_writes
 from kcm_lite.trace import Trace
 from kcm_lite.viz import frames
-from kcm_lite.viz._workloads.attempts import has_started
-from kcm_lite.viz._workloads.counts import Counts
+from kcm_lite.viz.workloads.attempts import has_started
+from kcm_lite.viz.workloads.counts import Counts
 
 
 def counts_table(cluster: Cluster, workload: Object) -> pd.DataFrame:

@@ -1,1 +1,1 @@
-"""Analyze a finished run: workload outcomes, blockers and warnings. Start with `results`."""
+"""Find what went wrong in a finished run, such as an outage or lost data. Start with `checks`."""

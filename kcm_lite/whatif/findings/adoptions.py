@@ -5,9 +5,9 @@ from __future__ import annotations
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import controller_of
-from kcm_lite.sim.report._common.history import accepted_writes, grouped
-from kcm_lite.sim.report._common.wording import first_names
+from kcm_lite.sim.report.history import accepted_writes, grouped
 from kcm_lite.sim.report.timeline import name_of
+from kcm_lite.sim.report.wording import first_names
 from kcm_lite.trace import Trace
 
 

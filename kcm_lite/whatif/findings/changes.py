@@ -10,26 +10,27 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.redaction import hide_empty_keys
-from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import TEMPLATE_GENERATION, DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.codec.redaction import hide_empty_keys
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.api.services import Service
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
-from kcm_lite.sim._analysis.findings import Ref as Ref
-from kcm_lite.sim._kubelet.config import references
-from kcm_lite.sim._manifests.files import HELM_HOOK
-from kcm_lite.sim._manifests.reading import Key, key_of
-from kcm_lite.sim._manifests.unserved import skipped_by_reason
+from kcm_lite.sim.actions.helm import Hook, Operation, is_hook
+from kcm_lite.sim.actions.newpods import has_new_template, pod_template
+from kcm_lite.sim.actions.release import AppliedRelease, Result
 from kcm_lite.sim.apply import SERVERS_OWN
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import grouped, noted
-from kcm_lite.sim.report._common.wording import counted
-from kcm_lite.sim.scenario._actions.helm import Hook, Operation, is_hook
-from kcm_lite.sim.scenario._actions.newpods import has_new_template, pod_template
-from kcm_lite.sim.scenario._actions.release import AppliedRelease, Result
+from kcm_lite.sim.kubelet.config import references
+from kcm_lite.sim.manifests.acceptances import Ref
+from kcm_lite.sim.manifests.files import HELM_HOOK
+from kcm_lite.sim.manifests.reading import Key, key_of
+from kcm_lite.sim.manifests.unserved import skipped_by_reason
+from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING
+from kcm_lite.sim.report.history import grouped, noted
+from kcm_lite.sim.report.wording import counted
 from kcm_lite.trace import ApiWrite, Note, Record
 
 MAX_LISTED = 10
@@ -39,7 +40,6 @@ KEPT_DEFAULT = (
 )
 OUTCOMES = ("created", "changed", "unchanged", "rejected", "skipped")
 CONFIGURATION = ("ConfigMap", "Secret")
-LONG_RUNNING = (Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController)
 
 
 class Change(NamedTuple):
@@ -224,12 +224,6 @@ def _hook_entry(hook: Hook) -> dict[str, Any]:
     return _subject(hook.key) | {name: getattr(hook, name) for name in names}
 
 
-def upgrade_time(cluster: Cluster) -> float | None:
-    """Return when the manifests of ``--apply`` were applied, if they were."""
-    found = (a.t for a in noted(cluster.trace, AppliedRelease) if a.release.where == "--apply")
-    return next(found, None)
-
-
 def objects_before_upgrade(cluster: Cluster) -> dict[Ref, Object]:
     """Return the objects that existed when ``--apply`` began; none in a run without it."""
     for i, record in enumerate(cluster.trace.records):
@@ -350,7 +344,8 @@ def _configuration_users(cluster: Cluster) -> dict[Ref, list[tuple[Ref, bool]]]:
     Each is paired with whether a new pod would find all the objects and keys that it needs.
     """
     out: dict[Ref, list[tuple[Ref, bool]]] = {}
-    for kind in (*LONG_RUNNING, Pod):
+    kinds: tuple[type[Object], ...] = (*LONG_RUNNING, Pod)
+    for kind in kinds:
         objects: Iterable[Any] = cluster.objects(kind, namespace="")
         for obj in objects:
             if kind in (ReplicaSet, Pod) and controller_of(obj) is not None:

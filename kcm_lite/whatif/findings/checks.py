@@ -10,24 +10,24 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
-from kcm_lite.sim._analysis.changes import upgrade_time
-from kcm_lite.sim._analysis.crontrials import blocked_cron_jobs
-from kcm_lite.sim._analysis.damage import NEXT_POD, damage_of
-from kcm_lite.sim._analysis.failures import failures_of
-from kcm_lite.sim._analysis.findings import OLD_TOO, Finding, Ref, subject_of
-from kcm_lite.sim._analysis.podtrials import with_blocking_pods
-from kcm_lite.sim._analysis.recreate import is_planned_gap
-from kcm_lite.sim._analysis.reruns import calm_steps, rerun, restart_steps
-from kcm_lite.sim._analysis.versions import Upgrade
-from kcm_lite.sim._analysis.workloads import WorkloadOutcome, workload_outcomes
-from kcm_lite.sim._manifests.acceptances import entry_for
-from kcm_lite.sim._manifests.exported import Unsettled
+from kcm_lite.sim.actions.release import upgrade_time
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome, workload_outcomes
 from kcm_lite.sim.input.check import nearest
-from kcm_lite.sim.report._common.wording import counted
+from kcm_lite.sim.manifests.acceptances import Ref, entry_for
+from kcm_lite.sim.manifests.exported import Unsettled
+from kcm_lite.sim.report.wording import counted
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.whatif.failon import REGRESSION
+from kcm_lite.whatif.findings.crontrials import blocked_cron_jobs
+from kcm_lite.whatif.findings.damage import NEXT_POD, damage_of
+from kcm_lite.whatif.findings.failures import failures_of
+from kcm_lite.whatif.findings.finding import OLD_TOO, Finding, subject_of
+from kcm_lite.whatif.findings.podtrials import with_blocking_pods
+from kcm_lite.whatif.findings.recreate import is_planned_gap
+from kcm_lite.whatif.findings.reruns import calm_steps, rerun, restart_steps
+from kcm_lite.whatif.findings.versions import Upgrade
 
-REGRESSION = "regression"
 UNDECIDED_REMEDY = (
     "a dump cannot show how these will end; once they have settled, export them with their owners "
     "(kubectl get all -o yaml), or use kubectl rollout status or kubectl wait"

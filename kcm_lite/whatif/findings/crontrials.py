@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
-from kcm_lite.api._codec.serial import to_wire
 from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.meta import ObjectMeta
-from kcm_lite.sim._analysis.blockers import FinalState
-from kcm_lite.sim._analysis.changes import changed_objects
-from kcm_lite.sim._analysis.findings import Finding, Found, Ref, ref_to, subject_of
-from kcm_lite.sim._analysis.reruns import rerun
-from kcm_lite.sim._analysis.versions import Upgrade
-from kcm_lite.sim._analysis.workloads import next_runs, workload_outcomes
-from kcm_lite.sim.scenario._actions.steps import Step
-from kcm_lite.sim.scenario._setup.restore import PROGRAM
+from kcm_lite.sim.diagnosis.blockers import FinalState
+from kcm_lite.sim.diagnosis.workloads import next_runs, workload_outcomes
+from kcm_lite.sim.manifests.acceptances import Ref, ref_to
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.sim.scenario.steps import Step
+from kcm_lite.sim.snapshots.restore import PROGRAM
+from kcm_lite.whatif.findings.changes import changed_objects
+from kcm_lite.whatif.findings.finding import Finding, Found, subject_of
+from kcm_lite.whatif.findings.reruns import rerun
+from kcm_lite.whatif.findings.versions import Upgrade
 
 TRIAL_TIME = 30.0
 

@@ -6,31 +6,32 @@ import json
 from collections.abc import Sequence
 from typing import Any
 
-from kcm_lite.api._objects.budgets import desired_healthy
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob
 from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.budgets import desired_healthy
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.policy import SYNC_FAILED, PodDisruptionBudget, disruption_condition
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.apiserver.budgets import budgets_of
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim._analysis.assumptions import CLUSTER_SCOPED
-from kcm_lite.sim._analysis.changes import ref_of
-from kcm_lite.sim._analysis.findings import Finding, Found, Ref, ref_to, subject_of
-from kcm_lite.sim._analysis.lostdata import lost_data
-from kcm_lite.sim._analysis.references import REFERENCE, broken_references
-from kcm_lite.sim._analysis.versions import Upgrade
-from kcm_lite.sim._analysis.workloads import WorkloadOutcome
-from kcm_lite.sim._kubelet.config import references
-from kcm_lite.sim._kubelet.startchecks import POD, defect_of
+from kcm_lite.sim.actions.release import AppliedRelease, stored
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.history import noted, owner_uid
-from kcm_lite.sim.report._common.wording import counted, first_names
+from kcm_lite.sim.diagnosis.assumptions import CLUSTER_SCOPED
+from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome
+from kcm_lite.sim.kubelet.config import references
+from kcm_lite.sim.kubelet.startchecks import POD, defect_of
+from kcm_lite.sim.manifests.acceptances import Ref, ref_to
+from kcm_lite.sim.report.history import noted, owner_uid
 from kcm_lite.sim.report.verdicts import verdict_of
-from kcm_lite.sim.scenario._actions.release import AppliedRelease, stored
+from kcm_lite.sim.report.wording import counted, first_names
+from kcm_lite.whatif.findings.changes import ref_of
+from kcm_lite.whatif.findings.finding import Finding, Found, subject_of
+from kcm_lite.whatif.findings.lostdata import lost_data
+from kcm_lite.whatif.findings.references import REFERENCE, broken_references
+from kcm_lite.whatif.findings.versions import Upgrade
 
 NEXT_POD = "next-pod"
 

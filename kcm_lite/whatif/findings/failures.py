@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim._analysis.blockers import (
+from kcm_lite.sim.actions.helm import Operation
+from kcm_lite.sim.actions.release import upgrade_time
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.blockers import (
     FinalState,
     describe_pods,
     drain_reports,
@@ -15,26 +18,24 @@ from kcm_lite.sim._analysis.blockers import (
     terminating_namespaces,
     upgrade_reports,
 )
-from kcm_lite.sim._analysis.changes import (
+from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome
+from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.manifests.acceptances import ref_to
+from kcm_lite.sim.report.history import noted
+from kcm_lite.sim.report.status import reported_ready
+from kcm_lite.sim.report.timeline import bare
+from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.scenario.run import Run
+from kcm_lite.whatif.findings.changes import (
     abridged,
     changed_objects,
     helm_status,
     objects_before_upgrade,
-    upgrade_time,
 )
-from kcm_lite.sim._analysis.findings import OLD_TOO, Finding, Found, ref_of_key, ref_to
-from kcm_lite.sim._analysis.outages import service_outages
-from kcm_lite.sim._analysis.reruns import RESTART
-from kcm_lite.sim._analysis.resumed import with_exported_state
-from kcm_lite.sim._analysis.workloads import WorkloadOutcome
-from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import noted
-from kcm_lite.sim.report._common.status import reported_ready
-from kcm_lite.sim.report.timeline import bare
-from kcm_lite.sim.report.verdicts import verdict_of
-from kcm_lite.sim.scenario._actions.helm import Operation
-from kcm_lite.sim.scenario.run import Run
+from kcm_lite.whatif.findings.finding import OLD_TOO, Finding, Found, ref_of_key
+from kcm_lite.whatif.findings.outages import service_outages
+from kcm_lite.whatif.findings.reruns import RESTART
+from kcm_lite.whatif.findings.resumed import with_exported_state
 
 BAD_STATES = ("stuck", "unfinished", "progressing", "failing", "Failed")
 

@@ -5,11 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from kcm_lite.api._kinds.catalog import BUILT_IN
-from kcm_lite.api.meta import Object
-from kcm_lite.sim._manifests.acceptances import DAMAGE
-from kcm_lite.sim._manifests.acceptances import Ref as Ref
-from kcm_lite.sim._manifests.reading import Key
+from kcm_lite.api.kinds.catalog import BUILT_IN
+from kcm_lite.sim.manifests.acceptances import DAMAGE, Ref
+from kcm_lite.sim.manifests.reading import Key
 
 OLD_TOO = "the old version has it too"
 
@@ -49,11 +47,6 @@ class Finding(NamedTuple):
 
 
 Found = Iterator[Finding]
-
-
-def ref_to(obj: Object) -> Ref:
-    """Return an object's kind, namespace and name."""
-    return obj.KIND, obj.metadata.namespace, obj.metadata.name
 
 
 def ref_of_key(key: Key) -> Ref:

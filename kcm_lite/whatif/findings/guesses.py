@@ -6,23 +6,22 @@ mark, "Complete after 12.0 s" would look like a result.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import NamedTuple
 
-from kcm_lite.api.core import Pod, PodSpec
+from kcm_lite.api.core import PodSpec
 from kcm_lite.api.meta import replace
-from kcm_lite.sim._analysis.workloads import WorkloadOutcome
-from kcm_lite.sim._kubelet.containers import (
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.pastobjects import started_pods
+from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome
+from kcm_lite.sim.kubelet.containers import (
     command_verdict,
     exit_of,
     is_scripted,
     is_sidecar,
-    with_job_index,
 )
-from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.input.chance import Chance
-from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Behaviour, behaviour_of
-from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
+from kcm_lite.sim.nodes.profile import Behaviour
+from kcm_lite.sim.report.history import accepted_writes, owner_uid
 
 
 class _Guess(NamedTuple):
@@ -79,17 +78,3 @@ def _guess(cluster: Cluster, spec: PodSpec, behaviour: Behaviour) -> _Guess | No
         if not is_known and not command_verdict(container, spec, version, index):
             return _Guess(f"init container {container.name} is assumed to succeed immediately")
     return None
-
-
-def started_pods(cluster: Cluster) -> Iterator[tuple[Pod, Behaviour]]:
-    """Yield the pods that have run. The kubelets forget deleted pods, so repeat their choices."""
-    chance = Chance(f"{cluster._seed}/kubelets")
-    chosen: dict[str, Behaviour] = {}
-    for _, pod in accepted_writes(cluster.trace, resource="pods"):
-        assert isinstance(pod, Pod)
-        uid = pod.metadata.uid
-        if uid not in chosen:
-            chosen[uid] = behaviour_of(cluster.kubelets.profile, pod, len(chosen) + 1, chance)
-        if pod.status.phase in ("Running", "Succeeded"):
-            index = pod.metadata.annotations.get(COMPLETION_INDEX, "")
-            yield pod, with_job_index(chosen[uid], pod.spec, index)

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.batch import CronJob
-from kcm_lite.sim._analysis.findings import Finding, Found, Ref, subject_of
-from kcm_lite.sim._analysis.versions import Upgrade, Version, repository_of
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.sim.manifests.acceptances import Ref
+from kcm_lite.whatif.findings.finding import Finding, Found, subject_of
+from kcm_lite.whatif.findings.versions import Upgrade, Version, repository_of
 
 DATA_LOSS = "data-loss"
 CLAIM = "PersistentVolumeClaim"

@@ -12,10 +12,10 @@ from kcm_lite.api.services import EndpointSlice, Service
 from kcm_lite.controllers.endpointslice.types import MANAGED_BY, MANAGER, SERVICE_NAME
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.reconcile.servicepods import pods_of
-from kcm_lite.sim._analysis.services import index_pods, pod_from_template
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.services import index_pods, pod_from_template
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.report.history import accepted_writes
 
 MAX_PERIODS = 3
 WHOLE_SERVICE = 0, ""  # in place of a port

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.apps import ROLLING_UPDATE, StatefulSet
 from kcm_lite.api.core import Pod
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.reconcile.revisions import REVISION_LABEL
-from kcm_lite.sim._analysis.blockers import FinalState
-from kcm_lite.sim._analysis.findings import Finding, Ref
-from kcm_lite.sim._analysis.reruns import rerun
-from kcm_lite.sim._analysis.versions import Upgrade
-from kcm_lite.sim.scenario._actions.steps import Step
+from kcm_lite.sim.diagnosis.blockers import FinalState
+from kcm_lite.sim.manifests.acceptances import Ref
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.sim.scenario.steps import Step
+from kcm_lite.whatif.findings.finding import Finding
+from kcm_lite.whatif.findings.reruns import rerun
+from kcm_lite.whatif.findings.versions import Upgrade
 
 TRIAL_TIME = 900.0  # enough for a long grace period and a slow start
 

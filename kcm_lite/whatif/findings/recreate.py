@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.services import Service
-from kcm_lite.sim._analysis.findings import Ref
-from kcm_lite.sim._analysis.lostdata import mounted_claims
-from kcm_lite.sim._analysis.versions import Version
+from kcm_lite.sim.manifests.acceptances import Ref
+from kcm_lite.whatif.findings.lostdata import mounted_claims
+from kcm_lite.whatif.findings.versions import Version
 
 
 def is_planned_gap(version: Version, ref: Ref) -> bool:

@@ -6,20 +6,21 @@ import posixpath
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._objects.conditions import is_ready
-from kcm_lite.api._objects.paths import jsonpath, value_at
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Container, Pod
+from kcm_lite.api.objects.conditions import is_ready
+from kcm_lite.api.objects.paths import jsonpath, value_at
 from kcm_lite.api.services import Service, ServicePort
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.reconcile.servicepods import find_port, pods_of
-from kcm_lite.sim._analysis.findings import Finding, Found, Ref, ref_of_key, subject_of
-from kcm_lite.sim._analysis.services import backend_problems, has_port, index_pods
-from kcm_lite.sim._analysis.versions import Upgrade, Version, repository_of
-from kcm_lite.sim._kubelet.config import FIELDS, references
-from kcm_lite.sim._manifests.reading import key_of
-from kcm_lite.sim._manifests.references import backends_of
+from kcm_lite.sim.diagnosis.services import backend_problems, has_port, index_pods
 from kcm_lite.sim.input.check import nearest
+from kcm_lite.sim.kubelet.config import FIELDS, references
+from kcm_lite.sim.manifests.acceptances import Ref
+from kcm_lite.sim.manifests.reading import key_of
+from kcm_lite.sim.manifests.references import backends_of
+from kcm_lite.whatif.findings.finding import Finding, Found, ref_of_key, subject_of
+from kcm_lite.whatif.findings.versions import Upgrade, Version, repository_of
 
 REFERENCE = "reference"
 

@@ -7,30 +7,31 @@ from contextlib import suppress
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from kcm_lite.api._objects.conditions import has_condition, is_ready
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.apps import REPLICA_FAILURE, Deployment
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import Object, object_key
-from kcm_lite.sim._analysis.blockers import FinalState
-from kcm_lite.sim._analysis.changes import upgrade_time
-from kcm_lite.sim._analysis.exports import Exported, Remedies, exported_workloads
-from kcm_lite.sim._analysis.findings import Finding, ref_of_key, ref_to
-from kcm_lite.sim._analysis.pendingpods import rollout_of, why_unschedulable
-from kcm_lite.sim._analysis.reruns import rerun
-from kcm_lite.sim._kubelet.containers import command_verdict
-from kcm_lite.sim._manifests.exported import deployment_of
-from kcm_lite.sim._manifests.kinds import resource_named
-from kcm_lite.sim._manifests.reading import key_of
+from kcm_lite.api.objects.conditions import has_condition, is_ready
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.sim.actions.release import upgrade_time
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.history import accepted_writes, is_owned_by
-from kcm_lite.sim.report._common.status import REPLICATED, has_finished
+from kcm_lite.sim.diagnosis.blockers import FinalState
+from kcm_lite.sim.kubelet.containers import command_verdict
+from kcm_lite.sim.manifests.acceptances import ref_to
+from kcm_lite.sim.manifests.exported import deployment_of
+from kcm_lite.sim.manifests.kinds import resource_named
+from kcm_lite.sim.manifests.reading import key_of
+from kcm_lite.sim.report.history import accepted_writes, is_owned_by
+from kcm_lite.sim.report.status import REPLICATED, has_finished
 from kcm_lite.sim.report.timeline import name_of
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario.parse import VERSION
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.sim.snapshots.comparison import Exported, Remedies, exported_workloads
+from kcm_lite.sim.snapshots.pendingpods import rollout_of, why_unschedulable
+from kcm_lite.whatif.findings.finding import Finding, ref_of_key
+from kcm_lite.whatif.findings.reruns import rerun
 
 _EXPORT_NOTES: WeakKeyDictionary[Cluster, list[str]] = WeakKeyDictionary()
 _BLOCKED: WeakKeyDictionary[Cluster, list[Object]] = WeakKeyDictionary()

@@ -4,20 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod
-from kcm_lite.sim._analysis.checks import REGRESSION, is_upgrade
-from kcm_lite.sim._analysis.resumed import blocked_without_owners
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.history import accepted_writes, owner_uid
-from kcm_lite.sim.report._common.status import REPLICATED, has_finished
-from kcm_lite.sim.report._common.wording import first_names
 from kcm_lite.sim.report.deployments import courses
+from kcm_lite.sim.report.history import accepted_writes, owner_uid
+from kcm_lite.sim.report.status import REPLICATED, has_finished
 from kcm_lite.sim.report.timeline import name_of
 from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.sim.report.wording import first_names
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.whatif.failon import REGRESSION
+from kcm_lite.whatif.findings.checks import is_upgrade
+from kcm_lite.whatif.findings.resumed import blocked_without_owners
 
 
 def check_notes(run: Run) -> Iterator[str]:

@@ -6,22 +6,24 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Container, Pod
 from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.services import Service
 from kcm_lite.reconcile.servicepods import selects
-from kcm_lite.sim._analysis.changes import LONG_RUNNING, objects_after, objects_before_upgrade
-from kcm_lite.sim._analysis.findings import Ref, ref_of_key, ref_to
-from kcm_lite.sim._analysis.services import pod_from_template
-from kcm_lite.sim._manifests.files import HELM_HOOK
-from kcm_lite.sim._manifests.reading import Inert
-from kcm_lite.sim._manifests.references import Product, products_of
-from kcm_lite.sim.report._common.history import noted
-from kcm_lite.sim.scenario._actions.helm import Operation, is_hook, runs_at
-from kcm_lite.sim.scenario._actions.newpods import pod_template
+from kcm_lite.sim.actions.helm import Operation, is_hook, runs_at
+from kcm_lite.sim.actions.newpods import pod_template
+from kcm_lite.sim.diagnosis.services import pod_from_template
+from kcm_lite.sim.manifests.acceptances import Ref, ref_to
+from kcm_lite.sim.manifests.files import HELM_HOOK
+from kcm_lite.sim.manifests.reading import Inert
+from kcm_lite.sim.manifests.references import Product, products_of
+from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING
+from kcm_lite.sim.report.history import noted
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.whatif.findings.changes import objects_after, objects_before_upgrade
+from kcm_lite.whatif.findings.finding import ref_of_key
 
 
 class Version:

@@ -10,23 +10,23 @@ import math
 from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
-from kcm_lite.api._scheduling.interpodaffinity import pod_terms
-from kcm_lite.api._scheduling.nodeaffinity import label_demands, matches_node
-from kcm_lite.api._scheduling.resources import pod_limits, pod_requests
-from kcm_lite.api._scheduling.topologyspread import spreads
 from kcm_lite.api.apps import Deployment, StatefulSet
 from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
 from kcm_lite.api.quantity import parse_quantity
-from kcm_lite.sim._analysis.services import pod_from_template
-from kcm_lite.sim._scheduler.scoring import HOSTNAME
+from kcm_lite.api.scheduling.interpodaffinity import pod_terms
+from kcm_lite.api.scheduling.nodeaffinity import label_demands, matches_node
+from kcm_lite.api.scheduling.resources import pod_limits, pod_requests
+from kcm_lite.api.scheduling.topologyspread import spreads
+from kcm_lite.sim.actions.newpods import pod_template
+from kcm_lite.sim.diagnosis.services import pod_from_template
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.nodes.machines import node_object, own_labels
 from kcm_lite.sim.nodes.shape import CAPACITY
-from kcm_lite.sim.report._common.wording import first_names
-from kcm_lite.sim.scenario._actions.newpods import pod_template
+from kcm_lite.sim.report.wording import first_names
 from kcm_lite.sim.scenario.parse import MOST_NODES, Scenario
+from kcm_lite.sim.scheduler.scoring import HOSTNAME
 
 MAX_POOL_SIZE = 100
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from kcm_lite.api._kinds.defaults import default_autoscaler, default_limit_range, default_pod
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler, MetricSpec, MetricTarget
 from kcm_lite.api.core import LimitRange, Pod
+from kcm_lite.api.kinds.defaults import default_autoscaler, default_limit_range, default_pod
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.scheme import resource_of
-from kcm_lite.apiserver._plugins.limitranger import with_defaults
+from kcm_lite.apiserver.plugins.limitranger import with_defaults
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import requests_of
 from kcm_lite.controllers.horizontalpodautoscaler.metrics import milli
 from kcm_lite.sim.nodes.load import Load

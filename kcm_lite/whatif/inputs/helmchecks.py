@@ -7,13 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kcm_lite.api._codec.yaml import Document
-from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.codec.yaml import Document
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.apiserver.server import NAMESPACES
-from kcm_lite.sim._loader.rendered import source_folder
-from kcm_lite.sim._manifests.reading import key_of
-from kcm_lite.sim.scenario._actions.helm import (
+from kcm_lite.sim.actions.helm import (
     annotations_of,
     delete_policies,
     is_hook,
@@ -21,7 +19,9 @@ from kcm_lite.sim.scenario._actions.helm import (
     runs_at,
     unnamed_key,
 )
-from kcm_lite.sim.scenario._actions.release import Item, Obstacle, is_export
+from kcm_lite.sim.actions.release import Item, Obstacle, is_export
+from kcm_lite.sim.manifests.reading import key_of
+from kcm_lite.whatif.inputs.rendered import source_folder
 
 _INSTALL = "pre-install", "post-install"
 

@@ -15,47 +15,43 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api._codec.yaml import ManifestError, load_documents
-from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.batch import CronJob, Job, is_job_finished
-from kcm_lite.api.core import Pod, PodTemplateSpec, ReplicationController
+from kcm_lite.api.codec.yaml import ManifestError, load_documents
+from kcm_lite.api.core import Pod, ReplicationController
 from kcm_lite.api.meta import Object, replace
-from kcm_lite.sim._analysis.workloads import next_runs
-from kcm_lite.sim._kubelet.containers import command_result, command_verdict, helpers, script_result
-from kcm_lite.sim._manifests.kinds import Unknown, resource_named
-from kcm_lite.sim._manifests.reading import Key, key_of
+from kcm_lite.sim.actions.images import new_images
+from kcm_lite.sim.actions.newpods import ROLLING, template_of
+from kcm_lite.sim.actions.release import Release
+from kcm_lite.sim.diagnosis.workloads import next_runs
 from kcm_lite.sim.faults.types import PodChaos
 from kcm_lite.sim.input.chance import Range
 from kcm_lite.sim.input.check import BadInput, Problem, nearest, show
-from kcm_lite.sim.input.durations import LONGEST_SPAN, START, stamp
+from kcm_lite.sim.input.durations import START, stamp
+from kcm_lite.sim.kubelet.containers import command_verdict, helpers
+from kcm_lite.sim.manifests.kinds import Unknown, resource_named
+from kcm_lite.sim.manifests.reading import Key, key_of
+from kcm_lite.sim.manifests.workloadkinds import (
+    BATCH,
+    LONG_RUNNING,
+    SCALABLE,
+    WORKLOADS,
+    Workload,
+    name_of,
+)
 from kcm_lite.sim.nodes.profile import EXIT_AFTER, Exit, Match, Override
-from kcm_lite.sim.scenario._actions.newpods import ROLLING, pod_template
-from kcm_lite.sim.scenario._actions.release import Release
-from kcm_lite.sim.scenario._actions.steps import Step, check_action
-from kcm_lite.sim.scenario._actions.table import ACTIONS
+from kcm_lite.sim.scenario.actions import ACTIONS
 from kcm_lite.sim.scenario.parse import VERSION, Scenario
+from kcm_lite.sim.scenario.steps import Step, check_action
+from kcm_lite.sim.waiting.limits import (
+    Span,
+    time_limit,
+    upper_bound,
+)
 
-SCALABLE: tuple[type[Object], ...] = (Deployment, ReplicaSet, ReplicationController, StatefulSet)
-LONG_RUNNING: tuple[type[Object], ...] = (*SCALABLE, DaemonSet)
-BATCH: tuple[type[Object], ...] = (Job, CronJob)
-WORKLOADS = (*LONG_RUNNING, *BATCH)
-
-Workload = Deployment | ReplicaSet | ReplicationController | StatefulSet | DaemonSet | Job | CronJob
 PREFERRED_TARGETS: tuple[type[Object], ...] = (Deployment, ReplicaSet, ReplicationController, Job)
 """The preferred kinds when several workloads match and ``--target`` is not set."""
-
-
-def name_of(obj: Object, namespace: str = "") -> str:
-    """Return ``kind/name``, or ``kind/namespace/name`` for an object in another namespace."""
-    meta = obj.metadata
-    where = f"{meta.namespace}/" if namespace and meta.namespace != namespace else ""
-    return f"{obj.KIND.lower()}/{where}{meta.name or meta.generate_name}"
-
-
-def template_of(target: Workload) -> PodTemplateSpec:
-    """Return a workload's pod template."""
-    return pod_template(target) or PodTemplateSpec()
 
 
 JOB_DURATION = 10.0
@@ -73,16 +69,6 @@ ACTION_TIME = 30.0
 
 AUTOSCALER_TIME = 30.0
 """Seconds that a run continues after ``--apply``, so that an autoscaler can react to it."""
-
-TIME_LIMIT = 3600.0
-"""Default time limit, in seconds, for a run that never becomes idle."""
-
-DAY = 86400.0
-
-ROUNDS = 10
-"""Multiplier for pod durations in the time limit, to allow for sequential pods and retries."""
-
-Span = float | Range
 
 
 @dataclass(frozen=True)
@@ -244,7 +230,9 @@ def apply_what_if(
     )
     if ends:
         return scenario
-    limit, last = time_limit(objects, questions), max((step.at for step in steps), default=0.0)
+    spans = (questions.start, questions.ready, questions.duration, questions.crash)
+    limit = time_limit(objects, spans, questions.at or 0.0)
+    last = max((step.at for step in steps), default=0.0)
     if cron_jobs:  # a cluster with CronJobs never becomes idle
         # Other workloads can keep the cluster busy for weeks, such as with a crash loop or an HPA.
         alone = not any(isinstance(obj, (*LONG_RUNNING, Job, Pod)) for obj in objects)
@@ -254,7 +242,7 @@ def apply_what_if(
             if questions.set_image:  # only a later Job has the new image
                 due = _run_times(target, 1, after=last)
                 length = max([length, *(t + CRON_MARGIN for t in due if t <= CRON_MAX_WAIT)])
-        until = max(length + _upper_bound(questions.duration), last)
+        until = max(length + upper_bound(questions.duration), last)
         until += ACTION_TIME if steps and until < last + ACTION_TIME else 0.0
         later = dict.fromkeys(_rare_run_notes(cron_jobs, until, scenario.namespace))
         return with_fields(scenario, until=until, notes=(*scenario.notes, *later), _limit=limit)
@@ -263,36 +251,6 @@ def apply_what_if(
     if names or jobs or upgrade:
         return with_fields(scenario, until=limit, settle=True, _limit=limit)
     return with_fields(scenario, _limit=limit)
-
-
-def time_limit(objects: Sequence[Object], what_if: WhatIf) -> float:
-    """Return the run's time limit, extended for long durations in options or manifests."""
-    spans = (what_if.start, what_if.ready, what_if.duration, what_if.crash)
-    waits = [0]
-    for obj in objects:
-        if isinstance(obj, Deployment):
-            waits.append((obj.spec.progress_deadline_seconds or 0) + obj.spec.min_ready_seconds)
-        elif isinstance(obj, Job):
-            deadline, keep = obj.spec.active_deadline_seconds, obj.spec.ttl_seconds_after_finished
-            waits.append((deadline or 0) + (keep or 0))
-    longest = sum(map(_upper_bound, spans)) + max(map(_command_seconds, objects), default=0.0)
-    more = ROUNDS * longest + min(max(waits), DAY) + (what_if.at or 0.0)
-    return min(TIME_LIMIT + more, LONGEST_SPAN) if more > TIME_LIMIT / 2 else TIME_LIMIT
-
-
-def _command_seconds(obj: Object) -> float:
-    """Return how long the trivial commands take that must end before a workload can finish."""
-    if (template := pod_template(obj)) is None:
-        return 0.0
-    spec = template.spec
-    containers = (*spec.init_containers, *(spec.containers if isinstance(obj, BATCH) else ()))
-    results = filter(None, (command_result(c) or script_result(c, 0.0) for c in containers))
-    return sum(result.seconds for result in results if result.seconds <= DAY)
-
-
-def _upper_bound(span: Span | None) -> float:
-    """Return a duration, or the upper bound of a range."""
-    return span.high if isinstance(span, Range) else span or 0.0
 
 
 # ---- target selection
@@ -443,34 +401,6 @@ def _parse_action(text: str) -> dict[str, Any]:
         pass  # reported below
     want = 'an action followed by its keys, e.g. "undo, at: 60"'
     raise BadInput([Problem("--do", f"got {show(text)}, want {want}")])
-
-
-def new_images(
-    target: Any, texts: Sequence[str], problems: list[Problem], *, must_change: bool = True
-) -> dict[str, str]:
-    """Map container names to images, given strings such as ``web=app:2`` or ``app:2``."""
-    pod = target.spec if isinstance(target, Pod) else template_of(target).spec
-    errors = []
-    containers = {c.name: c for c in (*pod.init_containers, *pod.containers)}
-    out: dict[str, str] = {}
-    for text in texts:
-        name, sign, image = text.rpartition("=")
-        if image.split() != [image] or (sign and not name):
-            errors.append(f"got {show(text)}, want [NAME=]IMAGE")
-        elif not sign and len(pod.containers) > 1:
-            names = ", ".join(c.name for c in pod.containers)
-            errors.append(f"the pod has several containers ({names}); use NAME={image}")
-        elif sign and name not in containers:
-            hint = f"{nearest(name, containers)}; available containers: {', '.join(containers)}"
-            errors.append(f'unable to find container named "{name}" in {name_of(target)}{hint}')
-        elif (name := name or pod.containers[0].name) in out:
-            errors.append(f"container {name} is specified twice")
-        elif must_change and containers[name].image == image:
-            errors.append(f"container {name} already uses the image {image}")
-        else:
-            out[name] = image
-    problems += (Problem("--set-image", text) for text in errors)
-    return out
 
 
 # ---- pod behavior

@@ -6,18 +6,48 @@ from collections import defaultdict, deque
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
-from kcm_lite.api._codec.yaml import Document, read_path
+from kcm_lite.api.codec.yaml import Document, read_path
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
-from kcm_lite.sim._loader import examples
-from kcm_lite.sim._loader.assumednodes import with_assumed_nodes
-from kcm_lite.sim._loader.defaultload import assumed_load
-from kcm_lite.sim._loader.failon import selected_checks
-from kcm_lite.sim._loader.rendered import default_tool
-from kcm_lite.sim._loader.snapshot import broken_pods, failing_jobs, nodes_of_pods
-from kcm_lite.sim._loader.unsettled import unsettled_objects
-from kcm_lite.sim._loader.upgrade import (
+from kcm_lite.sim.actions.helm import (
+    RELEASE_NAME,
+    annotations_of,
+    is_hook,
+    previous_manifest,
+)
+from kcm_lite.sim.actions.release import last_applied
+from kcm_lite.sim.input.check import BadInput, Problem, show
+from kcm_lite.sim.manifests import examples
+from kcm_lite.sim.manifests.acceptances import DEFAULT_FILE, read_acceptances
+from kcm_lite.sim.manifests.deleted import without_deleted
+from kcm_lite.sim.manifests.exported import adapted
+from kcm_lite.sim.manifests.files import read_files, skip_notes, without_test_hooks
+from kcm_lite.sim.manifests.kinds import custom_kinds
+from kcm_lite.sim.manifests.reading import Key, Loaded, key_of, read_documents
+from kcm_lite.sim.nodes.machines import node_name
+from kcm_lite.sim.nodes.shape import NodeShape
+from kcm_lite.sim.scenario.parse import (
+    Scenario,
+    expected_too_late,
+    is_scenario,
+    parse_scenario,
+)
+from kcm_lite.sim.scenario.settings import release_arguments
+from kcm_lite.sim.snapshots.pods import broken_pods, failing_jobs, nodes_of_pods
+from kcm_lite.whatif.failon import selected_checks
+from kcm_lite.whatif.inputs.assumednodes import with_assumed_nodes
+from kcm_lite.whatif.inputs.defaultload import assumed_load
+from kcm_lite.whatif.inputs.questions import (
+    NO_WHAT_IF,
+    ONE_OFF_PODS_SUCCEED,
+    WhatIf,
+    apply_what_if,
+    validate_what_if,
+)
+from kcm_lite.whatif.inputs.rendered import default_tool
+from kcm_lite.whatif.inputs.unsettled import unsettled_objects
+from kcm_lite.whatif.inputs.upgrade import (
     duplicate_warnings,
     is_rendered_hook,
     read_upgrade,
@@ -26,36 +56,6 @@ from kcm_lite.sim._loader.upgrade import (
     tool_warnings,
     valid_only,
     with_helm,
-)
-from kcm_lite.sim._loader.whatif import (
-    NO_WHAT_IF,
-    ONE_OFF_PODS_SUCCEED,
-    WhatIf,
-    apply_what_if,
-    validate_what_if,
-)
-from kcm_lite.sim._manifests.acceptances import DEFAULT_FILE, read_acceptances
-from kcm_lite.sim._manifests.deleted import without_deleted
-from kcm_lite.sim._manifests.exported import adapted
-from kcm_lite.sim._manifests.files import read_files, skip_notes, without_test_hooks
-from kcm_lite.sim._manifests.kinds import custom_kinds
-from kcm_lite.sim._manifests.reading import Key, Loaded, key_of, read_documents
-from kcm_lite.sim.input.check import BadInput, Problem, show
-from kcm_lite.sim.nodes.machines import node_name
-from kcm_lite.sim.nodes.shape import NodeShape
-from kcm_lite.sim.scenario._actions.helm import (
-    RELEASE_NAME,
-    annotations_of,
-    is_hook,
-    previous_manifest,
-)
-from kcm_lite.sim.scenario._actions.release import last_applied
-from kcm_lite.sim.scenario._setup.arguments import release_arguments
-from kcm_lite.sim.scenario.parse import (
-    Scenario,
-    expected_too_late,
-    is_scenario,
-    parse_scenario,
 )
 
 FIRST_INSTALL = (

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from kcm_lite.api._codec.yaml import Document
+from kcm_lite.api.codec.yaml import Document
 
 _SOURCE = re.compile(r"^# Source: (?:[^/\n]+/(?:charts/[^/\n]+/)*)?(templates|crds)/", re.MULTILINE)
 

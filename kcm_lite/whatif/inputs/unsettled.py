@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from kcm_lite.api._codec.yaml import Document
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.batch import Job, is_job_finished
+from kcm_lite.api.codec.yaml import Document
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, controller_of
-from kcm_lite.sim._manifests.exported import Unsettled, deployment_of
-from kcm_lite.sim._manifests.reading import Key, Loaded, key_of
-from kcm_lite.sim.report._common.status import REPLICATED
+from kcm_lite.sim.manifests.exported import Unsettled, deployment_of
+from kcm_lite.sim.manifests.reading import Key, Loaded, key_of
+from kcm_lite.sim.report.status import REPLICATED
 from kcm_lite.sim.report.verdicts import verdict_of
 
 _WORKLOADS = {(kind.API_VERSION, kind.KIND) for kind in (*REPLICATED, Job)}

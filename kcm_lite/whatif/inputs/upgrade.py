@@ -6,16 +6,34 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from kcm_lite.api._codec.redaction import valueless_keys
-from kcm_lite.api._codec.yaml import Document
-from kcm_lite.api._kinds.catalog import BUILT_IN
-from kcm_lite.api._objects.paths import value_at
+from kcm_lite.api.codec.redaction import valueless_keys
+from kcm_lite.api.codec.yaml import Document
+from kcm_lite.api.kinds.catalog import BUILT_IN
 from kcm_lite.api.meta import Object
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.validation.content import is_dns1123_label
-from kcm_lite.sim._loader.helmchecks import already_unnamed, unknown_kinds, unowned_namespaces
-from kcm_lite.sim._manifests.exported import owners_of
-from kcm_lite.sim._manifests.files import HELM_HOOK
-from kcm_lite.sim._manifests.reading import (
+from kcm_lite.sim.actions.helm import (
+    annotations_of,
+    install_rank,
+    is_hook,
+    release_of,
+    runs_at,
+)
+from kcm_lite.sim.actions.newpods import pod_template
+from kcm_lite.sim.actions.release import (
+    Files,
+    HelmPlan,
+    Item,
+    Release,
+    is_export,
+    read_release,
+)
+from kcm_lite.sim.actions.running import ABSENT
+from kcm_lite.sim.actions.serverside import why_not_on_server
+from kcm_lite.sim.input.check import BadInput
+from kcm_lite.sim.manifests.exported import owners_of
+from kcm_lite.sim.manifests.files import HELM_HOOK
+from kcm_lite.sim.manifests.reading import (
     Inert,
     Key,
     Loaded,
@@ -24,27 +42,9 @@ from kcm_lite.sim._manifests.reading import (
     key_of,
     read_documents,
 )
-from kcm_lite.sim._manifests.rejections import QUOTE
-from kcm_lite.sim.input.check import BadInput
-from kcm_lite.sim.scenario._actions.helm import (
-    annotations_of,
-    install_rank,
-    is_hook,
-    release_of,
-    runs_at,
-)
-from kcm_lite.sim.scenario._actions.newpods import pod_template
-from kcm_lite.sim.scenario._actions.release import (
-    Files,
-    HelmPlan,
-    Item,
-    Release,
-    is_export,
-    read_release,
-)
-from kcm_lite.sim.scenario._actions.running import ABSENT
-from kcm_lite.sim.scenario._actions.serverside import why_not_on_server
+from kcm_lite.sim.manifests.rejections import QUOTE
 from kcm_lite.sim.scenario.parse import Scenario
+from kcm_lite.whatif.inputs.helmchecks import already_unnamed, unknown_kinds, unowned_namespaces
 
 NOT_RELEASED = {"Node", "Event"}
 """Kinds that describe the cluster, so nobody expects them in the new manifests."""

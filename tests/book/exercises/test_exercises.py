@@ -11,8 +11,8 @@ import re
 import pytest
 
 from kcm_lite.notebook import check
-from kcm_lite.notebook._exercises import evaluate
-from kcm_lite.notebook._live import SESSION
+from kcm_lite.notebook.answers import evaluate
+from kcm_lite.notebook.live import SESSION
 from tests.book.exercises.solutions import SOLUTIONS
 from tests.book.support import MAIN_CHAPTERS, read, tagged
 
@@ -60,7 +60,7 @@ def test_every_checker_has_a_stored_solution():
     assert set(SOLUTIONS) == {
         f"{subject}.{name}"
         for subject in ("deployment", "expectations", "job", "options", "replicaset", "startup")
-        for name in importlib.import_module(f"kcm_lite.notebook._exercises.{subject}").EXERCISES
+        for name in importlib.import_module(f"kcm_lite.notebook.answers.{subject}").EXERCISES
     }
 
 
@@ -93,7 +93,7 @@ def test_a_constant_answer_fails(name, value):
 def test_an_exception_is_reported_with_the_readers_line(name):
     feedback = evaluate(name, answer_like(name, lambda: int("many")))
     assert (feedback.passed, feedback.message) == (False, "your function raised ValueError.")
-    assert 'int("many")' in feedback.traceback and "_exercises/" not in feedback.traceback
+    assert 'int("many")' in feedback.traceback and "exercises/full/" not in feedback.traceback
 
 
 def test_an_edit_to_an_exported_cell_does_not_fail_a_correct_answer():

@@ -3,7 +3,7 @@
 import pytest
 
 from kcm_lite.controllers.deployment import limits, rolling, templates
-from kcm_lite.notebook._exercises import evaluate
+from kcm_lite.notebook.answers import evaluate
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from kcm_lite.api.errors import Forbidden
-from kcm_lite.notebook._exercises import evaluate
+from kcm_lite.notebook.answers import evaluate
 
 
 def terminating(pod):

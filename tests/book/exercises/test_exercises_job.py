@@ -4,7 +4,7 @@ import math
 
 import pytest
 
-from kcm_lite.notebook._exercises import evaluate
+from kcm_lite.notebook.answers import evaluate
 
 
 def test_backoff_accepts_a_lookup_table():

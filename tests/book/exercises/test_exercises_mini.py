@@ -8,16 +8,17 @@ from contextlib import closing
 
 import pytest
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.modules import assemble
 from kcm_lite.mini.client import RateLimitedClient
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import workload
-from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._exercises import evaluate
-from kcm_lite.notebook._exercises.mini import values
-from kcm_lite.sim import Sandbox, _sandbox
+from kcm_lite.notebook.answers import evaluate
+from kcm_lite.notebook.exercises.mini import values
+from kcm_lite.notebook.package import loading
+from kcm_lite.sim import Sandbox
+from kcm_lite.sim import sandbox as sandboxes
+from kcm_lite.workbook.cells import read_cells
+from kcm_lite.workbook.modules import assemble
 from tests.book.running_cells.support import edition
 from tests.support.trials import evenly_spaced
 
@@ -511,11 +512,11 @@ def copied_package(tmp_path_factory):
 def grade(copied_package, monkeypatch):
     def grade(name, source):
         names = names_in(copied_package, "desired", "website")
-        monkeypatch.setattr(package, "current", names)
-        namespace, before = dict(names), set(_sandbox._open)
+        monkeypatch.setattr(loading, "current", names)
+        namespace, before = dict(names), set(sandboxes._open)
         exec(source, namespace)
         feedback = evaluate(f"mini.{name}", namespace["answer"])
-        assert set(_sandbox._open) == before
+        assert set(sandboxes._open) == before
         return feedback
 
     return grade
@@ -583,15 +584,15 @@ def test_a_wrong_use_of_async_is_diagnosed(grade):
 def test_the_shipped_package_is_used_only_if_the_reader_has_none(name, monkeypatch):
     namespace = names_in("kcm_lite.mini")
     exec(SOLUTIONS[name], namespace)
-    monkeypatch.setattr(package, "current", {})
+    monkeypatch.setattr(loading, "current", {})
     assert evaluate(f"mini.{name}", namespace["answer"]).passed
-    monkeypatch.setattr(package, "current", {"log": None})
+    monkeypatch.setattr(loading, "current", {"log": None})
     assert "does not define" in evaluate(f"mini.{name}", namespace["answer"]).message
 
 
 def test_the_checkers_need_no_library_that_a_browser_lacks():
     code = (
-        "import sys, kcm_lite.notebook._exercises.mini\n"
+        "import sys, kcm_lite.notebook.exercises.mini\n"
         "assert not {'plotly', 'pandas', 'aiohttp'} & set(sys.modules)"
     )
     subprocess.run([sys.executable, "-c", code], check=True)

@@ -7,7 +7,7 @@ from kcm_lite.manager.groups import KubeControllerManagerConfiguration as Compon
 from kcm_lite.manager.options import new_options
 from kcm_lite.manager.settings import set_defaults, to_internal, to_versioned
 from kcm_lite.manager.validation import Problem, positive
-from kcm_lite.notebook._exercises import evaluate
+from kcm_lite.notebook.answers import evaluate
 from tests.book.exercises.solutions import load_options, reject_unknown
 
 

@@ -6,7 +6,7 @@ from contextlib import suppress
 import pytest
 
 from kcm_lite.api.errors import StatusError
-from kcm_lite.notebook._exercises import evaluate
+from kcm_lite.notebook.answers import evaluate
 
 
 def counting(*phases, terminating=False):

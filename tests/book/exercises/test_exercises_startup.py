@@ -3,7 +3,7 @@
 import pytest
 
 from kcm_lite.api.core import Pod
-from kcm_lite.notebook._exercises import evaluate
+from kcm_lite.notebook.answers import evaluate
 
 
 def counter(ready=lambda informer: informer.has_synced, count=len, period=0.05):

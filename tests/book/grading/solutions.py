@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from kcm_lite.notebook._grading.catalog import FEATURE_CELLS as FEATURES
+from kcm_lite.notebook.grading.catalog import FEATURE_CELLS as FEATURES
 from tests.book.grading.support import CELLS
 from tests.book.support import read, solve_exercises
 

@@ -3,9 +3,9 @@
 from contextlib import contextmanager
 from dataclasses import replace
 
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, read_cells
 from kcm_lite.notebook import check_manager
-from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook.package import loading
+from kcm_lite.workbook.cells import SHIPPED_CHAPTERS, read_cells
 
 CELLS = [cell for cell in read_cells() if cell.module and cell.chapter <= SHIPPED_CHAPTERS]
 
@@ -18,8 +18,8 @@ def edited(old, new, cells=CELLS):
 
 @contextmanager
 def manager_of(cells):
-    with package.loaded(cells):
-        yield package.current["run"], package.current["new_config"]
+    with loading.loaded(cells):
+        yield loading.current["run"], loading.current["new_config"]
 
 
 def check(cells, **selection):

@@ -10,10 +10,11 @@ from kcm_lite import plot
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import check_manager
-from kcm_lite.notebook._chapters import blanks, package
-from kcm_lite.notebook._guard import watchdog
-from kcm_lite.notebook._rules import __main__ as command
-from kcm_lite.notebook._rules import catalog, story, traffic
+from kcm_lite.notebook.chapter import blanks
+from kcm_lite.notebook.guard import watchdog
+from kcm_lite.notebook.package import loading
+from kcm_lite.notebook.rules import __main__ as command
+from kcm_lite.notebook.rules import catalog, story, traffic
 from tests.book.grading.support import check, edited, in_one_line
 from tests.book.support import read
 
@@ -153,7 +154,7 @@ def test_the_command_checks_saved_notebooks(tmp_path, monkeypatch, capsys, body,
     (blank,) = (cell for cell in notebook.cells if cell.id == "your-slow-start")
     blank.source = blank.source.replace("raise NotImplementedError", body)
     nbformat.write(notebook, tmp_path / "3_replicaset.ipynb")
-    with package.loaded([]):
+    with loading.loaded([]):
         assert command.main([str(tmp_path)]) == status
     output = "".join(capsys.readouterr())
     assert message in output

@@ -5,12 +5,12 @@ from itertools import combinations
 
 import pytest
 
-from kcm_lite._workbook.cells import CellError
-from kcm_lite._workbook.edits import unused_definitions
-from kcm_lite._workbook.modules import names_in
-from kcm_lite.notebook._rules.chapters.job import INDEX
-from kcm_lite.notebook._rules.features.indexed import indexed
+from kcm_lite.notebook.rules.chapters.job import INDEX
+from kcm_lite.notebook.rules.features.indexed import indexed
 from kcm_lite.sim import Sandbox
+from kcm_lite.workbook.cells import CellError
+from kcm_lite.workbook.edits import unused_definitions
+from kcm_lite.workbook.modules import names_in
 from tests.book.grading.solutions import FEATURES, solved
 from tests.book.grading.support import CELLS, check, edited, in_one_line, manager_of
 from tests.support.trials import trials

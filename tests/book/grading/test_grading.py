@@ -9,19 +9,20 @@ from pathlib import Path
 import nbformat
 import pytest
 
-from kcm_lite._workbook import pythons
-from kcm_lite._workbook.cells import FOLDER, NOTEBOOKS, read_cells
-from kcm_lite._workbook.edits import header
 from kcm_lite.cli import main
-from kcm_lite.cli._checknotebooks import as_csv
-from kcm_lite.notebook._chapters import blanks, package
-from kcm_lite.notebook._grading import submissions
-from kcm_lite.notebook._grading.catalog import EXERCISES
-from kcm_lite.notebook._grading.grade import Grade, count
-from kcm_lite.notebook._grading.grader import Grader
-from kcm_lite.notebook._grading.process import grade_in_process
-from kcm_lite.notebook._guard import watchdog
-from kcm_lite.notebook._rules import catalog
+from kcm_lite.cli.checknotebooks import as_csv
+from kcm_lite.notebook.chapter import blanks
+from kcm_lite.notebook.grading import submissions
+from kcm_lite.notebook.grading.catalog import EXERCISES
+from kcm_lite.notebook.grading.grade import Grade, count
+from kcm_lite.notebook.grading.grader import Grader
+from kcm_lite.notebook.grading.process import grade_in_process
+from kcm_lite.notebook.guard import watchdog
+from kcm_lite.notebook.package import loading
+from kcm_lite.notebook.rules import catalog
+from kcm_lite.workbook import pythons
+from kcm_lite.workbook.cells import FOLDER, NOTEBOOKS, read_cells
+from kcm_lite.workbook.edits import header
 from tests.book.running_cells.answers import BLANKS, book_answer
 from tests.book.support import read, solve_exercises
 
@@ -126,7 +127,7 @@ def test_an_older_python_is_named_once_if_something_fails(
 ):
     monkeypatch.setattr(pythons, "SITE_PYTHON", site)
     grade = Grade(blanks={"count_pods": status})
-    monkeypatch.setattr("kcm_lite.cli._checknotebooks.grade_in_process", lambda *_: grade)
+    monkeypatch.setattr("kcm_lite.cli.checknotebooks.grade_in_process", lambda *_: grade)
     for name in "ada", "bo":
         (tmp_path / name).mkdir()
         shutil.copy(FOLDER / "4_job.ipynb", tmp_path / name)
@@ -190,7 +191,7 @@ def test_a_broken_answer_fails_alone(tmp_path, monkeypatch):
         ("manage-replicas", "len(pods)", "length(pods)"),
     ]
     grade = Grade()
-    with package.loaded([]):
+    with loading.loaded([]):
         Grader(student(tmp_path, edits, is_solved=True), grade, print).check_all()
     statuses = grade.blanks | grade.exercises | grade.features | grade.edits
     wrong = ["WorkQueue.add", "create_pods", "time_to_fail", "events", "suspend", "manage-replicas"]

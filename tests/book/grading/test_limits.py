@@ -12,13 +12,14 @@ import pytest
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import check_manager
-from kcm_lite.notebook._rules import story
+from kcm_lite.notebook.rules import story
 from tests.support.tools import ROOT
 
 FIRST = "startup.syncs_existing_objects"
 RUNAWAY = """
 import resource
-from kcm_lite.notebook._chapters import blanks, package
+from kcm_lite.notebook.chapter import blanks
+from kcm_lite.notebook.package import loading
 from tests.book.grading.support import check, edited
 
 resource.setrlimit(resource.RLIMIT_DATA, (10**9, 10**9))
@@ -27,7 +28,7 @@ for body in "batch.append(create_pod(controller, pod))", "batch += batch":
     loop = f"batch = [1]\\n    while True: {body}"
     cells = edited('escape.\\n    \"""\\n    raise NotImplementedError', f'\"""\\n    {loop}')
     results.append(check(cells))
-    with package.loaded(cells):
+    with loading.loaded(cells):
         blanks.report(next(cell for cell in cells if cell.target == "create_pods"))
 """
 

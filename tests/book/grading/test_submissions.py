@@ -6,9 +6,9 @@ import zipfile
 
 import pytest
 
-from kcm_lite._workbook import transfer
 from kcm_lite.cli import main
-from kcm_lite.notebook._grading import archives, submissions
+from kcm_lite.notebook.grading import archives, submissions
+from kcm_lite.workbook import transfer
 from tests.book.saved_work.support import encoded, written, zipped
 from tests.support.memory import peak_bytes
 

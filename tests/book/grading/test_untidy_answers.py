@@ -4,11 +4,11 @@ import re
 
 import pytest
 
-from kcm_lite._workbook.cells import Cell, read_cells
-from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._exercises import UNANSWERED
-from kcm_lite.notebook._grading import exercises, magics, statements
-from kcm_lite.notebook._grading.catalog import EXERCISES
+from kcm_lite.notebook.answers import UNANSWERED
+from kcm_lite.notebook.grading import exercises, magics, statements
+from kcm_lite.notebook.grading.catalog import EXERCISES
+from kcm_lite.notebook.package import loading
+from kcm_lite.workbook.cells import Cell, read_cells
 from tests.book.running_cells.front_end import Editor, started_kernel
 
 (EXERCISE,) = (each for each in EXERCISES if each.name == "time_to_fail")
@@ -81,7 +81,7 @@ def notebook(sources, cap=600):
 
 
 def feedback(cells):
-    with package.loaded(cells), magics.with_builtins():
+    with loading.loaded(cells), magics.with_builtins():
         return exercises.check(EXERCISE, cells)
 
 

@@ -5,10 +5,10 @@ from contextlib import closing
 
 import pytest
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook.package import loading
 from kcm_lite.sim import Sandbox
 from kcm_lite.testing.served import served
+from kcm_lite.workbook.cells import read_cells
 from tests.book.operator_project.rig import loaded_names
 from tests.support.controlplane import ABSENT_COMPONENTS
 from tests.support.loops import run_and_disconnect
@@ -19,8 +19,8 @@ NUMBERS = itertools.count()
 @pytest.fixture(scope="module")
 def reader():
     """The names in the reader's package."""
-    with package.loaded(read_cells()):
-        package.current["API_VERSIONS"].update(
+    with loading.loaded(read_cells()):
+        loading.current["API_VERSIONS"].update(
             Tenancy="example.com/v1",
             NetworkPolicy="networking.k8s.io/v1",
             RoleBinding="rbac.authorization.k8s.io/v1",

@@ -6,15 +6,15 @@ import inspect
 from collections import defaultdict
 from types import SimpleNamespace
 
-from kcm_lite.notebook._chapters import package, toolkit
+from kcm_lite.notebook.package import loading, toolkit
 
 
 def loaded_names():
     """Return the names in the package that is loaded, and in its toolkit."""
     names = {}
     for module in toolkit.sources().keys() - {"monitoring"}:  # its metrics can be defined only once
-        names |= vars(importlib.import_module(f"{package.NAME}.{module}"))
-    return SimpleNamespace(**names | package.current)
+        names |= vars(importlib.import_module(f"{loading.NAME}.{module}"))
+    return SimpleNamespace(**names | loading.current)
 
 
 class Rig:

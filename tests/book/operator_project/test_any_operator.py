@@ -12,8 +12,8 @@ from unittest.mock import patch
 import pytest
 import yaml
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import library, project
+from kcm_lite.notebook.downloads import library, project
+from kcm_lite.workbook.cells import read_cells
 from tests.book import guides
 from tests.package.mini.workloads import crd
 from tests.support.project import unpack

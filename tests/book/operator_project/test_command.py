@@ -10,8 +10,8 @@ import pytest
 import yaml
 from prometheus_client.parser import text_string_to_metric_families
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import library, project
+from kcm_lite.notebook.downloads import library, project
+from kcm_lite.workbook.cells import read_cells
 from tests.support.controlplane import control_plane
 from tests.support.operator import eventually, install, running
 from tests.support.project import unpack

@@ -9,9 +9,9 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import library, project
+from kcm_lite.notebook.downloads import library, project
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import read_cells
 from tests.book.running_cells.support import edition
 from tests.support.programs import require
 from tests.support.project import sh_blocks, unpack

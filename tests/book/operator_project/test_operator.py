@@ -9,8 +9,8 @@ from functools import partial
 import pytest
 import yaml
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import project
+from kcm_lite.notebook.downloads import project
+from kcm_lite.workbook.cells import read_cells
 from tests.book.running_cells.support import edition
 from tests.support import operator
 from tests.support.node import python_volumes, real_node

@@ -17,9 +17,10 @@ from itertools import groupby
 
 import pytest
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import library, package, project, saving
-from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.downloads import library, project, saving
+from kcm_lite.notebook.package import loading
+from kcm_lite.workbook.cells import read_cells
 from tests.book import guides
 from tests.book.support import read, solve_exercises
 from tests.support.programs import require
@@ -40,7 +41,7 @@ def archive(tmp_path_factory):
     sources = {cell.id: cell.source for cell in solved.cells}
     cells = [replace(cell, source=sources.get(cell.id, cell.source)) for cell in read_cells()]
     yield project.build(cells, tmp_path_factory.mktemp("download"))
-    package.current.clear()
+    loading.current.clear()
 
 
 @pytest.fixture(scope="module")
@@ -208,7 +209,7 @@ def test_the_wheel_of_kcm_lite_is_complete(folder):
     files = (p for p in (ROOT / "kcm_lite").rglob("*.*") if "__pycache__" not in p.parts)
     missing = {path.relative_to(ROOT).as_posix() for path in files} - set(names)
     # These are only for someone who browses the repository.
-    assert missing == {"kcm_lite/README.md", "kcm_lite/_editions/README.md"}
+    assert missing == {"kcm_lite/README.md", "kcm_lite/workbook/data/README.md"}
     info = PathDistribution(zipfile.Path(wheel, names[-1].removesuffix("RECORD")))
     assert info.requires == distribution("kcm-lite").requires
     assert "is complete" in shell(".venv/bin/kcm-lite simulate example:web", folder)

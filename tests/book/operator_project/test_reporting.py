@@ -7,9 +7,9 @@ from contextlib import closing
 import pytest
 
 from kcm_lite import workload
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import package
+from kcm_lite.notebook.package import loading
 from kcm_lite.sim import Sandbox
+from kcm_lite.workbook.cells import read_cells
 from tests.book.operator_project.rig import loaded_names
 
 START = "2026-01-01T00:00:00Z"
@@ -181,7 +181,7 @@ def test_the_writes_of_a_sync_are_logged_but_not_those_of_the_lease():
     def build(client, informers):
         return reader.Controller(client, informers, "Deployment", sync)
 
-    with package.loaded(read_cells()), Sandbox() as sandbox:
+    with loading.loaded(read_cells()), Sandbox() as sandbox:
         reader = loaded_names()
         sandbox.apply(workload("Deployment", "web", replicas=2))
         sandbox.start(reader.run, reader.new_config(known={"own": reader.supervised(build)}))

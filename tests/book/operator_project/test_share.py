@@ -4,7 +4,7 @@ from contextlib import closing
 
 import pytest
 
-from kcm_lite.notebook._chapters import project
+from kcm_lite.notebook.downloads import project
 from kcm_lite.sim import Sandbox
 from kcm_lite.testing import assert_fault_tolerant
 from tests.book import guides

@@ -12,9 +12,10 @@ from contextlib import closing, contextmanager
 import pytest
 import yaml
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import library, names, package, project
+from kcm_lite.notebook.downloads import library, names, project
+from kcm_lite.notebook.package import loading
 from kcm_lite.sim import Sandbox
+from kcm_lite.workbook.cells import read_cells
 from tests.book.operator_project.rig import loaded_names
 from tests.support.controlplane import control_plane
 from tests.support.operator import install, running
@@ -126,7 +127,7 @@ def cluster(request):
         yield Cluster(send, lambda: time.sleep(0.1), lambda: running(folder, kubeconfig, *command))
         assert "Traceback" not in (folder / "operator.log").read_text()
         return
-    with package.loaded(names.renamed(read_cells(), NAMES)):
+    with loading.loaded(names.renamed(read_cells(), NAMES)):
         reader = loaded_names()
 
     @contextmanager

@@ -3,8 +3,9 @@
 import pytest
 import yaml
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import library, project, toolkit, wheel
+from kcm_lite.notebook.downloads import library, project, wheel
+from kcm_lite.notebook.package import toolkit
+from kcm_lite.workbook.cells import read_cells
 from tests.book import guides
 from tests.book.running_cells.support import edition, tried_operators
 from tests.support.controlplane import control_plane

@@ -12,9 +12,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite.notebook._chapters import package, project
+from kcm_lite.notebook.downloads import project
+from kcm_lite.notebook.package import loading
 from kcm_lite.sim import Sandbox
+from kcm_lite.workbook.cells import read_cells
 from tests.book import guides
 from tests.book.operator_project.rig import loaded_names
 from tests.book.running_cells.support import edition, tried_operators
@@ -496,7 +497,7 @@ def test_a_selector_is_not_added_to_an_informer_that_is_in_use(reader):
 
 def test_the_lease_and_the_records_follow_the_pods_namespace(sandbox, monkeypatch):
     monkeypatch.setenv("OPERATOR_NAMESPACE", "moved")
-    with package.loaded(read_cells()):
+    with loading.loaded(read_cells()):
         start_blog(loaded_names(), sandbox)
     assert sandbox.read("lease/my-operator", namespace="moved")
     assert sandbox.read("configmap/default.blog", namespace="moved")
@@ -507,7 +508,7 @@ def test_a_released_controller_works_on_the_toolkit(sandbox, release):
     """The upgrade guide tells readers to copy theirs. The first one calls `is_up_to_date`."""
     cells = [cell for cell in read_cells() if cell.module != "website"]
     cells += [cell for cell in edition(release).cells if cell.module == "website"]
-    with package.loaded(cells):
+    with loading.loaded(cells):
         reader = loaded_names()
 
         def build(client, informers):

@@ -3,7 +3,7 @@
 import ast
 import textwrap
 
-from kcm_lite._workbook.cells import read_cells
+from kcm_lite.workbook.cells import read_cells
 
 BOOK = read_cells()
 BLANKS = {cell.chapter if cell.chapter <= 6 else cell.target: cell for cell in BOOK if cell.target}

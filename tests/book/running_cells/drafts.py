@@ -1,6 +1,6 @@
 """Edits to the book's cells, as the texts of the site's editors."""
 
-from kcm_lite._workbook.edits import header
+from kcm_lite.workbook.edits import header
 from tests.book.running_cells.answers import BOOK
 
 TEXTS = {cell.id: cell.source[len(header(cell)) :] for cell in BOOK}

@@ -13,15 +13,15 @@ from pathlib import Path
 
 from jupyter_client.manager import KernelManager
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import NOTEBOOKS, Cell
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import NOTEBOOKS, Cell
 
 KINDS = ("JupyterLab", "VS Code", "no IDs")
 # Reading the files of kcm-lite's own wheel takes most of a download's time, and no edit changes it.
 DOWNLOAD = """\
 from unittest.mock import patch as _patch
 from kcm_lite.notebook import download_manager
-with _patch("kcm_lite.notebook._chapters.library.build", bytes):
+with _patch("kcm_lite.notebook.downloads.library.build", bytes):
     _ = download_manager({folder!r})
 """
 _numbers = count()
@@ -115,7 +115,7 @@ class Editor:
         """Make a kernel look like one that the front end has just started in a folder."""
         code = f"%reset -f\nimport os\nos.chdir({str(cwd)!r})\n"
         code += "os.environ.pop('JPY_SESSION_NAME', None)\n"
-        code += "from kcm_lite.notebook._chapters import kernel\nkernel.opened = None\n"
+        code += "from kcm_lite.notebook.chapter import kernel\nkernel.opened = None\n"
         # %reset collects garbage, and would scan all imported modules again for every test.
         code += "import gc\ngc.freeze()\ndel gc\n"
         if self.kind == "JupyterLab":

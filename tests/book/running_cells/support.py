@@ -5,9 +5,9 @@ import re
 import zipfile
 
 from kcm_book.releases import archive
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import NOTEBOOKS, Cell, source_of
-from kcm_lite._workbook.edits import header
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import NOTEBOOKS, Cell, source_of
+from kcm_lite.workbook.edits import header
 from tests.support.tools import code, write_notebook
 from tests.support.trials import evenly_spaced
 

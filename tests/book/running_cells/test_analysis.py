@@ -7,9 +7,9 @@ import pytest
 
 from kcm_book.browser.analysis import questions
 from kcm_book.pages import folding, part_one, part_two
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.edits import header, with_drafts
-from kcm_lite._workbook.modules import assemble
+from kcm_lite.workbook.cells import read_cells
+from kcm_lite.workbook.edits import header, with_drafts
+from kcm_lite.workbook.modules import assemble
 from tests.book.support import NOTEBOOKS, shown_cells, site_request
 
 TEXTS = {cell.id: cell.source[len(header(cell)) :] for cell in read_cells()}

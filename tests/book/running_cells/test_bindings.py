@@ -4,9 +4,9 @@ import ast
 
 import pytest
 
-from kcm_lite.notebook._chapters import bindings
-from kcm_lite.notebook._chapters.notices import Notices
-from kcm_lite.notebook._chapters.workspace import Workspace
+from kcm_lite.notebook.chapter.notices import Notices
+from kcm_lite.notebook.chapter.workspace import Workspace
+from kcm_lite.notebook.package import bindings
 
 
 @pytest.fixture

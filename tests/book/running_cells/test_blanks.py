@@ -4,12 +4,14 @@ import gc
 
 import pytest
 
-from kcm_lite._workbook.cells import CellError
-from kcm_lite._workbook.edits import header, lost_edits, reverted_definitions, with_drafts
-from kcm_lite._workbook.modules import assemble, split_blank
-from kcm_lite._workbook.workbook import Workbook
 from kcm_lite.notebook import download_manager
-from kcm_lite.notebook._chapters import blanks, download, package
+from kcm_lite.notebook.chapter import blanks
+from kcm_lite.notebook.downloads import download
+from kcm_lite.notebook.package import loading
+from kcm_lite.workbook.cells import CellError
+from kcm_lite.workbook.edits import header, lost_edits, reverted_definitions, with_drafts
+from kcm_lite.workbook.modules import assemble, split_blank
+from kcm_lite.workbook.workbook import Workbook
 from tests.book.running_cells.answers import BLANKS, BOOK, book_answer
 
 
@@ -19,7 +21,7 @@ def answered(chapter, code):
 
 def feedback(chapter, code, whole_book=False):
     end = None if whole_book else BOOK.index(BLANKS[chapter]) + 2
-    with package.loaded(answered(chapter, code)[:end]):
+    with loading.loaded(answered(chapter, code)[:end]):
         return blanks.check_answer(BLANKS[chapter])
 
 
@@ -32,8 +34,8 @@ def test_the_books_version_passes_and_an_answer_reaches_the_finished_package(cha
     added = [line for line in mine if line not in book]
     assert added[:2] == ["import cmath", "MINE = cmath.pi"] and len(added) == 3
     assert added[2].removesuffix("  # mine") in book and lost_edits(BOOK, cells) == []
-    with package.loaded(cells):
-        assert eval(blank.target, dict(package.current)).__code__.co_filename == blank.filename
+    with loading.loaded(cells):
+        assert eval(blank.target, dict(loading.current)).__code__.co_filename == blank.filename
 
 
 RECORD = "job = await update_status(controller, job, uncountedTerminatedPods=uids)"
@@ -254,10 +256,10 @@ REPORT = "def report():\n    print(calls)"
 )
 def test_only_the_first_value_of_a_counter_joins_the_package(parts):
     code = "\n\n".join(parts)
-    with package.loaded(answered(3, code)):
-        assert package.current["calls"] == 0
+    with loading.loaded(answered(3, code)):
+        assert loading.current["calls"] == 0
         assert blanks.check_answer(BLANKS[3]).passed
-        assert package.namespace_of("pods")["calls"] > 0
+        assert loading.namespace_of("pods")["calls"] > 0
 
 
 @pytest.mark.parametrize("declaration", ["", "global SIZES\n    "], ids=["read", "global"])

@@ -5,10 +5,10 @@ import re
 
 import pytest
 
-from kcm_lite._workbook.cells import Cell, CellError, read_cells
-from kcm_lite._workbook.edits import edited_cells, lost_edits, with_drafts
-from kcm_lite._workbook.examples import prerequisites
-from kcm_lite._workbook.modules import assemble
+from kcm_lite.workbook.cells import Cell, CellError, read_cells
+from kcm_lite.workbook.edits import edited_cells, lost_edits, with_drafts
+from kcm_lite.workbook.examples import prerequisites
+from kcm_lite.workbook.modules import assemble
 from tests.book.running_cells.support import BOOK, exported, save
 
 

@@ -7,7 +7,7 @@ import nbformat
 import pytest
 from nbformat.v4 import new_code_cell
 
-from kcm_lite.notebook._live import SESSION
+from kcm_lite.notebook.live import SESSION
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite
 from tests.book.support import (
@@ -155,7 +155,7 @@ OTHER_EDITS = {
         ("controllers.nodelifecycle.health", "probe + grace\n", "probe + 2 * grace\n")
     ],
     "kubernetes/25_endpoints": [
-        ("controllers.endpointslice._slices", "if candidates and", "if False and")
+        ("controllers.endpointslice.slices", "if candidates and", "if False and")
     ],
 }
 

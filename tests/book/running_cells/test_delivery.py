@@ -6,10 +6,10 @@ from itertools import permutations
 
 import pytest
 
-from kcm_lite._workbook.cells import MANAGER_CHAPTERS, Cell, CellError
-from kcm_lite._workbook.edits import with_drafts
-from kcm_lite._workbook.modules import assemble
-from kcm_lite.notebook._chapters import delivery, wheel
+from kcm_lite.notebook.downloads import delivery, wheel
+from kcm_lite.workbook.cells import MANAGER_CHAPTERS, Cell, CellError
+from kcm_lite.workbook.edits import with_drafts
+from kcm_lite.workbook.modules import assemble
 from tests.book.running_cells.answers import BOOK, book_answer
 from tests.book.running_cells.drafts import extended
 from tests.book.running_cells.front_end import DOWNLOAD, Editor

@@ -13,15 +13,17 @@ import pytest
 
 from kcm_book.export import stamp
 from kcm_book.releases import archive
-from kcm_lite._workbook import editions, loading, transfer
-from kcm_lite._workbook.carry import Obstacle, carry, edits_in
-from kcm_lite._workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, Cell, CellError, read_cells
-from kcm_lite._workbook.editions import Edition
-from kcm_lite._workbook.merge import merge
-from kcm_lite._workbook.page import Page
 from kcm_lite.notebook import download_manager, download_project
-from kcm_lite.notebook._chapters import library, package, toolkit, wheel
-from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.downloads import library, wheel
+from kcm_lite.notebook.package import loading as package
+from kcm_lite.notebook.package import toolkit
+from kcm_lite.workbook import editions, loading, transfer
+from kcm_lite.workbook.carry import Obstacle, carry, edits_in
+from kcm_lite.workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, Cell, CellError, read_cells
+from kcm_lite.workbook.editions import Edition
+from kcm_lite.workbook.merge import merge
+from kcm_lite.workbook.page import Page
 from tests.book.running_cells.support import (
     edition,
     exported,
@@ -511,7 +513,7 @@ def test_a_wheel_that_falls_back_to_its_edition_cannot_take_the_clusters_lease(t
 def test_in_a_clone_an_unreadable_notebook_can_be_moved_away(tmp_path, monkeypatch, download):
     for name in NOTEBOOKS:
         shutil.copy(FOLDER / f"{name}.ipynb", tmp_path)
-    monkeypatch.setattr("kcm_lite._workbook.cells.FOLDER", tmp_path)
+    monkeypatch.setattr("kcm_lite.workbook.cells.FOLDER", tmp_path)
     (tmp_path / "3_replicaset.ipynb").write_text("{")
     with pytest.raises(CellError, match="move it to another folder"):
         opened(tmp_path, 4)

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite._workbook.cells import read_cells
+from kcm_lite.workbook.cells import read_cells
 from tests.book.running_cells.front_end import KINDS, Editor
 
 pytestmark = pytest.mark.slow

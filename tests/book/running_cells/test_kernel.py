@@ -7,10 +7,10 @@ from html import unescape
 import pytest
 
 from kcm_book.export import stamp
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.edits import replacements, with_drafts
-from kcm_lite.notebook._chapters import download
+from kcm_lite.notebook.downloads import download
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import read_cells
+from kcm_lite.workbook.edits import replacements, with_drafts
 from tests.book.running_cells.front_end import KINDS, Editor
 from tests.book.running_cells.support import BOOK, save
 

@@ -8,13 +8,16 @@ from dataclasses import replace
 
 import pytest
 
-from kcm_lite._workbook.cells import FOLDER, book_notebook, read_cells
-from kcm_lite._workbook.edits import header, lost_edits, replacements, with_drafts
-from kcm_lite._workbook.later_versions import repeat
-from kcm_lite._workbook.marks import replaced_text
-from kcm_lite._workbook.modules import assemble
-from kcm_lite.notebook._chapters import library, pasting, toolkit, trial
-from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.notebook.chapter import pasting
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.downloads import library
+from kcm_lite.notebook.package import toolkit
+from kcm_lite.notebook.updates import trial
+from kcm_lite.workbook.cells import FOLDER, book_notebook, read_cells
+from kcm_lite.workbook.edits import header, lost_edits, replacements, with_drafts
+from kcm_lite.workbook.later_versions import repeat
+from kcm_lite.workbook.marks import replaced_text
+from kcm_lite.workbook.modules import assemble
 from tests.book.running_cells.answers import book_answer
 from tests.book.running_cells.on_site import run
 from tests.book.running_cells.support import exported

@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import pytest
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import SHIPPED_CHAPTERS, Cell, read_cells
-from kcm_lite._workbook.editions import Edition
-from kcm_lite._workbook.modules import assemble
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import SHIPPED_CHAPTERS, Cell, read_cells
+from kcm_lite.workbook.editions import Edition
+from kcm_lite.workbook.modules import assemble
 
 MANAGER = assemble(cell for cell in read_cells() if cell.chapter <= SHIPPED_CHAPTERS)
 

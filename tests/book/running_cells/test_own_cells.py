@@ -8,7 +8,7 @@ import textwrap
 
 import pytest
 
-from kcm_lite._workbook.cells import read_cells
+from kcm_lite.workbook.cells import read_cells
 from tests.book.running_cells.front_end import KINDS, Editor, write
 
 pytestmark = pytest.mark.slow
@@ -96,9 +96,7 @@ from contextlib import nullcontext
 from unittest.mock import patch
 values = sys.modules["values"] = types.ModuleType("values")
 """
-FORGET = (
-    "from kcm_lite.notebook._chapters import kernel; kernel.opened.workspace.is_dynamic = False"
-)
+FORGET = "from kcm_lite.notebook.chapter import kernel; kernel.opened.workspace.is_dynamic = False"
 
 
 def test_any_way_to_bind_a_name_gives_the_results_of_patch(job):
@@ -404,7 +402,7 @@ def test_a_callback_waits_for_a_cell_unless_it_leaves_the_package_alone(job, ker
     kernel.send("comm_msg", click, subshell=subshell)
     output = kernel.output(cell)
     assert delays(output) == [20] and output.count("input waits until this cell ends") == 1
-    job.evaluate("from kcm_lite.notebook._chapters.callbacks import _can_use_package")
+    job.evaluate("from kcm_lite.notebook.chapter.callbacks import _can_use_package")
     assert "True" in job.evaluate("print(_can_use_package(Panel().rerun, globals()))")
     # A cell that does not use the package can wait for any of the reader's widgets.
     job.evaluate(f"slider = ipywidgets.widgets.widget._instances[{slider!r}]")
@@ -418,7 +416,7 @@ def test_a_callback_waits_for_a_cell_unless_it_leaves_the_package_alone(job, ker
 def test_a_cell_waits_for_a_callback_that_has_started(job, kernel):
     code = """
 import ipywidgets, time, unittest.mock
-from kcm_lite.notebook._chapters.hooks import Hooks
+from kcm_lite.notebook.chapter.hooks import Hooks
 @ipywidgets.interact(base=(1, 19))
 def show(base):
     with unittest.mock.patch("my_manager.job.BACKOFF_BASE", base):

@@ -11,24 +11,25 @@ from importlib.metadata import PathDistribution
 
 import pytest
 
-from kcm_lite._workbook.cells import CellError, read_cells, source_of
-from kcm_lite._workbook.edits import with_drafts
-from kcm_lite._workbook.modules import assemble, names_in, needed_at_load
 from kcm_lite.notebook import download_manager
-from kcm_lite.notebook._chapters import library, package, wheel
+from kcm_lite.notebook.downloads import library, wheel
+from kcm_lite.notebook.package import loading
+from kcm_lite.workbook.cells import CellError, read_cells, source_of
+from kcm_lite.workbook.edits import with_drafts
+from kcm_lite.workbook.modules import assemble, names_in, needed_at_load
 from tests.book.running_cells.support import BOOK, exported
 from tests.book.support import read
 from tests.support.tools import ROOT
 
 
 def load(*more, **drafts):
-    return package.load((*(cell for cell in with_drafts(BOOK, drafts) if cell.module), *more))
+    return loading.load((*(cell for cell in with_drafts(BOOK, drafts) if cell.module), *more))
 
 
 def test_an_edit_reaches_the_modules_that_import_it():
     assert load()["total"]() == 20
     assert load(better="def batch(): return 7")["total"]() == 70
-    assert "extra" not in package.current
+    assert "extra" not in loading.current
 
 
 @pytest.mark.parametrize(
@@ -43,7 +44,7 @@ def test_an_undefined_name_is_explained_and_the_last_package_stays(name, advice)
     working = load()
     with pytest.raises(CellError, match=f"<chapter 2, cell total>, line 3: '{name}' .*{advice}"):
         load(total=f"def total():\n    return {name}()")
-    assert package.current == working
+    assert loading.current == working
     assert sys.modules["my_manager.job"].total is working["total"]
 
 
@@ -125,14 +126,14 @@ def test_assigning_a_name_gives_the_modules_that_running_the_cells_again_would()
     assert assigned.isdisjoint({"Client", "new_job_controller"})
 
     def places(value):
-        modules = (each for name, each in sys.modules.items() if package.has_module(name))
+        modules = (each for name, each in sys.modules.items() if loading.has_module(name))
         return {(m.__name__, name) for m in modules for name, v in vars(m).items() if v is value}
 
-    with package.loaded(()):
+    with loading.loaded(()):
         for name in random.Random(0).sample(sorted(assigned), 40):
-            experiments = (package.Experiment(name, value := object(), 0, origins[name], cells[0]),)
-            (changed := package.Package(cells)).activate()
+            experiments = (loading.Experiment(name, value := object(), 0, origins[name], cells[0]),)
+            (changed := loading.Package(cells)).activate()
             changed.change(name, value, experiments)
             found = places(value)
-            package.Package(cells, experiments).activate()
+            loading.Package(cells, experiments).activate()
             assert found == places(value) != set()

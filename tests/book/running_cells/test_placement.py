@@ -14,11 +14,11 @@ from types import CodeType
 
 import pytest
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.edits import with_drafts
-from kcm_lite._workbook.later_versions import repeat
-from kcm_lite._workbook.merge import merge
-from kcm_lite._workbook.modules import assemble, parse
+from kcm_lite.workbook.cells import read_cells
+from kcm_lite.workbook.edits import with_drafts
+from kcm_lite.workbook.later_versions import repeat
+from kcm_lite.workbook.merge import merge
+from kcm_lite.workbook.modules import assemble, parse
 from tests.book.running_cells.support import exported
 from tests.support.trials import trials
 

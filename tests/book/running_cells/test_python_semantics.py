@@ -4,11 +4,11 @@ import logging
 
 import pytest
 
-from kcm_lite._workbook import pythons
-from kcm_lite._workbook.edits import log_notices, with_drafts
-from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._grading import work
+from kcm_lite.notebook.grading import work
+from kcm_lite.notebook.package import loading
+from kcm_lite.workbook import pythons
+from kcm_lite.workbook.edits import log_notices, with_drafts
+from kcm_lite.workbook.workbook import Workbook
 from tests.book.running_cells import support
 from tests.book.running_cells.answers import BOOK, book_answer
 from tests.book.running_cells.drafts import LOGGED, TEXTS, changed, extended
@@ -27,7 +27,7 @@ CLEAR_FIRST = f"mine.handlers.clear()\n{ADD_HANDLER}"
 
 
 def load_error(drafts):
-    with package.set_aside():
+    with loading.set_aside():
         return work.load_error(Workbook(with_drafts(BOOK, drafts), BOOK), 3)
 
 

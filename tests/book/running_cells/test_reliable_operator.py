@@ -7,8 +7,8 @@ import zipfile
 import pytest
 
 from kcm_book.releases import archive
-from kcm_lite._workbook.cells import NOTEBOOKS, code_of, read_cells
-from kcm_lite._workbook.examples import shared_names
+from kcm_lite.workbook.cells import NOTEBOOKS, code_of, read_cells
+from kcm_lite.workbook.examples import shared_names
 from tests.book.running_cells.on_site import run
 from tests.support.trials import chosen
 

@@ -6,7 +6,7 @@ from itertools import count
 
 import pytest
 
-from kcm_lite._workbook.cells import NOTEBOOKS, Cell
+from kcm_lite.workbook.cells import NOTEBOOKS, Cell
 from tests.book.running_cells.front_end import KINDS, Editor
 from tests.book.running_cells.support import exported, setup
 

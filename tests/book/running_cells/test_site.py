@@ -14,10 +14,10 @@ import pytest
 from kcm_book.browser import in_chapter
 from kcm_book.execution import inputs
 from kcm_book.pages import folding, part_one
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import NOTEBOOKS, Cell, read_cells
-from kcm_lite.notebook._chapters import library
-from kcm_lite.sim import _sandbox
+from kcm_lite.notebook.downloads import library
+from kcm_lite.sim import sandbox
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import NOTEBOOKS, Cell, read_cells
 from tests.book.running_cells.on_site import run
 from tests.book.running_cells.support import (
     BOOK,
@@ -39,7 +39,7 @@ WITHOUT = "This example runs without your experiment with"
 @pytest.mark.parametrize("name", chosen(NOTEBOOKS, usual=NOTEBOOKS[:8] + NOTEBOOKS[9:]))
 def test_every_cell_prints_what_it_prints_in_the_notebook(name):
     cells = {cell.id: cell for cell in read_cells() if part_one.is_runnable(cell)}
-    before = set(_sandbox._open)
+    before = set(sandbox._open)
     for saved in read(name).cells:
         if (cell := cells.get(saved.id)) is None or "skip-execution" in cell.tags:
             continue
@@ -61,7 +61,7 @@ def test_every_cell_prints_what_it_prints_in_the_notebook(name):
             continue
         assert output["text"] == expected, cell.filename
         assert ("controls" in output) == ("widget" in cell.tags or "explore(" in cell.source)
-    assert set(_sandbox._open) <= before  # a check closes the failed runs of the one before
+    assert set(sandbox._open) <= before  # a check closes the failed runs of the one before
 
 
 @pytest.fixture

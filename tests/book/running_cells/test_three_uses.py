@@ -9,11 +9,11 @@ from dataclasses import dataclass
 
 import pytest
 
-from kcm_lite._workbook import editions, pythons
-from kcm_lite._workbook.cells import NOTEBOOKS, Cell, book_notebook, source_of
-from kcm_lite._workbook.edits import with_drafts
-from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import delivery, download, library
+from kcm_lite.notebook.downloads import delivery, download, library
+from kcm_lite.workbook import editions, pythons
+from kcm_lite.workbook.cells import NOTEBOOKS, Cell, book_notebook, source_of
+from kcm_lite.workbook.edits import with_drafts
+from kcm_lite.workbook.workbook import Workbook
 from tests.book.running_cells.answers import BOOK, book_answer
 from tests.book.running_cells.drafts import LOGGED, changed, extended
 from tests.book.running_cells.front_end import write

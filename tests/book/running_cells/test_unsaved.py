@@ -11,11 +11,12 @@ import psutil
 import pytest
 
 from kcm_book.execution.as_reader import execute, printed
-from kcm_lite._workbook import transfer
-from kcm_lite._workbook.cells import CHAPTERS, read_cells
 from kcm_lite.notebook import download_project, download_work
-from kcm_lite.notebook._chapters import blanks, kernel, library
-from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.notebook.chapter import blanks, kernel
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.downloads import library
+from kcm_lite.workbook import transfer
+from kcm_lite.workbook.cells import CHAPTERS, read_cells
 from tests.book.running_cells.front_end import KINDS, Editor, started_kernel
 from tests.book.running_cells.support import BOOK
 

@@ -1,6 +1,6 @@
 import pytest
 
-from kcm_lite.notebook._chapters import kernel
+from kcm_lite.notebook.chapter import kernel
 from tests.book.saved_work.site import Site, started_site
 from tests.book.saved_work.support import chapter, written
 

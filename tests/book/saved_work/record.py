@@ -9,8 +9,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-from kcm_lite._workbook import transfer
 from kcm_lite.notebook import download_work, load_work
+from kcm_lite.workbook import transfer
 from tests.book.saved_work.released import IN_JUPYTER, ON_THE_SITE
 from tests.book.saved_work.site import started_site
 from tests.book.saved_work.support import CELLS, chapter, draft, written, zipped

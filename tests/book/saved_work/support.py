@@ -3,9 +3,9 @@
 import json
 import zipfile
 
-from kcm_lite._workbook import editions, images, transfer
-from kcm_lite._workbook.cells import CHAPTERS, FOLDER, book_notebook, read_cells, source_of
-from kcm_lite._workbook.edits import header
+from kcm_lite.workbook import editions, images, transfer
+from kcm_lite.workbook.cells import CHAPTERS, FOLDER, book_notebook, read_cells, source_of
+from kcm_lite.workbook.edits import header
 
 CELLS = {cell.id: cell for cell in read_cells()}
 MINE = "\nMINE = '<b>é 你</b>'"

@@ -6,10 +6,10 @@ import zipfile
 
 import pytest
 
-from kcm_lite._workbook import saves, transfer
-from kcm_lite._workbook.cells import CHAPTERS, CellError
 from kcm_lite.notebook import download_work, load_package, load_work
-from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.workbook import saves, transfer
+from kcm_lite.workbook.cells import CHAPTERS, CellError
 from tests.book.saved_work.support import MINE, chapter, encoded, text_of, written
 
 EDITED = encoded(chapter(4, "job-scratch"))

@@ -8,12 +8,13 @@ import pytest
 
 from kcm_book.execution import inputs
 from kcm_book.pages.images import with_embedded_images
-from kcm_lite._workbook import images, transfer
-from kcm_lite._workbook.cells import CHAPTERS, book_notebook
-from kcm_lite._workbook.recognition import read_notebook
 from kcm_lite.notebook import download_work, load_work
-from kcm_lite.notebook._chapters import kernel, library
-from kcm_lite.notebook._grading import submissions
+from kcm_lite.notebook.chapter import kernel
+from kcm_lite.notebook.downloads import library
+from kcm_lite.notebook.grading import submissions
+from kcm_lite.workbook import images, transfer
+from kcm_lite.workbook.cells import CHAPTERS, book_notebook
+from kcm_lite.workbook.recognition import read_notebook
 from tests.book.saved_work.support import add_cell, book_images, chapter, images_in, written
 from tests.support.tools import ROOT
 

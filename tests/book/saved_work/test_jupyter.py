@@ -7,13 +7,13 @@ import zipfile
 import nbformat
 import pytest
 
-from kcm_lite._workbook import pythons, transfer
-from kcm_lite._workbook.cells import CHAPTERS, CellError, read_cells, stamp_of
-from kcm_lite._workbook.edits import lost_edits, with_drafts
-from kcm_lite._workbook.modules import assemble
-from kcm_lite._workbook.recognition import recognize
-from kcm_lite._workbook.starters import functions_to_replace, starter
 from kcm_lite.notebook import download_work, load_work
+from kcm_lite.workbook import pythons, transfer
+from kcm_lite.workbook.cells import CHAPTERS, CellError, read_cells, stamp_of
+from kcm_lite.workbook.edits import lost_edits, with_drafts
+from kcm_lite.workbook.modules import assemble
+from kcm_lite.workbook.recognition import recognize
+from kcm_lite.workbook.starters import functions_to_replace, starter
 from tests.book.running_cells.front_end import Editor, started_kernel
 from tests.book.running_cells.support import BOOK, released_notebooks, tried_editions
 from tests.book.saved_work.support import (

@@ -8,16 +8,16 @@ import nbformat
 import pytest
 
 from kcm_book.export import stamp
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import CHAPTERS, code_of, source_of, tags_of
-from kcm_lite._workbook.edits import header
-from kcm_lite._workbook.recognition import read_notebook, recognize, shape_of
-from kcm_lite._workbook.shapes import is_same_code
 from kcm_lite.notebook import download_manager, load_package, load_work
-from kcm_lite.notebook._chapters import blanks, kernel
-from kcm_lite.notebook._chapters.folder import Folder
-from kcm_lite.notebook._grading import work
-from kcm_lite.notebook._rules.__main__ import authorship, load
+from kcm_lite.notebook.chapter import blanks, kernel
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.grading import work
+from kcm_lite.notebook.rules.__main__ import authorship, load
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import CHAPTERS, code_of, source_of, tags_of
+from kcm_lite.workbook.edits import header
+from kcm_lite.workbook.recognition import read_notebook, recognize, shape_of
+from kcm_lite.workbook.shapes import is_same_code
 from tests.book.running_cells.front_end import Editor, started_kernel
 from tests.book.running_cells.support import released_notebooks, tried_editions
 from tests.book.saved_work.support import CELLS, MINE, add_cell, cell_of, chapter, text_of, written

@@ -11,7 +11,9 @@ import pytest
 
 from kcm_book.releases import archive
 from kcm_lite.notebook import load_package, load_work
-from kcm_lite.notebook._chapters import kernel, library, package
+from kcm_lite.notebook.chapter import kernel
+from kcm_lite.notebook.downloads import library
+from kcm_lite.notebook.package import loading
 from tests.book.running_cells import on_site
 from tests.book.running_cells.support import edition, released_source
 from tests.book.saved_work.support import chapter, written, zipped
@@ -88,6 +90,6 @@ def test_notebooks_keep_their_value_in_jupyter(edit, is_zipped, tmp_path):
     else:
         for name, notebook in notebooks.items():
             written(tmp_path / name, notebook)
-    with package.set_aside():
+    with loading.set_aside():
         source = inspect.getsource(getattr(load_package(tmp_path), module))
     assert new in source and old not in source

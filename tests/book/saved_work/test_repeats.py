@@ -9,10 +9,10 @@ import pytest
 
 from kcm_book.browser import repeating
 from kcm_book.browser.drafts import Drafts
-from kcm_lite._workbook.cells import NOTEBOOKS
-from kcm_lite._workbook.edits import replacements, with_drafts
-from kcm_lite._workbook.modules import assemble
-from kcm_lite.notebook._chapters import download
+from kcm_lite.notebook.downloads import download
+from kcm_lite.workbook.cells import NOTEBOOKS
+from kcm_lite.workbook.edits import replacements, with_drafts
+from kcm_lite.workbook.modules import assemble
 from tests.book.saved_work.support import CELLS, draft
 from tests.support.trials import trials
 

@@ -10,15 +10,15 @@ from contextlib import closing, suppress
 import pytest
 
 from kcm_book.pages import part_one
-from kcm_lite._workbook import editions, transfer
-from kcm_lite._workbook.cells import MANAGER_CHAPTERS, code_of
-from kcm_lite._workbook.edits import header
-from kcm_lite._workbook.page import Page
-from kcm_lite._workbook.recognition import recognize
 from kcm_lite.notebook import workload
-from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._chapters.folder import Folder
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.package import loading
 from kcm_lite.sim import Sandbox
+from kcm_lite.workbook import editions, transfer
+from kcm_lite.workbook.cells import MANAGER_CHAPTERS, code_of
+from kcm_lite.workbook.edits import header
+from kcm_lite.workbook.page import Page
+from kcm_lite.workbook.recognition import recognize
 from tests.book.running_cells.support import (
     released_notebooks,
     released_solution,
@@ -241,9 +241,9 @@ def test_an_answer_that_the_book_no_longer_calls_still_works_in_jupyter(site, tm
     assert "Events”, but the package does not use that code" in warning
     folder = Folder(tmp_path / "saved")
     workbook = folder.for_run(Page(7, folder.read(7)), "").only(MANAGER_CHAPTERS)
-    with package.loaded(workbook.exported(len(workbook.cells) - 1)):
-        run, config = package.namespace_of("manager")["run"], package.current["new_config"]()
-        assert "MINE" in package.current
+    with loading.loaded(workbook.exported(len(workbook.cells) - 1)):
+        run, config = loading.namespace_of("manager")["run"], loading.current["new_config"]()
+        assert "MINE" in loading.current
         with closing(Sandbox().start(run, config)) as sandbox:
             sandbox.apply(workload("Deployment", "web"))
             sandbox.run_for(5)

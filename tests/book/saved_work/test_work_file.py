@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite._workbook import recognition, transfer
-from kcm_lite._workbook.recognition import shape_of
 from kcm_lite.notebook import download_manager, download_project, download_work, load_work
-from kcm_lite.notebook._chapters import library
+from kcm_lite.notebook.downloads import library
+from kcm_lite.workbook import recognition, transfer
+from kcm_lite.workbook.recognition import shape_of
 from tests.book.saved_work.support import MINE, add_cell, cell_of, chapter, text_of, written
 
 

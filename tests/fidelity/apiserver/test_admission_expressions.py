@@ -2,9 +2,9 @@
 
 import pytest
 
-from kcm_lite.api._custom import cel
-from kcm_lite.api._kinds.notices import collect
-from kcm_lite.api._rules.untyped import validate_stored
+from kcm_lite.api.custom import cel
+from kcm_lite.api.kinds.notices import collect
+from kcm_lite.api.validation.builtin.untyped import validate_stored
 from tests.fidelity.apiserver.custom import error_fields, mismatches, outcome, try_create
 from tests.support.extras import needs_cel
 from tests.support.manifests import manifest

@@ -8,9 +8,9 @@ import subprocess
 import pytest
 
 from kcm_lite import Cluster
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._kinds.catalog import BUILT_IN
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Node
+from kcm_lite.api.kinds.catalog import BUILT_IN
 from kcm_lite.testing.served import served
 from tests.fidelity.apiserver.client import Client, Pair
 from tests.fidelity.apiserver.conftest import prepared

@@ -5,10 +5,10 @@ import sys
 
 import pytest
 
-from kcm_lite.api._custom.cel import compiler
-from kcm_lite.api._custom.definition import skipped_checks
-from kcm_lite.api._kinds.notices import CheckSkippedWarning
+from kcm_lite.api.custom.cel import compiler
+from kcm_lite.api.custom.definition import skipped_checks
 from kcm_lite.api.errors import Invalid
+from kcm_lite.api.kinds.notices import CheckSkippedWarning
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.testing.served import served
 from tests.fidelity.apiserver.client import Client
@@ -313,7 +313,7 @@ def test_a_rule_that_the_library_cannot_evaluate_is_announced():
 
 
 def test_rules_are_announced_as_skipped_without_the_library(monkeypatch):
-    monkeypatch.setattr("kcm_lite.api._custom.cel.is_installed", lambda: False)
+    monkeypatch.setattr("kcm_lite.api.custom.cel.is_installed", lambda: False)
     schema, cluster = fields(f=ruled(INTEGER, "self > 0")), Cluster()
     for manifest in (crd("a", schema), widget("a", f=0)):
         with pytest.warns(CheckSkippedWarning, match=r"pip install .*\[cel\]"):

@@ -9,7 +9,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from kcm_lite.api._kinds.catalog import BUILT_IN
+from kcm_lite.api.kinds.catalog import BUILT_IN
 from tests.support.manifests import bound_pod, config_map, crd, manifest, widget, workload
 from tests.support.programs import require
 from tests.support.serve import APPLY, JSON_PATCH, MERGE, STRATEGIC, collection_of

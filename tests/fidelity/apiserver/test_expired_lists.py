@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from kcm_lite.serve._cluster import retention
+from kcm_lite.serve.cluster import retention
 from tests.support.controlplane import control_plane
 from tests.support.manifests import config_map
 from tests.support.serve import served

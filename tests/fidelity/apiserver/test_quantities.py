@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite.api._objects.paths import jsonpath
+from kcm_lite.api.objects.paths import jsonpath
 from tests.support.manifests import (
     cron_job,
     daemon_set,

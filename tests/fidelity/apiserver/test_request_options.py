@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.core import ConfigMap, Namespace, Pod, ResourceQuota
 from kcm_lite.api.errors import AlreadyExists, BadRequest, Conflict, Invalid, NotFound
 from kcm_lite.api.fieldselectors import parse_field_selector
@@ -12,7 +12,7 @@ from kcm_lite.api.meta import DeleteOptions, ObjectMeta, replace
 from kcm_lite.api.request import Request
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.apiserver.server import APIServer, Verbs
-from kcm_lite.client._kubeconfig import read_access
+from kcm_lite.client.kubeconfig import read_access
 from kcm_lite.clock import VirtualClock
 from kcm_lite.remote.requests import call_of
 from kcm_lite.remote.transport import HttpTransport

@@ -74,7 +74,7 @@ def test_random_sequences_get_the_same_answers(real):
 
 
 def test_the_comparison_notices_a_dry_run_that_is_stored(real, monkeypatch):
-    monkeypatch.setattr("kcm_lite.apiserver._requests.rest._is_dry_run", lambda *_: False)
+    monkeypatch.setattr("kcm_lite.apiserver.requests.rest._is_dry_run", lambda *_: False)
     assert any(first_difference(real, seed, f"planted-{seed}") for seed in range(2, 20))
 
 

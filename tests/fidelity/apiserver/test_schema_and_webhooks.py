@@ -10,8 +10,8 @@ from typing import ClassVar
 import pytest
 
 from kcm_lite.api import Object, Struct, register, unregister
-from kcm_lite.serve._cluster.live import GuardedLive
-from kcm_lite.serve._http.handler import ApiHandler, certificate, listening
+from kcm_lite.serve.cluster.live import GuardedLive
+from kcm_lite.serve.http.handler import ApiHandler, certificate, listening
 from kcm_lite.serve.kubeconfig import kubeconfig
 from kcm_lite.sim.cluster import Cluster
 from tests.fidelity.apiserver.client import Client

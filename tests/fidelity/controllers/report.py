@@ -3,7 +3,7 @@
 import json
 
 from kcm_lite import __version__
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from tests.fidelity.controllers.managers import KUBEADM_FLAGS, SHORT_PERIODS, TEST_FLAGS
 from tests.fidelity.controllers.run import failure
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from tests.fidelity.controllers import mini
 from tests.fidelity.controllers.managers import MINI
 from tests.fidelity.controllers.run import Result, Run, failure, run_both, run_under

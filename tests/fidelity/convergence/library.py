@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api._codec.yaml import Document, load_documents
+from kcm_lite.api.codec.yaml import Document, load_documents
 from kcm_lite.sim.faults.types import KINDS
 from kcm_lite.sim.scenario.parse import Scenario, is_scenario, parse_scenario
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api._codec.yaml import dump
+from kcm_lite.api.codec.yaml import dump
 from tests.fidelity.convergence.library import Sample
 from tests.fidelity.convergence.points import KINDS, Point, check_point, faults_after
 

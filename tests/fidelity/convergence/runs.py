@@ -22,9 +22,9 @@ from kcm_lite.sim.checks.endstate import EndState, end_state
 from kcm_lite.sim.checks.invariants import Violation, violations
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import Fault
-from kcm_lite.sim.scenario._actions.steps import ActionFailed, perform
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import cluster_of
+from kcm_lite.sim.scenario.steps import ActionFailed, perform
 from kcm_lite.trace import Trace
 
 PATIENCE = 1500.0

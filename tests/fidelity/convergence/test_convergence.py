@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.yaml import load_documents
+from kcm_lite.api.codec.yaml import load_documents
 from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
 from kcm_lite.client.informer import SharedInformerFactory

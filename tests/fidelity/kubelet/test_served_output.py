@@ -2,8 +2,8 @@
 
 import pytest
 
-from kcm_lite.api._printers.cells import pod_status
 from kcm_lite.api.core import Event
+from kcm_lite.api.printers.cells import pod_status
 from tests.fidelity.kubelet.pods import manifest_of
 from tests.fidelity.kubelet.simulated import served_cluster
 

@@ -8,15 +8,15 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._codec.serial import DecodeError, decode, encode
-from kcm_lite.api._kinds.notices import collect
-from kcm_lite.api._kinds.strategy import STRATEGIES
-from kcm_lite.api._objects.rawfields import typed_fields
+from kcm_lite.api.codec.serial import DecodeError, decode, encode
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.intstr import get_scaled_value_from_int_or_percent
+from kcm_lite.api.kinds.notices import collect
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import LabelSelector, Object, replace
 from kcm_lite.api.names import safe_encode_string
+from kcm_lite.api.objects.rawfields import typed_fields
 from kcm_lite.api.request import Request
 from kcm_lite.api.selectors import (
     SelectorError,
@@ -25,7 +25,7 @@ from kcm_lite.api.selectors import (
     parse_selector,
 )
 from kcm_lite.api.validation.field import aggregate
-from kcm_lite.sim.input.releases import admission_of
+from kcm_lite.sim.engine.releases import admission_of
 
 
 def as_selector(given: dict[str, Any]) -> dict[str, Any]:

@@ -8,7 +8,6 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any, cast
 
-from kcm_lite.api._codec.serial import convert, decode
 from kcm_lite.api.autoscaling import (
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerBehavior,
@@ -17,6 +16,7 @@ from kcm_lite.api.autoscaling import (
     ScaleSpec,
     ScaleStatus,
 )
+from kcm_lite.api.codec.serial import convert, decode
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.selectors import parse_selector

@@ -6,8 +6,8 @@ import asyncio
 from datetime import datetime
 from typing import Any, cast
 
-from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.cron import parse_schedule
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import DeleteOptions, Object, replace

@@ -6,7 +6,6 @@ import asyncio
 from dataclasses import dataclass, field
 from typing import Any, cast
 
-from kcm_lite.api._codec.serial import convert, decode, encode
 from kcm_lite.api.apps import (
     Deployment,
     DeploymentSpec,
@@ -14,6 +13,7 @@ from kcm_lite.api.apps import (
     ReplicaSet,
     RollingUpdateDeployment,
 )
+from kcm_lite.api.codec.serial import convert, decode, encode
 from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.errors import AlreadyExists, NotFound
 from kcm_lite.api.meta import Object, object_key, replace

@@ -8,7 +8,6 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, cast
 
-from kcm_lite.api._codec.serial import convert, decode, encode
 from kcm_lite.api.batch import (
     Job,
     JobSpec,
@@ -18,6 +17,7 @@ from kcm_lite.api.batch import (
     is_indexed,
     is_job_finished,
 )
+from kcm_lite.api.codec.serial import convert, decode, encode
 from kcm_lite.api.core import Pod, PodTemplateSpec
 from kcm_lite.api.meta import DeleteOptions
 from kcm_lite.client.clientset import Client

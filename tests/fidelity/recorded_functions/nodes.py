@@ -8,12 +8,12 @@ from typing import Any, cast
 
 import msgspec
 
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._scheduling.taints import tolerates
+from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.core import Node, NodeSpec, NodeStatus, Pod, Taint, Toleration
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import Condition, Object, ObjectMeta, object_key, replace
+from kcm_lite.api.scheduling.taints import tolerates
 from kcm_lite.apiserver.patch import patched
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.events import EventRecorder

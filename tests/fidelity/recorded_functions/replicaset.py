@@ -9,8 +9,8 @@ from typing import Any, cast
 
 import msgspec
 
-from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import ReplicaSet
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import replace

@@ -8,8 +8,8 @@ from typing import Any, cast
 
 import msgspec
 
-from kcm_lite.api._codec.serial import encode
 from kcm_lite.api.apps import ControllerRevision, StatefulSet
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.client.clientset import Client

@@ -11,14 +11,14 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-from kcm_lite.api._codec.yaml import load_documents
+from kcm_lite.api.codec.yaml import load_documents
 from kcm_lite.api.scheme import RESOURCES
 from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.manager.start import BEHAVIOURS
-from kcm_lite.sim._scheduler import scheduler as _scheduler
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.scenario.parse import parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
+from kcm_lite.sim.scheduler import scheduler as _scheduler
 from kcm_lite.trace import Refusal
 from tests.fidelity.recorded_runs.compare import Part, Verdict, compare
 from tests.fidelity.recorded_runs.normalize import normalize

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
-from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.meta import Object
 from tests.fidelity.recorded_runs.names import TIMESTAMP, WITH_TEMPLATE, Names
 

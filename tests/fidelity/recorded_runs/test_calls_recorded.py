@@ -6,7 +6,7 @@ import pytest
 
 from kcm_lite.api.core import Pod
 from kcm_lite.notebook import follow_calls
-from kcm_lite.notebook._calls.names import go_functions
+from kcm_lite.notebook.calls.names import go_functions
 from kcm_lite.sim import Cluster
 from kcm_lite.sim.manager.replicas import Replicas, manager_config
 from tests.support.tools import ROOT

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import DeleteOptions, Object, ObjectMeta
 from kcm_lite.api.services import Endpoints, EndpointSlice, ServiceAccount

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.yaml import load_documents
+from kcm_lite.api.codec.yaml import load_documents
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.scenario.parse import parse_scenario
 from tests.fidelity.recorded_runs.__main__ import main

@@ -1,8 +1,8 @@
 """Play the stories with `Cluster.wait`, and compare them with a recording."""
 
 from kcm_lite import Cluster, WaitError
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.api.codec.serial import encode
+from kcm_lite.sim.report.history import accepted_writes
 from tests.fidelity.timing.stories import NAME, STORIES, TIMEOUT, manifests_of, observe, outcome_of
 
 TOLERANCE = {"seconds": 3, "share": 0.2}

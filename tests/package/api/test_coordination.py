@@ -5,11 +5,11 @@ from datetime import UTC, datetime
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import Conflict, Invalid
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.apiserver.server import APIServer

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode
-from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.cron import Schedule, load_location, parse_schedule
+from kcm_lite.api.kinds.strategy import STRATEGIES
 
 
 def runs(schedule: Schedule, after: str, count: int = 3) -> list[str]:

@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from kcm_lite import workload
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._kinds.defaults import default_deployment
-from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.apps import Deployment
+from kcm_lite.api.codec.serial import decode, encode
+from kcm_lite.api.kinds.defaults import default_deployment
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import replace
 from kcm_lite.api.validation.field import aggregate
 from tests.support.library import cluster_after

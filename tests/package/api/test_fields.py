@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.fieldcheck import DEFAULT_READING, Reading, check_fields
-from kcm_lite.api._codec.fieldtable import (
+from kcm_lite.api.codec.fieldcheck import DEFAULT_READING, Reading, check_fields
+from kcm_lite.api.codec.fieldtable import (
     CRD_SCHEMA,
     field_types,
     fields_of,
@@ -15,8 +15,8 @@ from kcm_lite.api._codec.fieldtable import (
     manifest_fields,
     type_of,
 )
-from kcm_lite.api._codec.serial import PARTIAL_TYPES
-from kcm_lite.api._kinds.catalog import Release
+from kcm_lite.api.codec.serial import PARTIAL_TYPES
+from kcm_lite.api.kinds.catalog import Release
 
 COMPLETE = Reading(complete=True)
 

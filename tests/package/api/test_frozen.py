@@ -12,11 +12,11 @@ import msgspec
 import pytest
 import yaml
 
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._objects.frozen import FrozenDict, FrozenList, frozen
 from kcm_lite.api.apps import ControllerRevision, ReplicaSet, ReplicaSetSpec
+from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.core import ConfigMap, Container, Node, NodeStatus, Pod, PodSpec, PodTemplateSpec
 from kcm_lite.api.meta import LabelSelector, Object, ObjectMeta, replace
+from kcm_lite.api.objects.frozen import FrozenDict, FrozenList, frozen
 from kcm_lite.api.services import EndpointAddress, Endpoints, EndpointSubset
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock

@@ -2,7 +2,7 @@
 
 import re
 
-from kcm_lite.api._kinds.gates import is_enabled
+from kcm_lite.api.kinds.gates import is_enabled
 from kcm_lite.manager.featuregates import FeatureGates
 from tests.support.tools import ROOT
 

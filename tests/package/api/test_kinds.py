@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from kcm_lite.api._codec.fieldtable import type_of
-from kcm_lite.api._custom.definition import resource_of_definition
-from kcm_lite.api._kinds.catalog import BUILT_IN, REMOVED_IN, no_match
-from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api.codec.fieldtable import type_of
+from kcm_lite.api.custom.definition import resource_of_definition
+from kcm_lite.api.kinds.catalog import BUILT_IN, REMOVED_IN, no_match
+from kcm_lite.api.kinds.lookup import Kinds
 
 
 @pytest.mark.parametrize(

@@ -2,8 +2,8 @@
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode
-from kcm_lite.api._objects.paths import jsonpath, value_at
+from kcm_lite.api.codec.serial import decode
+from kcm_lite.api.objects.paths import jsonpath, value_at
 from kcm_lite.sim.input.fields import steps_of, walk
 from tests.support.manifests import bound_pod
 

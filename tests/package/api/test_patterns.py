@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from kcm_lite.api._custom import patterns
-from kcm_lite.api._custom.cel.program import Program
+from kcm_lite.api.custom import patterns
+from kcm_lite.api.custom.cel.program import Program
 from kcm_lite.cli import main
 from tests.support.extras import needs_cel
 from tests.support.manifests import crd, widget

@@ -12,20 +12,20 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite.api import _rules
-from kcm_lite.api._codec.fieldtable import fields_of
-from kcm_lite.api._codec.serial import decode
-from kcm_lite.api._custom.cel.program import Program
-from kcm_lite.api._kinds.catalog import BUILT_IN
-from kcm_lite.api._kinds.warnings import warnings_for
-from kcm_lite.api._rules.untyped import checks_for, validate_stored
+from kcm_lite.api.codec.fieldtable import fields_of
+from kcm_lite.api.codec.serial import decode
+from kcm_lite.api.custom.cel.program import Program
+from kcm_lite.api.kinds.catalog import BUILT_IN
+from kcm_lite.api.kinds.warnings import warnings_for
+from kcm_lite.api.validation import builtin
+from kcm_lite.api.validation.builtin.untyped import checks_for, validate_stored
 from tests.support.extras import needs_cel
 from tests.support.manifests import CONTAINER, manifest
 
 
 def test_every_table_entry_is_found_for_its_kind():
     versions = {kind: api_version for api_version, kind in BUILT_IN}
-    modules = pkgutil.walk_packages(_rules.__path__, f"{_rules.__name__}.")
+    modules = pkgutil.walk_packages(builtin.__path__, f"{builtin.__name__}.")
     tables = [getattr(import_module(module.name), "KINDS", {}) for module in modules]
     entries = [entry for table in tables for entry in table.items()]
     assert len(entries) > 30
@@ -40,9 +40,9 @@ def test_a_cluster_imports_no_rules_for_kinds_that_it_does_not_have():
         " Cluster(controllers=['deployment', 'replicaset', 'job']).run_for(1); print(*sys.modules)"
     )
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
-    assert "kcm_lite.api._rules.core.nodes" in loaded
-    unused = ("_rules.apiextensions", "_rules.batch", "_rules.networking", "_rules.rbac")
-    unused += ("_custom.values", "_custom.schemavalidation", "_printers")
+    assert "kcm_lite.api.validation.builtin.core.nodes" in loaded
+    unused = ("builtin.apiextensions", "builtin.batch", "builtin.networking", "builtin.rbac")
+    unused += ("custom.values", "custom.schemavalidation", "printers")
     assert [name for name in unused if f"kcm_lite.api.{name}" in loaded] == []
 
 
@@ -69,7 +69,7 @@ def test_cel_finds_no_boolean_in_place_of_a_number():
 
 def unknown_fields_in_tables(source):
     """Return the dictionary keys that look like field names, but that no type has."""
-    types = json.loads(files("kcm_lite.api._codec").joinpath("fields.json").read_bytes())["types"]
+    types = json.loads(files("kcm_lite.api.codec").joinpath("fields.json").read_bytes())["types"]
     known = {name for kind in types for name in fields_of(kind)}
     keys = [
         key.value.removesuffix("!")
@@ -83,7 +83,7 @@ def unknown_fields_in_tables(source):
 
 def test_rules_name_only_fields_that_exist():
     """The type checker cannot see these names, and a rule for a misspelled one never runs."""
-    paths = sorted(Path(_rules.__file__).parent.rglob("*.py"))
+    paths = sorted(Path(builtin.__file__).parent.rglob("*.py"))
     found = [key for path in paths for key in unknown_fields_in_tables(path.read_text("utf-8"))]
     assert found == ["init_containers", "map"]  # an attribute and a list type, in other tables
     assert unknown_fields_in_tables("{'runAsUser!': a, 'runAsUsr!': b}") == ["runAsUsr"]

@@ -8,19 +8,19 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcm_lite.api._codec.serial import convert, decode
-from kcm_lite.api._scheduling.hostports import HostPort, collide, host_ports
-from kcm_lite.api._scheduling.interpodaffinity import pod_terms
-from kcm_lite.api._scheduling.nodeaffinity import matches_node, named_nodes
-from kcm_lite.api._scheduling.resources import (
+from kcm_lite.api.codec.serial import convert, decode
+from kcm_lite.api.core import Pod, PodSpec, Taint, Toleration
+from kcm_lite.api.scheduling.hostports import HostPort, collide, host_ports
+from kcm_lite.api.scheduling.interpodaffinity import pod_terms
+from kcm_lite.api.scheduling.nodeaffinity import matches_node, named_nodes
+from kcm_lite.api.scheduling.resources import (
     insufficient,
     pod_limits,
     pod_requests,
     requested_amounts,
 )
-from kcm_lite.api._scheduling.taints import tolerates, untolerated
-from kcm_lite.api._scheduling.topologyspread import spreads
-from kcm_lite.api.core import Pod, PodSpec, Taint, Toleration
+from kcm_lite.api.scheduling.taints import tolerates, untolerated
+from kcm_lite.api.scheduling.topologyspread import spreads
 
 # --- taints
 

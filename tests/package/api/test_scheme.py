@@ -11,10 +11,10 @@ import msgspec
 import pytest
 
 from kcm_lite.api import batch, core
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.errors import BadRequest, Cause, Invalid, NotFound
 from kcm_lite.api.fieldselectors import parse_field_selector
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import Int32, Object, ObjectMeta, Struct, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.scheme import (

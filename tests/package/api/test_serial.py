@@ -12,10 +12,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kcm_lite.api import EndpointSlice, Role, apps, core
-from kcm_lite.api._codec.serial import DecodeError, convert, decode, encode, to_wire
-from kcm_lite.api._codec.wire import wire_form
 from kcm_lite.api.apps import ReplicaSet, ReplicaSetSpec, ReplicaSetStatus
 from kcm_lite.api.autoscaling import Scale
+from kcm_lite.api.codec.serial import DecodeError, convert, decode, encode, to_wire
+from kcm_lite.api.codec.wire import wire_form
 from kcm_lite.api.core import Container, Event, Node, Pod, PodSpec, PodTemplateSpec, Toleration
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.meta import (

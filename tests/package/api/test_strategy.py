@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._kinds.defaults import default_pod_spec, image_tag, qos_class
-from kcm_lite.api._kinds.strategy import STRATEGIES
 from kcm_lite.api.apps import ReplicaSet
+from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.core import Event, Namespace, Node, Pod, ReplicationController
+from kcm_lite.api.kinds.defaults import default_pod_spec, image_tag, qos_class
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import replace
 from kcm_lite.api.scheme import RESOURCES, Strategy
 

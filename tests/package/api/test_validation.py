@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._kinds.strategy import STRATEGIES
-from kcm_lite.api._rules.apps import (
+from kcm_lite.api.codec.serial import decode, encode
+from kcm_lite.api.kinds.strategy import STRATEGIES
+from kcm_lite.api.meta import replace
+from kcm_lite.api.validation.builtin.apps import (
     validate_not_more_than_100_percent,
     validate_positive_int_or_percent,
 )
-from kcm_lite.api.meta import replace
 from kcm_lite.api.validation.content import (
     is_config_map_key,
     is_dns1123_label,

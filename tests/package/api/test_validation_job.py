@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 
 from kcm_lite import Cluster, workload
-from kcm_lite.api._codec.serial import convert, decode
-from kcm_lite.api._kinds.strategy import STRATEGIES
-from kcm_lite.api._rules.batch import check_indexes, overlap_of
 from kcm_lite.api.batch import Job, UncountedTerminatedPods
+from kcm_lite.api.codec.serial import convert, decode
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import Condition, replace
+from kcm_lite.api.validation.builtin.batch import check_indexes, overlap_of
 from kcm_lite.api.validation.field import text_of
 from kcm_lite.mini.objects import timestamp
 from kcm_lite.sim.input.check import BadInput

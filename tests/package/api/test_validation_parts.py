@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.serial import DecodeError, decode
-from kcm_lite.api._kinds.strategy import STRATEGIES
-from kcm_lite.api._rules.untyped import validate_stored
+from kcm_lite.api.codec.serial import DecodeError, decode
 from kcm_lite.api.core import Container, Pod, PodSpec
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import ObjectMeta
+from kcm_lite.api.validation.builtin.untyped import validate_stored
 from tests.support.library import cluster_after
 from tests.support.manifests import pod_with
 

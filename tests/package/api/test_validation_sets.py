@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from kcm_lite import Cluster
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._kinds.strategy import STRATEGIES
+from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.core import PersistentVolumeClaim
+from kcm_lite.api.kinds.strategy import STRATEGIES
 from kcm_lite.api.meta import replace
 from kcm_lite.api.validation.field import text_of
 from kcm_lite.sim.input.check import BadInput

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from kcm_lite.api.services import Service
-from kcm_lite.sim._manifests.reading import read_manifest
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
+from kcm_lite.sim.manifests.reading import read_manifest
 
 RBAC = "rbac.authorization.k8s.io/v1"
 NETWORK = "networking.k8s.io/v1"

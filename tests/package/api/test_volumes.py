@@ -2,10 +2,10 @@
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode
-from kcm_lite.api._objects import storage
-from kcm_lite.api._volumematching import bound_to, find_volume, find_volume_on_node
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.core import PersistentVolumeClaim
+from kcm_lite.api.objects import storage
+from kcm_lite.api.scheduling.volumes import bound_to, find_volume, find_volume_on_node
 from tests.support.storage import claim, in_zone, storage_class, volume
 
 RESERVED = {"namespace": "default", "name": "data"}

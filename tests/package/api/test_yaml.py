@@ -13,9 +13,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcm_lite.api._codec.serial import DecodeError, decode
-from kcm_lite.api._codec.yaml import ManifestError, dump, load_documents, read_path
 from kcm_lite.api.apps import ReplicaSet
+from kcm_lite.api.codec.serial import DecodeError, decode
+from kcm_lite.api.codec.yaml import ManifestError, dump, load_documents, read_path
 
 
 def raws(text: str) -> list[Any]:
@@ -201,7 +201,7 @@ def test_objects_are_written_head_first() -> None:
 
 def test_yaml_is_imported_only_when_it_is_used() -> None:
     code = (
-        "import sys, kcm_lite.api._codec.yaml as y; assert 'yaml' not in sys.modules;"
+        "import sys, kcm_lite.api.codec.yaml as y; assert 'yaml' not in sys.modules;"
         "y.load_documents('{}'); assert 'yaml' not in sys.modules;"
         "y.load_documents('a: 1'); assert 'yaml' in sys.modules"
     )

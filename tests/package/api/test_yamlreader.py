@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES
-from kcm_lite.api._codec.yaml import LARGEST, ManifestError, dump, load_documents
-from kcm_lite.api._codec.yamlreader import DEEPEST, allowed_copies
+from kcm_lite.api.codec.strictjson import MAX_REQUEST_BYTES
+from kcm_lite.api.codec.yaml import LARGEST, ManifestError, dump, load_documents
+from kcm_lite.api.codec.yamlreader import DEEPEST, allowed_copies
 
 
 def read(text: str) -> Any:

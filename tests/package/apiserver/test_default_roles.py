@@ -2,8 +2,8 @@
 
 import pytest
 
-from kcm_lite.apiserver._auth.bootstrap import create_default_roles
-from kcm_lite.apiserver._auth.rbac import KINDS
+from kcm_lite.apiserver.auth.bootstrap import create_default_roles
+from kcm_lite.apiserver.auth.rbac import KINDS
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
 

@@ -2,14 +2,14 @@
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode, encode
 from kcm_lite.api.apps import ReplicaSet
+from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.core import ConfigMap, Pod
 from kcm_lite.api.errors import Expired, StatusError, TooManyRequests
 from kcm_lite.api.meta import replace
 from kcm_lite.api.request import Request
-from kcm_lite.apiserver._requests.external import ORPHANED_PODS, respond
 from kcm_lite.apiserver.extensions import DEFINITIONS, Extensions
+from kcm_lite.apiserver.requests.external import ORPHANED_PODS, respond
 from tests.support.apiserver import Box, config, pod, replica_set
 from tests.support.manifests import CONTAINER, crd, manifest, widget
 

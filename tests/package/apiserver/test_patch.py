@@ -4,11 +4,11 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.fieldtable import fields_of, type_of
-from kcm_lite.api._kinds.catalog import BUILT_IN
 from kcm_lite.api.apps import ReplicaSet
+from kcm_lite.api.codec.fieldtable import fields_of, type_of
 from kcm_lite.api.core import ConfigMap, Container, Pod, PodSpec
 from kcm_lite.api.errors import BadRequest, Conflict, Invalid, NotFound
+from kcm_lite.api.kinds.catalog import BUILT_IN
 from kcm_lite.api.meta import Object, OwnerReference, replace
 from kcm_lite.apiserver.patch import (
     JSONPatchError,

@@ -5,14 +5,14 @@ import random
 import pytest
 
 from kcm_lite import Cluster
-from kcm_lite.api._codec.serial import decode
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import Invalid
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.services import Endpoints, EndpointSlice
-from kcm_lite.apiserver._plugins.chain import CREATE, ORDER, enable
-from kcm_lite.apiserver._plugins.endpointcheck import EXEMPT_AGENTS
 from kcm_lite.apiserver.admission import ADMISSION
+from kcm_lite.apiserver.plugins.chain import CREATE, ORDER, enable
+from kcm_lite.apiserver.plugins.endpointcheck import EXEMPT_AGENTS
 from kcm_lite.apiserver.registry import Plugin
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock

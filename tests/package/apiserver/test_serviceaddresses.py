@@ -12,9 +12,9 @@ from kcm_lite.api.services import Service, ServicePort, ServiceSpec
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.scenario._actions.steps import Step
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import run_scenario
+from kcm_lite.sim.scenario.steps import Step
 
 
 def service(name: str, *ports: ServicePort, **spec: Any) -> Service:

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite.api._custom import patterns
 from kcm_lite.api.core import Container
+from kcm_lite.api.custom import patterns
 from kcm_lite.cli import main
-from kcm_lite.sim._kubelet.containers import command_result
-from kcm_lite.sim._kubelet.shell.expansion import MAX_LENGTH
-from kcm_lite.sim.input import _pattern
+from kcm_lite.sim.input import pattern as scenario_pattern
+from kcm_lite.sim.kubelet.containers import command_result
+from kcm_lite.sim.kubelet.shell.expansion import MAX_LENGTH
 from tests.support.simulate import container, save, simulate
 
 MAP = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}
@@ -132,7 +132,7 @@ def test_a_pattern_cannot_stall_a_run(monkeypatch):
     assert matching("^(a+)+$", "a" * 60 + "!").code == 1
     monkeypatch.setattr(patterns, "unavailable_warning", lambda: "not installed")
     assert matching("^(a+)+$", "aaa").code == 0
-    monkeypatch.setattr(_pattern, "TIMEOUT", 0.2)
+    monkeypatch.setattr(scenario_pattern, "TIMEOUT", 0.2)
     report = matching("^(a+)+$", "a" * 60 + "!")
     assert report.code == 2 and "expect[0].matches: matching took more than" in report.err
 
@@ -142,8 +142,8 @@ def test_a_pattern_cannot_stall_a_run(monkeypatch):
     [("^a$", "a\n"), (r"^\w$", "é"), ("^a{,2}$", "aa"), (r"(a)\1", "aa"), ("a(?!b)", "ac")],
 )
 def test_a_pattern_keeps_the_meaning_that_it_has_in_python(pattern, value):
-    assert _pattern.Pattern(pattern, "").search(value)
-    assert not _pattern.Pattern(pattern, "").search("ab")
+    assert scenario_pattern.Pattern(pattern, "").search(value)
+    assert not scenario_pattern.Pattern(pattern, "").search("ab")
 
 
 @pytest.mark.filterwarnings("ignore::FutureWarning")
@@ -151,7 +151,7 @@ def test_re2_answers_only_where_it_agrees_with_python(monkeypatch):
     def no_processes(*args, **kwargs):
         raise OSError
 
-    monkeypatch.setattr(_pattern.subprocess, "check_output", no_processes)
+    monkeypatch.setattr(scenario_pattern.subprocess, "check_output", no_processes)
     pieces = r"a b A . ^ $ * + ? | ( ) [ ] [^ - { } , 0 1 \b \B \s \w \d \A (?i) (?m) (?s) [:word:]"
     rng = random.Random(0)
     for _ in range(5000):
@@ -161,7 +161,7 @@ def test_re2_answers_only_where_it_agrees_with_python(monkeypatch):
             expected = re.search(pattern, value) is not None
         except re.error:
             continue
-        assert _pattern.Pattern(pattern, "").search(value) == expected, (pattern, value)
+        assert scenario_pattern.Pattern(pattern, "").search(value) == expected, (pattern, value)
 
 
 # ---- output

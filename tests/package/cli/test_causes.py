@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite.sim._kubelet.kubelet import MAX_REJECTIONS
+from kcm_lite.sim.kubelet.kubelet import MAX_REJECTIONS
 from tests.support.manifests import cron_job, deployment, job, replica_set, service, stateful_set
 from tests.support.simulate import container, edited, pod_spec, simulate, upgrade
 

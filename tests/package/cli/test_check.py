@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from kcm_lite.cli import main
-from kcm_lite.cli._warnings import SUBJECTS
+from kcm_lite.cli.repeats import SUBJECTS
 from tests.support.manifests import (
     autoscaler,
     config_map,

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from kcm_lite.manager._security.pki import self_signed
+from kcm_lite.manager.pki import self_signed
 
 pytestmark = pytest.mark.slow
 
@@ -41,5 +41,5 @@ def test_help_does_not_load_the_simulator(command):
     )
     output = subprocess.check_output([sys.executable, "-c", program, *command, "--help"], text=True)
     loaded = output.splitlines()[-1].split()
-    assert output.startswith("usage: kcm-lite") and "kcm_lite.cli._parser" in loaded
+    assert output.startswith("usage: kcm-lite") and "kcm_lite.cli.arguments" in loaded
     assert [name for name in loaded if name.startswith(("kcm_lite.sim", "kcm_lite.api"))] == []

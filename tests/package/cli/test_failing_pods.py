@@ -4,7 +4,7 @@ import pytest
 
 from kcm_lite.api import Pod
 from kcm_lite.cli import parser
-from kcm_lite.cli._serve import scenario_of
+from kcm_lite.cli.serve import scenario_of
 from kcm_lite.serve.command import begin
 from tests.support.manifests import config_map, deployment, job, manifest, pod_with, service
 from tests.support.simulate import container, save, simulate

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite.api._codec.yaml import dump
+from kcm_lite.api.codec.yaml import dump
 from kcm_lite.cli import main
 from tests.support.manifests import pod
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.yaml import load_documents
+from kcm_lite.api.codec.yaml import load_documents
 from kcm_lite.api.core import Node
 from kcm_lite.cli import main
 from kcm_lite.sim.cluster import Cluster

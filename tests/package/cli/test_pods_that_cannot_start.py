@@ -7,8 +7,8 @@ import pytest
 from kcm_lite import Cluster
 from kcm_lite.api import Pod
 from kcm_lite.api.errors import Forbidden
-from kcm_lite.sim._kubelet.kubelet import MAX_REJECTIONS
-from kcm_lite.sim._kubelet.startchecks import image_error
+from kcm_lite.sim.kubelet.kubelet import MAX_REJECTIONS
+from kcm_lite.sim.kubelet.startchecks import image_error
 from tests.support.manifests import deployment, job, manifest, pod_with
 from tests.support.simulate import container, save, simulate
 

@@ -299,7 +299,7 @@ def test_a_label_that_only_the_new_version_needs_is_not_assumed():
 
 
 def test_the_assumed_nodes_stay_within_the_limit(monkeypatch):
-    monkeypatch.setattr("kcm_lite.sim._loader.assumednodes.MOST_NODES", 4)
+    monkeypatch.setattr("kcm_lite.whatif.inputs.assumednodes.MOST_NODES", 4)
     pools = [pod_spec(deployment(name=name), nodeSelector={"pool": name}) for name in "abc"]
     assert len(nodes(upgrade(pools, pools))) == 4
 

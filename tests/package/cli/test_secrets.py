@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite.api._codec.redaction import REDACTED
+from kcm_lite.api.codec.redaction import REDACTED
 from kcm_lite.cli import main
-from kcm_lite.serve._cluster.live import ErrorLog
+from kcm_lite.serve.cluster.live import ErrorLog
 from kcm_lite.sim.cluster import Cluster
 
 CANARY, NUMBER = "hunter2", "86753091"

@@ -12,12 +12,12 @@ from typing import Any
 import pytest
 
 import kcm_lite
-from kcm_lite._extras import install_hint
-from kcm_lite._files import write_file
-from kcm_lite.api._codec.yaml import dump
+from kcm_lite.api.codec.yaml import dump
 from kcm_lite.cli import main
-from kcm_lite.cli._simulate import Meter
-from kcm_lite.sim._analysis.results import truncate
+from kcm_lite.cli.simulate import Meter
+from kcm_lite.util.extras import install_hint
+from kcm_lite.util.files import write_file
+from kcm_lite.whatif.results import truncate
 from tests.fidelity.recorded_runs.replay import OWN
 from tests.support.manifests import deployment, pod, replica_set
 

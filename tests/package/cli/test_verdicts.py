@@ -9,8 +9,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kcm_lite.cli import main
-from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.workloads import workload_outcomes
 from kcm_lite.sim.report.deployments import courses
 from kcm_lite.sim.report.jobs import job_courses
 from tests.support.manifests import (

@@ -6,9 +6,9 @@ import pytest
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import ObjectMeta
-from kcm_lite.client._feed import Feed
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer, index_by_namespace
-from kcm_lite.reconcile._incremental import Projection
+from kcm_lite.client.feed import Feed
+from kcm_lite.reconcile.trackers import Projection
 
 
 def pod(name, namespace="a", version=""):

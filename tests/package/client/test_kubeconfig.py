@@ -6,7 +6,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 
-from kcm_lite.client._kubeconfig import BadKubeconfig, Kubeconfig, read_access
+from kcm_lite.client.kubeconfig import BadKubeconfig, Kubeconfig, read_access
 from kcm_lite.manager.files import server_address
 from kcm_lite.manager.validation import InvalidOptions
 from tests.support.programs import require

@@ -9,7 +9,8 @@ from kcm_lite.api.meta import LabelSelector, LabelSelectorRequirement, ObjectMet
 from kcm_lite.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from kcm_lite.api.selectors import label_selector_as_selector
 from kcm_lite.api.services import Service, ServiceSpec
-from kcm_lite.client._labels import (
+from kcm_lite.client.informer import Cache
+from kcm_lite.client.labelindex import (
     CandidateFeed,
     candidate_selectors,
     candidates,
@@ -17,10 +18,9 @@ from kcm_lite.client._labels import (
     required_labels,
     select,
 )
-from kcm_lite.client.informer import Cache
 from kcm_lite.controllers.disruption import matches
-from kcm_lite.reconcile._incremental import Projection
 from kcm_lite.reconcile.servicepods import pods_of, selects, services_of
+from kcm_lite.reconcile.trackers import Projection
 
 pytestmark = pytest.mark.slow
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite
 from tests.support.library import cluster_after

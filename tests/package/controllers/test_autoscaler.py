@@ -9,17 +9,17 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.serial import convert
 from kcm_lite.api.autoscaling import HPAScalingRules
+from kcm_lite.api.codec.serial import convert
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.errors import Invalid
 from kcm_lite.client.resourcemetrics import PodMetric
 from kcm_lite.controllers.horizontalpodautoscaler.behavior import stabilize
 from kcm_lite.controllers.horizontalpodautoscaler.calculator import StartUp, group_pods, requests_of
 from kcm_lite.controllers.horizontalpodautoscaler.types import Memory, Sample
-from kcm_lite.sim._analysis.workloads import autoscaler_outcomes
 from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.workloads import autoscaler_outcomes
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.trace import ApiWrite

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from kcm_lite.api._kinds.lookup import untyped
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import START
 from tests.support.certificates import bootstrap_token, cluster_info

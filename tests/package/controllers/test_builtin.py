@@ -11,10 +11,10 @@ import pytest
 
 from kcm_lite import workload
 from kcm_lite.client.ratelimit import BucketRateLimiter
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS, ALL_REGISTERED
-from kcm_lite.controllers._setup.standalone import standalone_context
-from kcm_lite.manager._runtime.report import RecordedSettings
-from kcm_lite.manager._security.pki import self_signed
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS, ALL_REGISTERED
+from kcm_lite.controllers.setup.standalone import standalone_context
+from kcm_lite.manager.pki import self_signed
+from kcm_lite.manager.startupreport import RecordedSettings
 from kcm_lite.reconcile.loop import ControlLoop
 from kcm_lite.sim.cluster import Cluster
 

@@ -9,8 +9,8 @@ from ipaddress import ip_address
 import pytest
 from cryptography import x509
 
-from kcm_lite.api._kinds.lookup import untyped
-from kcm_lite.reconcile._startup.flags import InvalidFlag
+from kcm_lite.api.kinds.lookup import untyped
+from kcm_lite.reconcile.flags import InvalidFlag
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input import durations
 from kcm_lite.trace import ApiWrite, SyncEnd
@@ -183,7 +183,7 @@ def test_without_cryptography_the_error_names_the_extra(start, monkeypatch):
 def test_an_ordinary_simulation_imports_none_of_it():
     code = (
         "import sys; from kcm_lite.sim.cluster import Cluster; Cluster().run_for(1);"
-        "print([m for m in sys.modules if 'cryptography' in m or 'ers._certificates.' in m])"
+        "print([m for m in sys.modules if 'cryptography' in m or 'ers.certificates.' in m])"
     )
     assert subprocess.check_output([sys.executable, "-c", code], text=True) == "[]\n"
 

@@ -4,10 +4,10 @@ import random
 
 import pytest
 
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._kinds.lookup import DiscoveryFailure
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Forbidden, NotFound
+from kcm_lite.api.kinds.lookup import DiscoveryFailure
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.controllers.context import CONTROLLERS, TODAY
 from kcm_lite.reconcile.loop import ControllerContext

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.core import Event, Pod
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.request import Request

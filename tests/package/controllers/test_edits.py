@@ -13,9 +13,9 @@ import pytest
 from kcm_lite.api.core import Event, Pod, PodSpec
 from kcm_lite.controllers.daemonset import placement
 from kcm_lite.notebook import export_package
-from kcm_lite.notebook._live import SESSION
-from kcm_lite.reconcile._incremental import mirrors, should_track
+from kcm_lite.notebook.live import SESSION
 from kcm_lite.reconcile.refmanager import classify
+from kcm_lite.reconcile.trackers import mirrors, should_track
 from kcm_lite.sim.cluster import Cluster
 from tests.book.support import copy_repository, exported_cell, read
 from tests.support.tools import ROOT
@@ -58,7 +58,7 @@ PROGRAM = f"""
 import json
 from kcm_lite import Cluster
 from kcm_lite.api.services import EndpointSlice
-from kcm_lite.reconcile._incremental.mirrors import MIRRORED, is_as_tested
+from kcm_lite.reconcile.trackers.mirrors import MIRRORED, is_as_tested
 
 cluster = Cluster(nodes=20)
 cluster.apply({OBJECTS[:2]})

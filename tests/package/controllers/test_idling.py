@@ -7,7 +7,7 @@ import pytest
 
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import replace
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from kcm_lite.reconcile.ticks import Ticks
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import CallError, CrashManager, NodeDeath

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode, encode
+from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.core import Event
 from kcm_lite.api.services import EndpointAddress, Endpoints, EndpointSlice, EndpointSubset
 from kcm_lite.apiserver.store import commit

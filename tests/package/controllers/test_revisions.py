@@ -2,8 +2,8 @@
 
 import pytest
 
-from kcm_lite.api._codec.serial import to_wire
 from kcm_lite.api.apps import ControllerRevision
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.core import Pod
 from kcm_lite.sim.cluster import Cluster
 from tests.support.manifests import daemon_set, manifest, stateful_set

@@ -10,8 +10,8 @@ import pytest
 
 from kcm_lite.api.core import ConfigMap, Namespace
 from kcm_lite.controllers.rootcacertpublisher import AGENT, ANNOTATION, DESCRIPTION, NAME
-from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.manager.command import answer
+from kcm_lite.manager.pki import self_signed
 from kcm_lite.manager.start import ManagerContext, new_context, run
 from kcm_lite.manager.validation import InvalidOptions
 from kcm_lite.sim.cluster import Cluster

@@ -9,10 +9,10 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcm_lite.api._objects.memo import by_identity
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import ObjectMeta, OwnerReference
 from kcm_lite.api.names import new_uid
+from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.validation.content import is_dns1123_subdomain
 from kcm_lite.client.cache import Indexer

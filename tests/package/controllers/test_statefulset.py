@@ -16,7 +16,7 @@ from kcm_lite.api.errors import Invalid
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
-from kcm_lite.reconcile._sync.owners import controlling_owner
+from kcm_lite.reconcile.owners import controlling_owner
 from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.checks.invariants import violations

@@ -26,17 +26,17 @@ from cryptography.hazmat.primitives.serialization import (
     PublicFormat,
 )
 
-from kcm_lite.api._codec.serial import decode, encode
+from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.core import ObjectReference
 from kcm_lite.api.errors import InternalError, NotFound
 from kcm_lite.api.meta import Object, ObjectMeta, replace
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.controllers.serviceaccounttoken import ACCOUNT, ACCOUNT_UID, AGENT, TYPE
-from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.manager.command import answer
+from kcm_lite.manager.pki import self_signed
 from kcm_lite.manager.start import ManagerContext, new_context, run
 from kcm_lite.manager.validation import InvalidOptions
-from kcm_lite.remote.manager import accounts_of
+from kcm_lite.remote.manager.run import accounts_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import DropWatch
 from kcm_lite.trace import ApiWrite, Note

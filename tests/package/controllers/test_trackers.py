@@ -20,9 +20,9 @@ from kcm_lite.api.services import EndpointSlice
 from kcm_lite.controllers.context import TODAY
 from kcm_lite.controllers.statefulset.types import StatefulSetGates
 from kcm_lite.manager.featuregates import FeatureGates
-from kcm_lite.notebook._live import SESSION
-from kcm_lite.reconcile import _incremental
-from kcm_lite.reconcile._incremental import mirrors
+from kcm_lite.notebook.live import SESSION
+from kcm_lite.reconcile import trackers
+from kcm_lite.reconcile.trackers import mirrors
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults import types as faults
 from tests.book.support import exported_cell, read
@@ -296,7 +296,7 @@ def tracking_from(min_tracked):
     """Use the trackers from this size on, even if their record is stale. Infinity disables all."""
     edited = ["kcm_lite.reconcile.refmanager"] if min_tracked == math.inf else ()
     with (
-        mock.patch.object(_incremental, "MIN_TRACKED", min_tracked),
+        mock.patch.object(trackers, "MIN_TRACKED", min_tracked),
         mock.patch.object(mirrors, "changed_modules", lambda: frozenset(edited)),
     ):
         yield
@@ -373,7 +373,7 @@ def test_trackers_do_not_change_the_trace_of_a_rare_case(case, version):
     ],
 )
 def test_an_ordinary_rollout_does_not_need_the_plain_computation(kind, plain):
-    size = _incremental.MIN_TRACKED
+    size = trackers.MIN_TRACKED
     cluster = Cluster(nodes=size)
     spec = {} if kind == "DaemonSet" else {"replicas": size}
     cluster.apply([workload(kind, **spec), SERVICE, BUDGET])
@@ -396,7 +396,7 @@ def test_an_edit_to_the_plain_computation_changes_a_large_cluster():
     try:
         SESSION.run_cell(cell.source.replace(old, new), "<cell>", {})
         cluster = Cluster()
-        cluster.apply(workload("StatefulSet", replicas=_incremental.MIN_TRACKED))
+        cluster.apply(workload("StatefulSet", replicas=trackers.MIN_TRACKED))
         cluster.run_for(10)
         cluster.close()
     finally:

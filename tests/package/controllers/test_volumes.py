@@ -6,20 +6,20 @@ from contextlib import closing, suppress
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode
-from kcm_lite.api._kinds.lookup import Kinds
-from kcm_lite.api._objects import storage
-from kcm_lite.api._volumematching import bound_to
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.core import Event, Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.errors import NotFound
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.meta import DeleteOptions
+from kcm_lite.api.objects import storage
+from kcm_lite.api.scheduling.volumes import bound_to
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.apiserver.transport import InMemoryTransport, Latency
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.clock import VirtualClock
-from kcm_lite.controllers._volume.attachdetach.state import attachment_name
 from kcm_lite.controllers.context import CONTROLLERS, TODAY
+from kcm_lite.controllers.volume.attachdetach.state import attachment_name
 from kcm_lite.reconcile.loop import ControllerContext
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import Process

@@ -7,7 +7,7 @@ from contextlib import redirect_stderr, redirect_stdout
 from unittest import mock
 
 from kcm_lite.cli import main
-from kcm_lite.serve._cluster.live import ErrorLog
+from kcm_lite.serve.cluster.live import ErrorLog
 from tests.support.serve import APPLY, MERGE, STRATEGIC, TABLE, collection_of, served_cluster
 
 WRITES = ("create", "apply", "update", "merge", "strategic")

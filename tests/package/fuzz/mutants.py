@@ -8,9 +8,9 @@ from typing import NamedTuple
 
 import yaml
 
-from kcm_lite.api._codec.fieldcheck import type_at
-from kcm_lite.api._codec.fieldtable import field_types
-from kcm_lite.api._codec.scalars import DecodeError
+from kcm_lite.api.codec.fieldcheck import type_at
+from kcm_lite.api.codec.fieldtable import field_types
+from kcm_lite.api.codec.scalars import DecodeError
 
 REMOVE = object()
 ANY_TYPE = [None, None, REMOVE, "", "x", 1, True, [], [None], [{}], {}, {"": None}, {"a": 1}]

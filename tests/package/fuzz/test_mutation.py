@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite.sim._kubelet import kubelet
+from kcm_lite.sim.kubelet import kubelet
 from tests.package.fuzz.drivers import WRITES, serve, simulate
 from tests.package.fuzz.mutants import REMOVE, TIMES, Mutant, groups, mutant, mutate
 from tests.support.trials import trials

@@ -782,7 +782,7 @@ def test_a_manager_that_crashed_waits_for_the_lease_of_the_one_before(
 INTERRUPTED = """
 import sys
 from kcm_lite.cli import main
-from kcm_lite.cli import _controllermanager as managed
+from kcm_lite.cli import controllermanager as managed
 from kcm_lite.sim.scenario import run as scenario
 async def interrupted():
     raise KeyboardInterrupt

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcm_lite.api._kinds.catalog import NEWEST_RELEASE
+from kcm_lite.api.kinds.catalog import NEWEST_RELEASE
 from kcm_lite.manager.featuregates import (
     PRE_ALPHA,
     TODAY,

@@ -15,9 +15,9 @@ from http.client import HTTPSConnection
 import pytest
 
 from kcm_lite.cli import main
-from kcm_lite.manager._runtime.process import Pacer, ProcessRunner
-from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.manager.leading import RELEASE_ON_EXIT
+from kcm_lite.manager.pki import self_signed
+from kcm_lite.manager.process import Pacer, ProcessRunner
 from kcm_lite.testing.served import served
 from tests.fidelity.apiserver.client import Client
 from tests.support.serve import MERGE

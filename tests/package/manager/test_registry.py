@@ -16,9 +16,9 @@ from hypothesis import strategies as st
 
 from kcm_lite.controllers import context as controllers_context
 from kcm_lite.controllers.context import CONTROLLERS, RELEASE_1_22, TODAY, Gates
-from kcm_lite.manager._security.pki import self_signed
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.featuregates import FeatureGates, known_gates
+from kcm_lite.manager.pki import self_signed
 from kcm_lite.manager.registry import (
     KNOWN_NAMES,
     ControllerDescriptor,

@@ -12,7 +12,7 @@ import pytest
 from kcm_lite.api.core import Pod
 from kcm_lite.clock import VirtualClock
 from kcm_lite.controllers import context as controllers_context
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.leading import RELEASE_ON_EXIT
 from kcm_lite.manager.registry import ControllerDescriptor, new_controller_descriptors

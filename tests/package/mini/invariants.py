@@ -3,8 +3,8 @@
 import math
 from collections import Counter
 
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.notebook._chapters.stories import is_active
+from kcm_lite.api.codec.serial import encode
+from kcm_lite.notebook.stories import is_active
 from kcm_lite.trace import ApiWrite
 
 FINALIZER = "batch.kubernetes.io/job-tracking"

@@ -10,7 +10,7 @@ from contextlib import closing
 
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
-from kcm_lite.notebook._chapters.stories import full_controllers
+from kcm_lite.notebook.stories import full_controllers
 from kcm_lite.sim import Sandbox
 from kcm_lite.sim.faults.types import CallError, CrashManager, DropWatch, WatchLag
 from tests.package.mini import invariants

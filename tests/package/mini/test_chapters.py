@@ -5,7 +5,7 @@ import pytest
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import check_manager
-from kcm_lite.notebook._rules.catalog import CHAPTERS
+from kcm_lite.notebook.rules.catalog import CHAPTERS
 
 
 @pytest.mark.parametrize("rule", [rule.name for group in CHAPTERS for rule in group.rules])

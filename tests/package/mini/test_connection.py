@@ -19,7 +19,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import NoEncryption, PrivateFormat
 
-from kcm_lite.manager._security.pki import self_signed
+from kcm_lite.manager.pki import self_signed
 from kcm_lite.mini import client as client_module
 from kcm_lite.mini import connection as connection_module
 from kcm_lite.mini.client import APIError, Client, list_all, watch

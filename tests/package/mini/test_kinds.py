@@ -6,7 +6,7 @@ from contextlib import closing
 
 import pytest
 
-from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.mini import client as client_module
 from kcm_lite.mini.client import Client, UnknownKindError, list_all, path_of, plural_of
 from kcm_lite.mini.controller import Controller, report_unsupported, update_status

@@ -11,7 +11,7 @@ from kcm_lite.mini.controller import Controller
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import CONTROLLERS, new_config
 from kcm_lite.notebook import compare_stories, workload
-from kcm_lite.sim import _sandbox
+from kcm_lite.sim import sandbox as sandboxes
 from kcm_lite.sim.faults.types import CallError
 from tests.support.tools import ROOT
 
@@ -138,13 +138,13 @@ def test_compare_stories_agrees_for_the_shipped_manager(capsys):
 )
 def test_compare_stories_explains_a_bug(capsys, monkeypatch, name, replacement, detail):
     monkeypatch.setattr(f"kcm_lite.mini.{name}", replacement)
-    before = dict(_sandbox._open)
+    before = dict(sandboxes._open)
     compare_stories(run, new_config)
     output = capsys.readouterr().out
     assert " NO\n" in output
     assert detail in output
     assert max(map(len, output.splitlines())) <= 80
-    assert _sandbox._open == before
+    assert sandboxes._open == before
 
 
 def test_retries_of_a_blocked_replica_set_do_not_multiply(sandbox):

@@ -5,7 +5,7 @@ from contextlib import suppress
 from typing import Any, NamedTuple
 
 from kcm_lite.notebook import workload
-from kcm_lite.notebook._chapters.stories import is_active
+from kcm_lite.notebook.stories import is_active
 from kcm_lite.sim.kubectl import CommandError
 
 SETTLE = 900

@@ -8,14 +8,14 @@ import sys
 
 import pytest
 
-from kcm_lite import _edits
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.core import Pod
-from kcm_lite.notebook import _live, follow_calls, workload
-from kcm_lite.notebook._calls import recorder, summaries
-from kcm_lite.notebook._calls.names import go_functions
+from kcm_lite.notebook import follow_calls, live, workload
+from kcm_lite.notebook.calls import recorder, summaries
+from kcm_lite.notebook.calls.names import go_functions
 from kcm_lite.sim import Cluster, Sandbox
 from kcm_lite.sim.manager.replicas import Replicas, manager_config
+from kcm_lite.util import edits
 
 THREE = ["replicaset", "deployment", "job"]
 FAILS = "sleep 2; exit 1"
@@ -518,7 +518,7 @@ def test_an_exception_ends_the_recording_and_still_shows_the_tree(capsys):
         cluster.run_for(1)
         raise KeyError
     assert "manageReplicas" in capsys.readouterr().out
-    assert sys.gettrace() is before and not _edits.FAST_PATHS_BYPASSED
+    assert sys.gettrace() is before and not edits.FAST_PATHS_BYPASSED
 
 
 def test_an_edited_function_is_recorded_even_with_renamed_arguments():
@@ -527,10 +527,10 @@ def add_rs(rsc, renamed, initial=False):
     rsc.queue.add(object_key(renamed))
 """
     try:
-        _live.SESSION.apply(source, "<edit>")
+        live.SESSION.apply(source, "<edit>")
         calls = record(running(), apply("ReplicaSet"))
     finally:
-        _live.SESSION.restore()
+        live.SESSION.restore()
     assert "addRS(?)" in str(calls) and "syncReplicaSet manageReplicas" in chains(calls)
 
 
@@ -554,7 +554,7 @@ def test_a_sandbox_and_a_nested_block_are_rejected():
     cluster = running()
     with pytest.raises(RuntimeError, match="already"), follow_calls(cluster), follow_calls(cluster):
         pass
-    assert not _edits.FAST_PATHS_BYPASSED
+    assert not edits.FAST_PATHS_BYPASSED
 
 
 def test_no_handler_sends_a_request_in_a_rolling_update():

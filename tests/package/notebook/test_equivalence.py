@@ -17,10 +17,10 @@ SNAPSHOTS = r"""
 import inspect, json, re, sys
 from importlib import import_module
 from pathlib import Path
-from kcm_lite.notebook._live import SESSION
+from kcm_lite.notebook.live import SESSION
 
 paths = [p for p in sorted(Path("kcm_lite").rglob("*.py")) if not p.name.startswith("__")]
-skipped = {"notebook", "viz", "testing", "_edits.py", "_workbook"}
+skipped = {"notebook", "viz", "testing", "util", "workbook"}
 modules = [import_module(".".join(p.with_suffix("").parts)) for p in paths if p.parts[1] not in skipped]
 
 def describe(value):

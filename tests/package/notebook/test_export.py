@@ -4,7 +4,7 @@ import nbformat
 import pytest
 
 from kcm_lite.notebook import export_package
-from kcm_lite.notebook._live import SESSION
+from kcm_lite.notebook.live import SESSION
 from tests.book.support import copy_repository, exported_cell, read
 
 pytestmark = pytest.mark.slow

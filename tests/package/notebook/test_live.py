@@ -12,7 +12,7 @@ import pytest
 
 import kcm_lite
 from kcm_lite import notebook
-from kcm_lite.notebook._live import SESSION, EditError
+from kcm_lite.notebook.live import SESSION, EditError
 from kcm_lite.sim import Cluster
 from kcm_lite.viz import sweep
 

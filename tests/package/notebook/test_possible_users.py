@@ -4,7 +4,7 @@ import ast
 import random
 from importlib import import_module
 
-from kcm_lite.notebook._live.modules import Change, LoadedPackage, refers_to
+from kcm_lite.notebook.live.modules import Change, LoadedPackage, refers_to
 from tests.support.tools import ROOT
 from tests.support.trials import trials
 

@@ -8,17 +8,17 @@ from contextlib import closing, nullcontext
 
 import pytest
 
-from kcm_lite._workbook.cells import read_cells
-from kcm_lite._workbook.edits import header, with_drafts
 from kcm_lite.mini.client import Client, ignoring
 from kcm_lite.mini.controller import Controller
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import step_through, workload
-from kcm_lite.notebook._chapters import package
-from kcm_lite.notebook._steps import narration, show
+from kcm_lite.notebook.package import loading
+from kcm_lite.notebook.steps import narration, show
 from kcm_lite.sim import Sandbox
 from kcm_lite.viz.film.page import Film
+from kcm_lite.workbook.cells import read_cells
+from kcm_lite.workbook.edits import header, with_drafts
 from tests.support.manifests import pod_with
 from tests.support.trials import trials
 
@@ -72,10 +72,10 @@ def edited():
         for old, new in replacements:
             assert any(old in text for text in drafts.values())
             drafts = {cell_id: text.replace(old, new) for cell_id, text in drafts.items()}
-        return package.load(tuple(with_drafts(cells, drafts)))
+        return loading.load(tuple(with_drafts(cells, drafts)))
 
     yield load
-    package.current.clear()
+    loading.current.clear()
 
 
 def create_web(names, replicas=2, lag=0.002, seconds=0.5):

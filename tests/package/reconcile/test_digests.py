@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
+from kcm_lite.reconcile.trackers.digests import code_digest, file_digest
 
 SOURCE = '''"""A module."""
 from . import pods

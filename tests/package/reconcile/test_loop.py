@@ -10,7 +10,7 @@ from kcm_lite.apiserver.transport import InMemoryTransport
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import SharedInformerFactory
 from kcm_lite.clock import VirtualClock
-from kcm_lite.controllers._setup.standalone import standalone_context
+from kcm_lite.controllers.setup.standalone import standalone_context
 from kcm_lite.reconcile.loop import ControlLoop
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 from kcm_lite.trace import Decision, Trace

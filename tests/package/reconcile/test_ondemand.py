@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from kcm_lite.api._kinds.lookup import Kinds
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.controllers.registry import register_controller, unregister_controller
-from kcm_lite.reconcile._startup.lazy import LazyBuild, Trigger
+from kcm_lite.reconcile.lazy import LazyBuild, Trigger
 from kcm_lite.reconcile.loop import ControlLoop
 from kcm_lite.sim.cluster import Cluster
 from tests.support.manifests import manifest

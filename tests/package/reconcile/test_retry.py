@@ -4,7 +4,7 @@ import pytest
 
 from kcm_lite.api.errors import Conflict, NotFound
 from kcm_lite.clock import VirtualClock
-from kcm_lite.reconcile._sync.retry import DEFAULT_BACKOFF, retry_on_conflict
+from kcm_lite.reconcile.retry import DEFAULT_BACKOFF, retry_on_conflict
 
 
 @pytest.mark.parametrize(

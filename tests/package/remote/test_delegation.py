@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from kcm_lite.api.errors import Forbidden
 from kcm_lite.cli import main
-from kcm_lite.client._kubeconfig import read_access
+from kcm_lite.client.kubeconfig import read_access
 from kcm_lite.manager.endpoints import Endpoints, handle_get
 from kcm_lite.manager.options import new_options
 from kcm_lite.testing.served import served

@@ -7,10 +7,10 @@ from datetime import UTC, datetime
 import pytest
 from aiohttp import web
 
-from kcm_lite.api._kinds.lookup import NotServed, untyped
 from kcm_lite.api.autoscaling import CrossVersionObjectReference
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import NotFound
+from kcm_lite.api.kinds.lookup import NotServed, untyped
 from kcm_lite.api.selectors import parse_selector
 from kcm_lite.client.resourcemetrics import MetricsError, PodMetric
 from tests.support.mockserver import against, status

@@ -10,8 +10,8 @@ from yarl import URL
 
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import InternalError
-from kcm_lite.client._kubeconfig import Access, BadKubeconfig, read_access
-from kcm_lite.remote._http.proxy import proxy_for
+from kcm_lite.client.kubeconfig import Access, BadKubeconfig, read_access
+from kcm_lite.remote.proxy import proxy_for
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 from tests.support.mockserver import against

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.client._kubeconfig import BadKubeconfig, read_access
+from kcm_lite.client.kubeconfig import BadKubeconfig, read_access
 from kcm_lite.remote import credentials
 from kcm_lite.remote.credentials import Credentials, NoCredentials
 from tests.support.remote import V1, config, plugin

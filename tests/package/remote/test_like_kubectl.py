@@ -12,8 +12,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from kcm_lite.client._kubeconfig import BadKubeconfig, read_access
-from kcm_lite.manager._security.pki import self_signed, server_tls_context
+from kcm_lite.client.kubeconfig import BadKubeconfig, read_access
+from kcm_lite.manager.pki import self_signed, server_tls_context
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 from tests.support.programs import require

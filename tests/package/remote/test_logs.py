@@ -12,14 +12,14 @@ import pytest
 
 from kcm_lite.api.errors import Conflict, Expired, Forbidden, NotFound
 from kcm_lite.cli import main
-from kcm_lite.cli._logs import log_to_stderr
-from kcm_lite.client._kubeconfig import Access
-from kcm_lite.client._log import log_failure, log_interruption
+from kcm_lite.cli.logs import log_to_stderr
+from kcm_lite.client.kubeconfig import Access
+from kcm_lite.client.log import log_failure, log_interruption
 from kcm_lite.client.reflector import Reflector
 from kcm_lite.client.workqueue import RateLimitingQueue
 from kcm_lite.clock import VirtualClock
 from kcm_lite.reconcile.worker import start_workers
-from kcm_lite.remote._manager import transport as _requestlog
+from kcm_lite.remote.manager import transport as _requestlog
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 from kcm_lite.testing.served import served

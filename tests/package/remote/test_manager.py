@@ -18,22 +18,22 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._codec.yaml import read_path
-from kcm_lite.api._kinds.lookup import Kinds
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.batch import Job, is_condition_true
+from kcm_lite.api.codec.serial import decode, encode
+from kcm_lite.api.codec.yaml import read_path
 from kcm_lite.api.core import ConfigMap, Namespace, Pod
 from kcm_lite.api.errors import NotFound
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.cli import main
-from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.client.clientset import Client
+from kcm_lite.client.kubeconfig import read_access
 from kcm_lite.clock import RealClock
-from kcm_lite.remote.manager import Pause
+from kcm_lite.remote.manager.run import Pause
 from kcm_lite.remote.transport import HttpTransport
-from kcm_lite.sim._manifests.reading import read_documents
+from kcm_lite.sim.manifests.reading import read_documents
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.testing.served import served
 from tests.support.remote import manager

@@ -10,7 +10,7 @@ from kcm_lite.api.coordination import Lease, LeaseSpec
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.clock import VirtualClock
 from kcm_lite.manager.options import new_options
-from kcm_lite.remote._manager.standby import find_conflict, own_identity
+from kcm_lite.remote.manager.standby import find_conflict, own_identity
 from kcm_lite.testing.served import served
 from tests.support.remote import manager, read_until
 

@@ -5,16 +5,16 @@ from datetime import UTC, datetime
 
 import pytest
 
-from kcm_lite.client._kubeconfig import Access
+from kcm_lite.client.kubeconfig import Access
 from kcm_lite.clock import VirtualClock
-from kcm_lite.manager._runtime.report import MANAGER_FLAGS, effective_flags
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.options import new_options
 from kcm_lite.manager.registry import new_controller_initializers
 from kcm_lite.manager.start import new_context
-from kcm_lite.remote.manager import accounts_of
+from kcm_lite.manager.startupreport import MANAGER_FLAGS, effective_flags
+from kcm_lite.remote.manager.run import accounts_of
 from kcm_lite.remote.transport import HttpTransport
 from tests.fidelity.controllers.managers import KUBEADM_FLAGS, write_certificates
 from tests.support.tools import ROOT

@@ -12,8 +12,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from kcm_lite.client._kubeconfig import Access
-from kcm_lite.manager._security.pki import self_signed
+from kcm_lite.client.kubeconfig import Access
+from kcm_lite.manager.pki import self_signed
 from kcm_lite.remote.credentials import Identity, ssl_context
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport

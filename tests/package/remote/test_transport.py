@@ -27,8 +27,8 @@ from kcm_lite.api.errors import (
 from kcm_lite.api.meta import DeleteOptions, replace
 from kcm_lite.api.request import WatchClosed
 from kcm_lite.api.selectors import NOTHING, parse_selector
-from kcm_lite.client._kubeconfig import Access
 from kcm_lite.client.clientset import Client, get_scale
+from kcm_lite.client.kubeconfig import Access
 from kcm_lite.remote.transport import HttpTransport
 from tests.support.mockserver import against, status
 

@@ -7,7 +7,7 @@ import pytest
 
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.start import build_controllers, new_context
-from kcm_lite.remote._manager.version import follow_server
+from kcm_lite.remote.manager.version import follow_server
 from kcm_lite.sim.cluster import Cluster
 
 GATE = "MutableSchedulingDirectivesForSuspendedJobs"  # alpha in 1.35

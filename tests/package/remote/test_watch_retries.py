@@ -10,7 +10,7 @@ from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.request import WatchClosed
 from kcm_lite.client.informer import SharedInformerFactory
-from kcm_lite.reconcile._startup.monitors import unreliable
+from kcm_lite.reconcile.monitors import unreliable
 from tests.support.mockserver import against, status
 
 ADDED = {

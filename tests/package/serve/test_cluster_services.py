@@ -5,11 +5,11 @@ import argparse
 import pytest
 
 from kcm_lite import workload
-from kcm_lite.cli._parser import add_serve_options
-from kcm_lite.cli._serve import scenario_of
-from kcm_lite.serve import protobuf
-from kcm_lite.serve._cluster.notices import SkippedChecks
+from kcm_lite.cli.arguments import add_serve_options
+from kcm_lite.cli.serve import scenario_of
+from kcm_lite.serve.cluster.notices import SkippedChecks
 from kcm_lite.serve.command import begin
+from kcm_lite.serve.http import protobuf
 from tests.support.library import cron_job
 from tests.support.manifests import CONTAINER, job, manifest, pod, pod_with
 

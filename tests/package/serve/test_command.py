@@ -18,8 +18,8 @@ import yaml
 
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.cli import parser
-from kcm_lite.cli._serve import controllers_of, serve
-from kcm_lite.client._kubeconfig import read_access
+from kcm_lite.cli.serve import controllers_of, serve
+from kcm_lite.client.kubeconfig import read_access
 from kcm_lite.serve.command import begin
 from kcm_lite.serve.kubeconfig import kubeconfig, write_private
 from kcm_lite.sim.input.check import BadInput

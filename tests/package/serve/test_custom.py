@@ -7,8 +7,8 @@ from typing import Any, ClassVar
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._custom.schemas import defaulted, pruned, unknown
+from kcm_lite.api.codec.serial import decode, encode
+from kcm_lite.api.custom.schemas import defaulted, pruned, unknown
 from kcm_lite.api.errors import Invalid, NotFound
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import define, register, unregister

@@ -5,7 +5,7 @@ import gc
 import pytest
 
 from kcm_lite.api.meta import OpenObject
-from kcm_lite.serve._cluster import retention
+from kcm_lite.serve.cluster import retention
 from kcm_lite.sim.cluster import Cluster
 from tests.support.manifests import crd, widget
 

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from kcm_lite.api.services import Service
-from kcm_lite.serve import protobuf
 from kcm_lite.serve.command import begin
+from kcm_lite.serve.http import protobuf
 from kcm_lite.sim.scenario.parse import Scenario
 from tests.support.certificates import csr
 from tests.support.serve import Wire, served

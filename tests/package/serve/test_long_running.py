@@ -12,11 +12,11 @@ from kcm_lite.api.core import ConfigMap, Event, ObjectReference, Pod, PodSpec
 from kcm_lite.api.errors import Expired, StatusError
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.scheme import BY_TYPE
-from kcm_lite.serve._cluster import live as _live
-from kcm_lite.serve._cluster import retention
-from kcm_lite.serve._cluster.retention import Compactor
-from kcm_lite.serve._http import watches
+from kcm_lite.serve.cluster import live as _live
+from kcm_lite.serve.cluster import retention
+from kcm_lite.serve.cluster.retention import Compactor
 from kcm_lite.serve.command import begin
+from kcm_lite.serve.http import watches
 from kcm_lite.sim.scenario.parse import Scenario
 from tests.support.serve import served
 
@@ -218,7 +218,7 @@ def test_the_clock_matches_the_wall_clock(monkeypatch, step):
     now = {"monotonic": 100.0, "wall": cluster.clock.now().timestamp() + 1.7}  # startup took time
     fake = SimpleNamespace(monotonic=lambda: now["monotonic"], time=lambda: now["wall"])
     monkeypatch.setattr(_live, "time", fake)
-    monkeypatch.setattr("kcm_lite.manager._runtime.process.time", fake)
+    monkeypatch.setattr("kcm_lite.manager.process.time", fake)
     live, times = _live.GuardedLive(cluster, 1.0), []
     for tick in range(500):
         now["monotonic"] += _live.TICK

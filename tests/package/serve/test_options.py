@@ -11,8 +11,8 @@ import pytest
 from kcm_lite import workload
 from kcm_lite.api.core import Pod
 from kcm_lite.cli import main, parser
-from kcm_lite.cli._serve import controllers_of, scenario_of
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.cli.serve import controllers_of, scenario_of
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.scenario.run import cluster_of
 from tests.support.library import first_pod_status

@@ -11,9 +11,9 @@ import pytest
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.core import Pod
 from kcm_lite.controllers.statefulset import sync as statefulset_sync
-from kcm_lite.serve._cluster import live
-from kcm_lite.sim._kubelet import kubelet
+from kcm_lite.serve.cluster import live
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.kubelet import kubelet
 from kcm_lite.testing.served import served
 from tests.fidelity.apiserver.client import Client
 from tests.support.manifests import CONTAINER, bound_pod, config_map, manifest, workload
@@ -52,7 +52,7 @@ def running(wire):
 
 
 @pytest.mark.parametrize(
-    "place", ["apiserver.registry.with_system_fields", "apiserver._requests.rest.read_object"]
+    "place", ["apiserver.registry.with_system_fields", "apiserver.requests.rest.read_object"]
 )
 def test_an_exception_fails_only_its_request(place, monkeypatch, caplog):
     async def test(wire):
@@ -109,7 +109,7 @@ def test_a_failing_event_handler_hides_no_event_from_clients(monkeypatch):
 
 
 def test_the_fixture_warns_of_an_internal_error(tmp_path, monkeypatch):
-    sabotage = "import kcm_lite.apiserver._requests.rest as rest; rest.read_object = None"
+    sabotage = "import kcm_lite.apiserver.requests.rest as rest; rest.read_object = None"
     (tmp_path / "sitecustomize.py").write_text(sabotage)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
     with pytest.warns(UserWarning, match="(?s)1 internal error.*TypeError"), served() as cluster:

@@ -1,6 +1,6 @@
 """A served cluster assumes no storage, and its simulated components can be turned off."""
 
-from kcm_lite.api._objects.storage import VOLUME_ATTACHMENT
+from kcm_lite.api.objects.storage import VOLUME_ATTACHMENT
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.scenario.parse import Scenario
 from tests.support.manifests import manifest

@@ -11,7 +11,7 @@ PODS = "/api/v1/namespaces/default/pods"
 
 
 def test_a_watcher_has_time_to_see_that_an_unscheduled_pod_is_terminating(monkeypatch):
-    monkeypatch.setattr("kcm_lite.serve._http.watches._STORAGE_WRITE", 0.3)
+    monkeypatch.setattr("kcm_lite.serve.http.watches._STORAGE_WRITE", 0.3)
 
     async def main():
         async with served() as wire:

@@ -18,14 +18,14 @@ from aiohttp import ClientTimeout
 
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.meta import ObjectMeta
-from kcm_lite.client._kubeconfig import read_access
 from kcm_lite.client.clientset import Client
+from kcm_lite.client.kubeconfig import read_access
 from kcm_lite.clock import RealClock
-from kcm_lite.manager._runtime import gc as _gc
+from kcm_lite.manager import heap as _gc
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
 from kcm_lite.serve import command
-from kcm_lite.serve._http import watches
+from kcm_lite.serve.http import watches
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.scenario.parse import Scenario
 

@@ -10,16 +10,16 @@ from typing import ClassVar
 
 import pytest
 
-from kcm_lite.api._custom.cel import admission as cel
 from kcm_lite.api.core import ConfigMap
+from kcm_lite.api.custom.cel import admission as cel
 from kcm_lite.api.errors import ServerTimeout
 from kcm_lite.api.meta import Object, ObjectMeta
 from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import register, unregister
-from kcm_lite.cli._serve import webhook_services_of
-from kcm_lite.serve._cluster.live import GuardedLive
-from kcm_lite.serve._webhooks import client, exchange
-from kcm_lite.serve._webhooks.client import CallError, WebhookClient, endpoint_of
+from kcm_lite.cli.serve import webhook_services_of
+from kcm_lite.serve.cluster.live import GuardedLive
+from kcm_lite.serve.webhooks import client, exchange
+from kcm_lite.serve.webhooks.client import CallError, WebhookClient, endpoint_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.testing.served import served

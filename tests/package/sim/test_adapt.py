@@ -4,8 +4,8 @@ from typing import Any
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
-from kcm_lite.sim._manifests.exported import adapted
-from kcm_lite.sim._manifests.reading import LIVE_UID, Inert, read_manifest
+from kcm_lite.sim.manifests.exported import adapted
+from kcm_lite.sim.manifests.reading import LIVE_UID, Inert, read_manifest
 from tests.support.manifests import pod, replica_set
 
 NODES = {"node-1", "node-2"}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import random
 
-from kcm_lite.sim._kubelet.transitions import Agenda, Due
+from kcm_lite.sim.kubelet.transitions import Agenda, Due
 
 
 def due(index: int, number: int) -> Due:

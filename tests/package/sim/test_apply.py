@@ -11,9 +11,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kcm_lite import workload
-from kcm_lite.api._codec.serial import decode, encode
-from kcm_lite.api._codec.yaml import dump
 from kcm_lite.api.apps import ReplicaSet
+from kcm_lite.api.codec.serial import decode, encode
+from kcm_lite.api.codec.yaml import dump
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, ObjectMeta, replace
 from kcm_lite.api.scheme import register, unregister

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite.api._codec.yaml import load_documents
 from kcm_lite.api.batch import Job, is_job_finished
+from kcm_lite.api.codec.yaml import load_documents
 from kcm_lite.sim.checks.invariants import violations
 from kcm_lite.sim.scenario.parse import parse_scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario

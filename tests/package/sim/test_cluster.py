@@ -8,9 +8,9 @@ from datetime import UTC, datetime
 import pytest
 
 from kcm_lite import workload
-from kcm_lite.api._codec.yaml import ManifestError, dump
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.batch import Job
+from kcm_lite.api.codec.yaml import ManifestError, dump
 from kcm_lite.api.core import ConfigMap, Namespace, Pod
 from kcm_lite.api.errors import Invalid, NotFound
 from kcm_lite.api.meta import ObjectMeta

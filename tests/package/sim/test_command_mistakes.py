@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcm_lite.sim._kubelet.shell.mistakes import is_command_line, verdict_of
+from kcm_lite.sim.kubelet.shell.mistakes import is_command_line, verdict_of
 
 
 def result_of(*argv, has_input=False):

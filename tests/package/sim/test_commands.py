@@ -10,10 +10,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kcm_lite import Cluster
-from kcm_lite.api._codec.serial import convert
+from kcm_lite.api.codec.serial import convert
 from kcm_lite.api.core import Container
-from kcm_lite.sim._kubelet.containers import command_result
-from kcm_lite.sim._kubelet.shell.commands import interpret
+from kcm_lite.sim.kubelet.containers import command_result
+from kcm_lite.sim.kubelet.shell.commands import interpret
 from tests.support.library import cluster_after, first_pod_status
 from tests.support.manifests import CONTAINER, manifest, pod_with
 from tests.support.trials import trials

@@ -9,11 +9,11 @@ import pytest
 from kcm_lite import workload
 from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.cli import main
-from kcm_lite.sim._analysis.workloads import workload_outcomes
-from kcm_lite.sim._kubelet.containers import helpers
-from kcm_lite.sim._kubelet.probes import ready_time
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.workloads import workload_outcomes
 from kcm_lite.sim.input.check import BadInput
+from kcm_lite.sim.kubelet.containers import helpers
+from kcm_lite.sim.kubelet.probes import ready_time
 from kcm_lite.sim.nodes.profile import parse_profile
 from tests.support.library import first_pod_status
 from tests.support.simulate import pod_spec

@@ -5,8 +5,8 @@ import pytest
 from kcm_lite import Cluster, workload
 from kcm_lite.controllers.registry import register_controller, unregister_controller
 from kcm_lite.manager.registry import new_controller_descriptors
-from kcm_lite.sim._manifests.kinds import controllers_named
 from kcm_lite.sim.input.check import BadInput
+from kcm_lite.sim.manifests.kinds import controllers_named
 
 
 def test_an_alias_is_accepted_if_its_controller_is_implemented():

@@ -7,13 +7,13 @@ import re
 import pytest
 
 from kcm_lite import Cluster, workload
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Pod
-from kcm_lite.cli._simulate import CANNOT_TELL
+from kcm_lite.api.objects.conditions import is_ready
+from kcm_lite.cli.simulate import CANNOT_TELL
 from kcm_lite.sim import WaitError
-from kcm_lite.sim._loader.inputs import Options, read_input
 from kcm_lite.sim.report.deployments import measure
 from kcm_lite.sim.scenario.run import run_scenario
+from kcm_lite.whatif.inputs.reading import Options, read_input
 from tests.support.library import (
     JOB,
     WEB,

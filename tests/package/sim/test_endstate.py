@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.sim.checks.endstate import EndState, differences, end_state, state_of

@@ -88,8 +88,8 @@ def recorded() -> dict[str, set[str]]:
     found: dict[str, set[str]] = {}
     for path in [
         *KCM.glob("controllers/**/*.py"),
-        KCM / "reconcile/_sync/endpoints.py",
-        KCM / "sim/_scheduler/binder.py",
+        KCM / "reconcile/servicepods.py",
+        KCM / "sim/scheduler/binder.py",
     ]:
         for node in ast.walk(ast.parse(path.read_text())):
             if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):

@@ -8,7 +8,7 @@ import pytest
 
 from kcm_lite import workload
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults._runtime.plans import entry_of, read_plan
+from kcm_lite.sim.faults.plans import entry_of, read_plan
 from kcm_lite.sim.faults.types import (
     KINDS,
     CallError,

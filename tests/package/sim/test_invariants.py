@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.meta import Object
 from kcm_lite.sim.checks.invariants import RULES, violations
 from kcm_lite.sim.cluster import Cluster

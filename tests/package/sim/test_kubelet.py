@@ -16,8 +16,8 @@ from kcm_lite.api.request import Request
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.clock import VirtualClock
 from kcm_lite.reconcile.podutil import is_pod_ready
-from kcm_lite.sim._kubelet.kubelet import Kubelets
 from kcm_lite.sim.input.chance import Chance
+from kcm_lite.sim.kubelet.kubelet import Kubelets
 from kcm_lite.sim.nodes.machines import Machines, node_object, with_ready
 from kcm_lite.sim.nodes.profile import parse_profile
 from kcm_lite.testing import assert_expected

@@ -9,8 +9,8 @@ from kcm_lite import Cluster
 from kcm_lite.api import Pod
 from kcm_lite.api.meta import replace
 from kcm_lite.apiserver.subresources import with_condition
-from kcm_lite.sim._kubelet import containers, kubelet, podstatus, runtime, startchecks, startplan
-from kcm_lite.sim._kubelet.startplan import StartPlan
+from kcm_lite.sim.kubelet import containers, kubelet, podstatus, runtime, startchecks, startplan
+from kcm_lite.sim.kubelet.startplan import StartPlan
 from kcm_lite.sim.nodes.profile import Exit
 from kcm_lite.trace import ApiWrite
 from tests.support.manifests import manifest, pod_with

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from kcm_lite.api._codec.yaml import dump
+from kcm_lite.api.codec.yaml import dump
 from tests.support.manifests import replica_set
 
 pytestmark = pytest.mark.slow
@@ -166,8 +166,8 @@ def test_no_thread_is_left(cluster: str, free_port: int) -> None:
     from datetime import UTC, datetime
 
     from kcm_lite.manager.command import answer
-    from kcm_lite.sim._loader.inputs import Options, read_input
     from kcm_lite.sim.manager.realtime import live
+    from kcm_lite.whatif.inputs.reading import Options, read_input
 
     before = signal.getsignal(signal.SIGTERM)
     flags = [f"--secure-port={free_port}", "--leader-elect=false"]

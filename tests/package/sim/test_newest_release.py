@@ -7,15 +7,15 @@ from datetime import UTC, datetime
 
 import pytest
 
-from kcm_lite.api._codec.fieldtable import kinds, manifest_fields
-from kcm_lite.api._codec.serial import decode
-from kcm_lite.api._codec.wire import wire_form
-from kcm_lite.api._kinds.catalog import BUILT_IN, CURRENT_RELEASE
 from kcm_lite.api.apps import StatefulSet
+from kcm_lite.api.codec.fieldtable import kinds, manifest_fields
+from kcm_lite.api.codec.serial import decode
+from kcm_lite.api.codec.wire import wire_form
 from kcm_lite.api.core import ConfigMap, Pod
 from kcm_lite.api.errors import AlreadyExists
+from kcm_lite.api.kinds.catalog import BUILT_IN, CURRENT_RELEASE
 from kcm_lite.api.meta import ObjectMeta
-from kcm_lite.apiserver._plugins.gated import FIELD_GATES
+from kcm_lite.apiserver.plugins.gated import FIELD_GATES
 from kcm_lite.cli import main
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.featuregates import FeatureGates, known_gates

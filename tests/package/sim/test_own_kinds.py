@@ -10,16 +10,16 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from kcm_lite.api._codec.yaml import load_documents
+from kcm_lite.api.codec.yaml import load_documents
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.meta import Object, ObjectMeta, OwnerReference
 from kcm_lite.api.scheme import RESOURCES, Rules, register, unregister
 from kcm_lite.cli import main
 from kcm_lite.controllers.context import CONTROLLERS
 from kcm_lite.controllers.registry import register_controller, unregister_controller
-from kcm_lite.sim._manifests.kinds import resource_named
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
+from kcm_lite.sim.manifests.kinds import resource_named
 from kcm_lite.sim.scenario.parse import parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
 

@@ -10,9 +10,9 @@ import pytest
 from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.meta import DeleteOptions
 from kcm_lite.serve.command import begin
-from kcm_lite.sim._kubelet import podevents
-from kcm_lite.sim._manifests.reading import read_manifest
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.kubelet import podevents
+from kcm_lite.sim.manifests.reading import read_manifest
 from kcm_lite.sim.nodes.profile import parse_profile
 from kcm_lite.sim.scenario.parse import Scenario
 from tests.support.apiserver import bind

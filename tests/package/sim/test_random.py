@@ -18,8 +18,8 @@ from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.reconcile.servicepods import selects
 from kcm_lite.sim.checks.endstate import differences, end_state
 from kcm_lite.sim.checks.invariants import violations
-from kcm_lite.sim.scenario._actions.steps import ActionFailed
 from kcm_lite.sim.scenario.run import cluster_of, run_scenario
+from kcm_lite.sim.scenario.steps import ActionFailed
 from tests.fidelity.convergence.runs import play
 from tests.support.manifests import (
     autoscaler,

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode
-from kcm_lite.api._printers.cells import human_duration, pod_status
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.core import Pod, PodStatus
 from kcm_lite.api.meta import ObjectMeta
+from kcm_lite.api.printers.cells import human_duration, pod_status
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import parse_duration, stamp

@@ -7,16 +7,16 @@ from typing import Any
 import pytest
 
 from kcm_lite import workload
-from kcm_lite.api._kinds.notices import collect
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod
+from kcm_lite.api.kinds.notices import collect
 from kcm_lite.api.policy import PodDisruptionBudget
 from kcm_lite.manager.featuregates import FeatureGates
-from kcm_lite.sim._manifests.reading import Inert, read_manifest
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.releases import api_note
 from kcm_lite.sim.input.check import BadInput
-from kcm_lite.sim.input.releases import api_note
+from kcm_lite.sim.manifests.reading import Inert, read_manifest
 from tests.support.library import cluster_after
 from tests.support.manifests import job, manifest, pod_with, service, stateful_set
 from tests.support.simulate import simulate

@@ -7,8 +7,6 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.api._codec.serial import encode, to_wire
-from kcm_lite.api._codec.yaml import dump, load_documents
 from kcm_lite.api.apps import (
     ControllerRevision,
     DaemonSet,
@@ -17,15 +15,17 @@ from kcm_lite.api.apps import (
     StatefulSet,
 )
 from kcm_lite.api.batch import Job, is_job_finished
+from kcm_lite.api.codec.serial import encode, to_wire
+from kcm_lite.api.codec.yaml import dump, load_documents
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object
-from kcm_lite.sim._analysis.results import export_notes
-from kcm_lite.sim._loader.inputs import Options, read_input
-from kcm_lite.sim._manifests.reading import read_manifest
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import BadInput
+from kcm_lite.sim.manifests.reading import read_manifest
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite
+from kcm_lite.whatif.inputs.reading import Options, read_input
+from kcm_lite.whatif.results import export_notes
 from tests.support.manifests import daemon_set, deployment, stateful_set
 
 JOB: dict[str, Any] = {

@@ -11,10 +11,10 @@ from typing import NamedTuple
 import pytest
 
 from kcm_lite import Cluster, workload
-from kcm_lite._notes import LISTENERS
 from kcm_lite.sim import WaitError
-from kcm_lite.sim._analysis.blockers import FinalState
-from kcm_lite.sim._manifests.reading import read_manifest
+from kcm_lite.sim.diagnosis.blockers import FinalState
+from kcm_lite.sim.input.notes import LISTENERS
+from kcm_lite.sim.manifests.reading import read_manifest
 from kcm_lite.sim.report.verdicts import verdict_of
 from tests.support.manifests import pod_with
 from tests.support.simulate import container, pod_spec, save, simulate

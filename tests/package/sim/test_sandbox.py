@@ -11,10 +11,10 @@ from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import workload
 from kcm_lite.sim import Sandbox
-from kcm_lite.sim._sandbox import closing_sandboxes
 from kcm_lite.sim.faults.types import CrashManager
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.report.deployments import measure
+from kcm_lite.sim.sandbox import closing_sandboxes
 from kcm_lite.viz import figures, rollout_figure, rows, whole_cluster
 from tests.support.library import cluster_after, cron_job
 from tests.support.manifests import manifest, pod_with

@@ -6,7 +6,7 @@ from contextlib import closing
 import pytest
 
 from kcm_lite import Sandbox
-from kcm_lite.apiserver._apply.fieldmanager import FieldManager, owners_of
+from kcm_lite.apiserver.apply.fieldmanager import FieldManager, owners_of
 from tests.fidelity.apiserver import sequences
 from tests.support.manifests import config_map, crd, deployment, job, widget
 from tests.support.memory import peak_bytes

@@ -9,7 +9,7 @@ import pytest
 
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
-from kcm_lite.sim.faults._runtime.injection import restart
+from kcm_lite.sim.faults.injection import restart
 
 CRASH = {"fault": "crashManager"}
 

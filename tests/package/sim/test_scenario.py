@@ -6,16 +6,16 @@ from typing import Any
 import pytest
 
 from kcm_lite import workload
-from kcm_lite.api._codec.yaml import load_documents
+from kcm_lite.api.codec.yaml import load_documents
 from kcm_lite.api.core import ConfigMap, Node, Pod
-from kcm_lite.cli._report import report
+from kcm_lite.cli.report import report
 from kcm_lite.sim.faults.types import KINDS
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.nodes.machines import node_name
-from kcm_lite.sim.scenario._actions.steps import ActionFailed, perform
-from kcm_lite.sim.scenario._actions.table import ACTIONS
+from kcm_lite.sim.scenario.actions import ACTIONS
 from kcm_lite.sim.scenario.parse import is_scenario, parse_scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
+from kcm_lite.sim.scenario.steps import ActionFailed, perform
 from kcm_lite.trace import ApiWrite, Note
 from tests.fidelity.recorded_runs.replay import OWN
 from tests.support.manifests import pod, pod_with, replica_set

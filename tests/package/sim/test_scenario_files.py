@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kcm_lite.api._codec.yaml import load_documents
+from kcm_lite.api.codec.yaml import load_documents
 from kcm_lite.sim import BadInput, parse_scenario
 from tests.support.manifests import crd, deployment, secret, widget
 from tests.support.simulate import save, simulate

@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kcm_lite import workload
-from kcm_lite.api._codec.serial import decode
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.meta import replace
 from kcm_lite.sim.cluster import Cluster

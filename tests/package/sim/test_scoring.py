@@ -8,22 +8,22 @@ import pytest
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.selectors import selector_from_set
-from kcm_lite.sim._kubelet.podstatus import PodState
-from kcm_lite.sim._scheduler import occupancy as _occupancy
-from kcm_lite.sim._scheduler import ranking as _ranking
-from kcm_lite.sim._scheduler import scheduler as _scheduler
-from kcm_lite.sim._scheduler.filters import filter_by_node, first_failure
-from kcm_lite.sim._scheduler.occupancy import Occupancy
-from kcm_lite.sim._scheduler.scoring import (
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.kubelet.podstatus import PodState
+from kcm_lite.sim.nodes.shape import NodeShape
+from kcm_lite.sim.scheduler import occupancy as _occupancy
+from kcm_lite.sim.scheduler import ranking as _ranking
+from kcm_lite.sim.scheduler import scheduler as _scheduler
+from kcm_lite.sim.scheduler.filters import filter_by_node, first_failure
+from kcm_lite.sim.scheduler.occupancy import Occupancy
+from kcm_lite.sim.scheduler.scoring import (
     Candidate,
     node_traits,
     preferences_of,
     resource_score,
     scores,
 )
-from kcm_lite.sim._scheduler.siblings import Siblings
-from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.nodes.shape import NodeShape
+from kcm_lite.sim.scheduler.siblings import Siblings
 from tests.support.manifests import deployment, manifest, workload
 from tests.support.placement import (
     APPS,

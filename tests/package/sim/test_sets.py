@@ -7,8 +7,8 @@ from collections.abc import Iterator
 import pytest
 
 from kcm_lite import workload
-from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.workloads import workload_outcomes
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.report.verdicts import verdict_of
 from tests.support.manifests import daemon_set, stateful_set

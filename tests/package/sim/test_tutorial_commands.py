@@ -2,8 +2,8 @@
 
 import pytest
 
-from kcm_lite.sim._kubelet.shell.assumed import assumed_result
-from kcm_lite.sim._kubelet.shell.commands import interpret
+from kcm_lite.sim.kubelet.shell.assumed import assumed_result
+from kcm_lite.sim.kubelet.shell.commands import interpret
 from tests.support.library import JOB, WEB, job, new_cluster, web, with_pod_spec
 
 

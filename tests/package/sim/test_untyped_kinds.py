@@ -8,9 +8,9 @@ from kcm_lite import Cluster, plot
 from kcm_lite.api import Invalid, NotFound, Pod, to_wire
 from kcm_lite.cli import main
 from kcm_lite.sim import violations
-from kcm_lite.sim._analysis.results import as_json, not_simulated
 from kcm_lite.testing import assert_expected
 from kcm_lite.trace import ApiWrite
+from kcm_lite.whatif.results import as_json, not_simulated
 from tests.support.manifests import crd, cron_job, deployment, manifest, secret, widget
 from tests.support.sim import run
 from tests.support.simulate import simulate, upgrade

@@ -2,8 +2,8 @@
 
 import pytest
 
-from kcm_lite.api._objects.storage import volumes_attached, volumes_in_use
 from kcm_lite.api.core import Event, Node
+from kcm_lite.api.objects.storage import volumes_attached, volumes_in_use
 from tests.support.manifests import manifest
 from tests.support.placement import ZONE
 from tests.support.storage import DRIVER, claim, volume

@@ -4,13 +4,13 @@ import random
 
 import pytest
 
-from kcm_lite.api._objects.storage import PERSISTENT_VOLUME, SELECTED_NODE, spec_of
-from kcm_lite.api._volumematching import is_accessible, is_candidate
 from kcm_lite.api.core import Event, Pod
+from kcm_lite.api.objects.storage import PERSISTENT_VOLUME, SELECTED_NODE, spec_of
+from kcm_lite.api.scheduling.volumes import is_accessible, is_candidate
 from kcm_lite.controllers.context import CONTROLLERS
-from kcm_lite.controllers.statefulset import _tracker
-from kcm_lite.sim._analysis.assumptions import assumptions_of
-from kcm_lite.sim._scheduler.scheduler import Scheduler
+from kcm_lite.controllers.statefulset import tracker
+from kcm_lite.sim.diagnosis.assumptions import assumptions_of
+from kcm_lite.sim.scheduler.scheduler import Scheduler
 from tests.support.placement import HOSTNAME, REQUIRED, ZONE, priority_class, term
 from tests.support.sim import run
 from tests.support.storage import claim, storage_class, volume
@@ -322,8 +322,8 @@ def test_the_index_of_volumes_finds_all_that_suit_a_pvc(seed):
 def test_the_work_per_pod_does_not_depend_on_the_pods_that_wait(monkeypatch, mode):
     attempts, pick = [], Scheduler.pick
     monkeypatch.setattr(Scheduler, "pick", lambda *args: attempts.append(1) or pick(*args))
-    visits, process = [], _tracker.process_replica
-    monkeypatch.setattr(_tracker, "process_replica", lambda *a: visits.append(1) or process(*a))
+    visits, process = [], tracker.process_replica
+    monkeypatch.setattr(tracker, "process_replica", lambda *a: visits.append(1) or process(*a))
     cluster = zoned(storage_class(**mode), database(60, "fast", podManagementPolicy="Parallel"))
     cluster.run_for(120)
     assert cluster.object("sts/db").status.ready_replicas == 60

@@ -218,7 +218,7 @@ def test_a_served_cluster_is_where_kubeconfig_leads(tmp_path: Path) -> None:
         """
 import json, os, ssl, urllib.request
 import pytest
-from kcm_lite.client._kubeconfig import read_access
+from kcm_lite.client.kubeconfig import read_access
 
 @pytest.mark.kcm_served(nodes=2)
 def test_it(kcm_served):

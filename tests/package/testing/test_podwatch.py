@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.testing.podwatch import PodWatch, watch_pods
 from kcm_lite.testing.served import served
 from tests.support.manifests import pod

@@ -10,17 +10,17 @@ from pathlib import Path
 
 import pytest
 
-from kcm_lite.api._codec.serial import decode
-from kcm_lite.api._kinds.lookup import untyped
+from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.errors import AlreadyExists, NotFound
+from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.api.services import Service
 from kcm_lite.client.cache import Tombstone, last_state
 from kcm_lite.controllers.registry import register_controller, unregister_controller
 from kcm_lite.reconcile.loop import ControlLoop
 from kcm_lite.testing import assert_fault_tolerant
-from kcm_lite.testing._search import command
+from kcm_lite.testing.faultsearch import command
 from tests.support.manifests import widget
 
 Secret = untyped("v1", "Secret")
@@ -344,7 +344,7 @@ def test_an_operator_that_is_slower_than_the_quiet_period(monkeypatch):
     )
     assert "late" not in text
     # The timers of a command are not visible.
-    monkeypatch.setattr("kcm_lite.testing._search.timers.Timers.are_pending", lambda _: False)
+    monkeypatch.setattr("kcm_lite.testing.faultsearch.timers.Timers.are_pending", lambda _: False)
     text = report(skips_a_step)
     assert "runs without any fault differ" in text and "ConfigMap/late is extra" in text
     assert "changed the outcome" not in text

@@ -2,10 +2,10 @@
 
 import random
 
-from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.meta import ObjectMeta
-from kcm_lite.testing._search.fields import _fields_of_changed_sections, _flatten
-from kcm_lite.testing._search.outside import _kind
+from kcm_lite.testing.faultsearch.fields import _fields_of_changed_sections, _flatten
+from kcm_lite.testing.faultsearch.outside import _kind
 
 VALUES = [None, "", "a", 0, 2, [], {}, {"a": 0}, {"a": 0, "b": [2]}, [{"type": "A"}, {"type": "B"}]]
 

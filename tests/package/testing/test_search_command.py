@@ -169,7 +169,7 @@ def test_an_operator_with_a_fixed_file_cannot_run_in_parallel(tmp_path):
 WRITER = """
 import os, subprocess, sys, threading
 from pathlib import Path
-from kcm_lite.testing._server.admin import Admin
+from kcm_lite.testing.server.admin import Admin
 
 assert "KUBERNETES_SERVICE_HOST" not in os.environ
 child = subprocess.Popen(["sleep", "600"])
@@ -242,7 +242,7 @@ def test_the_output_of_a_go_program_shows_its_error():
 COPIER = """
 import os, sys, threading, time
 from pathlib import Path
-from kcm_lite.testing._server.admin import Admin
+from kcm_lite.testing.server.admin import Admin
 
 api, maps = Admin(Path(os.environ["KUBECONFIG"])), "/api/v1/namespaces/default/configmaps"
 threading.Thread(target=api.request, args=("GET", "/api/v1/pods?watch=true")).start()

@@ -9,8 +9,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kcm_lite.sim import Cluster
-from kcm_lite.testing._search.fields import Ignored
-from kcm_lite.testing._search.states import SETUP, Baseline, Snapshot
+from kcm_lite.testing.faultsearch.fields import Ignored
+from kcm_lite.testing.faultsearch.states import SETUP, Baseline, Snapshot
 from tests.support.manifests import deployment, manifest, widget
 from tests.support.trials import trials
 from tests.support.widget_search import CRD

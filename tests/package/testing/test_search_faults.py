@@ -38,7 +38,7 @@ def known_kinds(monkeypatch):
 @pytest.fixture(autouse=True)
 def short_wait_for_schedules(monkeypatch):
     """Several of these operators poll, and none has a schedule that is worth a simulated day."""
-    monkeypatch.setattr("kcm_lite.testing._search.schedule._MAX_IDLE_WORK", 0)
+    monkeypatch.setattr("kcm_lite.testing.faultsearch.schedule._MAX_IDLE_WORK", 0)
 
 
 def search(operator, workload=(CREATE, change), *, buggy=False, setup=(), **options):
@@ -324,7 +324,7 @@ def test_a_heartbeat_that_first_appears_after_the_quiet_period(monkeypatch):
 
     assert "within their step: startup" in search(BeatsRarely, replay="stale:widgets:1")
     # The timers of a command are not visible.
-    monkeypatch.setattr("kcm_lite.testing._search.timers.Timers.are_pending", lambda _: False)
+    monkeypatch.setattr("kcm_lite.testing.faultsearch.timers.Timers.are_pending", lambda _: False)
     assert "ConfigMap/probe" in search(BeatsRarely, replay="stale:widgets:1")
 
 

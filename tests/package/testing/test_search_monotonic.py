@@ -73,7 +73,7 @@ def search(bug, steps, **options):
 
 @pytest.fixture(autouse=True)
 def no_wait_for_schedules(monkeypatch):
-    monkeypatch.setattr("kcm_lite.testing._search.schedule._MAX_IDLE_WORK", 0)
+    monkeypatch.setattr("kcm_lite.testing.faultsearch.schedule._MAX_IDLE_WORK", 0)
 
 
 # ---- steps that must not matter

@@ -8,7 +8,7 @@ from urllib.parse import quote
 
 import pytest
 
-from kcm_lite.testing._search.generated import Generated, Place
+from kcm_lite.testing.faultsearch.generated import Generated, Place
 
 PASSWORD, TEXT = Place(1, "Secret/db", "data.password"), Place(1, "ConfigMap/db", "data.text")
 ALPHABETS = {

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults._runtime.plans import entry_of, read_plan, unfired
+from kcm_lite.sim.faults.plans import entry_of, read_plan, unfired
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.testing import assert_eventually, watch_pods
 from kcm_lite.testing.served import served

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 
-from kcm_lite import _extras
-from kcm_lite._extras import install_hint
+from kcm_lite.util import extras
+from kcm_lite.util.extras import install_hint
 from tests.support.tools import ROOT
 
 GIT = {"vcs_info": {"vcs": "git", "commit_id": "abc"}}
@@ -21,7 +21,7 @@ GIT = {"vcs_info": {"vcs": "git", "commit_id": "abc"}}
 @pytest.fixture
 def hint_for(tmp_path, monkeypatch):
     """Return the hint of an installation with the given direct_url.json."""
-    monkeypatch.setattr(_extras, "__file__", str(tmp_path / "kcm_lite" / "_extras.py"))
+    monkeypatch.setattr(extras, "__file__", str(tmp_path / "kcm_lite" / "util/extras.py"))
     monkeypatch.setattr(metadata, "distribution", lambda _: metadata.Distribution.at(tmp_path))
     monkeypatch.setattr(sys, "prefix", str(tmp_path))
 

@@ -230,7 +230,7 @@ def test_the_largest_grid_is_allowed() -> None:
 
 @pytest.mark.parametrize("renderer", ["plotly_mimetype", "notebook"])
 def test_the_plot_has_html_for_nbconvert_if_the_renderer_asks_for_it(monkeypatch, renderer):
-    monkeypatch.setattr("kcm_lite.viz._plotting.jupyter.current_shell", object)
+    monkeypatch.setattr("kcm_lite.viz.jupyter.current_shell", object)
     monkeypatch.setattr("plotly.io.renderers.default", renderer)
     explorer = Explorer(lambda n: go.Figure(go.Bar(y=[n])), {"n": [4321]})
     (output,) = explorer.widget.children[1].outputs

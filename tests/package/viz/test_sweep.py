@@ -19,7 +19,7 @@ import pytest
 
 pd = pytest.importorskip("pandas")
 
-from kcm_lite.api._codec.yaml import dump  # noqa: E402
+from kcm_lite.api.codec.yaml import dump  # noqa: E402
 from kcm_lite.sim.input.check import BadInput  # noqa: E402
 from kcm_lite.viz import meter as meter_module  # noqa: E402
 from kcm_lite.viz import sweep as module  # noqa: E402

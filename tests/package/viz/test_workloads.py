@@ -7,7 +7,7 @@ import pytest
 import kcm_lite.viz
 from kcm_lite import plot, to_pandas, workload
 from kcm_lite.trace import Decision
-from kcm_lite.viz._workloads.attempts import SYNC_TIME, attempts_of
+from kcm_lite.viz.workloads.attempts import SYNC_TIME, attempts_of
 from tests.support.library import (
     JOB,
     WEB,

@@ -10,8 +10,8 @@ import pytest
 
 from kcm_lite import workload
 from kcm_lite.cli import main
-from kcm_lite.sim._analysis.assumptions import assumption_lines, assumptions_of
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.assumptions import assumption_lines, assumptions_of
 from tests.support.manifests import pod_with, secret
 from tests.support.simulate import container, pod_spec, simulate, upgrade
 

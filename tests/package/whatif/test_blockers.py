@@ -10,13 +10,13 @@ import pytest
 
 from kcm_lite import Cluster
 from kcm_lite.api.core import Pod
-from kcm_lite.sim._analysis.blockers import (
+from kcm_lite.sim.diagnosis.blockers import (
     FinalState,
     blockers_of,
     describe_pods,
     unschedulable_pods,
 )
-from kcm_lite.sim._analysis.results import verdicts
+from kcm_lite.whatif.results import verdicts
 from tests.support.manifests import daemon_set, deployment, job, replica_set, stateful_set
 from tests.support.sim import run
 

@@ -3,11 +3,11 @@
 import pytest
 
 from kcm_lite.api.core import Pod
-from kcm_lite.sim._analysis.failures import failures_of
-from kcm_lite.sim._analysis.workloads import workload_outcomes
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.workloads import workload_outcomes
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.whatif.findings.failures import failures_of
 from tests.support.manifests import deployment
 
 CRASHED = {"terminated": {"exitCode": 137, "reason": "OOMKilled"}}

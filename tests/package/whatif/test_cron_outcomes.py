@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from kcm_lite.cli import main
-from kcm_lite.sim._analysis.workloads import cron_job_outcomes
+from kcm_lite.sim.diagnosis.workloads import cron_job_outcomes
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.run import run_scenario
 from tests.support.manifests import autoscaler, cron_job, daemon_set, deployment, job

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.cli._report import report
-from kcm_lite.sim._analysis.blockers import drain_lines, drain_reports
+from kcm_lite.cli.report import report
+from kcm_lite.sim.diagnosis.blockers import drain_lines, drain_reports
 from tests.support.manifests import annotated, deployment, pod_with
 from tests.support.sim import run
 from tests.support.simulate import simulate_scenario

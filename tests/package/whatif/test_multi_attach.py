@@ -8,9 +8,9 @@ import pytest
 
 from kcm_lite import Cluster
 from kcm_lite.api.core import Pod
-from kcm_lite.cli._report import report
+from kcm_lite.cli.report import report
 from kcm_lite.reconcile.podutil import is_pod_ready
-from kcm_lite.sim._analysis.assumptions import multi_attach_warnings
+from kcm_lite.sim.diagnosis.assumptions import multi_attach_warnings
 from tests.support.manifests import deployment
 from tests.support.sim import run
 from tests.support.simulate import simulate

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from kcm_lite.sim._analysis.services import service_warnings
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.diagnosis.services import service_warnings
 from tests.support.manifests import deployment, service
 
 

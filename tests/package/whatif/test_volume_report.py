@@ -4,12 +4,12 @@ import json
 
 import pytest
 
-from kcm_lite.api._objects.storage import BIND_COMPLETED
 from kcm_lite.api.core import Pod
-from kcm_lite.cli._report import report
-from kcm_lite.sim._analysis.assumptions import multi_attach_warnings
-from kcm_lite.sim._loader.inputs import Options, read_input
+from kcm_lite.api.objects.storage import BIND_COMPLETED
+from kcm_lite.cli.report import report
+from kcm_lite.sim.diagnosis.assumptions import multi_attach_warnings
 from kcm_lite.sim.scenario.run import run_scenario
+from kcm_lite.whatif.inputs.reading import Options, read_input
 from tests.support.placement import HOSTNAME, REQUIRED, ZONE, term
 from tests.support.sim import run
 from tests.support.storage import claim, storage_class, volume

@@ -8,11 +8,12 @@ from pathlib import Path
 
 import kcm_lite
 from kcm_book.assets import work
-from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
-from kcm_lite.notebook._chapters import toolkit, wheel
-from kcm_lite.notebook._steps.show import LABEL
+from kcm_lite.notebook.downloads import wheel
+from kcm_lite.notebook.package import toolkit
+from kcm_lite.notebook.steps.show import LABEL
 from kcm_lite.viz.film.beats import Beat, Run
 from kcm_lite.viz.film.page import Film
+from kcm_lite.workbook.cells import NOTEBOOKS, read_cells
 
 
 def pack(book: Path, target: Path) -> None:

@@ -22,7 +22,7 @@ from typing import Any
 from sphinx.application import Sphinx
 
 from kcm_book.assets import bundle, runtime
-from kcm_lite.notebook._chapters import wheel
+from kcm_lite.notebook.downloads import wheel
 
 PAGE = "site-licenses"
 TEXTS = Path(__file__).with_name("license_texts")

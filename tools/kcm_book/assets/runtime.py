@@ -9,8 +9,8 @@ another Python, also change these, or ``tests/tools/test_python_version.py`` fai
 
 - ``.ci/run``, which stands in for Binder with that Python
 - ``binder/runtime.txt``
-- ``kcm_lite/notebook/_chapters/template/Dockerfile.txt``
-- ``SITE_PYTHON`` in ``kcm_lite/_workbook/pythons.py``
+- ``kcm_lite/notebook/template/Dockerfile.txt``
+- ``SITE_PYTHON`` in ``kcm_lite/workbook/pythons.py``
 
 After any upgrade of Pyodide, check the copied licenses that ``licenses.py`` describes.
 """
@@ -37,9 +37,9 @@ from sphinx.errors import ExtensionError
 import kcm_lite
 from kcm_book.assets import bundle, npm
 from kcm_book.progress import report
-from kcm_lite._workbook import editions, outlines
-from kcm_lite.reconcile._incremental import mirrors
-from kcm_lite.sim._loader import examples
+from kcm_lite.reconcile.trackers import mirrors
+from kcm_lite.sim.manifests import examples
+from kcm_lite.workbook import editions, outlines
 
 HERE = Path(__file__).parent
 BROWSER = HERE.with_name("browser")
@@ -71,11 +71,11 @@ REQUIRED = "KCM_LITE_REQUIRE_LIVE_CELLS"
 
 RARE_IN_PACKAGE = re.compile(
     r"""kcm_lite/(
-        cli/ | remote/ | serve/ | apiserver/_auth/(?!__init__|rbac|users)
-        | controllers/(_bootstrap|_certificates|_nodeipam|_volume|cronjob|disruption|endpoint)
-        | notebook/_calls/(?!__init__|show)
-        | notebook/_exercises/(?!__init__|mini/) | sim/_analysis/ | sim/_loader/(?!__init__|example)
-        | testing/(_fixtures|_isolation|_server|plugin)
+        cli/ | remote/ | serve/ | whatif/ | apiserver/auth/(?!__init__|rbac|users)
+        | controllers/(bootstrap|certificates|nodeipam|volume|cronjob|disruption|endpoint)
+        | notebook/calls/(?!__init__|show) | notebook/exercises/full/
+        | sim/diagnosis/ | sim/snapshots/(comparison|pendingpods|pods)
+        | testing/(fixtures|isolation|server|plugin)
     )""",
     re.VERBOSE,
 )
@@ -118,8 +118,12 @@ def collect(build: Path, site: Path) -> bool:
         precompile(archive, runtime, build / ".compiled")
     pack_apart("tzdata", "*", target / "zones.zip")
     pack_apart("kcm_lite", "*.py", target / "sources.zip")
-    pack_apart("kcm_lite", f"{editions.FOLDER.name}/{editions.RELEASED}", target / "editions.zip")
-    pack_apart("kcm_lite", f"{editions.FOLDER.name}/{outlines.FILES}", target / "outlines.zip")
+    pack_apart(
+        "kcm_lite", f"workbook/{editions.FOLDER.name}/{editions.RELEASED}", target / "editions.zip"
+    )
+    pack_apart(
+        "kcm_lite", f"workbook/{editions.FOLDER.name}/{outlines.FILES}", target / "outlines.zip"
+    )
     modules = {
         "more_packages.zip": split(target / "packages.zip", RARE_IN_PACKAGE, "more_packages.zip"),
         "more_stdlib.zip": split(target / "python_stdlib.zip", RARE_IN_STDLIB, "more_stdlib.zip"),

@@ -7,10 +7,10 @@ import shutil
 from pathlib import Path
 
 from kcm_book.releases import archive
-from kcm_lite._outputs import without_outputs
-from kcm_lite._workbook import editions, images, transfer
-from kcm_lite._workbook.cells import CHAPTERS, read_cells, stamp_of
-from kcm_lite.notebook._chapters import archives
+from kcm_lite.notebook.downloads import archives
+from kcm_lite.workbook import editions, images, transfer
+from kcm_lite.workbook.cells import CHAPTERS, read_cells, stamp_of
+from kcm_lite.workbook.outputs import without_outputs
 
 
 def pack(book: Path, target: Path) -> None:

@@ -10,14 +10,14 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.carry import Edit, Obstacle, is_unanswered
-from kcm_lite._workbook.cells import CHAPTERS, Cell
-from kcm_lite._workbook.editions import Edition
-from kcm_lite._workbook.edits import header, with_drafts
-from kcm_lite._workbook.merge import merge
-from kcm_lite._workbook.workbook import Workbook
-from kcm_lite.notebook._chapters import updates
+from kcm_lite.notebook.updates import merging
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.carry import Edit, Obstacle, is_unanswered
+from kcm_lite.workbook.cells import CHAPTERS, Cell
+from kcm_lite.workbook.editions import Edition
+from kcm_lite.workbook.edits import header, with_drafts
+from kcm_lite.workbook.merge import merge
+from kcm_lite.workbook.workbook import Workbook
 
 WITHOUT_STAMPS = ("1", "2", "3")
 """The formats whose drafts have no stamp."""
@@ -59,15 +59,15 @@ class Drafts:
             if cell.module and cell.id in texts and cell.id not in ids
         ]
         self._edits = [edit for edit in self._edits if not is_unanswered(edit.cell)]
-        self._work = updates.Work(self._current, self._cells_of, self._edits, REMEDY)
+        self._work = merging.Work(self._current, self._cells_of, self._edits, REMEDY)
 
     def for_run(self, cell: Cell) -> Workbook:
-        """Return the workbook for a cell; see `updates.for_run`."""
-        return updates.for_run(self._work, self._current, cell.chapter, "download" in cell.tags)
+        """Return the workbook for a cell; see `merging.for_run`."""
+        return merging.for_run(self._work, self._current, cell.chapter, "download" in cell.tags)
 
     def for_download(self, chapters: Sequence[int], own_edition: bool = False) -> Workbook:
-        """Return the workbook for a download; see `updates.for_download`."""
-        return updates.for_download(self._work, chapters, own_edition)
+        """Return the workbook for a download; see `merging.for_download`."""
+        return merging.for_download(self._work, chapters, own_edition)
 
     def merged(self) -> dict[str, dict[str, str]]:
         """Return the drafts to store as current ones.
@@ -78,9 +78,9 @@ class Drafts:
         ids = set(self._examples())
         with suppress(Obstacle):
             last = max((edit.cell.chapter for edit in self._edits), default=CHAPTERS[0])
-            staying = updates.edits_for_another_toolkit(self._work, CHAPTERS[:last])
+            staying = merging.edits_for_another_toolkit(self._work, CHAPTERS[:last])
             if any(edit.edition != self._current and edit not in staying for edit in self._edits):
-                updates.merged(self._work, self._current, CHAPTERS[:last])
+                merging.merged(self._work, self._current, CHAPTERS[:last])
             ids = set(self._texts) & set(self._cells)
             ids -= {edit.cell.id for edit in staying}
         found = {}

@@ -5,12 +5,12 @@ from __future__ import annotations
 import ast
 from collections.abc import Sequence
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.modules import Definition, names_in
-from kcm_lite.notebook._chapters.notices import Change, Notices
-from kcm_lite.notebook._chapters.package import Experiment
-from kcm_lite.notebook._chapters.patches import Patch
-from kcm_lite.notebook._chapters.uses import tables_modified
+from kcm_lite.notebook.chapter.notices import Change, Notices
+from kcm_lite.notebook.package.loading import Experiment
+from kcm_lite.notebook.package.patches import Patch
+from kcm_lite.notebook.package.uses import tables_modified
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.modules import Definition, names_in
 
 
 class SiteNotices(Notices):

@@ -18,11 +18,11 @@ from contextlib import redirect_stderr, redirect_stdout
 from types import ModuleType
 from typing import Any
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.modules import defined_names
-from kcm_lite.notebook import _exercises, _live, _plots
-from kcm_lite.notebook._calls import show as calls
-from kcm_lite.viz._workloads import output as workloads
+from kcm_lite.notebook import answers, live, plots
+from kcm_lite.notebook.calls import show as calls
+from kcm_lite.viz.workloads import output as workloads
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.modules import defined_names
 
 CELL, EXPORTED, EXPERIMENT = "<cell>", "<exported cell>", "<experiment>"
 """The file names in tracebacks."""
@@ -36,7 +36,7 @@ IPYTHON_SYNTAX = re.compile(r"\s*([%!?]|[\w.]+\?+\s*$)")
 IN_JUPYTER = "needs Jupyter, so open this notebook on Binder or with `jupyter lab`."
 
 
-class SiteFigure(_plots.Plot):
+class SiteFigure(plots.Plot):
     """The result of `kcm_lite.plot` in a browser, which can draw a figure but has no Plotly."""
 
     def __getattr__(self, name: str) -> Any:
@@ -117,10 +117,10 @@ async def run(code: str, exported: str, send: Callable[[str], None]) -> bool:
     output = Output(send)
 
     async def work(namespace: dict[str, Any]) -> None:
-        _live.SESSION.restore()
+        live.SESSION.restore()
         if exported:
             register(exported, EXPORTED)
-            for message in _live.SESSION.run_cell(exported, EXPORTED, {}):
+            for message in live.SESSION.run_cell(exported, EXPORTED, {}):
                 output.write(f"{message}\n")
         await execute(code, EXPERIMENT if exported else CELL, namespace)
 
@@ -133,12 +133,12 @@ async def capture(
     explain: Callable[[BaseException], str],
 ) -> bool:
     """Call ``work`` with a fresh namespace, send its output, and return whether it succeeded."""
-    before = sys.modules["__main__"], _plots.renderer, calls.renderer, _exercises.show_verdict
+    before = sys.modules["__main__"], plots.renderer, calls.renderer, answers.show_verdict
     # A real module, because dataclasses and msgspec resolve annotations through sys.modules.
     sys.modules["__main__"] = module = ModuleType("__main__")
-    _plots.renderer = output.plot
+    plots.renderer = output.plot
     calls.renderer = lambda recorded: output.emit(calls=recorded.data())
-    _exercises.show_verdict = lambda passed: output.emit(verdict=passed)
+    answers.show_verdict = lambda passed: output.emit(verdict=passed)
     new_figure = workloads.new_figure
     workloads.new_figure = lambda figure: SiteFigure(figure, "")
     failure = ""
@@ -166,7 +166,7 @@ async def capture(
         if not had_display:
             del builtin_names["display"]
         workloads.new_figure = new_figure
-        sys.modules["__main__"], _plots.renderer, calls.renderer, _exercises.show_verdict = before
+        sys.modules["__main__"], plots.renderer, calls.renderer, answers.show_verdict = before
     output.send_tail()
     if failure:
         output.emit(traceback=failure[-HEAD:])
@@ -207,7 +207,7 @@ def display(*values: object) -> None:
     for value in values:
         if type(value) in (dict, list, tuple):  # IPython wraps these at 79 columns
             pprint.pp(value, width=79)
-        elif isinstance(value, _plots.Plot):
+        elif isinstance(value, plots.Plot):
             value.show()
         else:
             sys.stdout.write(f"{value!r}\n")
@@ -248,10 +248,10 @@ def explain_variable(name: str, above: Sequence[Cell]) -> str:
 
 def describe(error: BaseException) -> str:
     """Format an exception, starting at the first frame of the reader's code."""
-    if isinstance(error, _live.EditError):
+    if isinstance(error, live.EditError):
         return str(error)
     # This note is for Jupyter. Here, no earlier edit stays in use.
-    error.__notes__ = [n for n in getattr(error, "__notes__", ()) if n != _live.NOT_APPLIED]
+    error.__notes__ = [n for n in getattr(error, "__notes__", ()) if n != live.NOT_APPLIED]
     frames = error.__traceback__
     while frames and not CELL_NAME.fullmatch(frames.tb_frame.f_code.co_filename):
         frames = frames.tb_next

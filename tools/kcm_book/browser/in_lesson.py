@@ -14,11 +14,11 @@ from functools import cache
 from typing import Any
 
 from kcm_book.browser import in_cell
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.directives import EXPORT
-from kcm_lite._workbook.examples import prerequisites
-from kcm_lite.notebook import _live
-from kcm_lite.notebook._live.source import parse
+from kcm_lite.notebook import live
+from kcm_lite.notebook.live.source import parse
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.directives import EXPORT
+from kcm_lite.workbook.examples import prerequisites
 
 ABOVE_EDIT = "This example is above {}, so it runs without your edit to that cell."
 
@@ -46,7 +46,7 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
     cell = cells[position]
 
     async def work(namespace: dict[str, Any]) -> None:
-        _live.SESSION.restore()
+        live.SESSION.restore()
         for index, other in enumerate(cells):
             if other == book[index] or not EXPORT.match(other.source):
                 continue
@@ -54,7 +54,7 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
                 output.emit(notice=ABOVE_EDIT.format(other.filename))
                 continue
             in_cell.register(other.source, other.filename)
-            for message in _live.SESSION.run_cell(other.source, other.filename, namespace):
+            for message in live.SESSION.run_cell(other.source, other.filename, namespace):
                 output.emit(notice=message)
         if not EXPORT.match(cell.source):
             tree = ast.parse(cell.source, in_cell.CELL)

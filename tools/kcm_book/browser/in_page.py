@@ -12,17 +12,17 @@ from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from typing import Any
 
-from kcm_lite.api._codec.yaml import ManifestError
-from kcm_lite.api._kinds.releases import RELEASE_OPTION, using
-from kcm_lite.cli._parser import parser
-from kcm_lite.cli._simulate import options_of, read_and_simulate
-from kcm_lite.sim._analysis.changes import changes_of
-from kcm_lite.sim._analysis.checks import check
-from kcm_lite.sim._analysis.results import findings, notes, verdicts
+from kcm_lite.api.codec.yaml import ManifestError
+from kcm_lite.api.kinds.releases import RELEASE_OPTION, using
+from kcm_lite.cli.arguments import parser
+from kcm_lite.cli.simulate import options_of, read_and_simulate
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.timeline import timeline
 from kcm_lite.viz.pictures import pictures
+from kcm_lite.whatif.findings.changes import changes_of
+from kcm_lite.whatif.findings.checks import check
+from kcm_lite.whatif.results import findings, notes, verdicts
 
 FILE, AFTER = "manifest.yaml", "after.yaml"
 MOST_LINES = 2000

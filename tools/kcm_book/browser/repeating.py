@@ -6,10 +6,11 @@ from collections.abc import Collection, Sequence
 from typing import Any
 
 from kcm_book.browser.drafts import REMEDY, Drafts
-from kcm_lite._workbook.cells import CHAPTERS, MANAGER_CHAPTERS, Cell, CellError
-from kcm_lite._workbook.edits import header, with_drafts
-from kcm_lite._workbook.later_versions import repeat
-from kcm_lite.notebook._chapters import package, trial
+from kcm_lite.notebook.package import loading
+from kcm_lite.notebook.updates import trial
+from kcm_lite.workbook.cells import CHAPTERS, MANAGER_CHAPTERS, Cell, CellError
+from kcm_lite.workbook.edits import header, with_drafts
+from kcm_lite.workbook.later_versions import repeat
 
 
 def repeated(
@@ -64,10 +65,10 @@ def _first_error(cells: Sequence[Cell], changed: Collection[str]) -> str:
         for position, cell in enumerate(cells):
             if cell.id in changed:
                 try:
-                    with package.loaded(cells[: position + 1]):
+                    with loading.loaded(cells[: position + 1]):
                         pass
                 except (Exception, SystemExit) as error:
                     return (
-                        f"The package does not load at {cell.filename}.\n{package.describe(error)}"
+                        f"The package does not load at {cell.filename}.\n{loading.describe(error)}"
                     )
     return ""

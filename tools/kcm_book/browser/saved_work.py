@@ -9,12 +9,12 @@ import json
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from kcm_lite._workbook import loading, transfer
-from kcm_lite._workbook.carry import is_unanswered
-from kcm_lite._workbook.cells import Cell, Json, source_of
-from kcm_lite._workbook.edits import header
-from kcm_lite._workbook.outlines import Entry
-from kcm_lite._workbook.recognition import Reading
+from kcm_lite.workbook import loading, transfer
+from kcm_lite.workbook.carry import is_unanswered
+from kcm_lite.workbook.cells import Cell, Json, source_of
+from kcm_lite.workbook.edits import header
+from kcm_lite.workbook.outlines import Entry
+from kcm_lite.workbook.recognition import Reading
 
 
 def read(paths: Iterable[str], notes: str) -> str:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from kcm_lite.notebook._rules.result import PASSED, CheckResult
+from kcm_lite.notebook.rules.result import PASSED, CheckResult
 
 
 def groups_in(result: CheckResult) -> dict[str, dict[str, object]]:
     """Return the verdict on each chapter by its number, and on each feature by its name."""
-    from kcm_lite.notebook._rules.catalog import CHAPTERS
+    from kcm_lite.notebook.rules.catalog import CHAPTERS
 
     groups: dict[str, dict[str, object]] = {}
     for group in CHAPTERS:

@@ -27,14 +27,14 @@ def chapter(request: str) -> Iterator[None]:
     """Prepare for a request to `in_chapter.run`."""
     from kcm_book.browser.in_chapter import book
     from kcm_lite.notebook import workload
-    from kcm_lite.notebook._chapters import package
+    from kcm_lite.notebook.package import loading
     from kcm_lite.sim import Sandbox
 
     yield
     # A run reuses the parsed and compiled statements of the cells that are not edited.
     cells, wanted = book(), json.loads(request)["cells"]
     last = max((index for index, cell in enumerate(cells) if cell.id in wanted), default=0)
-    package.load(tuple(cell for cell in cells[: last + 1] if cell.module))
+    loading.load(tuple(cell for cell in cells[: last + 1] if cell.module))
     yield
     # The API server and the simulator import much of their code on first use.
     with closing(Sandbox()) as sandbox:
@@ -43,7 +43,7 @@ def chapter(request: str) -> Iterator[None]:
         sandbox.run_for(1)
         sandbox.get("deployments")
     yield
-    for module in ("_steps.recorder", "_steps.picture", "_exercises.mini"):
+    for module in ("steps.recorder", "steps.picture", "exercises.mini"):
         import_module(f"kcm_lite.notebook.{module}")
 
 

@@ -24,7 +24,12 @@ from kcm_book.pages import downloads, images, mathml, part_one, selection
 
 HERE = Path(__file__).parent
 TITLE_PAGE = "book/index"
-SETTINGS = ("_config.yml", "_toc.yml", "kcm_lite/__init__.py", "kcm_lite/_editions/chapters.json")
+SETTINGS = (
+    "_config.yml",
+    "_toc.yml",
+    "kcm_lite/__init__.py",
+    "kcm_lite/workbook/data/chapters.json",
+)
 """The files with the title, the pages to link to, the version and the list of chapters."""
 SOURCES = "sources.json"
 """The digests of the files that a build has read, in its folder."""

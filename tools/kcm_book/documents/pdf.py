@@ -11,7 +11,7 @@ from bs4 import BeautifulSoup
 from playwright.sync_api import sync_playwright
 from pypdf import PdfReader
 
-from kcm_lite._workbook.cells import NOTEBOOKS
+from kcm_lite.workbook.cells import NOTEBOOKS
 
 ADD_PAGE_NUMBERS = """(links, numbers) => {
   for (const link of links) link.dataset.page = numbers[link.hash.slice(1)];

@@ -13,11 +13,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import cache
 
-from kcm_lite._workbook.modules import defined_names
-from kcm_lite.reconcile._incremental.digests import canonical
+from kcm_lite.reconcile.trackers.digests import canonical
+from kcm_lite.workbook.modules import defined_names
 
-CHECKERS = "kcm_lite/notebook/_exercises/mini/"
-STORIES = "kcm_lite/notebook/_chapters/stories.py"
+CHECKERS = "kcm_lite/notebook/exercises/mini/"
+STORIES = "kcm_lite/notebook/stories.py"
 """Only ``both_managers`` imports the manager there, and a page that calls it depends on all."""
 """No helper uses the names there."""
 
@@ -53,7 +53,7 @@ def files_in_trees(outputs: str) -> list[str]:
     shown = set(re.findall(r'"fullName":"([^"]+)"', outputs))
     if not shown:
         return []
-    from kcm_lite.notebook._calls.names import go_functions  # this imports the simulator
+    from kcm_lite.notebook.calls.names import go_functions  # this imports the simulator
 
     rows = [row for row in go_functions() if row.full_name in shown]
     paths = (path for row in rows for path in (*row.python, *row.parts, *row.recorded))

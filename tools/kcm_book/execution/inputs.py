@@ -23,15 +23,15 @@ from pathlib import Path
 
 from kcm_book.execution import helpers
 from kcm_book.page_lists import HOUSE_PAGES
-from kcm_lite._workbook.cells import (
+from kcm_lite.reconcile.trackers.digests import code_digest, file_digest
+from kcm_lite.workbook.cells import (
     NOTEBOOKS,
     Json,
     chapters_up_to,
     code_of,
     read_cells,
 )
-from kcm_lite._workbook.modules import Definition
-from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
+from kcm_lite.workbook.modules import Definition
 
 READS_SOURCE = re.compile(
     r"""__(doc|file|path)__ | getdoc | getsource | linecache | pydoc | traceback\. | \.py["']
@@ -46,15 +46,17 @@ IMPORTS_MINI = re.compile(r"kcm_lite\.mini\b|\bmini\b(?!\.\w)|both_managers")
 USES_MINI = re.compile(r"\bmini\b|both_managers|check_manager|step_through")
 LOADS_CHAPTERS = re.compile(r"open_chapter|load_package")
 PRINTS_RULES = re.compile(r"check_manager|check.notebooks")
-IGNORED = re.compile(r"kcm_lite/((_editions/)?README\.md|_editions/(current|outlines)\.json)")
+IGNORED = re.compile(
+    r"kcm_lite/((workbook/data/)?README\.md|workbook/data/(current|outlines)\.json)"
+)
 """No page shows a README. The others change with any chapter, whose cells count in their place."""
 IN_BOOK = ("book/data/**/*", "book/cases/**/*", "book/*.py", "book/*/*.py")
 IN_PACKAGE = ("kcm_lite/**/*", "examples/**/*")
 TOOLS = ("requirements.txt", "tools/kcm_book/kernel/*.py", "tools/kcm_book/execution/execute.py")
-EXAMPLES = "kcm_lite/_editions/examples.json"
-CHAPTER_LIST = "kcm_lite/_editions/chapters.json"
+EXAMPLES = "kcm_lite/workbook/data/examples.json"
+CHAPTER_LIST = "kcm_lite/workbook/data/chapters.json"
 MINI = "kcm_lite/mini/"
-RULES = "kcm_lite/notebook/_rules/"
+RULES = "kcm_lite/notebook/rules/"
 ALL_CHAPTERS = "chapter "
 
 Files = dict[str, bytes]

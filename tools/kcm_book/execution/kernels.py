@@ -17,7 +17,7 @@ from jupyter_client.connect import KernelConnectionInfo
 from jupyter_client.manager import AsyncKernelManager
 from jupyter_client.provisioning.local_provisioner import LocalProvisioner
 
-from kcm_lite.notebook._chapters.unsaved import SAVED_ONLY
+from kcm_lite.notebook.chapter.unsaved import SAVED_ONLY
 
 TEMPLATE = Path(__file__).parents[1] / "kernel/kernel_template.py"
 ISOLATED = {SAVED_ONLY: "1"}

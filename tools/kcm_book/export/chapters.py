@@ -13,7 +13,7 @@ from itertools import count
 from pathlib import Path
 
 from kcm_book.export.stamp import released_chapters
-from kcm_lite._workbook.cells import (
+from kcm_lite.workbook.cells import (
     CHAPTER_LIST,
     FOLDER,
     NOTEBOOKS,

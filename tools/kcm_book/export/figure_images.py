@@ -11,7 +11,7 @@ from typing import Any
 import plotly.graph_objects as go
 from plotly.offline import get_plotlyjs
 
-from kcm_lite.viz._plotting.jupyter import styled
+from kcm_lite.viz.jupyter import styled
 
 WIDTH = 720
 SCALE = 1.5

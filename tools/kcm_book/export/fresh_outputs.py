@@ -22,9 +22,9 @@ from pathlib import Path
 
 from kcm_book.execution import inputs
 from kcm_book.page_lists import ROOT, WITH_OUTPUTS
-from kcm_lite._workbook.cells import Cell, source_of
-from kcm_lite._workbook.directives import LOOKS_LIKE_DIRECTIVE
-from kcm_lite.reconcile._incremental.digests import code_digest, file_digest
+from kcm_lite.reconcile.trackers.digests import code_digest, file_digest
+from kcm_lite.workbook.cells import Cell, source_of
+from kcm_lite.workbook.directives import LOOKS_LIKE_DIRECTIVE
 
 RECORD = ROOT / "_build/fresh_outputs.json"
 PATHS = [ROOT / page for page in WITH_OUTPUTS]

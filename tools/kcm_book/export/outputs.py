@@ -28,9 +28,9 @@ from kcm_book.export.fresh_outputs import PATHS, FreshOutputs
 from kcm_book.extension import KERNEL_ENVIRONMENT
 from kcm_book.page_lists import ROOT
 from kcm_book.pages.cells import EXPLORER, PLOTLY, join_streams, starting_point
-from kcm_lite._workbook.cells import NOTEBOOKS, tags_of
-from kcm_lite.reconcile._incremental.digests import file_digest
+from kcm_lite.reconcile.trackers.digests import file_digest
 from kcm_lite.viz.sweep import cores
+from kcm_lite.workbook.cells import NOTEBOOKS, tags_of
 
 WITH_OUTPUTS = [path.relative_to(ROOT / "book").with_suffix("").as_posix() for path in PATHS]
 TIMEOUT = 600  # seconds for a cell

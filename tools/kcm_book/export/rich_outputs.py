@@ -9,7 +9,7 @@ import json
 import re
 from typing import Any
 
-from kcm_lite.reconcile._incremental.digests import file_digest
+from kcm_lite.reconcile.trackers.digests import file_digest
 
 SVG = "image/svg+xml"
 IMAGES = ("image/png", "image/jpeg", "image/gif", SVG)

@@ -1,6 +1,6 @@
 """Stamp the first part's notebooks with their edition, and write it to ``current.json``.
 
-The stamp changes once for each release; see ``kcm_lite/_workbook/editions.py``.
+The stamp changes once for each release; see ``kcm_lite/workbook/editions.py``.
 This step also adds the IDs of their plain cells to ``examples.json``, and writes the outlines
 by which the cells of a reader's notebook are recognized.
 """
@@ -16,8 +16,8 @@ from pathlib import Path
 
 import kcm_lite
 from kcm_book.releases import archive
-from kcm_lite._workbook import editions, outlines
-from kcm_lite._workbook.cells import (
+from kcm_lite.workbook import editions, outlines
+from kcm_lite.workbook.cells import (
     CHAPTERS,
     FOLDER,
     CellError,
@@ -30,8 +30,8 @@ from kcm_lite._workbook.cells import (
     stamp_of,
     tags_of,
 )
-from kcm_lite._workbook.editions import Edition
-from kcm_lite._workbook.recognition import recognize
+from kcm_lite.workbook.editions import Edition
+from kcm_lite.workbook.recognition import recognize
 
 GENERATED_ID = re.compile(r"[-0-9a-f]{8,}|\d*|own-\d+-.*")
 """An editor has made up such an ID, so the cell can be one that a reader has added to a clone."""

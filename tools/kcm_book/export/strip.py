@@ -10,7 +10,7 @@ import nbformat
 from nbstripout import strip_output
 
 from kcm_book.page_lists import ROOT, WITHOUT_OUTPUTS
-from kcm_lite._workbook.cells import reporting_damage
+from kcm_lite.workbook.cells import reporting_damage
 
 IN_NOTEBOOK = ("language_info", "signature", "widgets")
 IN_CELL = ("collapsed", "ExecuteTime", "execution", "heading_collapsed", "hidden", "scrolled")

@@ -12,7 +12,7 @@ A page shows a module's important functions first, and the rest at its end. The 
 modules. A cell that is not listed follows all the cells of its module that are above it. If the
 list also names a missing cell, an ID may have changed, so the notebook is refused.
 
-The cells of ``mini`` follow the rules of `kcm_lite._workbook.modules` instead, in which a later
+The cells of ``mini`` follow the rules of `kcm_lite.workbook.modules` instead, in which a later
 definition replaces an earlier one.
 
 Input that would lose or misplace code is refused, naming notebook and cell, before anything
@@ -39,9 +39,9 @@ from typing import Any
 import yaml
 from ruff import find_ruff_bin
 
-from kcm_lite._workbook import cells as workbook
-from kcm_lite._workbook.directives import EXPORT
-from kcm_lite._workbook.modules import assemble
+from kcm_lite.workbook import cells as workbook
+from kcm_lite.workbook.directives import EXPORT
+from kcm_lite.workbook.modules import assemble
 
 PACKAGE = "kcm_lite"
 GENERATED = re.compile(r"^# Generated from .*tangle\.py; edit ", re.MULTILINE)

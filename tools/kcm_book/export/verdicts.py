@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterator
 from pathlib import Path
 
-from kcm_lite._workbook.cells import tags_of
+from kcm_lite.workbook.cells import tags_of
 
 FAILED = "✗ Not correct"
 

@@ -13,8 +13,8 @@ from itertools import pairwise
 from typing import Any
 from unittest.mock import patch
 
-from kcm_lite.viz._plotting.jupyter import HEIGHT
 from kcm_lite.viz.explorer import Control, Explorer
+from kcm_lite.viz.jupyter import HEIGHT
 
 MAX_FIGURES = 24
 """Each one takes a simulation during the build."""

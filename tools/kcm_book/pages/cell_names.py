@@ -9,8 +9,8 @@ from itertools import groupby
 from pathlib import Path
 
 from kcm_book.pages import checks
-from kcm_lite._workbook.cells import CHAPTERS, Cell, book_notebook, find_notebook, headings_of
-from kcm_lite._workbook.modules import Definition, parse
+from kcm_lite.workbook.cells import CHAPTERS, Cell, book_notebook, find_notebook, headings_of
+from kcm_lite.workbook.modules import Definition, parse
 
 
 def names_of(cells: Sequence[Cell], book: Path) -> dict[str, str]:

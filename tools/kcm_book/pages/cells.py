@@ -15,7 +15,7 @@ from sphinx.transforms.post_transforms import SphinxPostTransform
 
 from kcm_book.pages.folding import EXPORT, summary
 from kcm_book.reference import go_names
-from kcm_lite.notebook._calls.names import GoFunction
+from kcm_lite.notebook.calls.names import GoFunction
 
 PLOTLY = "application/vnd.plotly.v1+json"
 EXPLORER = "application/vnd.kcm-explorer.v1+json"

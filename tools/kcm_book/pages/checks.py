@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 from docutils import nodes
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite.notebook._rules.catalog import FEATURES
+from kcm_lite.notebook.rules.catalog import FEATURES
+from kcm_lite.workbook.cells import Cell
 
 
 class DropStoredVerdicts(SphinxPostTransform):

@@ -12,7 +12,7 @@ from sphinx.application import Sphinx
 from sphinx.environment import BuildEnvironment
 
 from kcm_book.progress import report
-from kcm_lite.reconcile._incremental.digests import file_digest
+from kcm_lite.reconcile.trackers.digests import file_digest
 
 FOLDER = "documents"
 FILES = {"pdf": "kcm-lite.pdf", "epub": "kcm-lite.epub"}

@@ -10,7 +10,7 @@ from sphinx.transforms.post_transforms import SphinxPostTransform
 
 from kcm_book.browser.analysis import listing
 from kcm_book.pages import part_one
-from kcm_lite._workbook.modules import assemble
+from kcm_lite.workbook.modules import assemble
 
 MARKER = "<!-- finished-files -->"
 """An HTML comment, so that JupyterLab shows nothing in its place."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 import ast
 import re
 
-from kcm_lite._workbook import directives
+from kcm_lite.workbook import directives
 
 EXPORT = directives.EXPORT_HEADER
 DRAWING = {"captioned", "Explorer", "explore"}

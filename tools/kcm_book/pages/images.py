@@ -12,8 +12,8 @@ from docutils import nodes
 from sphinx.application import Sphinx
 from sphinx.environment import BuildEnvironment
 
-from kcm_lite._workbook import images, transfer
-from kcm_lite._workbook.cells import source_of
+from kcm_lite.workbook import images, transfer
+from kcm_lite.workbook.cells import source_of
 
 
 def _prepare(app: Sphinx, doctree: nodes.document) -> None:

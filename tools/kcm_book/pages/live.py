@@ -22,9 +22,9 @@ from kcm_book.assets import chapters, versions
 from kcm_book.assets.runtime import FOLDER, collect
 from kcm_book.pages import finished_files, part_one, part_two
 from kcm_book.pages.folding import EXPORT
-from kcm_lite._workbook.cells import Cell
-from kcm_lite.notebook._calls import page as calls_page
-from kcm_lite.notebook._chapters import library
+from kcm_lite.notebook.calls import page as calls_page
+from kcm_lite.notebook.downloads import library
+from kcm_lite.workbook.cells import Cell
 
 HERE = Path(__file__).parent
 

@@ -7,8 +7,8 @@ from sphinx.transforms.post_transforms import SphinxPostTransform
 
 from kcm_book.page_lists import LESSONS
 from kcm_book.pages import part_one
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.directives import EXPORT
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.directives import EXPORT
 
 READ_ONLY = "to edit it, use Binder or <code>make lab</code>"
 WIDGET = f"its controls work here, with the book's code; {READ_ONLY}"

@@ -27,7 +27,7 @@ from sphinx.util.nodes import traverse_parent
 
 from kcm_book.pages import part_one, selection
 from kcm_book.reference import go_names
-from kcm_lite.notebook._calls.names import go_functions
+from kcm_lite.notebook.calls.names import go_functions
 
 GLOSSARY = f"{selection.GLOSSARY}.md"
 ENTRY = re.compile(

@@ -12,8 +12,8 @@ from pathlib import Path
 
 from docutils import nodes
 
-from kcm_lite._workbook.cells import NOTEBOOKS, read_cells
-from kcm_lite.notebook._calls.names import SOURCE, GoFunction, go_functions
+from kcm_lite.notebook.calls.names import SOURCE, GoFunction, go_functions
+from kcm_lite.workbook.cells import NOTEBOOKS, read_cells
 
 BOOK = Path(__file__).parents[3] / "book"
 REFERENCE = "book/reference/go_names"

@@ -26,18 +26,18 @@ from sphinx.ext.napoleon.docstring import GoogleDocstring
 from kcm_book.reference import go_names, scenario_format, small_manager
 from kcm_book.reference.scenario_format import Key, Section
 from kcm_lite import cli
-from kcm_lite.cli._controllermanager import own_flag_help
-from kcm_lite.cli._simulate import simulate
+from kcm_lite.cli.controllermanager import own_flag_help
+from kcm_lite.cli.simulate import simulate
 from kcm_lite.manager.command import answer
-from kcm_lite.notebook._chapters import project
-from kcm_lite.notebook._chapters.names import DEFAULTS
-from kcm_lite.sim._analysis.results import as_json
-from kcm_lite.sim._loader.inputs import Options, read_input
+from kcm_lite.notebook.downloads import project
+from kcm_lite.notebook.downloads.names import DEFAULTS
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import ERRORS
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.scenario.filters import controller_agents
 from kcm_lite.testing import assertions, plugin
+from kcm_lite.whatif.inputs.reading import Options, read_input
+from kcm_lite.whatif.results import as_json
 
 MARKER = re.compile(r"^<!-- generate: (.+) -->$", re.MULTILINE)
 # Long names are included because code wraps on a phone and prose does not.

@@ -20,12 +20,12 @@ import msgspec
 import yaml
 
 import kcm_lite
-from kcm_lite.api._codec.yamlscalars import resolve_key
+from kcm_lite.api.codec.yamlscalars import resolve_key
 from kcm_lite.sim.faults import types as faults
 from kcm_lite.sim.input import chance, check, durations
 from kcm_lite.sim.nodes import load, profile, shape
+from kcm_lite.sim.scenario import actions as table
 from kcm_lite.sim.scenario import expect, filters, parse
-from kcm_lite.sim.scenario._actions import table
 
 DESCRIPTIONS = Path(__file__).with_suffix(".yaml")
 SCHEMA_FILE = Path(kcm_lite.__file__).with_name("scenario.schema.json")

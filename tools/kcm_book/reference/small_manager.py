@@ -8,9 +8,9 @@ import textwrap
 from collections.abc import Iterator
 from importlib import import_module
 
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import MANAGER_CHAPTERS, NOTEBOOKS
-from kcm_lite._workbook.modules import Definition, Module, Statement, assemble
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import MANAGER_CHAPTERS, NOTEBOOKS
+from kcm_lite.workbook.modules import Definition, Module, Statement, assemble
 
 PACKAGE = "kcm_lite.mini"
 

@@ -1,6 +1,6 @@
 """Store the first part of a release, so that readers' copies of its notebooks keep working.
 
-The edition goes into ``kcm_lite/_editions/``. The notebooks, and what they print with that
+The edition goes into ``kcm_lite/workbook/data/``. The notebooks, and what they print with that
 release's own package, go into ``releases/``, where ``tests/compat/`` finds them.
 """
 
@@ -15,9 +15,9 @@ from kcm_book.export.chapters import find_chapters
 from kcm_book.export.stamp import encode
 from kcm_book.page_lists import ROOT
 from kcm_book.releases import archive
-from kcm_lite._workbook import editions
-from kcm_lite._workbook.cells import code_of, stamp_of
-from kcm_lite.notebook._chapters import archives, project
+from kcm_lite.notebook.downloads import archives, project
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.cells import code_of, stamp_of
 
 NOT_COMPARED = {"widget", "interact", "needs-kernel", "download"}
 """The tags of cells that have only controls, need a socket, or follow the rule for downloads."""

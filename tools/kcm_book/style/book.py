@@ -14,7 +14,7 @@ import yaml
 from kcm_book.export.tangle import files_of
 from kcm_book.page_lists import CHAPTERS, HOUSE_PAGES
 from kcm_book.redirects import read_redirects
-from kcm_lite._workbook.cells import (
+from kcm_lite.workbook.cells import (
     Cell,
     Json,
     code_of,

@@ -12,7 +12,7 @@ from kcm_book.pages.part_two import is_editable
 from kcm_book.redirects import FILE, read_redirects
 from kcm_book.releases import archive
 from kcm_book.style.book import Book, read_page
-from kcm_lite._workbook.transfer import REPLACED
+from kcm_lite.workbook.transfer import REPLACED
 
 
 def check(book: Book) -> Iterator[str]:

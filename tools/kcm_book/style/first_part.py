@@ -8,11 +8,12 @@ from collections.abc import Iterator, Sequence
 from kcm_book.page_lists import CHAPTERS
 from kcm_book.style import on_site
 from kcm_book.style.book import Book
-from kcm_lite._workbook.cells import MANAGER_CHAPTERS, OPERATOR_CHAPTERS, Cell, CellError
-from kcm_lite._workbook.edits import replacements
-from kcm_lite._workbook.modules import names_in
-from kcm_lite.notebook._chapters import toolkit, wheel
-from kcm_lite.notebook._exercises.mini import EXERCISES
+from kcm_lite.notebook.downloads import wheel
+from kcm_lite.notebook.exercises.mini import EXERCISES
+from kcm_lite.notebook.package import toolkit
+from kcm_lite.workbook.cells import MANAGER_CHAPTERS, OPERATOR_CHAPTERS, Cell, CellError
+from kcm_lite.workbook.edits import replacements
+from kcm_lite.workbook.modules import names_in
 
 
 def check(book: Book) -> Iterator[str]:
@@ -26,7 +27,7 @@ def check(book: Book) -> Iterator[str]:
         if cell.target and cell.target not in EXERCISES:
             yield (
                 f"{_place(cell)}: this blank has no checker; add {cell.target} to EXERCISES in "
-                "kcm_lite/notebook/_exercises/mini/__init__.py"
+                "kcm_lite/notebook/exercises/mini/__init__.py"
             )
         if cell.target and "book-version" not in below.tags:
             yield f"{_place(cell)}: put the solution below this blank, with the tag book-version"

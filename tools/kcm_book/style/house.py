@@ -10,7 +10,7 @@ from itertools import pairwise
 
 from kcm_book.page_lists import CHAPTERS, JUPYTER_NOTICE, WITHOUT_OUTPUTS
 from kcm_book.style.book import Book, Page, prose_of, tree_of
-from kcm_lite._workbook.cells import Cell
+from kcm_lite.workbook.cells import Cell
 
 NEEDS_BUILD = re.compile(r"^(```|:::)\{|\{\w+\}`|<!-- generate:", re.MULTILINE)
 NOTE = '<p class="kcm-jupyter">'

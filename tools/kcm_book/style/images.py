@@ -11,7 +11,7 @@ from markdown_it import MarkdownIt
 
 from kcm_book.page_lists import CHAPTERS
 from kcm_book.style.book import Book
-from kcm_lite._workbook import images
+from kcm_lite.workbook import images
 
 
 def check(book: Book) -> Iterator[str]:

@@ -9,9 +9,9 @@ from typing import Any
 
 from kcm_book.reference import go_names
 from kcm_book.style.book import Book
-from kcm_lite.notebook._calls.names import go_functions
+from kcm_lite.notebook.calls.names import go_functions
 
-TABLE = "kcm_lite/notebook/_calls/go_names.toml"
+TABLE = "kcm_lite/notebook/calls/go_names.toml"
 
 
 def check(book: Book) -> Iterator[str]:

@@ -17,11 +17,11 @@ from types import CodeType
 from kcm_book.page_lists import ROOT
 from kcm_book.pages.part_one import is_runnable
 from kcm_book.style.book import tree_of
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.examples import prerequisites
-from kcm_lite._workbook.modules import Definition, Import, defined_names
-from kcm_lite.notebook._chapters.package import HTTP_SIDE
-from kcm_lite.notebook._live.source import undefined_globals
+from kcm_lite.notebook.live.source import undefined_globals
+from kcm_lite.notebook.package.loading import HTTP_SIDE
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.examples import prerequisites
+from kcm_lite.workbook.modules import Definition, Import, defined_names
 
 IN_BROWSER = {*sys.stdlib_module_names, "kcm_lite", "msgspec", "my_manager", "yaml"}
 FROM_IPYTHON = {"display", "get_ipython"}

@@ -13,9 +13,9 @@ from kcm_book.pages.part_two import is_lesson
 from kcm_book.reference import go_names
 from kcm_book.style import on_site
 from kcm_book.style.book import Book, Page, tree_of
-from kcm_lite._workbook.cells import Cell, code_of, source_of, tags_of
-from kcm_lite._workbook.directives import EXPORT
-from kcm_lite._workbook.modules import Definition, Import, defined_names
+from kcm_lite.workbook.cells import Cell, code_of, source_of, tags_of
+from kcm_lite.workbook.directives import EXPORT
+from kcm_lite.workbook.modules import Definition, Import, defined_names
 
 OVERVIEW = "book/kubernetes/00_overview.ipynb"
 

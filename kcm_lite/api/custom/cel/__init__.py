@@ -10,7 +10,7 @@ from __future__ import annotations
 from functools import cache
 from importlib.util import find_spec
 
-from kcm_lite._extras import install_hint
+from kcm_lite.util.extras import install_hint
 
 
 @cache

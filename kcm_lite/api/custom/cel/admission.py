@@ -11,14 +11,14 @@ from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from kcm_lite._extras import install_hint
-from kcm_lite.api._custom.cel import is_installed, unavailable_warning
-from kcm_lite.api._custom.cel.compiler import CompileError, parse
-from kcm_lite.api._custom.cel.program import EvaluationError, Program
-from kcm_lite.api._custom.cel.values import Unsupported, to_cel
-from kcm_lite.api._kinds.notices import skip
+from kcm_lite.api.custom.cel import is_installed, unavailable_warning
+from kcm_lite.api.custom.cel.compiler import CompileError, parse
+from kcm_lite.api.custom.cel.program import EvaluationError, Program
+from kcm_lite.api.custom.cel.values import Unsupported, to_cel
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.notices import skip
 from kcm_lite.api.validation.field import Causes, invalid
+from kcm_lite.util.extras import install_hint
 
 _VARIABLES = ("object", "oldObject", "request", "namespaceObject")
 _NOT_BUILT = frozenset(

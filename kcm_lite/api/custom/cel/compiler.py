@@ -7,8 +7,8 @@ from functools import cache, lru_cache
 from importlib import import_module
 from typing import Any
 
-from kcm_lite.api._custom.cel.functions import FUNCTIONS
-from kcm_lite.api._custom.cel.values import Unsupported
+from kcm_lite.api.custom.cel.functions import FUNCTIONS
+from kcm_lite.api.custom.cel.values import Unsupported
 
 _EXTENSIONS = """
 extensions:

@@ -12,11 +12,11 @@ from itertools import chain
 from math import ceil
 from typing import Any
 
-from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES
-from kcm_lite.api._custom.cel import syntax
-from kcm_lite.api._custom.cel.syntax import Node
-from kcm_lite.api._custom.cel.values import elements, type_name
-from kcm_lite.api._custom.tree import Schema, properties
+from kcm_lite.api.codec.strictjson import MAX_REQUEST_BYTES
+from kcm_lite.api.custom.cel import syntax
+from kcm_lite.api.custom.cel.syntax import Node
+from kcm_lite.api.custom.cel.values import elements, type_name
+from kcm_lite.api.custom.tree import Schema, properties
 
 SIZE = "x-kcm-lite-size"
 """A key that overrides the `max_size` of a schema, for computed and for actual values."""

@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._codec.strictjson import MAX_REQUEST_BYTES
-from kcm_lite.api._custom.cel import unavailable_warning
-from kcm_lite.api._custom.cel.compiler import CompileError
-from kcm_lite.api._custom.cel.cost import min_bytes
-from kcm_lite.api._custom.cel.rules import Rule, Validator
-from kcm_lite.api._custom.cel.values import Unsupported
-from kcm_lite.api._custom.tree import (
+from kcm_lite.api.codec.strictjson import MAX_REQUEST_BYTES
+from kcm_lite.api.custom.cel import unavailable_warning
+from kcm_lite.api.custom.cel.compiler import CompileError
+from kcm_lite.api.custom.cel.cost import min_bytes
+from kcm_lite.api.custom.cel.rules import Rule, Validator
+from kcm_lite.api.custom.cel.values import Unsupported
+from kcm_lite.api.custom.tree import (
     EMBEDDED,
     LIST_TYPE,
     VALIDATIONS,
@@ -24,9 +24,9 @@ from kcm_lite.api._custom.tree import (
     resolve,
     subschemas,
 )
-from kcm_lite.api._kinds.notices import skip
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.notices import skip
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
 
 MAX_RULE_COST, MAX_SCHEMA_COST = 10_000_000, 100_000_000

@@ -16,7 +16,7 @@ from typing import Any
 from urllib.parse import SplitResult, parse_qs, urlsplit
 from urllib.parse import quote as percent_encode
 
-from kcm_lite.api._codec.addresses import (
+from kcm_lite.api.codec.addresses import (
     CIDR,
     Address,
     is_ipv4_mapped,
@@ -24,12 +24,12 @@ from kcm_lite.api._codec.addresses import (
     parse_ip,
     parse_request_uri,
 )
-from kcm_lite.api._custom.formats import has_format
-from kcm_lite.api._custom.patterns import find_all, matches, syntax_error
-from kcm_lite.api._objects.equality import json_equal
-from kcm_lite.api._rules.formats import is_dns1035_label
+from kcm_lite.api.custom.formats import has_format
+from kcm_lite.api.custom.patterns import find_all, matches, syntax_error
 from kcm_lite.api.golang import quote
+from kcm_lite.api.objects.equality import json_equal
 from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.validation.builtin.formats import is_dns1035_label
 from kcm_lite.api.validation.content import (
     is_dns1123_label,
     is_dns1123_subdomain,

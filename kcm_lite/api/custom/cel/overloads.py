@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-from kcm_lite.api._custom.cel import syntax
-from kcm_lite.api._custom.cel.compiler import environment
-from kcm_lite.api._custom.cel.syntax import Node
-from kcm_lite.api._custom.cel.values import elements, type_name, visible_fields
-from kcm_lite.api._custom.tree import Schema
+from kcm_lite.api.custom.cel import syntax
+from kcm_lite.api.custom.cel.compiler import environment
+from kcm_lite.api.custom.cel.syntax import Node
+from kcm_lite.api.custom.cel.values import elements, type_name, visible_fields
+from kcm_lite.api.custom.tree import Schema
 
 _LITERALS = {
     "bool": "true",

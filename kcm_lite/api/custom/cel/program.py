@@ -7,16 +7,16 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property
 from typing import Any
 
-from kcm_lite.api._custom.cel import syntax
-from kcm_lite.api._custom.cel.compiler import CompileError, environment, message_of, parse
-from kcm_lite.api._custom.cel.cost import cost, fitted, work
-from kcm_lite.api._custom.cel.functions import RETURN_OPTIONAL, accepts
-from kcm_lite.api._custom.cel.schemas import Mistake, annotate
-from kcm_lite.api._custom.cel.syntax import Node, call
-from kcm_lite.api._custom.cel.values import Unsupported, type_name
-from kcm_lite.api._custom.formats import has_format
-from kcm_lite.api._custom.patterns import syntax_error
-from kcm_lite.api._custom.tree import INT_OR_STRING, LIST_TYPE, Schema
+from kcm_lite.api.custom.cel import syntax
+from kcm_lite.api.custom.cel.compiler import CompileError, environment, message_of, parse
+from kcm_lite.api.custom.cel.cost import cost, fitted, work
+from kcm_lite.api.custom.cel.functions import RETURN_OPTIONAL, accepts
+from kcm_lite.api.custom.cel.schemas import Mistake, annotate
+from kcm_lite.api.custom.cel.syntax import Node, call
+from kcm_lite.api.custom.cel.values import Unsupported, type_name
+from kcm_lite.api.custom.formats import has_format
+from kcm_lite.api.custom.patterns import syntax_error
+from kcm_lite.api.custom.tree import INT_OR_STRING, LIST_TYPE, Schema
 from kcm_lite.api.golang import parse_duration
 
 MAX_CALL_COST = 1_000_000

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Mapping
 from functools import cache, cached_property
 from typing import Any
 
-from kcm_lite.api._custom.cel import unavailable_warning
-from kcm_lite.api._custom.cel.compiler import CompileError
-from kcm_lite.api._custom.cel.program import EvaluationError, Program
-from kcm_lite.api._custom.cel.values import Unsupported, in_order_of, to_cel
-from kcm_lite.api._custom.tree import (
+from kcm_lite.api.custom.cel import unavailable_warning
+from kcm_lite.api.custom.cel.compiler import CompileError
+from kcm_lite.api.custom.cel.program import EvaluationError, Program
+from kcm_lite.api.custom.cel.values import Unsupported, in_order_of, to_cel
+from kcm_lite.api.custom.tree import (
     NO_PATH,
     VALIDATIONS,
     Previous,
@@ -20,9 +20,9 @@ from kcm_lite.api._custom.tree import (
     join,
     resolve,
 )
-from kcm_lite.api._kinds.notices import skip, warn
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.notices import skip, warn
 from kcm_lite.api.validation.field import duplicate, forbidden, invalid, omitted, required, text_of
 
 _MAX_MESSAGE_BYTES = 5 << 10

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from kcm_lite.api._custom.cel import syntax
-from kcm_lite.api._custom.cel.cost import SIZE, UNBOUNDED, fitted, max_size, result_size
-from kcm_lite.api._custom.cel.overloads import result_type
-from kcm_lite.api._custom.cel.syntax import Node
-from kcm_lite.api._custom.cel.values import elements, names_of, type_name, visible_fields
-from kcm_lite.api._custom.tree import Schema
+from kcm_lite.api.custom.cel import syntax
+from kcm_lite.api.custom.cel.cost import SIZE, UNBOUNDED, fitted, max_size, result_size
+from kcm_lite.api.custom.cel.overloads import result_type
+from kcm_lite.api.custom.cel.syntax import Node
+from kcm_lite.api.custom.cel.values import elements, names_of, type_name, visible_fields
+from kcm_lite.api.custom.tree import Schema
 
 Scope = Mapping[str, tuple[Schema, bool]]
 """The schema of each variable, and whether its value is optional."""

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
-from kcm_lite.api._codec.protobuf import encode_field, fields
-from kcm_lite.api._custom.tree import Schema
+from kcm_lite.api.codec.protobuf import encode_field, fields
+from kcm_lite.api.custom.tree import Schema
 
 CONSTANT, IDENT, SELECT, CALL, LIST, MAP, LOOP = range(3, 10)
 _ENTRY = 0  # a key and value in a map literal

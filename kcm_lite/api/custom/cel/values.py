@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._custom.formats import duration_seconds, has_format
-from kcm_lite.api._custom.tree import (
+from kcm_lite.api.custom.formats import duration_seconds, has_format
+from kcm_lite.api.custom.tree import (
     EMBEDDED,
     INT_OR_STRING,
     LIST_TYPE,

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any
 from urllib.parse import urlsplit
 
-from kcm_lite.api._rules.formats import (
+from kcm_lite.api.validation.builtin.formats import (
     indexed,
     is_dns1035_label,
     validate_first_use,
@@ -19,7 +19,7 @@ from kcm_lite.api._rules.formats import (
     validate_max_items,
     validate_service_port,
 )
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.validation.builtin.notation import (
     ANY,
     QUALIFIED,
     SUBDOMAIN,
@@ -104,7 +104,7 @@ def _expression(
     if not source or source.isspace():
         return [required(path, missing)]
     # Imported here, so that a program without expressions starts faster.
-    from kcm_lite.api._custom.cel.admission import validate_expression
+    from kcm_lite.api.custom.cel.admission import validate_expression
 
     return validate_expression(source, path, variables, result)
 

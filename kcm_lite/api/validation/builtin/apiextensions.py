@@ -1,4 +1,4 @@
-"""CustomResourceDefinitions (CRDs). `kcm_lite.api._custom` checks the contents of their schemas.
+"""CustomResourceDefinitions (CRDs). `kcm_lite.api.custom` checks the contents of their schemas.
 
 See: k8s.io/apiextensions-apiserver ``pkg/apis/apiextensions/validation``.
 """
@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kcm_lite.api._custom.definition import (
+from kcm_lite.api.custom.definition import (
     APPROVAL,
     SCALE_PATHS,
     approval,
@@ -15,19 +15,24 @@ from kcm_lite.api._custom.definition import (
     schema_of,
     storage_name,
 )
-from kcm_lite.api._custom.formats import known_format
-from kcm_lite.api._custom.schemavalidation import validate_schema
-from kcm_lite.api._custom.tree import resolve, subschemas
-from kcm_lite.api._kinds.notices import warn
-from kcm_lite.api._kinds.strategy import raise_generation
-from kcm_lite.api._objects.equality import json_equal
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.admissionregistration import validate_client_config
-from kcm_lite.api._rules.formats import indexed, validate_kind, validate_label, validate_max_items
-from kcm_lite.api._rules.notation import Checks, Errors, Raw, Rule, check, in_spec, when
+from kcm_lite.api.custom.formats import known_format
+from kcm_lite.api.custom.schemavalidation import validate_schema
+from kcm_lite.api.custom.tree import resolve, subschemas
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.notices import warn
+from kcm_lite.api.kinds.strategy import raise_generation
 from kcm_lite.api.meta import OpenObject, replace
+from kcm_lite.api.objects.equality import json_equal
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.scheme import Rules
+from kcm_lite.api.validation.builtin.admissionregistration import validate_client_config
+from kcm_lite.api.validation.builtin.formats import (
+    indexed,
+    validate_kind,
+    validate_label,
+    validate_max_items,
+)
+from kcm_lite.api.validation.builtin.notation import Checks, Errors, Raw, Rule, check, in_spec, when
 from kcm_lite.api.validation.content import is_dns1123_subdomain
 from kcm_lite.api.validation.field import Causes, duplicate, forbidden, invalid, one_of, required
 from kcm_lite.api.validation.meta import immutable, validate_generic_meta

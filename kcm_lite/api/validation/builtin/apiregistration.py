@@ -2,8 +2,20 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._rules.formats import is_dns1035_label, validate_format, validate_service_port
-from kcm_lite.api._rules.notation import ANY, SUBDOMAIN, Checks, Errors, Raw, Rule, between
+from kcm_lite.api.validation.builtin.formats import (
+    is_dns1035_label,
+    validate_format,
+    validate_service_port,
+)
+from kcm_lite.api.validation.builtin.notation import (
+    ANY,
+    SUBDOMAIN,
+    Checks,
+    Errors,
+    Raw,
+    Rule,
+    between,
+)
 from kcm_lite.api.validation.field import invalid, required
 
 

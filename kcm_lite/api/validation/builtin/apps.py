@@ -10,23 +10,6 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from kcm_lite.api._kinds import defaults, strategy
-from kcm_lite.api._kinds.gates import gated, is_enabled
-from kcm_lite.api._kinds.strategy import (
-    prepare_daemon_set_for_create,
-    prepare_daemon_set_for_update,
-)
-from kcm_lite.api._objects.semantic import changed_fields
-from kcm_lite.api._rules.core.persistentvolumes import check_claim_spec
-from kcm_lite.api._rules.core.pods import (
-    validate_pod_template,
-    validate_selected,
-    validate_template_meta,
-)
-from kcm_lite.api._rules.core.podspecdiff import show_internal
-from kcm_lite.api._rules.formats import validate_enum, validate_format
-from kcm_lite.api._rules.immutability import with_changes
-from kcm_lite.api._rules.notation import LABEL, Errors, Rule, check, enum, must, never, require
 from kcm_lite.api.apps import (
     RECREATE,
     ROLLBACK_TO,
@@ -50,13 +33,39 @@ from kcm_lite.api.apps import (
 from kcm_lite.api.core import PodTemplateSpec, ReplicationController, ReplicationControllerStatus
 from kcm_lite.api.golang import parse_int
 from kcm_lite.api.intstr import IntOrString
+from kcm_lite.api.kinds import defaults, strategy
+from kcm_lite.api.kinds.gates import gated, is_enabled
+from kcm_lite.api.kinds.strategy import (
+    prepare_daemon_set_for_create,
+    prepare_daemon_set_for_update,
+)
 from kcm_lite.api.meta import LabelSelector, replace
+from kcm_lite.api.objects.semantic import changed_fields
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.selectors import (
     Selector,
     SelectorError,
     label_selector_as_selector,
     selector_from_set,
+)
+from kcm_lite.api.validation.builtin.core.persistentvolumes import check_claim_spec
+from kcm_lite.api.validation.builtin.core.pods import (
+    validate_pod_template,
+    validate_selected,
+    validate_template_meta,
+)
+from kcm_lite.api.validation.builtin.core.podspecdiff import show_internal
+from kcm_lite.api.validation.builtin.formats import validate_enum, validate_format
+from kcm_lite.api.validation.builtin.immutability import with_changes
+from kcm_lite.api.validation.builtin.notation import (
+    LABEL,
+    Errors,
+    Rule,
+    check,
+    enum,
+    must,
+    never,
+    require,
 )
 from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain, is_valid_percent
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required

@@ -7,11 +7,21 @@ from __future__ import annotations
 
 from functools import partial
 
-from kcm_lite.api._kinds.defaults import default_autoscaler
-from kcm_lite.api._kinds.gates import gated, is_enabled
-from kcm_lite.api._kinds.strategy import raise_generation
-from kcm_lite.api._rules.core.resources import validate_container_resource_name
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.autoscaling import (
+    CrossVersionObjectReference,
+    HorizontalPodAutoscaler,
+    HorizontalPodAutoscalerStatus,
+    MetricSpec,
+    MetricTarget,
+)
+from kcm_lite.api.kinds.defaults import default_autoscaler
+from kcm_lite.api.kinds.gates import gated, is_enabled
+from kcm_lite.api.kinds.strategy import raise_generation
+from kcm_lite.api.meta import replace
+from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.scheme import Rules
+from kcm_lite.api.validation.builtin.core.resources import validate_container_resource_name
+from kcm_lite.api.validation.builtin.notation import (
     GREATER_THAN_0,
     LABEL,
     NONNEGATIVE_AMOUNT,
@@ -27,16 +37,6 @@ from kcm_lite.api._rules.notation import (
     text,
     when,
 )
-from kcm_lite.api.autoscaling import (
-    CrossVersionObjectReference,
-    HorizontalPodAutoscaler,
-    HorizontalPodAutoscalerStatus,
-    MetricSpec,
-    MetricTarget,
-)
-from kcm_lite.api.meta import replace
-from kcm_lite.api.quantity import parse_quantity
-from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.content import is_path_segment
 from kcm_lite.api.validation.field import Causes, each, forbidden, invalid, not_supported, required
 from kcm_lite.api.validation.meta import nonnegative, validate_meta, validate_meta_update

@@ -9,21 +9,6 @@ import re
 from contextlib import suppress
 from functools import partial
 
-from kcm_lite.api._kinds import defaults, strategy
-from kcm_lite.api._kinds.gates import is_enabled
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._objects.semantic import POD_SPEC, POD_TEMPLATE, changed_fields
-from kcm_lite.api._rules.core.pods import validate_pod_template, validate_selected
-from kcm_lite.api._rules.core.podspecdiff import show_internal, show_template
-from kcm_lite.api._rules.formats import (
-    indexed,
-    validate_domain_prefixed_path,
-    validate_enum,
-    validate_first_use,
-    validate_max_items,
-)
-from kcm_lite.api._rules.immutability import with_changes
-from kcm_lite.api._rules.notation import QUALIFIED, Errors, Rule, at_most, check, reject, require
 from kcm_lite.api.batch import (
     ALLOW,
     CONTROLLER_UID,
@@ -52,9 +37,32 @@ from kcm_lite.api.batch import (
 from kcm_lite.api.core import PodSpec
 from kcm_lite.api.cron import load_location, parse_schedule
 from kcm_lite.api.golang import parse_int, quote
+from kcm_lite.api.kinds import defaults, strategy
+from kcm_lite.api.kinds.gates import is_enabled
 from kcm_lite.api.meta import replace
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.objects.semantic import POD_SPEC, POD_TEMPLATE, changed_fields
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
+from kcm_lite.api.validation.builtin.core.pods import validate_pod_template, validate_selected
+from kcm_lite.api.validation.builtin.core.podspecdiff import show_internal, show_template
+from kcm_lite.api.validation.builtin.formats import (
+    indexed,
+    validate_domain_prefixed_path,
+    validate_enum,
+    validate_first_use,
+    validate_max_items,
+)
+from kcm_lite.api.validation.builtin.immutability import with_changes
+from kcm_lite.api.validation.builtin.notation import (
+    QUALIFIED,
+    Errors,
+    Rule,
+    at_most,
+    check,
+    reject,
+    require,
+)
 from kcm_lite.api.validation.content import is_dns1123_label, max_len_message
 from kcm_lite.api.validation.field import (
     Causes,

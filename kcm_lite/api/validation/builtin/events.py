@@ -5,12 +5,12 @@ See: kubernetes ``pkg/apis/core/validation/events.go``.
 
 from __future__ import annotations
 
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.formats import validate_format
-from kcm_lite.api._rules.notation import QUALIFIED, SUBDOMAIN, Errors, check, require
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Event
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.scheme import Rules
+from kcm_lite.api.validation.builtin.formats import validate_format
+from kcm_lite.api.validation.builtin.notation import QUALIFIED, SUBDOMAIN, Errors, check, require
 from kcm_lite.api.validation.content import is_dns1123_subdomain
 from kcm_lite.api.validation.field import Causes, invalid, required
 from kcm_lite.api.validation.meta import immutable, validate_generic_meta

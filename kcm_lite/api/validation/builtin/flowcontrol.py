@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.validation.builtin.notation import (
     ANY,
     LABEL,
     SUBDOMAIN,

@@ -10,8 +10,8 @@ from collections.abc import Iterable, Sized
 from functools import lru_cache
 from typing import Any, TypeVar
 
-from kcm_lite.api._codec.addresses import is_ipv4_mapped, parse_cidr, parse_ip
-from kcm_lite.api._kinds.gates import is_enabled
+from kcm_lite.api.codec.addresses import is_ipv4_mapped, parse_cidr, parse_ip
+from kcm_lite.api.kinds.gates import is_enabled
 from kcm_lite.api.validation.content import (
     is_dns1123_subdomain,
     is_valid_port_name,

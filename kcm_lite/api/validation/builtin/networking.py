@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from functools import partial
 
-from kcm_lite.api._codec.addresses import parse_cidr, parse_ip
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.formats import (
+from kcm_lite.api.codec.addresses import parse_cidr, parse_ip
+from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.validation.builtin.formats import (
     indexed,
     is_cidr,
     is_ip_address,
@@ -17,7 +18,7 @@ from kcm_lite.api._rules.formats import (
     validate_network,
     validate_port,
 )
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.validation.builtin.notation import (
     ABSOLUTE_PATH,
     LABEL,
     SUBDOMAIN,
@@ -35,7 +36,6 @@ from kcm_lite.api._rules.notation import (
     unchanged,
     when,
 )
-from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.validation.content import is_dns1123_subdomain, is_path_segment
 from kcm_lite.api.validation.field import Causes, each, forbidden, invalid, required
 from kcm_lite.api.validation.meta import immutable

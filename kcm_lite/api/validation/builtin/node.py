@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._rules.core.placement import validate_toleration
-from kcm_lite.api._rules.core.resources import overhead
-from kcm_lite.api._rules.notation import Checks, Rule, default, text, unchanged, unique
+from kcm_lite.api.codec.serial import convert
 from kcm_lite.api.core import Toleration
+from kcm_lite.api.validation.builtin.core.placement import validate_toleration
+from kcm_lite.api.validation.builtin.core.resources import overhead
+from kcm_lite.api.validation.builtin.notation import Checks, Rule, default, text, unchanged, unique
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.api.validation.meta import validate_labels
 

@@ -17,15 +17,15 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.fieldtable import type_of
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._objects.paths import follow, value_at
-from kcm_lite.api._objects.semantic import changed_fields, type_at
-from kcm_lite.api._rules.formats import indexed, validate_enum, validate_format
-from kcm_lite.api._rules.immutability import with_changes
+from kcm_lite.api.codec.fieldtable import type_of
+from kcm_lite.api.codec.serial import convert
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import LabelSelector, OpenObject
+from kcm_lite.api.objects.paths import follow, value_at
+from kcm_lite.api.objects.semantic import changed_fields, type_at
 from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.validation.builtin.formats import indexed, validate_enum, validate_format
+from kcm_lite.api.validation.builtin.immutability import with_changes
 from kcm_lite.api.validation.content import (
     is_dns1123_label,
     is_dns1123_subdomain,

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._rules.apps import (
+from kcm_lite.api.policy import ALWAYS_ALLOW, IF_HEALTHY_BUDGET, PodDisruptionBudget
+from kcm_lite.api.scheme import Rules
+from kcm_lite.api.validation.builtin.apps import (
     validate_not_more_than_100_percent,
     validate_positive_int_or_percent,
 )
-from kcm_lite.api._rules.formats import validate_enum
-from kcm_lite.api._rules.notation import check
-from kcm_lite.api.policy import ALWAYS_ALLOW, IF_HEALTHY_BUDGET, PodDisruptionBudget
-from kcm_lite.api.scheme import Rules
+from kcm_lite.api.validation.builtin.formats import validate_enum
+from kcm_lite.api.validation.builtin.notation import check
 from kcm_lite.api.validation.content import is_path_segment
 from kcm_lite.api.validation.field import Causes, invalid
 from kcm_lite.api.validation.meta import new, nonnegative, updated, validate_label_selector

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.formats import indexed, validate_enum
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.validation.builtin.formats import indexed, validate_enum
+from kcm_lite.api.validation.builtin.notation import (
     SUBDOMAIN,
     Checks,
     Errors,
@@ -17,7 +18,6 @@ from kcm_lite.api._rules.notation import (
     text,
     when,
 )
-from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.validation.content import is_path_segment
 from kcm_lite.api.validation.field import invalid, not_supported, required
 

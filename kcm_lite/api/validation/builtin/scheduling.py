@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._rules.notation import Checks, Errors, Raw, unchanged
-from kcm_lite.api._scheduling.priority import HIGHEST, SYSTEM_CLASSES
 from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.scheduling.priority import HIGHEST, SYSTEM_CLASSES
+from kcm_lite.api.validation.builtin.notation import Checks, Errors, Raw, unchanged
 from kcm_lite.api.validation.field import Causes, forbidden
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.validation.builtin.notation import (
     DRIVER,
     NONNEGATIVE_AMOUNT,
     QUALIFIED,
@@ -22,7 +23,6 @@ from kcm_lite.api._rules.notation import (
     unique,
     when,
 )
-from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.validation.content import is_qualified_name
 from kcm_lite.api.validation.field import invalid
 from kcm_lite.api.validation.meta import IMMUTABLE, nonnegative

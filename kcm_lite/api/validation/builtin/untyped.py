@@ -10,16 +10,16 @@ from collections.abc import Mapping
 from functools import cache
 from importlib import import_module
 
-from kcm_lite.api._codec.fieldcheck import Reading, check_fields
-from kcm_lite.api._codec.fieldtable import kinds, normalize, type_of
-from kcm_lite.api._codec.scalars import DecodeError
-from kcm_lite.api._codec.serial import convert, encode, to_wire
-from kcm_lite.api._kinds.catalog import APIResource
-from kcm_lite.api._kinds.defaults import default_untyped, with_pending_phase
-from kcm_lite.api._rules.notation import Checks, Raw, check
+from kcm_lite.api.codec.fieldcheck import Reading, check_fields
+from kcm_lite.api.codec.fieldtable import kinds, normalize, type_of
+from kcm_lite.api.codec.scalars import DecodeError
+from kcm_lite.api.codec.serial import convert, encode, to_wire
 from kcm_lite.api.errors import Cause
+from kcm_lite.api.kinds.catalog import APIResource
+from kcm_lite.api.kinds.defaults import default_untyped, with_pending_phase
 from kcm_lite.api.meta import ObjectMeta, OpenObject, replace
 from kcm_lite.api.scheme import Rules
+from kcm_lite.api.validation.builtin.notation import Checks, Raw, check
 from kcm_lite.api.validation.content import is_dns1123_subdomain
 from kcm_lite.api.validation.field import Causes
 from kcm_lite.api.validation.meta import NameRule, updated, validate_generic_meta, validate_meta

@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
-from kcm_lite.api._objects import storage
-from kcm_lite.api._objects.conditions import is_ready
 from kcm_lite.api.core import Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.objects import storage
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.client.cache import Tombstone, last_state
-from kcm_lite.controllers._volume.attachdetach.state import (
+from kcm_lite.controllers.volume.attachdetach.state import (
     AttachDetach,
     driver_and_handle,
     is_managed,
     source_of,
 )
-from kcm_lite.controllers._volume.attachdetach.sync import sync_volume
-from kcm_lite.controllers._volume.cache import MutationCache
+from kcm_lite.controllers.volume.attachdetach.sync import sync_volume
+from kcm_lite.controllers.volume.cache import MutationCache
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 _POD_NODE_INDEX = "nodeOfPodWithVolumes"

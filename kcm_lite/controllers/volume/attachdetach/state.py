@@ -6,11 +6,11 @@ from asyncio import TimerHandle
 from dataclasses import dataclass, field
 from hashlib import sha256
 
-from kcm_lite.api._objects import storage
 from kcm_lite.api.core import Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import OpenObject
+from kcm_lite.api.objects import storage
 from kcm_lite.client.informer import Cache
-from kcm_lite.controllers._volume.cache import MutationCache
+from kcm_lite.controllers.volume.cache import MutationCache
 from kcm_lite.reconcile.loop import ControlLoop
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from kcm_lite.api._objects import storage
-from kcm_lite.api._objects.conditions import is_ready
-from kcm_lite.api._scheduling.taints import OUT_OF_SERVICE_TAINT
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.errors import AlreadyExists, NotFound, StatusError
 from kcm_lite.api.meta import ObjectMeta, OpenObject
-from kcm_lite.controllers._volume.attachdetach.state import (
+from kcm_lite.api.objects import storage
+from kcm_lite.api.objects.conditions import is_ready
+from kcm_lite.api.scheduling.taints import OUT_OF_SERVICE_TAINT
+from kcm_lite.controllers.volume.attachdetach.state import (
     AttachDetach,
     Placement,
     attachment_name,

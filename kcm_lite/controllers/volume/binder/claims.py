@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._objects import storage
-from kcm_lite.api._volumematching import bound_to, find_volume, is_reserved_for, mismatch
 from kcm_lite.api.core import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from kcm_lite.api.meta import OpenObject, object_key, replace
+from kcm_lite.api.objects import storage
 from kcm_lite.api.quantity import parse_quantity
-from kcm_lite.controllers._volume.binder.state import (
+from kcm_lite.api.scheduling.volumes import bound_to, find_volume, is_reserved_for, mismatch
+from kcm_lite.controllers.volume.binder.state import (
     Binder,
     by_claim,
     no_plugin,

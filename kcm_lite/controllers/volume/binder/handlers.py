@@ -6,15 +6,15 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
 
-from kcm_lite.api._objects import storage
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import OpenObject, object_key
+from kcm_lite.api.objects import storage
 from kcm_lite.client.cache import last_state
 from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.controllers._volume.binder.claims import sync_claim
-from kcm_lite.controllers._volume.binder.state import Binder, by_claim, by_volume
-from kcm_lite.controllers._volume.binder.volumes import sync_volume
-from kcm_lite.controllers._volume.cache import MutationCache
+from kcm_lite.controllers.volume.binder.claims import sync_claim
+from kcm_lite.controllers.volume.binder.state import Binder, by_claim, by_volume
+from kcm_lite.controllers.volume.binder.volumes import sync_volume
+from kcm_lite.controllers.volume.cache import MutationCache
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 
 _BATCH_SECONDS = 1.0

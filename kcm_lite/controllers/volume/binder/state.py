@@ -5,8 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TypeVar
 
-from kcm_lite.api._codec.serial import format_time
-from kcm_lite.api._objects.storage import (
+from kcm_lite.api.codec.serial import format_time
+from kcm_lite.api.core import PersistentVolumeClaim, Pod
+from kcm_lite.api.meta import Object, OpenObject, replace
+from kcm_lite.api.objects.storage import (
     BIND_COMPLETED,
     MIGRATED_PLUGINS,
     MIGRATED_TO,
@@ -15,10 +17,8 @@ from kcm_lite.api._objects.storage import (
     unsupported,
     with_annotations,
 )
-from kcm_lite.api.core import PersistentVolumeClaim, Pod
-from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.client.informer import Cache
-from kcm_lite.controllers._volume.cache import MutationCache
+from kcm_lite.controllers.volume.cache import MutationCache
 from kcm_lite.reconcile.loop import ControlLoop
 
 _O = TypeVar("_O", bound=Object)

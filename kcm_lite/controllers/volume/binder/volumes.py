@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from kcm_lite.api._objects import storage
-from kcm_lite.api._volumematching import same_volume_mode
 from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import OpenObject, object_key, replace
-from kcm_lite.controllers._volume.binder.state import (
+from kcm_lite.api.objects import storage
+from kcm_lite.api.scheduling.volumes import same_volume_mode
+from kcm_lite.controllers.volume.binder.state import (
     HOST_PATH,
     RECYCLING_PLUGINS,
     Binder,

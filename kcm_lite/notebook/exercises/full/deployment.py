@@ -12,8 +12,8 @@ from unittest import mock
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.controllers.deployment import limits, rolling, templates
-from kcm_lite.notebook._exercises import Answer, Feedback, Mistake
-from kcm_lite.notebook._plots import Plot
+from kcm_lite.notebook.answers import Answer, Feedback, Mistake
+from kcm_lite.notebook.plots import Plot
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.report.deployments import measure
 

@@ -14,13 +14,13 @@ from kcm_lite.client.cache import last_state
 from kcm_lite.controllers.context import RELEASE_1_22
 from kcm_lite.controllers.replicaset import handlers, manage
 from kcm_lite.controllers.replicaset.types import ReplicaSetController
-from kcm_lite.notebook._exercises import Answer, Feedback, Mistake
-from kcm_lite.notebook._exercises.replicaset import KEY, MAX_REQUESTS, active_pods, plot_pods
-from kcm_lite.notebook._plots import Plot
+from kcm_lite.notebook.answers import Answer, Feedback, Mistake
+from kcm_lite.notebook.exercises.full.replicaset import KEY, MAX_REQUESTS, active_pods, plot_pods
+from kcm_lite.notebook.plots import Plot
 from kcm_lite.reconcile.podcontrol import new_controller_ref
-from kcm_lite.sim._manifests.workloads import workload
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import DropWatch, WatchLag
+from kcm_lite.sim.manifests.workloads import workload
 from kcm_lite.trace import ApiWrite, ExpectationChange
 
 _Controller = ReplicaSetController[ReplicaSet]

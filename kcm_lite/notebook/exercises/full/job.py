@@ -15,10 +15,10 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import replace
 from kcm_lite.controllers.job import backoff
-from kcm_lite.notebook._exercises import Answer, Feedback, Mistake
-from kcm_lite.notebook._plots import Plot
-from kcm_lite.sim._manifests.workloads import workload
+from kcm_lite.notebook.answers import Answer, Feedback, Mistake
+from kcm_lite.notebook.plots import Plot
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.manifests.workloads import workload
 from kcm_lite.trace import ApiWrite
 
 POD_SPEC = {"restartPolicy": "Never", "containers": [{"name": "work", "image": "work:1"}]}

@@ -15,12 +15,12 @@ from kcm_lite.manager.options import new_options
 from kcm_lite.manager.registry import known_names
 from kcm_lite.manager.start import run
 from kcm_lite.manager.validation import Problem
-from kcm_lite.notebook._exercises import Answer, Feedback, Mistake, unwrapped
-from kcm_lite.notebook._exercises.shared import manager_context, parse_options, pods_created
-from kcm_lite.notebook._plots import Plot
-from kcm_lite.sim._manifests.workloads import workload
+from kcm_lite.notebook.answers import Answer, Feedback, Mistake, unwrapped
+from kcm_lite.notebook.exercises.full.shared import manager_context, parse_options, pods_created
+from kcm_lite.notebook.plots import Plot
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.report._common.wording import first_names
+from kcm_lite.sim.manifests.workloads import workload
+from kcm_lite.sim.report.wording import first_names
 from kcm_lite.trace import SyncStart
 
 WORKERS = "concurrent-replicaset-syncs"

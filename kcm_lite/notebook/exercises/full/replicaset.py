@@ -15,12 +15,12 @@ from kcm_lite.apiserver.transport import Latency
 from kcm_lite.client.workqueue import WorkQueue
 from kcm_lite.controllers.replicaset import manage, sync
 from kcm_lite.controllers.replicaset.types import Found, ReplicaSetController
-from kcm_lite.notebook._exercises import Answer, Feedback, Mistake
-from kcm_lite.notebook._plots import Plot
+from kcm_lite.notebook.answers import Answer, Feedback, Mistake
+from kcm_lite.notebook.plots import Plot
 from kcm_lite.reconcile.podcontrol import get_pod_from_template, new_controller_ref
 from kcm_lite.reconcile.podutil import filter_active_pods
-from kcm_lite.sim._manifests.workloads import workload
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.manifests.workloads import workload
 from kcm_lite.trace import ApiWrite
 
 KEY = "default/web"

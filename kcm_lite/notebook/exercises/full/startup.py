@@ -15,13 +15,13 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.controllers.replicaset.sync import new_replica_set_controller, sync_replica_set
 from kcm_lite.manager.options import new_options
 from kcm_lite.manager.start import ManagerContext, run_controllers, start_informers
-from kcm_lite.notebook._exercises import Answer, Feedback, Mistake
-from kcm_lite.notebook._exercises.shared import manager_context, pods_created
-from kcm_lite.notebook._plots import Plot, Series
+from kcm_lite.notebook.answers import Answer, Feedback, Mistake
+from kcm_lite.notebook.exercises.full.shared import manager_context, pods_created
+from kcm_lite.notebook.plots import Plot, Series
 from kcm_lite.reconcile.worker import start_workers
-from kcm_lite.sim._manifests.workloads import workload
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.types import StallWatch
+from kcm_lite.sim.manifests.workloads import workload
 
 FAILOVER_AT = 20.0
 TOLERANCE = 0.55  # the exercise allows 0.5 s; the rest covers the watch latency

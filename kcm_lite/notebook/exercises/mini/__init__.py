@@ -1,6 +1,6 @@
 """Checks for the exercises of the chapters that build `kcm_lite.mini`."""
 
-from kcm_lite.notebook._exercises.mini import (
+from kcm_lite.notebook.exercises.mini import (
     lease,
     named_pods,
     objects,

@@ -11,7 +11,7 @@ from numbers import Real
 from random import Random
 from typing import Any, NamedTuple
 
-from kcm_lite.notebook._exercises import (
+from kcm_lite.notebook.answers import (
     Answer,
     Checker,
     Feedback,

@@ -8,8 +8,8 @@ from typing import Any, NamedTuple
 from kcm_lite.mini.client import Client, list_all
 from kcm_lite.mini.leaderelection import LEASE
 from kcm_lite.mini.objects import Object, changed, key_of, timestamp
-from kcm_lite.notebook._exercises import Answer, Mistake
-from kcm_lite.notebook._exercises.mini.rig import TIGHTENED, lookup, new_sandbox, simulated
+from kcm_lite.notebook.answers import Answer, Mistake
+from kcm_lite.notebook.exercises.mini.rig import TIGHTENED, lookup, new_sandbox, simulated
 
 KEY = key_of({"metadata": LEASE})
 

@@ -7,9 +7,9 @@ from kcm_lite.api.core import Pod
 from kcm_lite.mini.objects import Object, changed, is_terminating
 from kcm_lite.mini.ownership import is_owned_by, owner_reference
 from kcm_lite.mini.pods import has_finished
-from kcm_lite.notebook._exercises import Answer, Mistake
-from kcm_lite.notebook._exercises.mini.objects import NAMES
-from kcm_lite.notebook._exercises.mini.rig import (
+from kcm_lite.notebook.answers import Answer, Mistake
+from kcm_lite.notebook.exercises.mini.objects import NAMES
+from kcm_lite.notebook.exercises.mini.rig import (
     FLAGS,
     guarded,
     lookup,
@@ -18,7 +18,7 @@ from kcm_lite.notebook._exercises.mini.rig import (
     tightened,
 )
 from kcm_lite.sim import Sandbox
-from kcm_lite.sim._manifests.workloads import workload
+from kcm_lite.sim.manifests.workloads import workload
 from kcm_lite.trace import ApiWrite
 
 MISSING = "Create a pod for each desired name that is not in the cache."

@@ -8,8 +8,8 @@ from typing import Any
 from kcm_lite.mini.deployment import HASH_LABEL, REVISION, revision, template_of
 from kcm_lite.mini.objects import Object, annotation, changed, is_terminating, timestamp
 from kcm_lite.mini.pods import has_finished, is_active, is_ready
-from kcm_lite.notebook._exercises.mini.cases import Case, random_cases
-from kcm_lite.sim._manifests.workloads import workload
+from kcm_lite.notebook.exercises.mini.cases import Case, random_cases
+from kcm_lite.sim.manifests.workloads import workload
 
 NAMES = ["web", "api-v2", "cache", "db-0", "shop-frontend"]
 INDEX = "batch.kubernetes.io/job-completion-index"

@@ -4,9 +4,9 @@ from random import Random
 from typing import Any
 
 from kcm_lite.mini.objects import Object, controller_of
-from kcm_lite.notebook._exercises import Answer, Mistake
-from kcm_lite.notebook._exercises.mini.objects import NAMES
-from kcm_lite.notebook._exercises.mini.rig import FLAGS, guarded, lookup, new_sandbox, simulated
+from kcm_lite.notebook.answers import Answer, Mistake
+from kcm_lite.notebook.exercises.mini.objects import NAMES
+from kcm_lite.notebook.exercises.mini.rig import FLAGS, guarded, lookup, new_sandbox, simulated
 from kcm_lite.sim import Sandbox
 
 CRD = """

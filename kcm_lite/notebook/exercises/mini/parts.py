@@ -7,8 +7,8 @@ from itertools import product
 from random import Random
 from typing import Any
 
-from kcm_lite.notebook._exercises import Answer, Mistake
-from kcm_lite.notebook._exercises.mini.rig import in_virtual_time, lookup, trying
+from kcm_lite.notebook.answers import Answer, Mistake
+from kcm_lite.notebook.exercises.mini.rig import in_virtual_time, lookup, trying
 
 
 @in_virtual_time("each key waits once, and is never given to two workers.", is_async=False)

@@ -9,11 +9,9 @@ from copy import deepcopy
 from functools import partial
 from typing import Any
 
-from kcm_lite._workbook.cells import NO_STAMP
 from kcm_lite.clock import RunLimit
 from kcm_lite.mini import client, controller, informer, manager, options, ownership, pods, workqueue
-from kcm_lite.notebook._chapters import kernel, package
-from kcm_lite.notebook._exercises import (
+from kcm_lite.notebook.answers import (
     Answer,
     Checker,
     Feedback,
@@ -21,8 +19,11 @@ from kcm_lite.notebook._exercises import (
     explain_error,
     unwrapped,
 )
-from kcm_lite.notebook._guard.watchdog import without_real_sleep
+from kcm_lite.notebook.chapter import kernel
+from kcm_lite.notebook.guard.watchdog import without_real_sleep
+from kcm_lite.notebook.package import loading
 from kcm_lite.sim import Sandbox
+from kcm_lite.workbook.cells import NO_STAMP
 
 FLAGS = "--leader-elect=false", "--kube-api-qps=1000"
 MAX_DEPTH = 10
@@ -34,7 +35,7 @@ TIGHTENED = "If your notebook's task does not ask for this, the exercise has sin
 def lookup(name: str) -> Any:
     """Return a name from the reader's package, whose classes differ from the shipped ones."""
     shipped = client, controller, informer, manager, options, ownership, pods, workqueue
-    names = package.current or {k: v for module in shipped for k, v in vars(module).items()}
+    names = loading.current or {k: v for module in shipped for k, v in vars(module).items()}
     if name not in names:
         raise Mistake(f"your package does not define `{name}` yet. Run the cells above first.")
     return names[name]

@@ -12,9 +12,9 @@ from typing import Any
 from kcm_lite.mini.objects import Object
 from kcm_lite.mini.rollout import limits, rolling_update
 from kcm_lite.mini.tracking import FINALIZER, is_tracked
-from kcm_lite.notebook._exercises import Answer, Mistake
-from kcm_lite.notebook._exercises.mini.cases import Case, random_cases
-from kcm_lite.notebook._exercises.mini.rig import in_virtual_time, lookup, trying
+from kcm_lite.notebook.answers import Answer, Mistake
+from kcm_lite.notebook.exercises.mini.cases import Case, random_cases
+from kcm_lite.notebook.exercises.mini.rig import in_virtual_time, lookup, trying
 
 REJECTED = {"status": "Failure", "reason": "Forbidden", "message": "rejected by the checker"}
 ONE_COROUTINE = (

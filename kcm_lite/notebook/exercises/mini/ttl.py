@@ -5,11 +5,11 @@ from collections.abc import Iterator
 from random import Random
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.serial import encode
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.mini.objects import Object, condition, key_of, parse_time
-from kcm_lite.notebook._exercises import UNREGISTERED, Answer, Mistake
-from kcm_lite.notebook._exercises.mini.objects import NAMES
-from kcm_lite.notebook._exercises.mini.rig import (
+from kcm_lite.notebook.answers import UNREGISTERED, Answer, Mistake
+from kcm_lite.notebook.exercises.mini.objects import NAMES
+from kcm_lite.notebook.exercises.mini.rig import (
     BUSY,
     FLAGS,
     guarded,
@@ -19,7 +19,7 @@ from kcm_lite.notebook._exercises.mini.rig import (
     tightened,
 )
 from kcm_lite.sim import Sandbox
-from kcm_lite.sim._manifests.workloads import workload
+from kcm_lite.sim.manifests.workloads import workload
 from kcm_lite.trace import ApiWrite
 
 TTL, FIELD = "ttl-after-finished", "ttlSecondsAfterFinished"

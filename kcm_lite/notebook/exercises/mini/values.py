@@ -8,8 +8,8 @@ from itertools import accumulate, pairwise
 from random import Random
 from typing import Any
 
-from kcm_lite.notebook._exercises.mini.cases import Case, random_cases
-from kcm_lite.notebook._exercises.mini.rig import is_first_format
+from kcm_lite.notebook.exercises.mini.cases import Case, random_cases
+from kcm_lite.notebook.exercises.mini.rig import is_first_format
 
 CONTROLLERS = ["job", "cronjob", "replicaset", "ttl", "ttl-after-finished", "node-ipam", "pod-gc"]
 UNKNOWN = ["jobs", "replica-set", "hpa", "ipam", "ttl-after"]

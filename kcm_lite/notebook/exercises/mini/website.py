@@ -10,8 +10,8 @@ from unittest.mock import patch
 
 from kcm_lite.api.validation.content import is_qualified_name
 from kcm_lite.mini.objects import Object, changed, condition
-from kcm_lite.notebook._exercises import Answer, Mistake
-from kcm_lite.notebook._exercises.mini.rig import (
+from kcm_lite.notebook.answers import Answer, Mistake
+from kcm_lite.notebook.exercises.mini.rig import (
     FLAGS,
     guarded,
     lookup,

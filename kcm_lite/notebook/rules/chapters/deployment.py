@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.notebook._rules.expected import (
+from kcm_lite.api.codec.serial import encode
+from kcm_lite.notebook.rules.expected import (
     about,
     at_least,
     at_most,
     in_words,
 )
-from kcm_lite.notebook._rules.objects import (
+from kcm_lite.notebook.rules.objects import (
     DEPLOYMENT,
     KEEP,
     NEVER_READY,
@@ -23,8 +23,8 @@ from kcm_lite.notebook._rules.objects import (
     rolling,
     with_sidecar,
 )
-from kcm_lite.notebook._rules.rule import Group
-from kcm_lite.notebook._rules.story import Start, Story
+from kcm_lite.notebook.rules.rule import Group
+from kcm_lite.notebook.rules.story import Start, Story
 
 GROUP = Group("deployment", "Deployment", 5)
 rule = GROUP.rule

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from kcm_lite.notebook._chapters.stories import is_active
-from kcm_lite.notebook._rules.chapters.deployment import deploy, expect_one_version
-from kcm_lite.notebook._rules.chapters.job import COMPLETE, expect_conditions
-from kcm_lite.notebook._rules.expected import (
+from kcm_lite.notebook.rules.chapters.deployment import deploy, expect_one_version
+from kcm_lite.notebook.rules.chapters.job import COMPLETE, expect_conditions
+from kcm_lite.notebook.rules.expected import (
     at_least,
     at_most,
     between,
 )
-from kcm_lite.notebook._rules.objects import (
+from kcm_lite.notebook.rules.objects import (
     JOB,
     RECREATE,
     REPLICA_SET,
@@ -25,8 +24,9 @@ from kcm_lite.notebook._rules.objects import (
     replica_set,
     slow,
 )
-from kcm_lite.notebook._rules.rule import Group
-from kcm_lite.notebook._rules.story import Start, Story
+from kcm_lite.notebook.rules.rule import Group
+from kcm_lite.notebook.rules.story import Start, Story
+from kcm_lite.notebook.stories import is_active
 
 GROUP = Group("expectations", "Expectations", 6)
 rule = GROUP.rule

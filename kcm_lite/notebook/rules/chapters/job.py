@@ -6,14 +6,13 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import Any
 
-from kcm_lite.notebook._chapters.stories import is_active
-from kcm_lite.notebook._rules.expected import (
+from kcm_lite.notebook.rules.expected import (
     about,
     at_least,
     at_most,
     in_words,
 )
-from kcm_lite.notebook._rules.objects import (
+from kcm_lite.notebook.rules.objects import (
     JOB,
     KEEP,
     NEVER_READY,
@@ -27,8 +26,9 @@ from kcm_lite.notebook._rules.objects import (
     rejected,
     with_sidecar,
 )
-from kcm_lite.notebook._rules.rule import Group
-from kcm_lite.notebook._rules.story import FAST, Start, Story
+from kcm_lite.notebook.rules.rule import Group
+from kcm_lite.notebook.rules.story import FAST, Start, Story
+from kcm_lite.notebook.stories import is_active
 
 GROUP = Group("job", "Job", 4)
 rule = GROUP.rule

@@ -6,21 +6,21 @@ object that needs no pods. These stories count those requests.
 
 from __future__ import annotations
 
-from kcm_lite.notebook._rules.chapters.startup import most_concurrent
-from kcm_lite.notebook._rules.expected import (
+from kcm_lite.notebook.rules.chapters.startup import most_concurrent
+from kcm_lite.notebook.rules.expected import (
     Broken,
     about,
     at_least,
     at_most,
 )
-from kcm_lite.notebook._rules.objects import (
+from kcm_lite.notebook.rules.objects import (
     Json,
     job,
     replica_set,
 )
-from kcm_lite.notebook._rules.rule import Group
-from kcm_lite.notebook._rules.story import FAST, NO_ELECTION, Start, Story
-from kcm_lite.notebook._rules.traffic import Sent
+from kcm_lite.notebook.rules.rule import Group
+from kcm_lite.notebook.rules.story import FAST, NO_ELECTION, Start, Story
+from kcm_lite.notebook.rules.traffic import Sent
 
 GROUP = Group("options", "Options", 2)
 rule = GROUP.rule

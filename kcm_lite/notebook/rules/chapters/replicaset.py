@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from kcm_lite.notebook._rules.expected import (
+from kcm_lite.notebook.rules.expected import (
     at_least,
     at_most,
     in_words,
 )
-from kcm_lite.notebook._rules.objects import (
+from kcm_lite.notebook.rules.objects import (
     KEEP,
     LABELS,
     NEVER_READY,
@@ -21,8 +21,8 @@ from kcm_lite.notebook._rules.objects import (
     slow,
     with_sidecar,
 )
-from kcm_lite.notebook._rules.rule import Group
-from kcm_lite.notebook._rules.story import Start, Story
+from kcm_lite.notebook.rules.rule import Group
+from kcm_lite.notebook.rules.story import Start, Story
 
 GROUP = Group("replicaset", "ReplicaSet", 3)
 rule = GROUP.rule

@@ -6,22 +6,22 @@ which never scales down, and they read nothing but the number of pods.
 
 from __future__ import annotations
 
-from kcm_lite.notebook._rules.expected import (
+from kcm_lite.notebook.rules.expected import (
     about,
     at_least,
     at_most,
     between,
 )
-from kcm_lite.notebook._rules.objects import (
+from kcm_lite.notebook.rules.objects import (
     REPLICA_SET,
     lag,
     rejected,
     replica_set,
     slow,
 )
-from kcm_lite.notebook._rules.rule import Group
-from kcm_lite.notebook._rules.story import Start, Story
-from kcm_lite.notebook._rules.traffic import Sent
+from kcm_lite.notebook.rules.rule import Group
+from kcm_lite.notebook.rules.story import Start, Story
+from kcm_lite.notebook.rules.traffic import Sent
 
 GROUP = Group("startup", "Startup", 1)
 rule = GROUP.rule

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.notebook._rules.chapters.deployment import deploy
-from kcm_lite.notebook._rules.expected import (
+from kcm_lite.api.codec.serial import encode
+from kcm_lite.notebook.rules.chapters.deployment import deploy
+from kcm_lite.notebook.rules.expected import (
     about,
     at_least,
 )
-from kcm_lite.notebook._rules.objects import (
+from kcm_lite.notebook.rules.objects import (
     DEPLOYMENT,
     RECREATE,
     deployment,
@@ -19,8 +19,8 @@ from kcm_lite.notebook._rules.objects import (
     replica_set,
     rolling,
 )
-from kcm_lite.notebook._rules.rule import Group
-from kcm_lite.notebook._rules.story import Start, Story
+from kcm_lite.notebook.rules.rule import Group
+from kcm_lite.notebook.rules.story import Start, Story
 
 SECTION = "Record Events"
 

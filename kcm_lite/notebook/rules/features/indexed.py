@@ -5,9 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from kcm_lite.api import Pod
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.notebook._chapters.stories import is_active
-from kcm_lite.notebook._rules.chapters.job import (
+from kcm_lite.api.codec.serial import encode
+from kcm_lite.notebook.rules.chapters.job import (
     COMPLETE,
     FAILED,
     FAILING,
@@ -17,11 +16,11 @@ from kcm_lite.notebook._rules.chapters.job import (
     expect_conditions,
     run_to_pod,
 )
-from kcm_lite.notebook._rules.expected import (
+from kcm_lite.notebook.rules.expected import (
     at_least,
     at_most,
 )
-from kcm_lite.notebook._rules.objects import (
+from kcm_lite.notebook.rules.objects import (
     JOB,
     Json,
     exits,
@@ -29,8 +28,9 @@ from kcm_lite.notebook._rules.objects import (
     lag,
     with_sidecar,
 )
-from kcm_lite.notebook._rules.rule import Group
-from kcm_lite.notebook._rules.story import Start, Story
+from kcm_lite.notebook.rules.rule import Group
+from kcm_lite.notebook.rules.story import Start, Story
+from kcm_lite.notebook.stories import is_active
 
 SECTION = "Run Indexed Jobs"
 

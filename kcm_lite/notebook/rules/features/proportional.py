@@ -5,13 +5,13 @@ from __future__ import annotations
 import math
 from typing import Any
 
-from kcm_lite.notebook._rules.chapters.deployment import deploy
-from kcm_lite.notebook._rules.expected import (
+from kcm_lite.notebook.rules.chapters.deployment import deploy
+from kcm_lite.notebook.rules.expected import (
     Range,
     between,
     in_words,
 )
-from kcm_lite.notebook._rules.objects import (
+from kcm_lite.notebook.rules.objects import (
     DEPLOYMENT,
     NEVER_READY,
     crash,
@@ -19,8 +19,8 @@ from kcm_lite.notebook._rules.objects import (
     lag,
     rolling,
 )
-from kcm_lite.notebook._rules.rule import Group
-from kcm_lite.notebook._rules.story import Start, Story
+from kcm_lite.notebook.rules.rule import Group
+from kcm_lite.notebook.rules.story import Start, Story
 
 SECTION = "Scale proportionally"
 

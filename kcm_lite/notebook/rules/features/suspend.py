@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from kcm_lite.notebook._rules.chapters.job import COMPLETE, FAILED, expect_conditions
-from kcm_lite.notebook._rules.expected import (
+from kcm_lite.notebook.rules.chapters.job import COMPLETE, FAILED, expect_conditions
+from kcm_lite.notebook.rules.expected import (
     about,
     in_words,
 )
-from kcm_lite.notebook._rules.objects import (
+from kcm_lite.notebook.rules.objects import (
     JOB,
     Json,
     exits,
     job,
     lag,
 )
-from kcm_lite.notebook._rules.rule import Group
-from kcm_lite.notebook._rules.story import Start, Story
+from kcm_lite.notebook.rules.rule import Group
+from kcm_lite.notebook.rules.story import Start, Story
 
 SECTION = "Suspend a Job"
 

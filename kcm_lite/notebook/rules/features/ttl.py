@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.notebook._rules.chapters.job import FAILING
-from kcm_lite.notebook._rules.expected import (
+from kcm_lite.notebook.rules.chapters.job import FAILING
+from kcm_lite.notebook.rules.expected import (
     Range,
     at_least,
     at_most,
     between,
     in_words,
 )
-from kcm_lite.notebook._rules.objects import (
+from kcm_lite.notebook.rules.objects import (
     JOB,
     Json,
     crash,
@@ -20,8 +20,8 @@ from kcm_lite.notebook._rules.objects import (
     lag,
     rejected,
 )
-from kcm_lite.notebook._rules.rule import Group
-from kcm_lite.notebook._rules.story import Start, Story
+from kcm_lite.notebook.rules.rule import Group
+from kcm_lite.notebook.rules.story import Start, Story
 
 SECTION = "Write a controller from a blank page"
 TTL = "ttlSecondsAfterFinished"

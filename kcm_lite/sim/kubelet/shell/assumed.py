@@ -14,11 +14,11 @@ import re
 from collections.abc import Sequence
 from itertools import groupby
 
-from kcm_lite.sim._kubelet.shell.commands import NotTrivial, Result, Shell, script_of
-from kcm_lite.sim._kubelet.shell.expansion import MAX_LENGTH, Variables
-from kcm_lite.sim._kubelet.shell.script import parse
-from kcm_lite.sim._kubelet.shell.statements import statements_of
 from kcm_lite.sim.input.durations import LONGEST_SPAN
+from kcm_lite.sim.kubelet.shell.commands import NotTrivial, Result, Shell, script_of
+from kcm_lite.sim.kubelet.shell.expansion import MAX_LENGTH, Variables
+from kcm_lite.sim.kubelet.shell.script import parse
+from kcm_lite.sim.kubelet.shell.statements import statements_of
 
 UNKNOWN = "?"
 MAX_RUNS = 64

@@ -17,7 +17,8 @@ from functools import lru_cache
 from itertools import dropwhile
 from typing import NamedTuple
 
-from kcm_lite.sim._kubelet.shell.expansion import (
+from kcm_lite.sim.input.durations import LONGEST_SPAN, UNITS
+from kcm_lite.sim.kubelet.shell.expansion import (
     MAX_LENGTH,
     PLAIN,
     Variables,
@@ -25,9 +26,8 @@ from kcm_lite.sim._kubelet.shell.expansion import (
     expanded_length,
     may_abort,
 )
-from kcm_lite.sim._kubelet.shell.printing import only_prints
-from kcm_lite.sim._kubelet.shell.script import If, Script, parse
-from kcm_lite.sim.input.durations import LONGEST_SPAN, UNITS
+from kcm_lite.sim.kubelet.shell.printing import only_prints
+from kcm_lite.sim.kubelet.shell.script import If, Script, parse
 
 SHELLS = frozenset({"sh", "bash", "ash", "dash"})
 SHELL_OPTIONS = re.compile(r"-[ceuxl]+")

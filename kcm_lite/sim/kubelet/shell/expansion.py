@@ -11,8 +11,8 @@ import shlex
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.core import Container
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.sim.nodes.profile import COMPLETION_INDEX
 
 Variables = Mapping[str, str]

@@ -11,15 +11,15 @@ from collections.abc import Sequence
 from math import inf
 from typing import NamedTuple
 
-from kcm_lite.sim._kubelet.shell.commands import (
+from kcm_lite.sim.kubelet.shell.commands import (
     SHELL_OPTIONS,
     SHELLS,
     Result,
     interpret,
     program_of,
 )
-from kcm_lite.sim._kubelet.shell.expansion import MAX_LENGTH, Variables
-from kcm_lite.sim._kubelet.shell.statements import Statement, statements_of
+from kcm_lite.sim.kubelet.shell.expansion import MAX_LENGTH, Variables
+from kcm_lite.sim.kubelet.shell.statements import Statement, statements_of
 
 # A path can have spaces too, so a word with a slash needs a further sign of a command line.
 _COMMAND_LINE = re.compile(

@@ -7,8 +7,8 @@ from collections import deque
 from contextlib import suppress
 from typing import NamedTuple
 
-from kcm_lite.sim._kubelet.shell.expansion import ARITHMETIC
-from kcm_lite.sim._kubelet.shell.printing import REDIRECTION, SUBSTITUTION
+from kcm_lite.sim.kubelet.shell.expansion import ARITHMETIC
+from kcm_lite.sim.kubelet.shell.printing import REDIRECTION, SUBSTITUTION
 
 
 def _token_pattern(ignored: str, substitution: str) -> re.Pattern[str]:

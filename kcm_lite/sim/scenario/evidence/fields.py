@@ -13,20 +13,20 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from kcm_lite.api._codec.fieldcheck import type_at
-from kcm_lite.api._codec.scalars import DecodeError
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._objects.conditions import is_ready
+from kcm_lite.api.codec.fieldcheck import type_at
+from kcm_lite.api.codec.scalars import DecodeError
+from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Pod
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.fields import Step, steps_of, walk
-from kcm_lite.sim.report._common.history import accepted_writes
-from kcm_lite.sim.report._common.podhistory import PodHistory
-from kcm_lite.sim.report._common.status import CONDITIONS, REPLICATED, is_observed, reported_ready
-from kcm_lite.sim.report._common.wording import counted
+from kcm_lite.sim.report.history import accepted_writes
+from kcm_lite.sim.report.podhistory import PodHistory
+from kcm_lite.sim.report.status import CONDITIONS, REPLICATED, is_observed, reported_ready
 from kcm_lite.sim.report.verdicts import verdict_of
-from kcm_lite.sim.scenario._evidence.spelling import misspelling_of
+from kcm_lite.sim.report.wording import counted
+from kcm_lite.sim.scenario.evidence.spelling import misspelling_of
 from kcm_lite.sim.scenario.expect import Expectation
 from kcm_lite.trace import Trace
 

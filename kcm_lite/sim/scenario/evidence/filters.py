@@ -11,19 +11,19 @@ from collections.abc import Collection, Iterator, Mapping
 from functools import cached_property
 from typing import Any
 
-from kcm_lite.api._objects.paths import value_at
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object, controller_of
-from kcm_lite.controllers._setup.builtin import ALL_BUILDS
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.controllers.setup.builtin import ALL_BUILDS
+from kcm_lite.sim.actions.newpods import pod_template
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import accepted_writes
-from kcm_lite.sim.report._common.podhistory import REPLICA_CONTROLLERS
-from kcm_lite.sim.scenario._actions.newpods import pod_template
-from kcm_lite.sim.scenario._evidence.spelling import misspelling_of
+from kcm_lite.sim.report.history import accepted_writes
+from kcm_lite.sim.report.podhistory import REPLICA_CONTROLLERS
+from kcm_lite.sim.scenario.evidence.spelling import misspelling_of
 from kcm_lite.sim.scenario.filters import Key, agents
 from kcm_lite.trace import ApiWrite, Refusal, SyncEnd
 

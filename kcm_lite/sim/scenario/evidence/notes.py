@@ -13,10 +13,10 @@ import msgspec
 from kcm_lite.api.core import Pod
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.durations import stamp
-from kcm_lite.sim.report._common.history import accepted_writes
-from kcm_lite.sim.scenario._evidence.fields import contradicted_status, unmeasured, versions_of
-from kcm_lite.sim.scenario._evidence.filters import Vocabulary
-from kcm_lite.sim.scenario._evidence.outcomes import expects_pods
+from kcm_lite.sim.report.history import accepted_writes
+from kcm_lite.sim.scenario.evidence.fields import contradicted_status, unmeasured, versions_of
+from kcm_lite.sim.scenario.evidence.filters import Vocabulary
+from kcm_lite.sim.scenario.evidence.outcomes import expects_pods
 from kcm_lite.sim.scenario.expect import OBJECT, Expectation, Outcome, evaluate
 from kcm_lite.trace import Refusal
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.scenario._evidence.filters import Vocabulary
+from kcm_lite.sim.scenario.evidence.filters import Vocabulary
 from kcm_lite.sim.scenario.expect import Expectation, Outcome, evaluate
 
 

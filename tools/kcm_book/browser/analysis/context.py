@@ -10,10 +10,10 @@ from dataclasses import dataclass, field
 
 from kcm_book.browser.analysis.repair import statements_in
 from kcm_book.browser.analysis.scopes import Binding, Function, Scope
-from kcm_lite._workbook.cells import OPERATOR_CHAPTERS, Cell, chapters_up_to, last_needed
-from kcm_lite._workbook.examples import is_shared
-from kcm_lite._workbook.modules import parse
-from kcm_lite.notebook._chapters import toolkit
+from kcm_lite.notebook.package import toolkit
+from kcm_lite.workbook.cells import OPERATOR_CHAPTERS, Cell, chapters_up_to, last_needed
+from kcm_lite.workbook.examples import is_shared
+from kcm_lite.workbook.modules import parse
 
 
 @dataclass

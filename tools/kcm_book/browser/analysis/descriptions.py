@@ -11,7 +11,7 @@ from kcm_book.browser.analysis import libraries
 from kcm_book.browser.analysis.inference import Inference, Instance, Symbol, Value
 from kcm_book.browser.analysis.libraries import Loaded
 from kcm_book.browser.analysis.scopes import Binding, Function, Scope
-from kcm_lite._workbook.modules import Definition
+from kcm_lite.workbook.modules import Definition
 
 MAX_LINES = 14  # of a docstring
 MAX_VALUE = 160  # characters

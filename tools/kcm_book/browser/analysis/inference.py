@@ -17,7 +17,7 @@ from kcm_book.browser.analysis.context import Context
 from kcm_book.browser.analysis.libraries import Loaded
 from kcm_book.browser.analysis.repair import statements_in
 from kcm_book.browser.analysis.scopes import Binding, Function, Scope, class_members
-from kcm_lite._workbook.modules import Definition
+from kcm_lite.workbook.modules import Definition
 
 BUILTINS = Loaded("builtins", builtins)
 PACKAGE = Scope()

@@ -10,10 +10,10 @@ from typing import Any
 
 from kcm_book.browser.analysis.repair import statements_in
 from kcm_book.browser.analysis.scopes import Scope, class_members
-from kcm_lite._workbook.cells import OPERATOR_CHAPTERS, Cell, CellError, chapters_up_to
-from kcm_lite._workbook.edits import with_drafts
-from kcm_lite._workbook.modules import Module, assemble
-from kcm_lite.notebook._chapters import toolkit
+from kcm_lite.notebook.package import toolkit
+from kcm_lite.workbook.cells import OPERATOR_CHAPTERS, Cell, CellError, chapters_up_to
+from kcm_lite.workbook.edits import with_drafts
+from kcm_lite.workbook.modules import Module, assemble
 
 
 def files(book: Sequence[Cell], drafts: Mapping[str, str]) -> dict[str, Any]:

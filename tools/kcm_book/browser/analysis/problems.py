@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from types import CodeType
 
 from kcm_book.browser.analysis.context import Context
-from kcm_lite._workbook.cells import Cell
-from kcm_lite.notebook._chapters import toolkit
+from kcm_lite.notebook.package import toolkit
+from kcm_lite.workbook.cells import Cell
 
 
 @dataclass(frozen=True, order=True)

@@ -18,8 +18,8 @@ from kcm_book.browser.analysis.context import Context, in_first_part, in_second_
 from kcm_book.browser.analysis.inference import Inference
 from kcm_book.browser.analysis.repair import indentation, statements_in
 from kcm_book.browser.analysis.scopes import Binding, Scope
-from kcm_lite._workbook.cells import Cell, last_needed, read_cells
-from kcm_lite._workbook.edits import with_drafts
+from kcm_lite.workbook.cells import Cell, last_needed, read_cells
+from kcm_lite.workbook.edits import with_drafts
 
 IMPORTS_MODULE = re.compile(r"^ *(?:from|import) +([\w.]*\.)\Z", re.MULTILINE)
 IMPORTS_NAME = re.compile(r"^ *from +([\w.]+) +import +(?:[\w, ]*|\([\w,\s]*)\Z", re.MULTILINE)

@@ -6,8 +6,8 @@ import ast
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.modules import Definition
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.modules import Definition
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 SKIPPED = {ast.Name, ast.Attribute, ast.Constant, ast.Load, ast.Store}

@@ -5,14 +5,14 @@ from __future__ import annotations
 from base64 import b64decode
 from typing import Any
 
-from kcm_lite.api._codec.strictjson import loads
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.formats import validate_format
-from kcm_lite.api._rules.notation import Checks, Errors, Raw
+from kcm_lite.api.codec.strictjson import loads
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.meta import Object, OpenObject
+from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.services import ServiceAccount
+from kcm_lite.api.validation.builtin.formats import validate_format
+from kcm_lite.api.validation.builtin.notation import Checks, Errors, Raw
 from kcm_lite.api.validation.content import is_config_map_key
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, required, too_long
 from kcm_lite.api.validation.meta import immutable, validate_meta, validate_meta_update

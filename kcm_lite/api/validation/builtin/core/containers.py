@@ -7,14 +7,19 @@ from __future__ import annotations
 
 import re
 
-from kcm_lite.api._codec.scalars import DecodeError
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.core.env import validate_divisor, validate_env, validate_env_from
-from kcm_lite.api._rules.core.resources import validate_requirements, whole_pages
-from kcm_lite.api._rules.core.security import CONTAINER_SECURITY, WINDOWS_OPTIONS
-from kcm_lite.api._rules.core.volumes import NO_VOLUMES, Volumes, validate_mounts
-from kcm_lite.api._rules.formats import (
+from kcm_lite.api.codec.scalars import DecodeError
+from kcm_lite.api.codec.serial import convert
+from kcm_lite.api.core import Container, ContainerPort, Handler, Header, Parts, PodSpec
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.validation.builtin.core.env import (
+    validate_divisor,
+    validate_env,
+    validate_env_from,
+)
+from kcm_lite.api.validation.builtin.core.resources import validate_requirements, whole_pages
+from kcm_lite.api.validation.builtin.core.security import CONTAINER_SECURITY, WINDOWS_OPTIONS
+from kcm_lite.api.validation.builtin.core.volumes import NO_VOLUMES, Volumes, validate_mounts
+from kcm_lite.api.validation.builtin.formats import (
     PROTOCOLS,
     indexed,
     validate_enum,
@@ -22,7 +27,7 @@ from kcm_lite.api._rules.formats import (
     validate_port,
     validate_required,
 )
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.validation.builtin.notation import (
     ANY,
     GREATER_THAN_0,
     LABEL,
@@ -38,7 +43,6 @@ from kcm_lite.api._rules.notation import (
     unique,
     when,
 )
-from kcm_lite.api.core import Container, ContainerPort, Handler, Header, Parts, PodSpec
 from kcm_lite.api.validation.content import is_dns1123_label, is_valid_port_name, regex_message
 from kcm_lite.api.validation.field import (
     Causes,

@@ -7,14 +7,16 @@ from __future__ import annotations
 
 import re
 
-from kcm_lite.api._rules.formats import (
+from kcm_lite.api.core import EnvFrom, EnvSource, EnvVar, FieldRef, ResourceRef
+from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.validation.builtin.formats import (
     indexed,
     no_steps_back,
     validate_enum,
     validate_format,
     validate_required,
 )
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.validation.builtin.notation import (
     LABEL,
     SUBDOMAIN,
     Errors,
@@ -24,8 +26,6 @@ from kcm_lite.api._rules.notation import (
     set_fields,
     text,
 )
-from kcm_lite.api.core import EnvFrom, EnvSource, EnvVar, FieldRef, ResourceRef
-from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.validation.content import (
     is_config_map_key,
     is_dns1123_subdomain,

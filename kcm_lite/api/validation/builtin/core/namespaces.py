@@ -7,20 +7,20 @@ from __future__ import annotations
 
 from functools import partial
 
-from kcm_lite.api._kinds import defaults, strategy
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.core.resources import (
+from kcm_lite.api.core import LimitRange, LimitRangeItem, Namespace, ResourceQuota
+from kcm_lite.api.kinds import defaults, strategy
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.quantity import Quantity, parse_quantity
+from kcm_lite.api.scheme import Rules
+from kcm_lite.api.validation.builtin.core.resources import (
     Amounts,
     is_standard_quota_resource,
     validate_amount,
     validate_quota_resource_name,
     validate_resource_name,
 )
-from kcm_lite.api._rules.formats import indexed, validate_first_use, validate_format
-from kcm_lite.api._rules.notation import Errors, Raw
-from kcm_lite.api.core import LimitRange, LimitRangeItem, Namespace, ResourceQuota
-from kcm_lite.api.quantity import Quantity, parse_quantity
-from kcm_lite.api.scheme import Rules
+from kcm_lite.api.validation.builtin.formats import indexed, validate_first_use, validate_format
+from kcm_lite.api.validation.builtin.notation import Errors, Raw
 from kcm_lite.api.validation.content import is_dns1123_label, is_qualified_name
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, required
 from kcm_lite.api.validation.meta import (

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kcm_lite.api._kinds import defaults
-from kcm_lite.api._rules.core.placement import TAINT_EFFECTS
-from kcm_lite.api._rules.core.podspecdiff import show_internal
-from kcm_lite.api._rules.core.resources import validate_amount
-from kcm_lite.api._rules.formats import indexed, validate_network
-from kcm_lite.api._rules.notation import QUALIFIED, Errors
 from kcm_lite.api.core import Node, Taint
+from kcm_lite.api.kinds import defaults
 from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.scheme import Rules
+from kcm_lite.api.validation.builtin.core.placement import TAINT_EFFECTS
+from kcm_lite.api.validation.builtin.core.podspecdiff import show_internal
+from kcm_lite.api.validation.builtin.core.resources import validate_amount
+from kcm_lite.api.validation.builtin.formats import indexed, validate_network
+from kcm_lite.api.validation.builtin.notation import QUALIFIED, Errors
 from kcm_lite.api.validation.content import is_label_value
 from kcm_lite.api.validation.field import Causes, duplicate, each, forbidden, invalid, one_of
 from kcm_lite.api.validation.meta import validate_meta_update

@@ -7,15 +7,19 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._kinds import defaults
-from kcm_lite.api._kinds.strategy import prepare_claim_for_create
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._objects.semantic import changed_fields
-from kcm_lite.api._rules.core.placement import NODE_SELECTOR
-from kcm_lite.api._rules.formats import no_steps_back, validate_enum
-from kcm_lite.api._rules.immutability import with_changes
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.codec.serial import convert
+from kcm_lite.api.core import PersistentVolumeClaim, PersistentVolumeClaimSpec
+from kcm_lite.api.kinds import defaults
+from kcm_lite.api.kinds.strategy import prepare_claim_for_create
+from kcm_lite.api.meta import OpenObject, replace
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.objects.semantic import changed_fields
+from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.scheme import Rules
+from kcm_lite.api.validation.builtin.core.placement import NODE_SELECTOR
+from kcm_lite.api.validation.builtin.formats import no_steps_back, validate_enum
+from kcm_lite.api.validation.builtin.immutability import with_changes
+from kcm_lite.api.validation.builtin.notation import (
     ABSOLUTE_PATH,
     ANY,
     DRIVER,
@@ -36,10 +40,6 @@ from kcm_lite.api._rules.notation import (
     require,
     when,
 )
-from kcm_lite.api.core import PersistentVolumeClaim, PersistentVolumeClaimSpec
-from kcm_lite.api.meta import OpenObject, replace
-from kcm_lite.api.quantity import parse_quantity
-from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
 from kcm_lite.api.validation.meta import (
     immutable,

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._rules.formats import validate_enum, validate_format
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.codec.serial import convert
+from kcm_lite.api.core import Toleration
+from kcm_lite.api.meta import LabelSelectorRequirement
+from kcm_lite.api.validation.builtin.formats import validate_enum, validate_format
+from kcm_lite.api.validation.builtin.notation import (
     POSITIVE,
     QUALIFIED,
     Errors,
@@ -24,8 +26,6 @@ from kcm_lite.api._rules.notation import (
     selector,
     when,
 )
-from kcm_lite.api.core import Toleration
-from kcm_lite.api.meta import LabelSelectorRequirement
 from kcm_lite.api.validation.content import is_dns1123_label, is_label_value
 from kcm_lite.api.validation.field import Causes, duplicate, each, invalid, not_supported, required
 from kcm_lite.api.validation.meta import validate_requirement

@@ -8,19 +8,23 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._codec.serial import convert, to_wire
-from kcm_lite.api._kinds.defaults import default_container, qos_class
-from kcm_lite.api._kinds.strategy import raise_generation
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._objects.semantic import semantic_equal
-from kcm_lite.api._rules.core.containers import parts_of, validate_container
-from kcm_lite.api._rules.core.pods import MIRROR_POD, validate_pod_content, validate_pod_values
-from kcm_lite.api._rules.core.volumes import validate_volumes
-from kcm_lite.api._rules.formats import indexed, validate_first_use
+from kcm_lite.api.codec.serial import convert, to_wire
 from kcm_lite.api.core import Container, Pod
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
+from kcm_lite.api.kinds.defaults import default_container, qos_class
+from kcm_lite.api.kinds.strategy import raise_generation
 from kcm_lite.api.meta import replace
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.objects.semantic import semantic_equal
+from kcm_lite.api.validation.builtin.core.containers import parts_of, validate_container
+from kcm_lite.api.validation.builtin.core.pods import (
+    MIRROR_POD,
+    validate_pod_content,
+    validate_pod_values,
+)
+from kcm_lite.api.validation.builtin.core.volumes import validate_volumes
+from kcm_lite.api.validation.builtin.formats import indexed, validate_first_use
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_found
 
 _EPHEMERAL = "ephemeralContainers"

@@ -12,20 +12,26 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kcm_lite.api._codec.fieldtable import normalize
-from kcm_lite.api._codec.serial import convert, to_wire
-from kcm_lite.api._kinds import defaults, strategy
-from kcm_lite.api._kinds.defaults import WORKLOADS, as_decoded
-from kcm_lite.api._objects.memo import by_identity
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._objects.semantic import POD_SPEC, changed_fields
-from kcm_lite.api._rules.core.containers import (
+from kcm_lite.api.codec.fieldtable import normalize
+from kcm_lite.api.codec.serial import convert, to_wire
+from kcm_lite.api.core import Container, ContainerStatus, Pod, PodSpec, PodTemplateSpec
+from kcm_lite.api.errors import Cause
+from kcm_lite.api.golang import parse_int
+from kcm_lite.api.kinds import defaults, strategy
+from kcm_lite.api.kinds.defaults import WORKLOADS, as_decoded
+from kcm_lite.api.meta import Condition, OpenObject, replace
+from kcm_lite.api.objects.memo import by_identity
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.objects.semantic import POD_SPEC, changed_fields
+from kcm_lite.api.scheme import Rules
+from kcm_lite.api.selectors import Selector
+from kcm_lite.api.validation.builtin.core.containers import (
     CONTAINER,
     validate_containers,
     validate_image_of_pod,
     validate_init_containers,
 )
-from kcm_lite.api._rules.core.placement import (
+from kcm_lite.api.validation.builtin.core.placement import (
     LABEL_KEYS,
     POD_AFFINITY,
     REQUIRED,
@@ -33,22 +39,22 @@ from kcm_lite.api._rules.core.placement import (
     validate_spread,
     validate_tolerations,
 )
-from kcm_lite.api._rules.core.podspecdiff import diff_pod_specs
-from kcm_lite.api._rules.core.resources import overhead, pod_resources
-from kcm_lite.api._rules.core.security import (
+from kcm_lite.api.validation.builtin.core.podspecdiff import diff_pod_specs
+from kcm_lite.api.validation.builtin.core.resources import overhead, pod_resources
+from kcm_lite.api.validation.builtin.core.security import (
     POD_SECURITY,
     WINDOWS_OPTIONS,
     validate_profile_annotations,
 )
-from kcm_lite.api._rules.core.volumes import VOLUME, validate_volumes
-from kcm_lite.api._rules.formats import (
+from kcm_lite.api.validation.builtin.core.volumes import VOLUME, validate_volumes
+from kcm_lite.api.validation.builtin.formats import (
     indexed,
     validate_address,
     validate_first_use,
     validate_format,
 )
-from kcm_lite.api._rules.immutability import with_changes
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.validation.builtin.immutability import with_changes
+from kcm_lite.api.validation.builtin.notation import (
     ANY,
     LABEL,
     QUALIFIED,
@@ -67,12 +73,6 @@ from kcm_lite.api._rules.notation import (
     unique,
     when,
 )
-from kcm_lite.api.core import Container, ContainerStatus, Pod, PodSpec, PodTemplateSpec
-from kcm_lite.api.errors import Cause
-from kcm_lite.api.golang import parse_int
-from kcm_lite.api.meta import Condition, OpenObject, replace
-from kcm_lite.api.scheme import Rules
-from kcm_lite.api.selectors import Selector
 from kcm_lite.api.validation.content import is_dns1123_subdomain, is_qualified_name, range_message
 from kcm_lite.api.validation.field import (
     Causes,

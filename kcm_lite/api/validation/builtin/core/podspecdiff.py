@@ -16,7 +16,7 @@ from typing import Any
 
 import msgspec
 
-from kcm_lite.api._codec.serial import to_wire
+from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.core import PodSpec, PodTemplateSpec
 from kcm_lite.api.golang import to_json
 from kcm_lite.api.validation.field import Shown

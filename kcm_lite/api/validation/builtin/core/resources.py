@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from contextlib import suppress
 
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._rules.formats import validate_format
-from kcm_lite.api._rules.notation import Errors, Raw
-from kcm_lite.api._scheduling.resources import aggregate
+from kcm_lite.api.codec.serial import convert
 from kcm_lite.api.core import PodSpec, ResourceRequirements
 from kcm_lite.api.quantity import Quantity, parse_quantity
+from kcm_lite.api.scheduling.resources import aggregate
+from kcm_lite.api.validation.builtin.formats import validate_format
+from kcm_lite.api.validation.builtin.notation import Errors, Raw
 from kcm_lite.api.validation.content import is_qualified_name
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
 from kcm_lite.api.validation.meta import NEGATIVE

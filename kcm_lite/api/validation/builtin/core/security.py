@@ -9,11 +9,19 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.formats import descending, indexed, validate_first_use
-from kcm_lite.api._rules.notation import SUBDOMAIN, Errors, Raw, Rule, check, choice, must
 from kcm_lite.api.core import PodSpec
 from kcm_lite.api.golang import quote
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.validation.builtin.formats import descending, indexed, validate_first_use
+from kcm_lite.api.validation.builtin.notation import (
+    SUBDOMAIN,
+    Errors,
+    Raw,
+    Rule,
+    check,
+    choice,
+    must,
+)
 from kcm_lite.api.validation.content import range_message
 from kcm_lite.api.validation.field import Causes, invalid, one_of, required
 

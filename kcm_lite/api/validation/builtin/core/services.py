@@ -9,14 +9,23 @@ from collections.abc import Mapping, Sequence
 from operator import attrgetter
 from typing import Any
 
-from kcm_lite.api._codec.serial import encode
-from kcm_lite.api._kinds import defaults
-from kcm_lite.api._kinds.strategy import (
+from kcm_lite.api.codec.serial import encode
+from kcm_lite.api.kinds import defaults
+from kcm_lite.api.kinds.strategy import (
     is_managed,
     prepare_service_for_update,
     prepare_slice_for_update,
 )
-from kcm_lite.api._rules.formats import (
+from kcm_lite.api.scheme import Rules
+from kcm_lite.api.services import (
+    NODE_PORTS,
+    OUTSIDE,
+    Endpoints,
+    EndpointSlice,
+    EndpointSubset,
+    Service,
+)
+from kcm_lite.api.validation.builtin.formats import (
     PROTOCOLS,
     indexed,
     is_endpoint_address,
@@ -28,7 +37,7 @@ from kcm_lite.api._rules.formats import (
     validate_port,
     validate_required,
 )
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.validation.builtin.notation import (
     LABEL,
     QUALIFIED,
     SUBDOMAIN,
@@ -45,15 +54,6 @@ from kcm_lite.api._rules.notation import (
     text,
     unique,
     when,
-)
-from kcm_lite.api.scheme import Rules
-from kcm_lite.api.services import (
-    NODE_PORTS,
-    OUTSIDE,
-    Endpoints,
-    EndpointSlice,
-    EndpointSubset,
-    Service,
 )
 from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain, is_label_value
 from kcm_lite.api.validation.field import (

@@ -10,11 +10,17 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from kcm_lite.api._codec.serial import convert
-from kcm_lite.api._objects.paths import value_at
-from kcm_lite.api._rules.core.env import validate_divisor, validate_field_ref, validate_resource_ref
-from kcm_lite.api._rules.core.persistentvolumes import CLAIM_TEMPLATE, DISKS, HOST_PATH
-from kcm_lite.api._rules.formats import (
+from kcm_lite.api.codec.serial import convert
+from kcm_lite.api.core import FieldRef, Parts, ResourceRef, VolumeMount
+from kcm_lite.api.objects.paths import value_at
+from kcm_lite.api.quantity import parse_quantity
+from kcm_lite.api.validation.builtin.core.env import (
+    validate_divisor,
+    validate_field_ref,
+    validate_resource_ref,
+)
+from kcm_lite.api.validation.builtin.core.persistentvolumes import CLAIM_TEMPLATE, DISKS, HOST_PATH
+from kcm_lite.api.validation.builtin.formats import (
     descending,
     indexed,
     no_steps_back,
@@ -22,7 +28,7 @@ from kcm_lite.api._rules.formats import (
     validate_enum,
     validate_required,
 )
-from kcm_lite.api._rules.notation import (
+from kcm_lite.api.validation.builtin.notation import (
     ABSOLUTE_PATH,
     ANY,
     DRIVER,
@@ -38,8 +44,6 @@ from kcm_lite.api._rules.notation import (
     never,
     when,
 )
-from kcm_lite.api.core import FieldRef, Parts, ResourceRef, VolumeMount
-from kcm_lite.api.quantity import parse_quantity
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.api.validation.field import Causes, duplicate, forbidden, invalid, not_found, required
 

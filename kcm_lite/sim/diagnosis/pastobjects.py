@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from math import inf
 
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import object_key
-from kcm_lite.sim._analysis.findings import Ref, ref_to
-from kcm_lite.sim.report._common.history import accepted_writes
+from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.input.chance import Chance
+from kcm_lite.sim.kubelet.containers import (
+    with_job_index,
+)
+from kcm_lite.sim.manifests.acceptances import Ref, ref_to
+from kcm_lite.sim.nodes.profile import COMPLETION_INDEX, Behaviour, behaviour_of
+from kcm_lite.sim.report.history import accepted_writes
 from kcm_lite.trace import Trace
 
 
@@ -38,3 +45,17 @@ class PastObjects:
     def ran_without(self, pod: Pod, ref: Ref) -> bool:
         """Return whether a pod was running before an object had been created."""
         return self._started.get(pod.metadata.uid, inf) < self.created.get(ref, inf)
+
+
+def started_pods(cluster: Cluster) -> Iterator[tuple[Pod, Behaviour]]:
+    """Yield the pods that have run. The kubelets forget deleted pods, so repeat their choices."""
+    chance = Chance(f"{cluster._seed}/kubelets")
+    chosen: dict[str, Behaviour] = {}
+    for _, pod in accepted_writes(cluster.trace, resource="pods"):
+        assert isinstance(pod, Pod)
+        uid = pod.metadata.uid
+        if uid not in chosen:
+            chosen[uid] = behaviour_of(cluster.kubelets.profile, pod, len(chosen) + 1, chance)
+        if pod.status.phase in ("Running", "Succeeded"):
+            index = pod.metadata.annotations.get(COMPLETION_INDEX, "")
+            yield pod, with_job_index(chosen[uid], pod.spec, index)

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from kcm_lite import __version__
-from kcm_lite.cli._terminal import escape
+from kcm_lite.cli.terminal import escape
 
 TOP_LEVEL_EPILOG = """\
 try:
@@ -103,10 +103,10 @@ class _CommandParser(_Parser):
 
 def run_command(name: str, args: argparse.Namespace | list[str]) -> int:
     """Import a command's module, run the command and return its exit code."""
-    from kcm_lite.api._kinds.releases import RELEASE_OPTION, using  # not needed for --help
+    from kcm_lite.api.kinds.releases import RELEASE_OPTION, using  # not needed for --help
 
     with using(RELEASE_OPTION, "--release {}"):
-        code: int = import_module(f"kcm_lite.cli._{name}").main(args)
+        code: int = import_module(f"kcm_lite.cli.{name}").main(args)
     return code
 
 
@@ -264,7 +264,7 @@ def percentage(text: str) -> Any:
 
 def object_reference(text: str) -> tuple[str, str]:
     """Return ``kind/name`` and the namespace, which may be empty."""
-    from kcm_lite.sim._manifests.kinds import resource_named
+    from kcm_lite.sim.manifests.kinds import resource_named
 
     parts = text.split("/")
     if len(parts) not in (2, 3) or not all(parts):

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kcm_lite.sim._analysis.checks import REGRESSION
 from kcm_lite.sim.input.check import BadInput, Problem
 
+REGRESSION = "regression"
 _ANY = ("stuck", "rejected", "outage")
 _UPGRADE_CHECKS = (REGRESSION, "damage")
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator
 
-from kcm_lite.sim._analysis.findings import Finding
-from kcm_lite.sim.report._common.wording import MAX_NAMES
-from kcm_lite.sim.scenario._actions.running import ABSENT
+from kcm_lite.sim.actions.running import ABSENT
+from kcm_lite.sim.report.wording import MAX_NAMES
+from kcm_lite.whatif.findings.finding import Finding
 
 SUBJECTS = {
     ABSENT: "invalid objects in the old version",

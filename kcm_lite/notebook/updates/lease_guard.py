@@ -11,8 +11,8 @@ import textwrap
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kcm_lite._workbook.cells import Cell
-from kcm_lite._workbook.workbook import Workbook
+from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.workbook import Workbook
 
 FUNCTION = "connect_and_run"
 """Every edition has this function, whose first parameter is the config."""

@@ -1,1 +1,0 @@
-"""CertificateSigningRequests, and the encodings of keys and certificates."""

@@ -1,1 +1,0 @@
-"""What a long-lived process needs: signals, shutdown, memory tuning and a startup report."""

@@ -1,0 +1,1 @@
+"""The checkers of the book's exercises. `kcm_lite.notebook.answers` runs an answer through one."""

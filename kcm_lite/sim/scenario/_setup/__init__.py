@@ -1,1 +1,0 @@
-"""Create a scenario's cluster and its initial objects."""
