@@ -1,7 +1,7 @@
 """An in-process cluster: API server, controllers, scheduler and kubelets in virtual time.
 
-Start with `kcm_lite.sim.cluster`. From lowest to highest, the public layers are ``input``,
-``report``, ``nodes``, ``faults``, the cluster itself, ``scenario`` and ``checks``, and ``manager``.
+Start with `kcm_lite.sim.cluster`. A `Cluster` stands on an ``Engine``, which connects the
+components. The folders between the two, such as ``waiting`` and ``diagnosis``, take an engine.
 """
 
 from kcm_lite.util.exports import lazy_exports

@@ -84,5 +84,9 @@ def test_the_tree_in_the_architecture_shows_what_exists():
         name = line.split()[0].rstrip("/").removesuffix(".py")
         parent = parent if line.startswith(" ") else name
         listed.add(f"kcm_lite.{parent}.{name}" if line.startswith(" ") else f"kcm_lite.{name}")
-    assert listed - MODULES == {"kcm_lite.workbook.data"}  # it has only data
-    assert {f"kcm_lite.{p.parent.name}" for p in ROOT.glob("kcm_lite/*/__init__.py")} <= listed
+    assert listed - MODULES == {"kcm_lite.workbook.data", "kcm_lite.notebook.template"}  # not code
+    folders = [*ROOT.glob("kcm_lite/*/__init__.py"), *ROOT.glob("kcm_lite/*/*/__init__.py")]
+    names = {".".join(path.parent.relative_to(ROOT).parts) for path in folders}
+    assert {
+        name for name in names - listed if not name.startswith("kcm_lite.controllers.")
+    } == set()

@@ -1,4 +1,4 @@
-"""Apply exported cells to the loaded package, and tell the reader what took effect.
+"""Apply the second part's cells to the loaded package, and tell the reader what took effect.
 
 The Jupyter kernel and the static site's Pyodide worker both use `SESSION`.
 """

@@ -1,1 +1,1 @@
-"""The plot and the tables of one workload. They need only writes, so any manager will do."""
+"""`plot` and `to_pandas` for one workload. They need only writes, so any manager will do."""

@@ -232,7 +232,7 @@ def test_inherited_findings_and_notes_are_summarized():
 def test_each_summarized_warning_still_has_its_phrase():
     files = (
         f
-        for folder in ("api", "apiserver", "sim")
+        for folder in ("api", "apiserver", "sim", "whatif")
         for f in (ROOT / "kcm_lite" / folder).rglob("*.py")
     )
     source = "".join(file.read_text("utf-8") for file in files)

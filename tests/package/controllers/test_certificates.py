@@ -180,12 +180,13 @@ def test_without_cryptography_the_error_names_the_extra(start, monkeypatch):
     assert any("need the tls extra" in sync.error for sync in cluster.trace.of(SyncEnd))
 
 
-def test_an_ordinary_simulation_imports_none_of_it():
+def test_an_ordinary_simulation_imports_only_the_settings():
     code = (
         "import sys; from kcm_lite.sim.cluster import Cluster; Cluster().run_for(1);"
         "print([m for m in sys.modules if 'cryptography' in m or 'ers.certificates.' in m])"
     )
-    assert subprocess.check_output([sys.executable, "-c", code], text=True) == "[]\n"
+    settings = "['kcm_lite.controllers.certificates.settings']\n"
+    assert subprocess.check_output([sys.executable, "-c", code], text=True) == settings
 
 
 # ---- approving
