@@ -59,7 +59,7 @@ def test_every_path_of_a_selection_exists(name):
     assert [pattern for pattern in patterns if not any(ROOT.glob(pattern))] == []
 
 
-def test_every_public_subpackage_has_quick_tests():
+def test_every_subpackage_has_quick_tests():
     """``make test`` skips a file that is marked as slow, so a folder could lose all its tests."""
     names = [path.parent.name for path in ROOT.glob("kcm_lite/[a-z]*/__init__.py")]
     assert names

@@ -18,6 +18,7 @@ from kcm_lite.api.custom.cel.program import Program
 from kcm_lite.api.kinds.catalog import BUILT_IN
 from kcm_lite.api.kinds.warnings import warnings_for
 from kcm_lite.api.validation import builtin
+from kcm_lite.api.validation.builtin import certificates
 from kcm_lite.api.validation.builtin.untyped import checks_for, validate_stored
 from tests.support.extras import needs_cel
 from tests.support.manifests import CONTAINER, manifest
@@ -85,5 +86,7 @@ def test_rules_name_only_fields_that_exist():
     """The type checker cannot see these names, and a rule for a misspelled one never runs."""
     paths = sorted(Path(builtin.__file__).parent.rglob("*.py"))
     found = [key for path in paths for key in unknown_fields_in_tables(path.read_text("utf-8"))]
+    usages = {*certificates.KEY_USAGES, *certificates.EXTENDED_USAGES}
+    found = [key for key in found if key not in usages]
     assert found == ["init_containers", "map"]  # an attribute and a list type, in other tables
     assert unknown_fields_in_tables("{'runAsUser!': a, 'runAsUsr!': b}") == ["runAsUsr"]

@@ -6,7 +6,6 @@ import subprocess
 import sys
 import tomllib
 from importlib import metadata
-from pathlib import Path
 
 import pytest
 from packaging.requirements import Requirement
@@ -33,8 +32,7 @@ def hint_for(tmp_path, monkeypatch):
 
 
 def test_a_checkout_is_named():
-    root = Path(__file__).resolve().parents[2]
-    assert shlex.split(install_hint("viz")) == ["pip", "install", "-e", f"{root}[viz]"]
+    assert shlex.split(install_hint("viz")) == ["pip", "install", "-e", f"{ROOT}[viz]"]
 
 
 @pytest.mark.parametrize(
