@@ -96,10 +96,10 @@ def begin(
         _skipped.observe(cluster.server)
         excuse_generated_secrets(cluster, _skipped.log.add)
     log_assumed_successes(cluster)
-    create_default_roles(cluster.server, cluster._api.release)
+    create_default_roles(cluster.server, cluster.api.release)
     enable(cluster.server.registry, POD_SECURITY)
     populate(cluster, scenario)
-    cluster._priority_classes.require()
+    cluster.priority_classes.require()
     enable(cluster.server.registry, RUNTIME_CLASS, FIELD_OWNERS)
     if "serviceaccount-admission" not in disabled:
         enable(cluster.server.registry, SERVICE_ACCOUNT)

@@ -12,6 +12,7 @@ from kcm_lite.api.meta import controller_of
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.blockers import FinalState, describe_pods, stuck_pods
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.report.history import accepted_writes, is_owned_by
 from kcm_lite.sim.report.status import REPLICATED, has_finished
 from kcm_lite.sim.report.verdicts import verdict_of
@@ -65,7 +66,7 @@ def _unfinished(cluster: Cluster) -> Iterator[tuple[Any, str]]:
     """Yield each object that has not converged and its state, or None and an operation."""
     for node in sorted(cluster.draining):
         yield None, f"{node} is being drained"
-    if cluster._upgrading or cluster._helm_is_running:
+    if cluster.operations.is_upgrading_nodes or cluster.operations.helm_is_running:
         yield None, "an upgrade is in progress"
     for namespace in cluster.objects(Namespace):
         if namespace.metadata.deletion_timestamp is not None:
@@ -115,7 +116,7 @@ def convergence_notes(cluster: Cluster) -> Iterator[str]:
         yield "the cluster has had no pods, so nothing was checked; apply a workload first"
 
 
-def _top_level_workloads(cluster: Cluster) -> list[Any]:
+def _top_level_workloads(cluster: Engine) -> list[Any]:
     return [obj for obj in _replicated(cluster) if not is_owned_by(obj, Deployment)]
 
 
@@ -148,7 +149,7 @@ def _has_had_workloads(cluster: Cluster) -> bool:
     return any(isinstance(obj, (*REPLICATED, Job, Pod)) for _, obj in writes)
 
 
-def _replicated(cluster: Cluster) -> Iterator[Any]:
+def _replicated(cluster: Engine) -> Iterator[Any]:
     for kind in REPLICATED:
         yield from cluster.objects(kind, namespace="")
 

@@ -142,8 +142,8 @@ def evidence_notes(run: Run) -> list[str]:
 def not_simulated(cluster: Cluster, *, brief: bool = False) -> list[str]:
     """List the applied objects that no controller acts on, and those that could not be stored."""
     idle = (i for i in cluster.inert if i.kind not in SIMULATED_KINDS)
-    stored = dict.fromkeys(str(i) for i in idle if cluster._serves(i))
-    skipped = ((i.api_version, i.kind, str(i)) for i in cluster.inert if not cluster._serves(i))
+    stored = dict.fromkeys(str(i) for i in idle if cluster.serves(i))
+    skipped = ((i.api_version, i.kind, str(i)) for i in cluster.inert if not cluster.serves(i))
     groups = {"stored, not simulated": list(stored), **skipped_by_reason(dict.fromkeys(skipped))}
     return [f"{heading}: {_listed(names, brief)}" for heading, names in groups.items() if names]
 

@@ -243,7 +243,7 @@ def storage_cases(name):
 def test_volumes(scheduled_plane, decide, namespace, case):
     objects = [node("a", "a"), node("b", "b"), *storage_cases(namespace)[case]]
     cluster = cluster_with(*CLASSES)
-    cluster.namespace, storage = namespace, cluster._storage
+    cluster.namespace, storage = namespace, cluster.storage
     storage.strict, storage.controllers = True, {BINDER, EPHEMERAL}
     cluster.apply(objects)
     cluster.run_for(0.1)

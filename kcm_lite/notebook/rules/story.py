@@ -259,7 +259,7 @@ class Story(Sandbox):
 
     def creations(self) -> list[ApiWrite]:
         """Return the write that has created each pod."""
-        return [write for write in self._writes("pods") if write.old is None]
+        return [write for write in self.writes_to("pods") if write.old is None]
 
     def pod(self, number: int) -> str:
         """Return the reference to a pod."""

@@ -14,7 +14,7 @@ from kcm_lite.notebook.rules.expected import in_words
 from kcm_lite.notebook.rules.objects import Json, image_of
 from kcm_lite.notebook.rules.story import Story
 from kcm_lite.notebook.rules.traffic import Sent
-from kcm_lite.sim.cluster import CLUSTER
+from kcm_lite.sim.engine.engine import CLUSTER
 from kcm_lite.trace import ApiWrite, Note
 
 LENGTH = 10

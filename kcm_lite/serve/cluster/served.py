@@ -26,6 +26,6 @@ class ServedCluster(Cluster):
         self._disabled = disabled
         super().__init__(**cluster_arguments(scenario) | arguments, detail=False)
         # Later, because the initial objects may include a default class.
-        self.clock.call_soon(self._driver.add_default_class)
-        if "node-lifecycle-controller" not in self._controllers:
+        self.clock.call_soon(self.driver.add_default_class)
+        if "node-lifecycle-controller" not in self.controllers:
             self.clock.spawn(self.kubelets.heartbeats._renew_forever(), name="node-leases")

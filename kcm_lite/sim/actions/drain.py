@@ -15,7 +15,7 @@ from kcm_lite.api.meta import DeleteOptions, controller_of, object_key, replace
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.api.validation.builtin.core.pods import MIRROR_POD
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.faults.target import evict
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.kubelet.podstatus import PodState
@@ -49,7 +49,7 @@ class Drain:
     ended: float | None = None
 
 
-def cordon(cluster: Cluster, name: str, unschedulable: bool = True) -> None:
+def cordon(cluster: Engine, name: str, unschedulable: bool = True) -> None:
     """Cordon or uncordon a node.
 
     Raises:
@@ -60,7 +60,7 @@ def cordon(cluster: Cluster, name: str, unschedulable: bool = True) -> None:
 
 
 def drain(
-    cluster: Cluster,
+    cluster: Engine,
     name: str,
     *,
     force: bool = False,
@@ -84,7 +84,7 @@ def drain(
 
 
 def begin_drain(
-    cluster: Cluster, name: str, force: bool, grace_period_seconds: int | None
+    cluster: Engine, name: str, force: bool, grace_period_seconds: int | None
 ) -> tuple[Drain, Task[None]]:
     """Start a drain without a timeout, and return its progress and its task."""
     cordon(cluster, name)
@@ -113,7 +113,7 @@ def is_lone(pod: Pod) -> bool:
 
 
 async def _evict_all(
-    cluster: Cluster, job: Drain, pods: list[PodState], options: DeleteOptions
+    cluster: Engine, job: Drain, pods: list[PodState], options: DeleteOptions
 ) -> None:
     """Evict the pods, and end the drain when the last one has been deleted."""
     if not pods:
@@ -135,7 +135,7 @@ async def _evict_all(
             await cluster.clock.sleep(AGAIN)
 
 
-def _evicted(cluster: Cluster, job: Drain, state: PodState, options: DeleteOptions) -> bool:
+def _evicted(cluster: Engine, job: Drain, state: PodState, options: DeleteOptions) -> bool:
     """Try to evict a pod. Return False if the eviction should be retried."""
     meta = state.pod.metadata
     what = f'error when evicting pods/"{meta.name}" -n "{meta.namespace}"'
@@ -158,7 +158,7 @@ def _evicted(cluster: Cluster, job: Drain, state: PodState, options: DeleteOptio
     return True
 
 
-def _stop_waiting(cluster: Cluster, job: Drain, uid: str) -> None:
+def _stop_waiting(cluster: Engine, job: Drain, uid: str) -> None:
     """Stop waiting for a pod, and end the drain if it was the last one."""
     if uid in job.left:
         job.left.discard(uid)
@@ -166,21 +166,21 @@ def _stop_waiting(cluster: Cluster, job: Drain, uid: str) -> None:
             _end(cluster, job, "could not be drained" if job.failed else "drained")
 
 
-def give_up_drain(cluster: Cluster, job: Drain, task: Task[None]) -> None:
+def give_up_drain(cluster: Engine, job: Drain, task: Task[None]) -> None:
     if job.ended is None:
         task.cancel()
         job.failed = True
         _end(cluster, job, "drain did not complete within its timeout")
 
 
-def _end(cluster: Cluster, job: Drain, what: str) -> None:
+def _end(cluster: Engine, job: Drain, what: str) -> None:
     if job.ended is None:
         job.ended = cluster.now
         cluster.draining.discard(job.node)
         _note(cluster, job, f"node/{job.node} {what}")
 
 
-def _note(cluster: Cluster, job: Drain, text: str) -> None:
+def _note(cluster: Engine, job: Drain, text: str) -> None:
     cluster.trace.write(Note(cluster.now, SOURCE, text, job))
 
 

@@ -36,7 +36,7 @@ from kcm_lite.sim.actions.release import (
 )
 from kcm_lite.sim.actions.serverside import apply_on_server
 from kcm_lite.sim.apply import configuration
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.kubectl import RESTARTED_AT, CommandError, complaint
 from kcm_lite.sim.kubelet.config import references
 from kcm_lite.sim.manifests.files import HELM_HOOK
@@ -202,7 +202,7 @@ _COMPLETED_BY_THE_CLUSTER = {"Job", "Namespace", "PersistentVolume", "Persistent
 
 
 def install(
-    cluster: Cluster, plan: HelmPlan, objects: Sequence[Loaded], create: Callable[[], None]
+    cluster: Engine, plan: HelmPlan, objects: Sequence[Loaded], create: Callable[[], None]
 ) -> None:
     """Start to install the old release: call ``create`` between its install hooks.
 
@@ -222,7 +222,7 @@ def install(
     helm.start(steps())
 
 
-def own_exported(cluster: Cluster, manifests: Iterable[tuple[Key, str | None]]) -> None:
+def own_exported(cluster: Engine, manifests: Iterable[tuple[Key, str | None]]) -> None:
     """Make Helm the owner of the fields in the `previous_manifest` of each exported object."""
     for key, text in manifests:
         obj = stored(cluster, key)
@@ -233,15 +233,13 @@ def own_exported(cluster: Cluster, manifests: Iterable[tuple[Key, str | None]]) 
             )
 
 
-def upgrade(
-    cluster: Cluster, release: Release, overrides: Mapping[Key, Sequence[Override]]
-) -> None:
+def upgrade(cluster: Engine, release: Release, overrides: Mapping[Key, Sequence[Override]]) -> None:
     """Start an upgrade, which continues as the clock advances.
 
     Args:
         overrides: The pod behavior of each new workload; see `describe_new_pods`.
     """
-    if cluster._helm_is_running:  # --at is before the end of the installation
+    if cluster.operations.helm_is_running:  # --at is before the end of the installation
         cluster.clock.call_later(POLL_INTERVAL, upgrade, cluster, release, overrides)
         return
     assert release.helm is not None
@@ -249,7 +247,7 @@ def upgrade(
     helm.start(helm.upgrade(release))
 
 
-def _expect(cluster: Cluster, objects: Iterable[Loaded]) -> None:
+def _expect(cluster: Engine, objects: Iterable[Loaded]) -> None:
     """Stop assuming that objects exist before Helm creates them, unless a pod relies on that."""
     used: set[tuple[str, str, str]] = set()
     for pod in cluster.objects(Pod, namespace=""):
@@ -263,10 +261,10 @@ def _expect(cluster: Cluster, objects: Iterable[Loaded]) -> None:
             used.update((kind, pod.metadata.namespace, name) for kind, name in names)
     planned = [obj for obj in objects if key_of(obj)[1:] not in used]
     cluster.kubelets.config.absent.update(key_of(obj)[1:] for obj in planned)
-    cluster._storage.expect(planned)
+    cluster.storage.expect(planned)
 
 
-def _require_service_accounts(cluster: Cluster) -> None:
+def _require_service_accounts(cluster: Engine) -> None:
     """Reject a pod while its ServiceAccount is missing, if Helm manages that account."""
 
     def admit(reg: Registry, request: Request, pod: Object, old: Object | None) -> Object:
@@ -287,14 +285,14 @@ def _name(key: Key) -> str:
 class _Helm:
     """Performs one operation. Rejections are recorded as such only if ``where`` is set."""
 
-    cluster: Cluster
+    cluster: Engine
     plan: HelmPlan
     operation: Operation
     where: str = ""
     overrides: Mapping[Key, Sequence[Override]] = field(default_factory=dict)
 
     def start(self, steps: Steps) -> None:
-        self.cluster._helm_is_running = True
+        self.cluster.operations.helm_is_running = True
         self._note("started")
         self._resume(steps)
 
@@ -302,7 +300,7 @@ class _Helm:
         try:
             next(steps)
         except StopIteration as stop:
-            self.cluster._helm_is_running = False
+            self.cluster.operations.helm_is_running = False
             self.operation.error, self.operation.ended = stop.value, self.cluster.now
             self._note(f"failed: {stop.value}" if stop.value else "finished")
         else:
@@ -365,7 +363,7 @@ class _Helm:
             self.cluster.trace.write(refusal_of(error, self.cluster.now, self.where, "apply", key))
         return complaint(error).removeprefix("error: ")
 
-    def _put(self, cluster: Cluster, obj: Loaded, manifest: Mapping[str, Any]) -> Object | None:
+    def _put(self, cluster: Engine, obj: Loaded, manifest: Mapping[str, Any]) -> Object | None:
         if not self.plan.server_side:
             return cluster.put(obj, manifest)
         try:

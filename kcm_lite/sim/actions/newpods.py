@@ -17,7 +17,7 @@ from kcm_lite.api.request import WatchEvent
 from kcm_lite.controllers.deployment.templates import HASH_LABEL, equal_ignore_hash
 from kcm_lite.reconcile.revisions import REVISION_LABEL, holds_template
 from kcm_lite.sim.actions.release import Result
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.manifests.reading import Key
 from kcm_lite.sim.manifests.workloadkinds import Workload
 from kcm_lite.sim.nodes.profile import Override
@@ -39,7 +39,7 @@ def has_new_template(result: Result) -> bool:
 
 
 def describe_new_pods(
-    cluster: Cluster, results: Iterable[Result], overrides: Mapping[Key, Sequence[Override]]
+    cluster: Engine, results: Iterable[Result], overrides: Mapping[Key, Sequence[Override]]
 ) -> None:
     """Apply each workload's overrides to the pods of the templates that it gets from now on."""
     if not overrides:
@@ -90,7 +90,7 @@ def _narrowed(overrides: Iterable[Override], revision: Object) -> list[Override]
     return [replace(o, match=replace(o.match, labels=labels)) for o in overrides]
 
 
-def _add(cluster: Cluster, overrides: Iterable[Override]) -> None:
+def _add(cluster: Engine, overrides: Iterable[Override]) -> None:
     profile = cluster.kubelets.profile
     cluster.kubelets.profile = replace(profile, overrides=(*profile.overrides, *overrides))
 

@@ -9,7 +9,7 @@ from kcm_lite.api.core import Node
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.sim.actions.drain import begin_drain, cordon, give_up_drain
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.kubectl import CommandError, complaint
 from kcm_lite.sim.nodes.machines import report_node
 from kcm_lite.trace import Note
@@ -45,25 +45,25 @@ class NodeUpgrade:
     ended: float | None = None
 
 
-def begin_upgrade(cluster: Cluster, job: NodeUpgrade) -> None:
+def begin_upgrade(cluster: Engine, job: NodeUpgrade) -> None:
     """Start an upgrade, which continues as the clock advances.
 
     Raises:
         NotFound: One of the nodes does not exist.
         CommandError: Another upgrade is in progress.
     """
-    if cluster._upgrading:
+    if cluster.operations.is_upgrading_nodes:
         raise CommandError("another upgrade is in progress; start this one later")
     for name in job.nodes:
         cluster.server.get(Node, "", name)
-    cluster._upgrading = True
+    cluster.operations.is_upgrading_nodes = True
     _note(cluster, job, f"started, nodes: {len(job.nodes)}")
     cluster.clock.spawn(_upgrade(cluster, job), name="upgrade nodes")
 
 
-async def _upgrade(cluster: Cluster, job: NodeUpgrade) -> None:
+async def _upgrade(cluster: Engine, job: NodeUpgrade) -> None:
     for name in job.nodes:
-        cluster._upgrade_due = cluster.now + job.timeout + job.downtime
+        cluster.operations.node_due = cluster.now + job.timeout + job.downtime
         try:
             await _drain(cluster, job, name)
             await _reboot(cluster, job, name)
@@ -71,11 +71,11 @@ async def _upgrade(cluster: Cluster, job: NodeUpgrade) -> None:
             job.error = complaint(error).removeprefix("error: ")
             break
         job.upgraded.append(name)
-    job.ended, cluster._upgrading = cluster.now, False
+    job.ended, cluster.operations.is_upgrading_nodes = cluster.now, False
     _note(cluster, job, f"stopped: {job.error}" if job.error else "finished")
 
 
-async def _drain(cluster: Cluster, job: NodeUpgrade, name: str) -> None:
+async def _drain(cluster: Engine, job: NodeUpgrade, name: str) -> None:
     # The drain's own timer would keep the cluster busy long after the drain has finished.
     drain, task = begin_drain(cluster, name, job.force, job.grace_period_seconds)
     while drain.ended is None:
@@ -86,7 +86,7 @@ async def _drain(cluster: Cluster, job: NodeUpgrade, name: str) -> None:
         raise CommandError(f"{name} could not be drained")
 
 
-async def _reboot(cluster: Cluster, job: NodeUpgrade, name: str) -> None:
+async def _reboot(cluster: Engine, job: NodeUpgrade, name: str) -> None:
     """Take a node down, and return when pods can be scheduled on it again.
 
     Raises:
@@ -113,5 +113,5 @@ async def _reboot(cluster: Cluster, job: NodeUpgrade, name: str) -> None:
     _note(cluster, job, f"node/{name} is back and uncordoned")
 
 
-def _note(cluster: Cluster, job: NodeUpgrade, text: str) -> None:
+def _note(cluster: Engine, job: NodeUpgrade, text: str) -> None:
     cluster.trace.write(Note(cluster.now, "node upgrade", text, job))

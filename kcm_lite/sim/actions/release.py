@@ -16,7 +16,7 @@ from kcm_lite.api.validation.builtin.immutability import changes_in
 from kcm_lite.apiserver.extensions import DEFINITIONS
 from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim.actions.running import assume_bound
-from kcm_lite.sim.cluster import CLUSTER, Cluster
+from kcm_lite.sim.engine.engine import CLUSTER, Engine
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.kubectl import CommandError, complaint
 from kcm_lite.sim.manifests.acceptances import Ref as Ref
@@ -34,7 +34,7 @@ FIRST_KINDS = ("Namespace", DEFINITIONS.kind)
 """The kinds that other objects depend on, in the order in which they are applied."""
 
 Item = tuple[Loaded, Document]
-Put = Callable[[Cluster, Loaded, Mapping[str, Any]], Object | None]
+Put = Callable[[Engine, Loaded, Mapping[str, Any]], Object | None]
 """Writes an object, given its manifest."""
 
 MAX_FIELDS = 10  # in one rejection, because reordering a list changes all of its items
@@ -205,7 +205,7 @@ def last_applied(
     )
 
 
-def restore_last_applied(cluster: Cluster, manifests: Iterable[tuple[Key, str | None]]) -> None:
+def restore_last_applied(cluster: Engine, manifests: Iterable[tuple[Key, str | None]]) -> None:
     """Give exported objects their original annotation back.
 
     Loading an export records all of it as applied. The next apply would then remove the fields that
@@ -220,7 +220,7 @@ def restore_last_applied(cluster: Cluster, manifests: Iterable[tuple[Key, str | 
 # ---- applying
 
 
-def apply_release(cluster: Cluster, release: Release) -> list[Result]:
+def apply_release(cluster: Engine, release: Release) -> list[Result]:
     """Apply every object. A rejected object is recorded, and does not stop the others."""
     results: list[Result] = []
     applied = AppliedRelease(release, cluster.now, results)
@@ -229,7 +229,7 @@ def apply_release(cluster: Cluster, release: Release) -> list[Result]:
     return results
 
 
-def apply_item(cluster: Cluster, item: Item, where: str, put: Put = Cluster.put) -> Result:
+def apply_item(cluster: Engine, item: Item, where: str, put: Put = Engine.put) -> Result:
     """Apply one object. If ``where`` names an option or action, trace a rejection under it."""
     obj, document = item
     key, text = key_of(obj), ""
@@ -261,7 +261,7 @@ def _explained(error: Exception) -> str:
     return complaint(error) + (f"; changed: {', '.join(paths)}" if paths else "")
 
 
-def stored(cluster: Cluster, key: Key) -> Object | None:
+def stored(cluster: Engine, key: Key) -> Object | None:
     """Return the live object with a key, if there is one."""
     api_version, kind, namespace, name = key
     resource = cluster.server.kinds.find(api_version, kind)
@@ -273,7 +273,7 @@ def stored(cluster: Cluster, key: Key) -> Object | None:
         return None
 
 
-def upgrade_time(cluster: Cluster) -> float | None:
+def upgrade_time(cluster: Engine) -> float | None:
     """Return when the manifests of ``--apply`` were applied, if they were."""
     found = (a.t for a in noted(cluster.trace, AppliedRelease) if a.release.where == "--apply")
     return next(found, None)

@@ -12,7 +12,7 @@ from kcm_lite.api.objects.storage import request_of
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver.plugins.chain import enable
 from kcm_lite.apiserver.registry import Registry
-from kcm_lite.sim.cluster import CLUSTER, Cluster
+from kcm_lite.sim.engine.engine import CLUSTER, Engine
 from kcm_lite.sim.manifests.references import products_of
 from kcm_lite.sim.storage.state import BOUND
 from kcm_lite.trace import Note
@@ -32,9 +32,9 @@ class Invalid(NamedTuple):
     text: str
 
 
-def assume_running(cluster: Cluster, pods: Iterable[PodSpec]) -> None:
+def assume_running(cluster: Engine, pods: Iterable[PodSpec]) -> None:
     """Assume the old pods' schedulers, the operators that create Secrets, and volume expansion."""
-    cluster._scheduler.names.update(spec.scheduler_name for spec in pods)
+    cluster.scheduler.names.update(spec.scheduler_name for spec in pods)
     cluster.kubelets.config.excuse = lambda namespace, ref: (
         ref.kind == "Secret" and (namespace, ref.name) in products_of(cluster.inert)
     )
@@ -43,7 +43,7 @@ def assume_running(cluster: Cluster, pods: Iterable[PodSpec]) -> None:
 
     def check(reg: Registry, request: Request, new: Object, old: Object | None) -> None:
         assert isinstance(new, PersistentVolumeClaim) and isinstance(old, PersistentVolumeClaim)
-        if cluster._storage.missing_class(old) in ("", BOUND):  # a known class, or none at all
+        if cluster.storage.missing_class(old) in ("", BOUND):  # a known class, or none at all
             assert resize.check is not None
             resize.check(reg, request, new, old)
         elif request_of(new) > request_of(old):
@@ -53,7 +53,7 @@ def assume_running(cluster: Cluster, pods: Iterable[PodSpec]) -> None:
     enable(registry, dataclasses.replace(resize, check=check))
 
 
-def assume_bound(cluster: Cluster, old: object, new: object) -> None:
+def assume_bound(cluster: Engine, old: object, new: object) -> None:
     """Mark a PVC as bound before an update that the API server allows only for such a PVC."""
     if not (isinstance(old, PersistentVolumeClaim) and isinstance(new, PersistentVolumeClaim)):
         return

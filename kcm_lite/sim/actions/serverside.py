@@ -12,21 +12,21 @@ from kcm_lite.apiserver.apply.check import repeated_items
 from kcm_lite.apiserver.apply.fieldmanager import root_of, specified_fields
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.sim.apply import configuration
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.manifests.reading import Loaded
 
 Manifest = Mapping[str, Any]
 
 
 def apply_on_server(
-    cluster: Cluster, obj: Loaded, manifest: Manifest, **options: Any
+    cluster: Engine, obj: Loaded, manifest: Manifest, **options: Any
 ) -> Object | None:
     """Apply the fields of a manifest as the manager ``helm``. ``options`` are a request's fields.
 
     Raises:
         StatusError: The API server rejected the object.
     """
-    return cluster._put(obj, manifest, partial(_send, **options))
+    return cluster.put_with(obj, manifest, partial(_send, **options))
 
 
 def _send(server: APIServer, obj: Object, manifest: Manifest | None, **options: Any) -> Object:

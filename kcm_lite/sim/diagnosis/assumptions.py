@@ -22,10 +22,10 @@ from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.actions.release import upgrade_time
 from kcm_lite.sim.actions.running import Assumed
-from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.pastobjects import PastObjects
 from kcm_lite.sim.diagnosis.services import pod_from_template
 from kcm_lite.sim.diagnosis.volumes import RECREATE, remedy_for_sharing
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubelet.config import references
 from kcm_lite.sim.kubelet.startchecks import defect_of, run_as, unsafe_sysctls
@@ -75,7 +75,7 @@ def values_at(value: Any, path: str) -> Iterator[Any]:
             yield item
 
 
-def assumptions_of(cluster: Cluster, *, _pods: list[Pod] | None = None) -> dict[str, list[str]]:
+def assumptions_of(cluster: Engine, *, _pods: list[Pod] | None = None) -> dict[str, list[str]]:
     """Return the run's assumptions under the keys ``granted``, ``missing`` and ``ignored``.
 
     They cover every pod of the run, and the objects that were created only after it had started.
@@ -96,7 +96,7 @@ def assumptions_of(cluster: Cluster, *, _pods: list[Pod] | None = None) -> dict[
         if (level := ns.metadata.labels.get(ENFORCE_LABEL, "privileged")) != "privileged"
         and cluster.kubelets.profile.version == 1
     }
-    storage = cluster._storage
+    storage = cluster.storage
     products = {} if upgrade_time(cluster) is None else products_of(cluster.inert)
     pods = past.pods.values() if _pods is None else _pods
     for pod, *_ in grouped(pods, _origin).values():
@@ -115,7 +115,7 @@ def assumptions_of(cluster: Cluster, *, _pods: list[Pod] | None = None) -> dict[
         if policy := enforced.get(namespace):
             ignored[f"the Pod Security level {policy} that namespace {namespace} enforces"] = None
         scheduler = spec.get("schedulerName", "default-scheduler")
-        if scheduler != "default-scheduler" and scheduler in cluster._scheduler.names:
+        if scheduler != "default-scheduler" and scheduler in cluster.scheduler.names:
             granted[f"the scheduler {scheduler} works like the default one"] = None
         elif scheduler != "default-scheduler":
             ignored[f"the scheduler {scheduler} (its pods stay Pending)"] = None
@@ -135,7 +135,7 @@ def assumptions_of(cluster: Cluster, *, _pods: list[Pod] | None = None) -> dict[
             elif absent and ref.name != "kube-root-ca.crt":  # every real namespace has that one
                 missing[f"{ref.kind}/{ref.name}"] = None
     granted |= dict.fromkeys(assumed.text for assumed in noted(cluster.trace, Assumed))
-    if cluster._driver.zonal:
+    if cluster.driver.zonal:
         granted["a provisioned disk is restricted to one zone"] = None
     return {"granted": [*granted], "missing": [*missing], "ignored": [*ignored]}
 
@@ -152,7 +152,7 @@ def _origin(pod: Pod) -> tuple[object, ...]:
     )
 
 
-def _start_assumptions(cluster: Cluster, spec: PodSpec) -> Iterator[str]:
+def _start_assumptions(cluster: Engine, spec: PodSpec) -> Iterator[str]:
     """Yield what the images and the nodes must provide for a pod to start."""
     for container in (*spec.init_containers, *spec.containers):
         if run_as(container, spec.security_context) == (True, None):
@@ -164,14 +164,14 @@ def _start_assumptions(cluster: Cluster, spec: PodSpec) -> Iterator[str]:
             yield f"the kubelets allow the unsafe sysctl {name}"
 
 
-def _ignored_probes(cluster: Cluster, spec: PodSpec) -> Iterator[str]:
+def _ignored_probes(cluster: Engine, spec: PodSpec) -> Iterator[str]:
     """Yield the liveness probes that cannot run, which the kubelet ignores."""
     for container in spec.containers if cluster.kubelets.profile.version > 1 else ():
         if (defect := defect_of(container, spec)) and defect.kind == "liveness":
             yield f"a probe that cannot run ({defect.cause})"
 
 
-def assumption_lines(cluster: Cluster) -> list[str]:
+def assumption_lines(cluster: Engine) -> list[str]:
     """Format the assumptions as a single line, or return an empty list if there are none."""
     lists = assumptions_of(cluster)
     granted, missing, ignored = lists["granted"], lists["missing"], lists["ignored"]
@@ -189,14 +189,14 @@ def assumption_lines(cluster: Cluster) -> list[str]:
 SINGLE_NODE_MODES = {"ReadWriteOnce", "ReadWriteOncePod"}
 
 
-def multi_attach_warnings(cluster: Cluster) -> list[str]:
+def multi_attach_warnings(cluster: Engine) -> list[str]:
     """Return a warning for each ReadWriteOnce PVC that pods share, or would share in a rollout.
 
     Pods that happen to get the same node are reported too, because that is a matter of chance.
     """
     claims = {
         key: claim
-        for key, claim in cluster._storage.claims.items()
+        for key, claim in cluster.storage.claims.items()
         if {*claim.spec.access_modes} <= SINGLE_NODE_MODES and _is_attached(cluster, key)
     }
     if not claims:
@@ -207,7 +207,7 @@ def multi_attach_warnings(cluster: Cluster) -> list[str]:
     return [apart[key] for key in sorted(apart)]
 
 
-def _is_attached(cluster: Cluster, key: str) -> bool:
+def _is_attached(cluster: Engine, key: str) -> bool:
     """Return whether a PVC's volume must be detached from one node before another can use it.
 
     An unknown volume is assumed to have this restriction.
@@ -218,12 +218,12 @@ def _is_attached(cluster: Cluster, key: str) -> bool:
     if allows_multi_attach(volume) or HOSTNAME in str(spec_of(volume).get("nodeAffinity")):
         return False
     if "csi" in spec_of(volume):
-        return bool(attachable_name(volume, cluster._storage.drivers))
+        return bool(attachable_name(volume, cluster.storage.drivers))
     return spec_of(volume).keys().isdisjoint(("hostPath", "local", "nfs"))
 
 
 def _shared_claims(
-    cluster: Cluster, claims: Mapping[str, PersistentVolumeClaim]
+    cluster: Engine, claims: Mapping[str, PersistentVolumeClaim]
 ) -> tuple[dict[str, str], dict[str, str]]:
     """Return warnings about pods that use a PVC concurrently, in two dictionaries keyed by PVC.
 
@@ -268,7 +268,7 @@ def _shared_claims(
     return apart, together
 
 
-def _rollout_risks(cluster: Cluster, claims: Mapping[str, PersistentVolumeClaim]) -> dict[str, str]:
+def _rollout_risks(cluster: Engine, claims: Mapping[str, PersistentVolumeClaim]) -> dict[str, str]:
     """Return warnings, keyed by PVC, about rolling updates of Deployments with one replica.
 
     Such an update can need the PVC for the new pod while the old pod is still using it.

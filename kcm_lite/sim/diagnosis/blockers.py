@@ -29,7 +29,6 @@ from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available, is_pod_terminal
 from kcm_lite.sim.actions.drain import Drain, drains, is_drained
 from kcm_lite.sim.actions.nodeupgrade import NodeUpgrade
-from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.commands import command_problem, endless_command
 from kcm_lite.sim.diagnosis.containers import Restarts, container_problem, restarts_by_workload
 from kcm_lite.sim.diagnosis.volumes import (
@@ -38,6 +37,7 @@ from kcm_lite.sim.diagnosis.volumes import (
     node_problem,
     volume_hints,
 )
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubelet.nodefit import NODE_AFFINITY, NODE_PORTS, OUT_OF
 from kcm_lite.sim.kubelet.probes import fatal_probe
@@ -71,7 +71,7 @@ REJECTION_REMEDIES = {
 class FinalState:
     """The final state of a cluster, with ownership indexes shared by all workloads."""
 
-    cluster: Cluster
+    cluster: Engine
 
     @cached_property
     def pods(self) -> dict[str, list[Pod]]:
@@ -100,7 +100,7 @@ class FinalState:
     @cached_property
     def restarts(self) -> dict[str, Restarts]:
         """The container restarts, indexed by the workload's UID."""
-        runtimes = self.cluster.kubelets._runtimes()
+        runtimes = self.cluster.kubelets.lasting_runtimes()
         recovered = {runtime.pod.metadata.uid for runtime in runtimes if runtime.recovered}
         return restarts_by_workload(self.cluster.trace, self.cluster.now, recovered)
 
@@ -301,7 +301,7 @@ def _pod_state(final: FinalState, pod: Pod) -> str:
     return f"running but not ready{more}"
 
 
-def _start_problem(cluster: Cluster, pod: Pod) -> str:
+def _start_problem(cluster: Engine, pod: Pod) -> str:
     """Describe a mistake in a pod's spec that the statuses of its containers do not show."""
     state = cluster.kubelets.pods.get(pod.metadata.uid)
     if state is not None and state.rejection:
@@ -325,18 +325,18 @@ def _start_problem(cluster: Cluster, pod: Pod) -> str:
     return command_problem(state, cluster.kubelets.profile.version)
 
 
-def _scheduler_message(cluster: Cluster, pod: Pod) -> str:
+def _scheduler_message(cluster: Engine, pod: Pod) -> str:
     """Return the scheduler's message without the preemption details."""
     if problem := binding_problem(cluster, pod):
         return problem
     condition = find_condition(pod.status.conditions, "PodScheduled")
     if condition is None or condition.status != "False":
-        return other_scheduler(pod, cluster._scheduler.names)
-    diagnosis = cluster._scheduler.diagnoses.get(pod.metadata.uid)
+        return other_scheduler(pod, cluster.scheduler.names)
+    diagnosis = cluster.scheduler.diagnoses.get(pod.metadata.uid)
     return diagnosis.summary if diagnosis else condition.message
 
 
-def terminating_namespaces(cluster: Cluster) -> dict[str, str]:
+def terminating_namespaces(cluster: Engine) -> dict[str, str]:
     """Describe, by name, each namespace that is still being deleted, with the reasons."""
     out = {}
     for namespace in cluster.objects(Namespace):
@@ -354,7 +354,7 @@ def terminating_namespaces(cluster: Cluster) -> dict[str, str]:
 # ---- node drains
 
 
-def upgrade_reports(cluster: Cluster) -> list[dict[str, Any]]:
+def upgrade_reports(cluster: Engine) -> list[dict[str, Any]]:
     """Return the outcome of each node upgrade as JSON-compatible data."""
     out = []
     for job in noted(cluster.trace, NodeUpgrade):
@@ -372,7 +372,7 @@ def upgrade_reports(cluster: Cluster) -> list[dict[str, Any]]:
     return out
 
 
-def drain_reports(cluster: Cluster) -> list[dict[str, Any]]:
+def drain_reports(cluster: Engine) -> list[dict[str, Any]]:
     """Return the outcome of each drain as JSON-compatible data."""
     out = []
     for drain in drains(cluster.trace):
@@ -383,7 +383,7 @@ def drain_reports(cluster: Cluster) -> list[dict[str, Any]]:
     return out
 
 
-def drain_lines(cluster: Cluster) -> list[str]:
+def drain_lines(cluster: Engine) -> list[str]:
     """Return the outcome of each drain as lines of text."""
     out = []
     for drain, report in zip(drains(cluster.trace), drain_reports(cluster), strict=True):
@@ -397,7 +397,7 @@ def drain_lines(cluster: Cluster) -> list[str]:
     return out
 
 
-def _drain_blockers(cluster: Cluster, drain: Drain) -> list[str]:
+def _drain_blockers(cluster: Engine, drain: Drain) -> list[str]:
     """Explain why pods remain on a node, listing rejected evictions first."""
 
     def rejection(pod: Pod) -> str | None:
@@ -444,7 +444,7 @@ class UnschedulablePods(NamedTuple):
         return [f"cannot schedule {count} ({names}): {self.why}", *(f"  {h}" for h in self.hints)]
 
 
-def unschedulable_pods(cluster: Cluster) -> list[UnschedulablePods]:
+def unschedulable_pods(cluster: Engine) -> list[UnschedulablePods]:
     """Return the unschedulable pods, grouped by reason."""
     nodes = cluster.objects(Node)
     existing = {node.metadata.name for node in nodes}
@@ -455,7 +455,7 @@ def unschedulable_pods(cluster: Cluster) -> list[UnschedulablePods]:
             why = f"spec.nodeName refers to node {name}, which does not exist"
             groups.setdefault((why, ()), []).append(pod.metadata.name)
         elif not name and (why := _unschedulable_reason(cluster, pod)):
-            diagnosis = cluster._scheduler.diagnoses.get(pod.metadata.uid)
+            diagnosis = cluster.scheduler.diagnoses.get(pod.metadata.uid)
             reasons = diagnosis.reasons if diagnosis else frozenset()
             found = (*volume_hints(cluster, pod, reasons), *_scheduling_hints(pod, reasons, nodes))
             hints = tuple(dict.fromkeys(found))[:MAX_HINTS]
@@ -463,7 +463,7 @@ def unschedulable_pods(cluster: Cluster) -> list[UnschedulablePods]:
     return [UnschedulablePods(tuple(names), why, hints) for (why, hints), names in groups.items()]
 
 
-def _unschedulable_reason(cluster: Cluster, pod: Pod) -> str:
+def _unschedulable_reason(cluster: Engine, pod: Pod) -> str:
     condition = find_condition(pod.status.conditions, "PodScheduled")
     if condition and (condition.status, condition.reason) == ("False", "SchedulingGated"):
         gates = ", ".join(str(gate.get("name")) for gate in pod.spec.scheduling_gates)
@@ -542,9 +542,9 @@ def _format_allocatable(allocatable: Mapping[str, Any], names: list[str]) -> str
     return ", ".join(f"{n} {a}" if a is not None else f"no {n}" for n, a in amounts.items())
 
 
-def max_pods_warning(cluster: Cluster) -> list[str]:
+def max_pods_warning(cluster: Engine) -> list[str]:
     """Return a warning if the fullest node exceeds the kubelet's default pod limit."""
-    places = cluster._scheduler.occupancy.places
+    places = cluster.scheduler.occupancy.places
     name = max(places, key=lambda n: len(places[n].pods), default="")
     count = len(places[name].pods) if name else 0
     machine = cluster.machines.by_name.get(name)

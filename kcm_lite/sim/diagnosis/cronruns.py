@@ -12,8 +12,8 @@ from kcm_lite.api.objects.conditions import has_condition
 from kcm_lite.controllers.cronjob.schedule import format_schedule
 from kcm_lite.controllers.cronjob.types import AGENT
 from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET
-from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.containers import statuses_of
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.report.history import accepted_writes, owner_uid
 
 CREATE_TIME, START_TIME = 1.0, 30.0
@@ -60,7 +60,7 @@ class CronRuns:
         return max(self.due - self.created, 0)
 
 
-def cron_runs(cluster: Cluster, start: datetime, end: float) -> dict[str, CronRuns]:
+def cron_runs(cluster: Engine, start: datetime, end: float) -> dict[str, CronRuns]:
     """Return the runs of each CronJob by its UID; ``start`` is the date and time at t=0."""
     out: dict[str, CronRuns] = {}
     schedules: dict[str, tuple[str, float]] = {}  # each CronJob's current one, and since when

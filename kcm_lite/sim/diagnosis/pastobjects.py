@@ -7,7 +7,7 @@ from math import inf
 
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
 from kcm_lite.api.meta import object_key
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.kubelet.containers import (
     with_job_index,
@@ -47,9 +47,9 @@ class PastObjects:
         return self._started.get(pod.metadata.uid, inf) < self.created.get(ref, inf)
 
 
-def started_pods(cluster: Cluster) -> Iterator[tuple[Pod, Behaviour]]:
+def started_pods(cluster: Engine) -> Iterator[tuple[Pod, Behaviour]]:
     """Yield the pods that have run. The kubelets forget deleted pods, so repeat their choices."""
-    chance = Chance(f"{cluster._seed}/kubelets")
+    chance = Chance(f"{cluster.seed}/kubelets")
     chosen: dict[str, Behaviour] = {}
     for _, pod in accepted_writes(cluster.trace, resource="pods"):
         assert isinstance(pod, Pod)

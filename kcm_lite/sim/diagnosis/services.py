@@ -14,7 +14,7 @@ from kcm_lite.client.informer import Cache
 from kcm_lite.reconcile.servicepods import find_port, pods_of
 from kcm_lite.sim.actions.newpods import pod_template
 from kcm_lite.sim.actions.release import stored
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.manifests.reading import Inert, key_of
 from kcm_lite.sim.manifests.references import KNOWN_KINDS, Backend, backends_of
@@ -22,7 +22,7 @@ from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING
 from kcm_lite.sim.report.history import grouped, owner_uid
 
 
-def service_warnings(cluster: Cluster) -> list[str]:
+def service_warnings(cluster: Engine) -> list[str]:
     """Return a warning for each Service whose selector or target port matches no pod.
 
     A Service is skipped if its pods might be defined elsewhere, because its namespace has no known
@@ -48,7 +48,7 @@ def service_warnings(cluster: Cluster) -> list[str]:
     return out + [text for _, _, text in backend_problems(cluster)]
 
 
-def backend_problems(cluster: Cluster) -> Iterator[tuple[Inert, Backend, str]]:
+def backend_problems(cluster: Engine) -> Iterator[tuple[Inert, Backend, str]]:
     """Yield each reference to an unknown port, or to a deleted or perhaps misspelled Service."""
     services = grouped(cluster.objects(Service, namespace=""), lambda s: s.metadata.namespace)
     by_namespace = {key: {s.metadata.name: s for s in group} for key, group in services.items()}
@@ -75,14 +75,14 @@ def has_port(service: Service, port: int | str | None) -> bool:
     return anything or any(port in (own.port, own.name) for own in spec.ports)
 
 
-def _current_manifests(cluster: Cluster) -> Iterator[Inert]:
+def _current_manifests(cluster: Engine) -> Iterator[Inert]:
     """Yield the objects that can refer to a Service, such as routes and webhook configurations.
 
     Each is yielded as it is stored now. If the cluster does not serve its kind, it is yielded as it
     was applied.
     """
     for obj in (obj for obj in cluster.inert if obj.kind in KNOWN_KINDS):
-        if not cluster._serves(obj):
+        if not cluster.serves(obj):
             yield obj
         elif (live := stored(cluster, key_of(obj))) is not None:
             yield obj._replace(raw=encode(live))
@@ -113,7 +113,7 @@ def _port_warnings(service: Service, pods: list[Pod]) -> Iterator[str]:
         )
 
 
-def _representative_pods(cluster: Cluster) -> Iterator[Pod]:
+def _representative_pods(cluster: Engine) -> Iterator[Pod]:
     """Yield one pod per owner and label set, plus one built from each workload's template."""
     known = set()
     for pod in cluster.objects(Pod, namespace=""):

@@ -17,7 +17,7 @@ from kcm_lite.api.objects.storage import (
 )
 from kcm_lite.api.scheduling.volumes import mismatch
 from kcm_lite.controllers.podgc import OUT_OF_SERVICE
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.wording import first_names
 from kcm_lite.sim.scheduler.filters import (
@@ -57,17 +57,17 @@ def _out_of_service(node: str) -> str:
 # ---- pods that are not scheduled
 
 
-def binding_problem(cluster: Cluster, pod: Pod) -> str:
+def binding_problem(cluster: Engine, pod: Pod) -> str:
     """Describe the PVCs that must still be bound after the scheduler has chosen a pod's node."""
-    if pod.metadata.uid not in cluster._scheduler.assumed:
+    if pod.metadata.uid not in cluster.scheduler.assumed:
         return ""
-    names = [claim.metadata.name for claim in claims_of(cluster._storage, pod).delayed]
+    names = [claim.metadata.name for claim in claims_of(cluster.storage, pod).delayed]
     return f"waiting for PVC {', '.join(names)} to be bound" if names else ""
 
 
-def volume_hints(cluster: Cluster, pod: Pod, reasons: Set[str]) -> Iterator[str]:
+def volume_hints(cluster: Engine, pod: Pod, reasons: Set[str]) -> Iterator[str]:
     """Yield the cause and remedy for each PVC that keeps a pod from being scheduled."""
-    storage = cluster._storage
+    storage = cluster.storage
     for name, source in pod_claims(pod):
         key = f"{pod.metadata.namespace}/{name}"
         if (claim := storage.claims.get(key)) is None:
@@ -79,7 +79,7 @@ def volume_hints(cluster: Cluster, pod: Pod, reasons: Set[str]) -> Iterator[str]
             yield _exclusive_hint(cluster, pod, name)
         elif storage.assumption(key):
             continue
-        elif error := cluster._driver.error_of(key):
+        elif error := cluster.driver.error_of(key):
             yield error
         elif not is_bound(claim):
             if reasons & {UNBOUND_IMMEDIATE, NO_VOLUMES}:
@@ -90,7 +90,7 @@ def volume_hints(cluster: Cluster, pod: Pod, reasons: Set[str]) -> Iterator[str]
             yield from _location_hints(cluster, name, volume)
 
 
-def _exclusive_hint(cluster: Cluster, pod: Pod, name: str) -> str:
+def _exclusive_hint(cluster: Engine, pod: Pod, name: str) -> str:
     users = (
         state.pod
         for state in cluster.kubelets.pods.values()
@@ -103,13 +103,13 @@ def _exclusive_hint(cluster: Cluster, pod: Pod, name: str) -> str:
     return f"PVC {name} is ReadWriteOncePod, and {user.metadata.name} is using it; {remedy}"
 
 
-def _remedy(cluster: Cluster, node: str, pods: Sequence[Pod]) -> str:
+def _remedy(cluster: Engine, node: str, pods: Sequence[Pod]) -> str:
     machine = cluster.machines.by_name.get(node)
     return _out_of_service(node) if machine and machine.frozen else remedy_for_sharing(pods)
 
 
-def _unbound_hints(cluster: Cluster, claim: PersistentVolumeClaim) -> Iterator[str]:
-    storage, name = cluster._storage, claim_class(claim)
+def _unbound_hints(cluster: Engine, claim: PersistentVolumeClaim) -> Iterator[str]:
+    storage, name = cluster.storage, claim_class(claim)
     nodes, storage_class = cluster.machines.by_name.values(), class_of(storage, claim)
     if named := claim.spec.volume_name:
         volume = storage.volumes.get(named)
@@ -138,8 +138,8 @@ def _unbound_hints(cluster: Cluster, claim: PersistentVolumeClaim) -> Iterator[s
         )
 
 
-def _location_hints(cluster: Cluster, claim: str, volume: OpenObject) -> Iterator[str]:
-    nodes = cluster._scheduler.volumes.nodes_for(volume)
+def _location_hints(cluster: Engine, claim: str, volume: OpenObject) -> Iterator[str]:
+    nodes = cluster.scheduler.volumes.nodes_for(volume)
     if nodes is None or len(nodes) == len(cluster.machines.by_name):
         return
     required = (spec_of(volume).get("nodeAffinity") or {}).get("required") or {}
@@ -162,7 +162,7 @@ def _location_hints(cluster: Cluster, claim: str, volume: OpenObject) -> Iterato
 # ---- pods that do not start
 
 
-def _holder(cluster: Cluster, pod: Pod) -> tuple[str, str, list[Pod]] | None:
+def _holder(cluster: Engine, pod: Pod) -> tuple[str, str, list[Pod]] | None:
     """Return the PVC that a pod waits for, the node it is attached to, and its users there."""
     kubelets, mounts = cluster.kubelets, cluster.kubelets._mounts
     obstacle = mounts.obstacle(pod)
@@ -184,13 +184,13 @@ def _holder(cluster: Cluster, pod: Pod) -> tuple[str, str, list[Pod]] | None:
     return None
 
 
-def node_problem(cluster: Cluster, node: str) -> str:
+def node_problem(cluster: Engine, node: str) -> str:
     """Return what is wrong with a node, or an empty string if its kubelet is running."""
     machine = cluster.machines.by_name.get(node)
     return "no longer exists" if machine is None else "is unreachable" if machine.frozen else ""
 
 
-def mount_problem(cluster: Cluster, pod: Pod) -> str:
+def mount_problem(cluster: Engine, pod: Pod) -> str:
     """Return why the PVCs of a scheduled pod are not mounted, or an empty string."""
     if (obstacle := cluster.kubelets._mounts.obstacle(pod)) is None:
         return ""
@@ -204,14 +204,14 @@ def mount_problem(cluster: Cluster, pod: Pod) -> str:
     return f"{text}, where {users[0].metadata.name} is using it" if users else text
 
 
-def attachment_lines(cluster: Cluster) -> list[str]:
+def attachment_lines(cluster: Engine) -> list[str]:
     """Return remedies for the volumes on failed nodes, and report long waits for a volume."""
-    if not cluster._storage.volumes:
+    if not cluster.storage.volumes:
         return []
     return [*dict.fromkeys(_stranded(cluster)), *_long_waits(cluster)]
 
 
-def _stranded(cluster: Cluster) -> Iterator[str]:
+def _stranded(cluster: Engine) -> Iterator[str]:
     nodes, mounts = cluster.machines.by_name, cluster.kubelets._mounts
     for state in cluster.kubelets.pods.values() if any(m.frozen for m in nodes.values()) else ():
         node = state.pod.spec.node_name
@@ -231,7 +231,7 @@ def _stranded(cluster: Cluster) -> Iterator[str]:
                 )
 
 
-def _long_waits(cluster: Cluster) -> Iterator[str]:
+def _long_waits(cluster: Engine) -> Iterator[str]:
     since: dict[str, float] = {}
     waits = []
     for write in cluster.trace.of(ApiWrite):

@@ -31,7 +31,6 @@ from kcm_lite.controllers.deployment.status import DONE, PROGRESSING, find_condi
 from kcm_lite.controllers.horizontalpodautoscaler.status import ABLE_TO_SCALE, SCALING_ACTIVE
 from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT
 from kcm_lite.sim.actions.release import upgrade_time
-from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.blockers import (
     FinalState,
     blockers_of,
@@ -43,6 +42,7 @@ from kcm_lite.sim.diagnosis.blockers import (
 from kcm_lite.sim.diagnosis.commands import fatal_command
 from kcm_lite.sim.diagnosis.cronruns import CronRuns, cron_runs
 from kcm_lite.sim.diagnosis.services import pod_from_template
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.input.chance import Chance
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubelet.containers import exit_of, init_exit_of, is_scripted, is_sidecar
@@ -96,7 +96,7 @@ class WorkloadOutcome(msgspec.Struct, frozen=True):
 
 
 def workload_outcomes(
-    cluster: Cluster, end: float, *, settled: bool = False
+    cluster: Engine, end: float, *, settled: bool = False
 ) -> list[WorkloadOutcome]:
     """Return the outcome of every workload in the run.
 
@@ -427,14 +427,14 @@ def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOu
     return WorkloadOutcome(subject, state, line, tuple(facts), data, reason, uid=job.metadata.uid)
 
 
-def _job_behavior(cluster: Cluster, pod: Pod, job: str = "") -> Behaviour:
+def _job_behavior(cluster: Engine, pod: Pod, job: str = "") -> Behaviour:
     """Return the kubelet settings for a pod that was made from a Job's template."""
     owner = OwnerReference(kind=Job.KIND, name=job, controller=True)
     pod = replace(pod, metadata=replace(pod.metadata, owner_references=(owner,)))
     return behaviour_of(cluster.kubelets.profile, pod, 1, Chance(""))
 
 
-def _template_mistake(cluster: Cluster, pod: Pod, job: str = "") -> str:
+def _template_mistake(cluster: Engine, pod: Pod, job: str = "") -> str:
     has_key = partial(cluster.kubelets.config.has_keys, pod.metadata.namespace)
     behavior, version = _job_behavior(cluster, pod, job), cluster.kubelets.profile.version
     return fatal_command(pod.spec, behavior, version, has_key)
@@ -455,7 +455,7 @@ def next_runs(cron_job: CronJob, after: datetime, count: int) -> list[datetime]:
     return out
 
 
-def cron_job_outcomes(cluster: Cluster, end: float) -> list[WorkloadOutcome]:
+def cron_job_outcomes(cluster: Engine, end: float) -> list[WorkloadOutcome]:
     """Return the outcome of each CronJob in the cluster."""
     cron_jobs = cluster.objects(CronJob, namespace="")
     start = cluster.clock.now() - timedelta(seconds=cluster.now)
@@ -484,7 +484,7 @@ def _missed_runs(
     return [*facts, *(f"held up by: {text}" for text in blockers)], blockers
 
 
-def _why_failing(cron_job: CronJob, runs: CronRuns, cluster: Cluster) -> str:
+def _why_failing(cron_job: CronJob, runs: CronRuns, cluster: Engine) -> str:
     """Return why the Jobs of a CronJob's current template do not succeed, if that is known.
 
     This does not wait for a Job to fail, because the run can end before the Job is due or has used
@@ -566,7 +566,7 @@ def _cron_job_outcome(
 # ---- HorizontalPodAutoscaler
 
 
-def autoscaler_outcomes(cluster: Cluster) -> list[WorkloadOutcome]:
+def autoscaler_outcomes(cluster: Engine) -> list[WorkloadOutcome]:
     """Return the outcome of each HPA in the cluster."""
     if not (autoscalers := cluster.objects(HorizontalPodAutoscaler, namespace="")):
         return []

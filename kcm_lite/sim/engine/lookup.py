@@ -1,45 +1,19 @@
-"""Find the object that a reference means, even if it has been deleted."""
+"""Search the trace for objects that may be gone, and name objects and kinds in errors."""
 
 from __future__ import annotations
-
-from typing import Any
 
 from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.kinds.catalog import BUILT_IN
 from kcm_lite.api.scheme import Resource, resource_of
-from kcm_lite.apiserver.registry import key_of
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.kubectl import Target
 from kcm_lite.sim.report.history import accepted_writes, owner_uid
 from kcm_lite.sim.report.wording import first_names
 
 
-def stored(cluster: Cluster, target: Target) -> Any:
-    """Return an object if it exists now, or else None."""
-    resource, namespace, name = target
-    return cluster.server.store.tables[resource.type].objects.get(key_of(namespace, name))
-
-
-def look_up(cluster: Cluster, ref: str, namespace: str) -> tuple[Target, Any]:
-    """Return an object's place and its last state, which is None if it has never existed.
-
-    As with ``--target``, the namespace can be omitted if the name is unambiguous.
-    """
-    if not isinstance(ref, str):
-        raise TypeError(f'got a {type(ref).__name__}, want kind/name, such as "deployment/web"')
-    target = resource, where, name = cluster.locate(ref, namespace)
-    if (obj := stored(cluster, target)) is not None:
-        return target, obj
-    writes = accepted_writes(cluster.trace, resource=resource.name, name=name)
-    found = {write.namespace: obj for write, obj in writes}
-    if len(found) == 1 and not namespace:
-        (where,) = found
-    return (resource, where, name), found.get(where)
-
-
-def not_found(cluster: Cluster, target: Target) -> NotFound:
+def not_found(cluster: Engine, target: Target) -> NotFound:
     """Return the error for an object that has never existed, with the likely alternatives."""
     resource, namespace, name = target
     ref = _reference(cluster, resource, name)
@@ -61,7 +35,7 @@ def not_found(cluster: Cluster, target: Target) -> NotFound:
     return NotFound(f"{ref} was not found{nearest(ref, known) or others}")
 
 
-def _reference(cluster: Cluster, resource: Resource, name: str) -> str:
+def _reference(cluster: Engine, resource: Resource, name: str) -> str:
     """Return ``kind/name``, with the API group if the kind alone would mean another one."""
     kind = resource.kind.lower()
     if is_custom(resource):
@@ -83,7 +57,7 @@ def kind_with_article(resource: Resource) -> str:
     return f"{'an' if resource.kind[0] in 'AEIO' else 'a'} {resource.kind}"
 
 
-def last_job(cluster: Cluster, cron_job: CronJob) -> Job | None:
+def last_job(cluster: Engine, cron_job: CronJob) -> Job | None:
     """Return the newest finished Job of a CronJob, whose history limit may have deleted it."""
     jobs = {
         job.metadata.uid: job

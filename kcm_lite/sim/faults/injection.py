@@ -503,7 +503,7 @@ def fail_node(
         note(f"Node/{name} does not exist or has already failed")
         return
     note(f"Node/{name} dies")
-    kubelets, grace = cluster.kubelets, cluster._gates.of(NodeLifecycleGates).monitor_grace_period
+    kubelets, grace = cluster.kubelets, cluster.gates.of(NodeLifecycleGates).monitor_grace_period
     if fault.detected_after == NODE_LIFECYCLE_DEFAULTS.monitor_grace_period:
         kubelets.fall_silent(name)
     else:  # shift the last heartbeat so that the failure is detected at the requested time

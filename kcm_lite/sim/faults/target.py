@@ -22,7 +22,7 @@ from kcm_lite.trace import Trace
 
 
 class FaultTarget(Protocol):
-    """The components of a `kcm_lite.sim.cluster.Cluster` that faults use."""
+    """The components of a `kcm_lite.sim.engine.engine.Engine` that faults use."""
 
     namespace: str
     clock: VirtualClock
@@ -32,7 +32,7 @@ class FaultTarget(Protocol):
     kubelets: Kubelets
     transport: FaultyWire
     manager: ManagerProcess
-    _gates: Gates
+    gates: Gates
 
     @property
     def now(self) -> float:

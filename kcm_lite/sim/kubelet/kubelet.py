@@ -579,7 +579,12 @@ class Kubelets:
         never = state.behaviour.never_ready and container in pod.spec.containers
         return never or ready_time(container, responds, 0.0) == math.inf
 
-    def _runtimes(self) -> list[PodRuntime]:
+    @property
+    def has_pending_transitions(self) -> bool:
+        """Whether a change of any pod's state is scheduled."""
+        return not self._transitions.is_empty
+
+    def lasting_runtimes(self) -> list[PodRuntime]:
         """Return the runtimes of the pods that are meant to keep running."""
         pods = (self.pods[uid] for uid in self._syncs)
         kept = (s for s in pods if s.pod.spec.restart_policy == "Always" and not s.deleting)

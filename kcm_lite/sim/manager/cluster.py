@@ -78,9 +78,12 @@ class ManagedCluster(Cluster):
         scenario = replace(scenario, release=text_of(completed.config.feature_gates.release))
         super().__init__(**cluster_arguments(replace(scenario, settings={})), controllers=())
 
-    def _build(self, process: Process, trace: Trace, lives: int) -> None:
-        """Start a manager in a process."""
-        rng = random.Random(f"{self._seed}/{lives}/manager")
+    def build_manager(self, process: Process, trace: Trace, lives: int) -> None:
+        """Start a manager in a process.
+
+        :meta private:
+        """
+        rng = random.Random(f"{self.seed}/{lives}/manager")
         election = self._completed.config.component.generic.leader_election
         self.ensure_namespace(election.resource_namespace)
         self.candidate = Manager(
@@ -97,7 +100,7 @@ class ManagedCluster(Cluster):
         start(self.candidate)
 
     def _built(self, name: str) -> None:
-        self._storage.controllers.add(name)
+        self.storage.controllers.add(name)
         self._on_built(name)
 
     def debug_handlers(self) -> dict[str, DebugHandler]:

@@ -1,16 +1,15 @@
-"""Read what `Cluster.apply` and `Cluster.set_image` are given, as the command line does."""
+"""Read what `Cluster.apply` is given, as the command line does."""
 
 from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Mapping
 from io import IOBase
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from kcm_lite.api.codec.yaml import Document, load_documents
-from kcm_lite.api.errors import StatusError
+from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.meta import Object
-from kcm_lite.sim.apply import apply
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.manifests.reading import (
     Loaded,
@@ -41,36 +40,32 @@ class Item(NamedTuple):
     is_implied: bool = False
 
 
-if TYPE_CHECKING:
-    from kcm_lite.sim.cluster import Cluster
-
-
-def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item], list[str]]:
+def read_sources(
+    what: Any, namespace: str, kinds: Kinds, release: str
+) -> tuple[list[Item], list[str]]:
     """Return the validated objects, and notes about what was skipped."""
     is_several = isinstance(what, Iterable) and not isinstance(what, str | bytes | IOBase | Mapping)
     is_several = is_several and not _is_model(what)  # a model can iterate over its fields
     sources = [plain(source) for source in (what if is_several else [what])]
     if sources and all(map(_is_path, sources)):
-        return _read_paths(cluster, sources, namespace)
+        return _read_paths(sources, namespace, kinds, release)
     items: list[Item] = []
     notes: list[str] = []
-    with custom_kinds(crds_of_classes(sources), cluster.server.kinds.own):
+    with custom_kinds(crds_of_classes(sources), kinds.own):
         for i, source in enumerate(sources):
             if source is None:
                 notes.append("skipped an empty document")
             elif isinstance(source, Object):
                 items.append(Item(in_namespace(source, namespace)))
             elif isinstance(source, Mapping):
-                obj = read_manifest(
-                    source, namespace=namespace, where=f"[{i}]", release=cluster.release
-                )
+                obj = read_manifest(source, namespace=namespace, where=f"[{i}]", release=release)
                 items.append(Item(obj, source))
             elif _is_path(source):
-                found, skipped = _read_paths(cluster, [source], namespace)
+                found, skipped = _read_paths([source], namespace, kinds, release)
                 items += found
                 notes += skipped
             elif isinstance(source, str | bytes | IOBase):
-                found = _decode(cluster, load_documents(source), namespace)
+                found = _decode(load_documents(source), namespace, kinds, release)
                 items += [item._replace(location="") for item in found]
             else:
                 remedy = "pass a path, YAML text, a dictionary or a list of them"
@@ -78,16 +73,6 @@ def read_sources(cluster: Cluster, what: Any, namespace: str) -> tuple[list[Item
                     remedy = "pass kubernetes.client.ApiClient().sanitize_for_serialization(obj)"
                 raise TypeError(f"cannot apply a value of type {type(source).__name__}; {remedy}")
     return items, notes
-
-
-def store(cluster: Cluster, item: Item) -> Object | None:
-    """Apply an item, and add its location to an error."""
-    try:
-        return cluster._put(item.obj, item.manifest, apply)  # `put` would convert it again
-    except StatusError as error:
-        if item.location:
-            error.add_note(item.location)
-        raise
 
 
 def _is_model(value: object) -> bool:
@@ -105,14 +90,14 @@ def _is_path(source: object) -> bool:
     return not is_yaml or os.path.exists(source)
 
 
-def _decode(cluster: Cluster, documents: list[Document], namespace: str) -> list[Item]:
-    with custom_kinds((), cluster.server.kinds.own):
-        objects = read_documents(documents, namespace, release=cluster.release)
+def _decode(documents: list[Document], namespace: str, kinds: Kinds, release: str) -> list[Item]:
+    with custom_kinds((), kinds.own):
+        objects = read_documents(documents, namespace, release=release)
     return [Item(obj, d.raw, d.where) for obj, d in zip(objects, documents, strict=True)]
 
 
 def _read_paths(
-    cluster: Cluster, sources: list[Any], namespace: str
+    sources: list[Any], namespace: str, kinds: Kinds, release: str
 ) -> tuple[list[Item], list[str]]:
     # The site downloads modules when they are imported, and its cells read no files.
     from kcm_lite.sim.manifests import examples, files
@@ -126,7 +111,7 @@ def _read_paths(
             text = "this is a scenario, not a manifest; run it with kcm-lite simulate"
             raise BadInput([Problem("", text)], document)
     documents, hooks = files.without_test_hooks(documents)
-    items = _decode(cluster, documents, namespace)
+    items = _decode(documents, namespace, kinds, release)
     if has_uids(items):
         items = [item._replace(is_from_export=True) for item in items]
     return items, [*files.skip_notes(skipped), *hooks]

@@ -84,6 +84,7 @@ class Sandbox(Cluster):
         log: The time, the manager's identity and the text of each message that a manager logged.
     """
 
+    has_user_manager = True
     _may_elect_leader = True
 
     @plain_arguments
@@ -99,7 +100,7 @@ class Sandbox(Cluster):
         options.setdefault("controllers", ["garbage-collector"])
         options.setdefault("latency", Latency(watch=seconds_of(lag, "lag")))
         super().__init__(**options)
-        if set(self._controllers) - {"garbage-collector-controller"}:
+        if set(self.controllers) - {"garbage-collector-controller"}:
             self._has_rate_limit = False  # it has an effect on the controllers that were asked for
         self.ensure_namespace("kube-system")
         enable(self.server.registry, FIELD_OWNERS, STRICT_EVENTS)
@@ -157,20 +158,26 @@ class Sandbox(Cluster):
         process = Process(self.clock, self.transport, "user")
         return self.clock.run(self._run(lambda c: function(c, *args), process, "user"))
 
-    def _as_dictionary(self, obj: Object) -> Json:
-        """Return the fields that a manager receives, because tests compare the two."""
+    def as_dictionary(self, obj: Object) -> Json:
+        """Return the fields that a manager receives, because tests compare the two.
+
+        :meta private:
+        """
         return wire_form(obj)
 
     def _keep_message(self, identity: str, record: logging.LogRecord) -> None:
         self.log.append((self.now, identity, record.getMessage()))
 
-    def _has_only_manager_timers(self) -> bool:
-        """Return whether neither the user nor a kubelet has scheduled anything."""
+    def has_only_manager_timers(self) -> bool:
+        """Return whether neither the user nor a kubelet has scheduled anything.
+
+        :meta private:
+        """
         delivered = self.now + 2 * self.transport.latency.watch  # bookmarks may be on their way
         handles = (timer for _, _, timer in self.clock._timers if isinstance(timer, Handle))
         timers = (timer for timer in handles if timer.when() > delivered)
         is_quiet = all(timer.cancelled() or _running in timer.context for timer in timers)
-        return is_quiet and self.kubelets._transitions.is_empty
+        return is_quiet and not self.kubelets.has_pending_transitions
 
     def _start_process(self, program: Program, process: Process, earlier: int) -> None:
         async def live() -> None:

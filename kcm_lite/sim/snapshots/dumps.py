@@ -18,7 +18,7 @@ from kcm_lite.api.errors import Invalid, NotFound
 from kcm_lite.api.meta import Object, ObjectMeta, replace
 from kcm_lite.api.scheduling.nodeaffinity import matches_node
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_ready, is_pod_terminal
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.engine import Engine, store
 from kcm_lite.sim.input.notes import log_note
 from kcm_lite.sim.manifests.deleted import without_deleted
 from kcm_lite.sim.manifests.exported import (
@@ -29,7 +29,7 @@ from kcm_lite.sim.manifests.exported import (
     placed_pods,
 )
 from kcm_lite.sim.manifests.reading import Key, Loaded, key_of
-from kcm_lite.sim.manifests.sources import Item, store
+from kcm_lite.sim.manifests.sources import Item
 from kcm_lite.sim.report.history import grouped, is_owned_by, owner_uid
 from kcm_lite.sim.report.status import has_finished
 from kcm_lite.sim.report.wording import counted, first_names
@@ -51,7 +51,7 @@ class Dump:
         items: What to pass to `store`, in order.
     """
 
-    def __init__(self, cluster: Cluster, items: list[Item], resume: bool | None) -> None:
+    def __init__(self, cluster: Engine, items: list[Item], resume: bool | None) -> None:
         self._cluster = cluster
         self._is_default = resume is None
         saved = [item.obj for item in items if metadata_of(item.obj).uid]
@@ -91,7 +91,7 @@ class Dump:
                 self._finished.append(f"Job/{stored.metadata.name}")
             if stored and (exported := self._exported.get(key_of(item.obj))):
                 comparison = partial(_difference, exported, stored.metadata.generation)
-                self._cluster._comparisons[stored.metadata.uid] = comparison
+                self._cluster.comparisons[stored.metadata.uid] = comparison
                 if eviction := exported.eviction():
                     log_note(f"Pod/{stored.metadata.name} {eviction}")
             return stored
@@ -134,10 +134,10 @@ class _History:
     records_read: int = 0
 
 
-_HISTORIES: WeakKeyDictionary[Cluster, _History] = WeakKeyDictionary()
+_HISTORIES: WeakKeyDictionary[Engine, _History] = WeakKeyDictionary()
 
 
-def _own_objects(cluster: Cluster) -> dict[tuple[str, str], ObjectMeta]:
+def _own_objects(cluster: Engine) -> dict[tuple[str, str], ObjectMeta]:
     history = _HISTORIES.setdefault(cluster, _History())
     for record in cluster.trace.records[history.records_read :]:
         if type(record) is ApiWrite and record.code < 300 and (obj := record.new or record.old):
@@ -146,7 +146,7 @@ def _own_objects(cluster: Cluster) -> dict[tuple[str, str], ObjectMeta]:
     return history.objects
 
 
-def _is_foreign(cluster: Cluster, obj: Loaded) -> bool:
+def _is_foreign(cluster: Engine, obj: Loaded) -> bool:
     """Return whether another API server has stored an object.
 
     A program can rename or delete what it has read, so the name and the store do not tell. Clusters
@@ -174,7 +174,7 @@ class _Plan(NamedTuple):
     resumed: set[Key]
 
 
-def _prepare(cluster: Cluster, items: list[Item], plan: _Plan) -> tuple[list[Item], list[str]]:
+def _prepare(cluster: Engine, items: list[Item], plan: _Plan) -> tuple[list[Item], list[str]]:
     """Adapt the items that need it, and return all items, with notes about the changes."""
     inline = [item for item in items if not item.is_from_export]
     if not inline or _has_replaced_owner(cluster, inline):
@@ -197,7 +197,7 @@ def _prepare(cluster: Cluster, items: list[Item], plan: _Plan) -> tuple[list[Ite
     return [*prepared, *(item for item in changed if item.has_exported_owner)], notes
 
 
-def _has_replaced_owner(cluster: Cluster, items: list[Item]) -> bool:
+def _has_replaced_owner(cluster: Engine, items: list[Item]) -> bool:
     """Return whether the objects include an owner that gets another UID, and its dependents."""
     objects = [item.obj for item in items if isinstance(item.obj, Object)]
     owners = {ref.uid for obj in objects for ref in obj.metadata.owner_references}
@@ -207,12 +207,12 @@ def _has_replaced_owner(cluster: Cluster, items: list[Item]) -> bool:
     )
 
 
-def _is_plain_update(cluster: Cluster, obj: Loaded) -> bool:
+def _is_plain_update(cluster: Engine, obj: Loaded) -> bool:
     """Return whether an object exists, and has no owner, node or generated selector to adapt."""
     return bool(_stored_uid(cluster, obj)) and not owners_of(obj) and not isinstance(obj, Pod | Job)
 
 
-def _stored(cluster: Cluster, obj: Loaded) -> Object | None:
+def _stored(cluster: Engine, obj: Loaded) -> Object | None:
     if not isinstance(obj, Object) or not obj.metadata.name:
         return None
     try:
@@ -221,16 +221,16 @@ def _stored(cluster: Cluster, obj: Loaded) -> Object | None:
         return None
 
 
-def _stored_uid(cluster: Cluster, obj: Loaded) -> str:
+def _stored_uid(cluster: Engine, obj: Loaded) -> str:
     stored = _stored(cluster, obj)
     return stored.metadata.uid if stored else ""
 
 
-def _adapt(cluster: Cluster, items: list[Item], plan: _Plan) -> tuple[list[Item], list[str]]:
+def _adapt(cluster: Engine, items: list[Item], plan: _Plan) -> tuple[list[Item], list[str]]:
     resume, exported, resumed = plan
     # Unless they resume, these would replace their pods, whose revision hashes differ from ours.
     sets = (item.obj for item in items if isinstance(item.obj, StatefulSet | DaemonSet))
-    managed = (obj for obj in sets if f"{obj.KIND.lower()}-controller" in cluster._controllers)
+    managed = (obj for obj in sets if f"{obj.KIND.lower()}-controller" in cluster.controllers)
     owners = {obj.metadata.uid for obj in managed if key_of(obj) not in resumed} - {""}
     kept = [i.obj for i in items if not (isinstance(i.obj, Pod) and owner_uid(i.obj) in owners)]
     uids = {metadata_of(obj).uid for obj in kept} - {""}
@@ -246,7 +246,7 @@ def _adapt(cluster: Cluster, items: list[Item], plan: _Plan) -> tuple[list[Item]
         if isinstance(obj, Pod) and key_of(obj) in exported and obj.spec.node_name not in nodes:
             kept[i] = _moved(cluster, obj, substitutes)
     names = [node.metadata.name for node in added]
-    objects, notes = adapted([*added, *kept], {*nodes, *names}, cluster._gates)
+    objects, notes = adapted([*added, *kept], {*nodes, *names}, cluster.gates)
     notes += [f"the pods of node {old} run on {new}" for old, new in substitutes.items()]
     if names:
         notes.append(f"added the nodes of the exported pods: {first_names(names)}")
@@ -272,7 +272,7 @@ def _adapt(cluster: Cluster, items: list[Item], plan: _Plan) -> tuple[list[Item]
 
 
 def _choose_nodes(
-    cluster: Cluster, pods: list[Pod], known: set[str]
+    cluster: Engine, pods: list[Pod], known: set[str]
 ) -> tuple[dict[str, str], list[Node]]:
     """Return the cluster's substitute for each unknown node that has one, and the nodes to add.
 
@@ -301,26 +301,26 @@ def _choose_nodes(
         remaining,
         least=0,
         namespace=cluster.namespace,
-        shape=cluster._node_shape,
+        shape=cluster.node_shape,
         _after=cluster.machines.last,
     )
 
 
-def _can_be_scheduled(cluster: Cluster, pod: Pod) -> bool:
+def _can_be_scheduled(cluster: Engine, pod: Pod) -> bool:
     rules = (pod.spec.affinity or {}).values()
     if is_owned_by(pod, DaemonSet) or any(rule and rule.get(_REQUIRED) for rule in rules):
         return False
     return any(_can_move(cluster, pod, node) for node in cluster.machines.by_name)
 
 
-def _can_move(cluster: Cluster, pod: Pod, node: str) -> bool:
+def _can_move(cluster: Engine, pod: Pod, node: str) -> bool:
     labels = cluster.machines.by_name[node].labels
     # A DaemonSet's pod names its node only so that the scheduler puts it there.
     name = pod.spec.node_name if is_owned_by(pod, DaemonSet) else node
     return not is_static(pod) and matches_node(pod.spec, name, labels)
 
 
-def _moved(cluster: Cluster, pod: Pod, substitutes: dict[str, str]) -> Pod:
+def _moved(cluster: Engine, pod: Pod, substitutes: dict[str, str]) -> Pod:
     """Return a pod on its node's substitute, or on the node where it already runs."""
     stored = _stored(cluster, pod)
     if isinstance(stored, Pod):

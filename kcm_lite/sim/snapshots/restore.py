@@ -39,7 +39,7 @@ from kcm_lite.controllers.statefulset.history import HASH_LABEL
 from kcm_lite.reconcile.podutil import is_pod_ready
 from kcm_lite.reconcile.revisions import REVISION_LABEL, new_revision, template_data, template_of
 from kcm_lite.sim.apply import apply
-from kcm_lite.sim.cluster import CLUSTER, Cluster
+from kcm_lite.sim.engine.engine import CLUSTER, Engine
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.manifests.reading import Loaded
 from kcm_lite.sim.report.history import grouped, owner_uid
@@ -53,10 +53,10 @@ _READY_FOR = timedelta(days=365)
 _INTERIM = {"Complete": "SuccessCriteriaMet", "Failed": "FailureTarget"}
 
 
-def put_from(cluster: Cluster, obj: Loaded, location: str | None) -> Object | None:
+def put_from(cluster: Engine, obj: Loaded, location: str | None) -> Object | None:
     """Apply an object. If that fails, add the location of its manifest to the error as a note."""
     try:
-        return cluster._put(obj, None, apply)  # `put` would convert it again
+        return cluster.put_with(obj, None, apply)  # `put` would convert it again
     except (CommandError, StatusError) as error:
         if location:
             error.add_note(location)
@@ -69,7 +69,7 @@ def location_of(error: Exception) -> str:
 
 
 def restore(
-    cluster: Cluster, objects: Iterable[Loaded], locations: Iterable[str | None] = ()
+    cluster: Engine, objects: Iterable[Loaded], locations: Iterable[str | None] = ()
 ) -> None:
     """Stop the controller manager, store the objects and restart the manager.
 
@@ -91,7 +91,7 @@ def restore(
 class Restorer:
     """Stores exported objects, with the state that a create request drops."""
 
-    def __init__(self, cluster: Cluster, objects: list[Loaded]) -> None:
+    def __init__(self, cluster: Engine, objects: list[Loaded]) -> None:
         self._cluster = cluster
         self._pods = [obj for obj in objects if isinstance(obj, Pod)]
         self._ready: list[Pod] = []
@@ -139,11 +139,11 @@ class Restorer:
                 _count_pods(self._cluster, rs, pods.get(rs.metadata.uid, []))
 
 
-def _write_status(cluster: Cluster, obj: Object) -> Object:
+def _write_status(cluster: Engine, obj: Object) -> Object:
     return cluster.server.update(obj, subresource="status", agent=CLUSTER)
 
 
-def _count_pods(cluster: Cluster, rs: ReplicaSet, pods: list[Pod]) -> None:
+def _count_pods(cluster: Engine, rs: ReplicaSet, pods: list[Pod]) -> None:
     """Write the counts that its Deployment would otherwise read as 0 in its first sync."""
     if ready := sum(map(is_pod_ready, pods)):
         counts = {"replicas": len(pods), "ready_replicas": ready, "available_replicas": ready}
@@ -151,7 +151,7 @@ def _count_pods(cluster: Cluster, rs: ReplicaSet, pods: list[Pod]) -> None:
         _write_status(cluster, replace(rs, status=replace(rs.status, **counts)))
 
 
-def _backdate(cluster: Cluster, pod: Pod, created: datetime) -> None:
+def _backdate(cluster: Engine, pod: Pod, created: datetime) -> None:
     """Change a pod's creation time in the store, because no request can set that field."""
     store, meta = cluster.server.store, pod.metadata
     old = cluster.server.get(Pod, meta.namespace, meta.name)
@@ -161,7 +161,7 @@ def _backdate(cluster: Cluster, pod: Pod, created: datetime) -> None:
     record(cluster.server.registry, request, meta.name, old, stored)
 
 
-def _with_finished_rollout(cluster: Cluster, exported: Deployment, stored: Deployment) -> Object:
+def _with_finished_rollout(cluster: Engine, exported: Deployment, stored: Deployment) -> Object:
     """Restore the condition that ends a rollout, after which the progress deadline is off."""
     condition = find_condition(exported.status.conditions, PROGRESSING)
     if condition is None or condition.reason != DONE:
@@ -214,7 +214,7 @@ def _reencoded(revision: ControllerRevision, sts: StatefulSet | None) -> Control
     return replace(revision, data=template_data(sts.spec.template))
 
 
-def _recreate_revision(cluster: Cluster, sts: StatefulSet, name: str, pods: list[Pod]) -> None:
+def _recreate_revision(cluster: Engine, sts: StatefulSet, name: str, pods: list[Pod]) -> None:
     """Recreate the ControllerRevision of a StatefulSet's pods, which ``kubectl get all`` omits."""
     matching = [pod for pod in pods if pod.metadata.labels.get(REVISION_LABEL) == name]
     if matching:

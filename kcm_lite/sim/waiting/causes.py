@@ -10,7 +10,6 @@ from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.core import Event, Namespace, Pod
 from kcm_lite.api.objects.conditions import find_condition
 from kcm_lite.api.objects.paths import value_at
-from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.blockers import (
     FinalState,
     blockers_of,
@@ -21,24 +20,24 @@ from kcm_lite.sim.diagnosis.blockers import (
 )
 from kcm_lite.sim.diagnosis.containers import statuses_of
 from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome, outdated_pods, workload_outcomes
-from kcm_lite.sim.engine.lookup import is_custom, last_job, stored
+from kcm_lite.sim.engine.engine import Engine
+from kcm_lite.sim.engine.lookup import is_custom, last_job
 from kcm_lite.sim.kubectl import Target
 from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING, WORKLOADS
 from kcm_lite.sim.report.history import accepted_writes, owner_uid
 from kcm_lite.sim.report.status import has_finished, is_observed
 from kcm_lite.sim.report.verdicts import verdict_of
-from kcm_lite.sim.sandbox import Sandbox
 from kcm_lite.sim.waiting.goals import conditions_of, is_canary, matches_pods, pods_of
 from kcm_lite.trace import ApiWrite
 
 MAX_BLOCKERS = 2
 
 
-def causes(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list[str]:
+def causes(cluster: Engine, target: Target, obj: Any, *, settled: bool) -> list[str]:
     """Return the lines that describe an object, given its last state."""
     outcome = _outcome_of(cluster, target, settled=settled)
     lines = [line.rstrip(": ") for line in outcome.lines()] if outcome else []
-    if stored(cluster, target) is None:
+    if cluster.stored(target) is None:
         return lines or ["it has been deleted"]
     lines = lines or list(_without_outcome(cluster, obj))
     if outcome and outcome.state == "finished" and verdict_of(obj) != "complete":
@@ -51,11 +50,7 @@ def causes(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list
     if isinstance(obj, CronJob) and obj.spec.suspend:
         lines.append("it is suspended")
     has_ttl = isinstance(obj, Job) and obj.spec.ttl_seconds_after_finished is not None
-    if (
-        has_ttl
-        and has_finished(obj)
-        and "ttl-after-finished-controller" not in cluster._controllers
-    ):
+    if has_ttl and has_finished(obj) and "ttl-after-finished-controller" not in cluster.controllers:
         lines.append('its TTL needs controllers=["garbage-collector", "ttl-after-finished"]')
     reported = "\n".join(lines)
     hints = [
@@ -66,9 +61,9 @@ def causes(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list
     return [*lines, *hints, *_unreported(FinalState(cluster), obj), *_unattended(cluster, obj)]
 
 
-def main_causes(cluster: Cluster, target: Target, obj: Any) -> Iterator[str]:
+def main_causes(cluster: Engine, target: Target, obj: Any) -> Iterator[str]:
     """Yield only what has gone wrong with a workload or a pod, or holds it up."""
-    if stored(cluster, target) is None and not has_finished(obj):
+    if cluster.stored(target) is None and not has_finished(obj):
         return
     final = FinalState(cluster)
     pods = [obj] if isinstance(obj, Pod) else pods_of(cluster, obj)
@@ -85,7 +80,7 @@ def main_causes(cluster: Cluster, target: Target, obj: Any) -> Iterator[str]:
 
 def _obstacles(final: FinalState, target: Target, obj: Any) -> list[str]:
     if isinstance(obj, Pod):
-        is_deleted = obj.metadata.deletion_timestamp and stored(final.cluster, target) is None
+        is_deleted = obj.metadata.deletion_timestamp and final.cluster.stored(target) is None
         return [] if is_deleted else describe_pods(final, [obj])
     if getattr(obj.spec, "suspend", False) and not has_finished(obj):
         return [f"it {suspension_of(final, obj)}"]
@@ -104,7 +99,7 @@ def _obstacles(final: FinalState, target: Target, obj: Any) -> list[str]:
     return [outcome.data.get("reason", ""), *blockers[:MAX_BLOCKERS]]
 
 
-def _outcome_of(cluster: Cluster, target: Target, *, settled: bool) -> WorkloadOutcome | None:
+def _outcome_of(cluster: Engine, target: Target, *, settled: bool) -> WorkloadOutcome | None:
     resource, namespace, name = target
     if is_custom(resource):  # it can have the name of a built-in kind
         return None
@@ -112,7 +107,7 @@ def _outcome_of(cluster: Cluster, target: Target, *, settled: bool) -> WorkloadO
     return next((each for each in outcomes if each.ref == (resource.kind, namespace, name)), None)
 
 
-def _without_outcome(cluster: Cluster, obj: Any) -> Iterator[str]:
+def _without_outcome(cluster: Engine, obj: Any) -> Iterator[str]:
     """Describe an object that has no line of its own in the command's report."""
     final = FinalState(cluster)
     if isinstance(obj, Pod) and verdict_of(obj) != "complete":
@@ -142,11 +137,11 @@ def _unreported(final: FinalState, obj: Any) -> Iterator[str]:
     if isinstance(obj, CronJob):
         if (job := last_job(cluster, obj)) and (why := describe_failure(cluster, job)):
             yield f"Job/{job.metadata.name} failed: {why}"
-    elif isinstance(obj, WORKLOADS) and isinstance(cluster, Sandbox):
+    elif isinstance(obj, WORKLOADS) and cluster.has_user_manager:
         yield from _rejection(final, obj)
 
 
-def describe_failure(cluster: Cluster, job: Job) -> str:
+def describe_failure(cluster: Engine, job: Job) -> str:
     """Return why a Job has failed, or an empty string if it has not."""
     if (failed := find_condition(job.status.conditions, "Failed")) is None:
         return ""
@@ -179,13 +174,13 @@ def _rejection(final: FinalState, obj: Any) -> Iterator[str]:
         yield f"its last request for a pod was rejected: {last.message}"
 
 
-def _unattended(cluster: Cluster, obj: Any) -> Iterator[str]:
+def _unattended(cluster: Engine, obj: Any) -> Iterator[str]:
     """Explain a status that no controller keeps up to date."""
     status: Any = getattr(obj, "status", None)
     is_blank = isinstance(obj, (*LONG_RUNNING, Job)) and status == type(status)()
     if isinstance(obj, CronJob):  # its status stays empty until it is due
         is_blank = (
-            "cronjob-controller" not in cluster._controllers and not obj.status.last_schedule_time
+            "cronjob-controller" not in cluster.controllers and not obj.status.last_schedule_time
         )
     # A pod's status is written by its kubelet, and a deletion also increases its generation.
     if isinstance(obj, Pod) or (is_observed(obj) and not is_blank):
@@ -202,5 +197,5 @@ def _unattended(cluster: Cluster, obj: Any) -> Iterator[str]:
         yield f"{own[-1].reason}: {own[-1].message}"
     elif not cluster.manager.lives:
         yield "this Sandbox has no manager; call start(run, new_config()), or use Cluster"
-    elif is_blank and isinstance(cluster, Sandbox):
+    elif is_blank and cluster.has_user_manager:
         yield f"if your manager has no {obj.KIND} controller, use Cluster"

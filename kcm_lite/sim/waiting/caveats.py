@@ -11,15 +11,15 @@ from typing import Any
 
 from kcm_lite.api.apps import DaemonSet, Deployment, StatefulSet
 from kcm_lite.api.core import Pod
-from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.assumptions import assumptions_of
 from kcm_lite.sim.diagnosis.workloads import outdated_pods
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.waiting.goals import is_canary, is_overdue, pods_of
 from kcm_lite.trace import ApiWrite
 
 
-def caveats(cluster: Cluster, obj: Any, pods: list[Pod] | None = None) -> Iterator[str]:
+def caveats(cluster: Engine, obj: Any, pods: list[Pod] | None = None) -> Iterator[str]:
     """Yield the caveats of a workload or a pod. Each continues a sentence after its name."""
     if pods is None:
         pods = [obj] if isinstance(obj, Pod) else pods_of(cluster, obj)
@@ -37,7 +37,7 @@ def caveats(cluster: Cluster, obj: Any, pods: list[Pod] | None = None) -> Iterat
                 yield f'misses the override for "{pattern}"; write the whole image, "{image}"'
 
 
-def _coming_exits(cluster: Cluster, pods: list[Pod]) -> Iterator[str]:
+def _coming_exits(cluster: Engine, pods: list[Pod]) -> Iterator[str]:
     """Describe the first pod that is not going to stay ready."""
     kubelets = cluster.kubelets
     for pod in pods:
@@ -49,7 +49,7 @@ def _coming_exits(cluster: Cluster, pods: list[Pod]) -> Iterator[str]:
             return
 
 
-def _rollout_caveats(cluster: Cluster, obj: Any) -> Iterator[str]:
+def _rollout_caveats(cluster: Engine, obj: Any) -> Iterator[str]:
     if isinstance(obj, Deployment) and (t := _missed_deadline(cluster, obj)) is not None:
         yield (
             f"has rolled out, but kubectl rollout status fails at {t:.0f} s with "
@@ -61,7 +61,7 @@ def _rollout_caveats(cluster: Cluster, obj: Any) -> Iterator[str]:
         yield from (f"keeps {text}" for text in outdated_pods(obj))
 
 
-def _missed_deadline(cluster: Cluster, deployment: Deployment) -> float | None:
+def _missed_deadline(cluster: Engine, deployment: Deployment) -> float | None:
     """Return when the latest rollout or scaling first exceeded its progress deadline."""
     missed = None
     for write in reversed(cluster.trace.records):

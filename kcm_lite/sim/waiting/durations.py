@@ -9,8 +9,8 @@ from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.api.meta import controller_of
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.pastobjects import started_pods
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.engine.lookup import last_job
 from kcm_lite.sim.kubectl import Target
 from kcm_lite.sim.kubelet.containers import command_verdict, exit_of, is_scripted
@@ -19,7 +19,7 @@ from kcm_lite.sim.report.history import owner_uid
 from kcm_lite.sim.waiting.goals import pods_of
 
 
-def unknown_durations(cluster: Cluster, target: Target | None = None) -> list[str]:
+def unknown_durations(cluster: Engine, target: Target | None = None) -> list[str]:
     """Return a note for each Job that therefore runs forever, or only for a Job, CronJob or pod."""
     jobs = {job.metadata.uid: job for job in cluster.objects(Job, namespace="")}
     notes: dict[tuple[str, str, str], str] = {}
@@ -44,18 +44,18 @@ def unknown_durations(cluster: Cluster, target: Target | None = None) -> list[st
     return list(notes.values())
 
 
-def assumed_durations(cluster: Cluster, obj: Any) -> list[str]:
+def assumed_durations(cluster: Engine, obj: Any) -> list[str]:
     """Return a note if ``job_duration`` applies to a pod, or to one of a Job or a CronJob."""
-    if cluster._job_duration is None or not isinstance(obj, Job | CronJob | Pod):
+    if cluster.job_duration is None or not isinstance(obj, Job | CronJob | Pod):
         return []
     for pod in [obj] if isinstance(obj, Pod) else pods_of(cluster, obj):
         if name := assumed_container(cluster, pod):
             subject = f"the unknown command of container {name}"
-            return [f"{subject} is assumed to succeed after {cluster._job_duration:g} s"]
+            return [f"{subject} is assumed to succeed after {cluster.job_duration:g} s"]
     return []
 
 
-def assumed_container(cluster: Cluster, pod: Pod) -> str:
+def assumed_container(cluster: Engine, pod: Pod) -> str:
     """Return the name of a container whose exit is only assumed, if a pod has one."""
     if (state := cluster.kubelets.pods.get(pod.metadata.uid)) is None:
         return ""
@@ -71,7 +71,7 @@ def assumed_container(cluster: Cluster, pod: Pod) -> str:
     return ""
 
 
-def expired_durations(cluster: Cluster, obj: Any) -> list[str]:
+def expired_durations(cluster: Engine, obj: Any) -> list[str]:
     """Return a note if a Job's unknown command ran until the deadline of the Job or of its pod."""
     job = last_job(cluster, obj) if isinstance(obj, CronJob) else obj
     if not isinstance(job, Job):
@@ -87,7 +87,7 @@ def expired_durations(cluster: Cluster, obj: Any) -> list[str]:
     return []
 
 
-def _assumption(cluster: Cluster, spec: PodSpec, behaviour: Behaviour) -> str:
+def _assumption(cluster: Engine, spec: PodSpec, behaviour: Behaviour) -> str:
     version = cluster.kubelets.profile.version
     for container in spec.containers:
         if (

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Container, Pod
 from kcm_lite.api.meta import controller_of
-from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.blockers import FinalState
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.engine.lookup import last_job
 from kcm_lite.sim.kubelet.containers import exit_of, init_exit_of, is_sidecar
 from kcm_lite.sim.kubelet.podstatus import PodState
@@ -21,7 +21,7 @@ _CLEANERS = ("ttl-after-finished-controller", "cronjob-controller")
 """These delete a Job only because it is old, so nobody has dealt with its failure."""
 
 
-def failed_jobs(cluster: Cluster) -> Iterator[Job]:
+def failed_jobs(cluster: Engine) -> Iterator[Job]:
     """Yield the failed Jobs, even if they have expired. Of a CronJob's, only the last counts."""
     jobs: dict[tuple[str, str], Job] = {}
     deleted_by: dict[str, str] = {}  # by UID; the garbage collector may only finish a deletion

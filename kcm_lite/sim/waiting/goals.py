@@ -18,7 +18,7 @@ from kcm_lite.api.objects.conditions import has_condition, is_ready
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.scheme import Resource
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.engine.lookup import kind_with_article
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.notes import log_note
@@ -45,9 +45,7 @@ class Goal:
         discarded: Says when a function was first true without counting, if it ever was.
     """
 
-    def __init__(
-        self, cluster: Cluster, resource: Resource, obj: Any, condition: Condition
-    ) -> None:
+    def __init__(self, cluster: Engine, resource: Resource, obj: Any, condition: Condition) -> None:
         self.cluster = cluster
         self.condition = condition
         self.is_deletion = isinstance(condition, str) and condition.lower() == "delete"
@@ -99,7 +97,7 @@ class Goal:
         return self._satisfies(self.condition, obj)
 
     def _satisfies(self, function: Callable[[dict[str, Any]], Any], obj: Any) -> bool:
-        encoded = self.cluster._as_dictionary(obj)
+        encoded = self.cluster.as_dictionary(obj)
         typed = getattr(obj, "status", None)
         status = Status()
         # Until a controller has written the status, nothing has been counted.
@@ -188,7 +186,7 @@ def is_overdue(obj: Any) -> bool:
     return isinstance(obj, Deployment) and has_condition(obj, "Progressing", "False")
 
 
-def pods_of(cluster: Cluster, obj: Any) -> list[Pod]:
+def pods_of(cluster: Engine, obj: Any) -> list[Pod]:
     """Return the pods of a workload."""
     owners = {obj.metadata.uid}
     if isinstance(obj, Deployment | CronJob):
@@ -206,7 +204,7 @@ def has_rolled_out(workload: Any, find_pods: Callable[[Any], list[Pod]]) -> bool
     return _agrees_with(workload, find_pods(workload))
 
 
-def matches_pods(cluster: Cluster, obj: Any) -> bool:
+def matches_pods(cluster: Engine, obj: Any) -> bool:
     """Compare a workload's status with its pods, whose changes leave its generation as it is."""
     if type(obj) not in (*LONG_RUNNING, Job) or has_finished(obj):
         return True

@@ -12,9 +12,8 @@ from typing import Any
 
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
 from kcm_lite.api.core import Pod
-from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.workloads import autoscaler_outcomes
-from kcm_lite.sim.engine.lookup import stored
+from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.notes import log_note
 from kcm_lite.sim.kubectl import Target
@@ -26,50 +25,50 @@ from kcm_lite.sim.waiting.caveats import caveats
 from kcm_lite.sim.waiting.durations import assumed_durations, expired_durations, unknown_durations
 
 
-def warn_about_caveats(cluster: Cluster, obj: Any) -> None:
+def warn_about_caveats(cluster: Engine, obj: Any) -> None:
     """Warn once about each caveat of a workload or a pod."""
     if difference := _difference_from_export(cluster, obj):
         log_note(f"{obj.KIND}/{obj.metadata.name} {difference}")
     for caveat in caveats(cluster, obj):
-        cluster._warn_once(f"{obj.KIND}/{obj.metadata.name} {caveat}")
+        cluster.warn_once(f"{obj.KIND}/{obj.metadata.name} {caveat}")
 
 
-def log_expired_durations(cluster: Cluster, obj: Any) -> None:
+def log_expired_durations(cluster: Engine, obj: Any) -> None:
     """Say if a Job met a deadline only because its command was assumed to run forever."""
     for note in expired_durations(cluster, obj):
         log_note(f"{obj.KIND}/{obj.metadata.name} exceeded a deadline: {note}")
 
 
-def error_lines(cluster: Cluster, target: Target, obj: Any, *, settled: bool) -> list[str]:
+def error_lines(cluster: Engine, target: Target, obj: Any, *, settled: bool) -> list[str]:
     """Return the details of a `WaitError`."""
     return [*causes(cluster, target, obj, settled=settled), *_assumptions(cluster, target, obj)]
 
 
-def notes(cluster: Cluster, target: Target, obj: Any) -> list[str]:
+def notes(cluster: Engine, target: Target, obj: Any) -> list[str]:
     """Return the notes of a plot or an explanation, given the object's last state."""
     if not isinstance(obj, (*WORKLOADS, Pod)):
         return list(_autoscaling(cluster, target))
     found = list(main_causes(cluster, target, obj))
-    if stored(cluster, target) is not None:
+    if cluster.stored(target) is not None:
         found += (f"it {caveat}" for caveat in caveats(cluster, obj))
         if difference := _difference_from_export(cluster, obj):
             found.append(f"it {difference}")
     return [*found, *_assumptions(cluster, target, obj)]
 
 
-def _difference_from_export(cluster: Cluster, obj: Any) -> str:
+def _difference_from_export(cluster: Engine, obj: Any) -> str:
     """Say if a resumed workload looks healthier than it was. A broken one shows its own cause."""
-    compare = cluster._comparisons.get(obj.metadata.uid)
+    compare = cluster.comparisons.get(obj.metadata.uid)
     return compare(obj) if compare and verdict_of(obj) == "complete" else ""
 
 
-def _assumptions(cluster: Cluster, target: Target, obj: Any) -> Iterator[str]:
+def _assumptions(cluster: Engine, target: Target, obj: Any) -> Iterator[str]:
     yield from unknown_durations(cluster, target) or expired_durations(cluster, obj)
     yield from assumed_durations(cluster, obj)
     yield from _autoscaling(cluster, target)
 
 
-def _autoscaling(cluster: Cluster, target: Target) -> Iterator[str]:
+def _autoscaling(cluster: Engine, target: Target) -> Iterator[str]:
     """Say why an HPA, or the HPA of a workload, cannot scale."""
     resource, namespace, name = target
     if not resource.has_scale and resource.type is not HorizontalPodAutoscaler:

@@ -18,16 +18,15 @@ from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.eventloop import Handle
 from kcm_lite.sim.arguments import Duration, checked, seconds_of
-from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.blockers import FinalState, unavailable_pods
 from kcm_lite.sim.diagnosis.workloads import next_runs
-from kcm_lite.sim.engine.lookup import look_up, not_found, stored
+from kcm_lite.sim.engine.engine import Engine
+from kcm_lite.sim.engine.lookup import not_found
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.kubectl import Target
 from kcm_lite.sim.kubelet.runtime import MAX_BACKOFF
 from kcm_lite.sim.report.history import is_owned_by
 from kcm_lite.sim.report.status import has_finished, is_observed
-from kcm_lite.sim.sandbox import Sandbox
 from kcm_lite.sim.waiting.durations import unknown_durations
 from kcm_lite.sim.waiting.goals import (
     Condition,
@@ -70,11 +69,11 @@ class _Reached(BaseException):
 
 
 def wait(
-    cluster: Cluster, ref: str, condition: Condition, timeout: Duration | None, namespace: str
+    cluster: Engine, ref: str, condition: Condition, timeout: Duration | None, namespace: str
 ) -> float:
     """Implement `Cluster.wait`."""
     cluster.clock._reject_if_interrupted()
-    target, obj = look_up(cluster, ref, namespace)
+    target, obj = cluster.look_up(ref, namespace)
     goal = Goal(cluster, target[0], obj, condition)
     if obj is None and (goal.is_deletion or not _may_be_created(cluster, target)):
         raise not_found(cluster, target)
@@ -104,7 +103,7 @@ def wait(
 
 
 class _Waiter:
-    def __init__(self, cluster: Cluster, target: Target, obj: Any, goal: Goal) -> None:
+    def __init__(self, cluster: Engine, target: Target, obj: Any, goal: Goal) -> None:
         self.cluster = cluster
         self.target = target
         self.obj = obj
@@ -125,7 +124,7 @@ class _Waiter:
             cluster.run_until(min(trusted, end))
         was_idle = False
         while True:
-            exists = stored(cluster, self.target) is not None
+            exists = cluster.stored(self.target) is not None
             is_current = cluster.now >= trusted and matches_pods(cluster, self.obj)
             if self.obj is not None and (is_current or not exists):
                 self.check(self.obj, exists)
@@ -168,7 +167,7 @@ class _Waiter:
         trusted = trusted_from(self.cluster, self.target)
         if trusted > self.cluster.now:
             self.recheck_timer = self.cluster.clock.call_at(trusted, self.recheck)
-        elif stored(self.cluster, self.target) and matches_pods(self.cluster, self.obj):
+        elif self.cluster.stored(self.target) and matches_pods(self.cluster, self.obj):
             self.check(self.obj, exists=True)
 
     def cancel_recheck(self) -> None:
@@ -196,7 +195,7 @@ class _Waiter:
         if self.goal.condition is None:
             return False
         autoscalers = self.cluster.objects(HorizontalPodAutoscaler, namespace="")
-        return bool(autoscalers or self.cluster.kubelets._runtimes())
+        return bool(autoscalers or self.cluster.kubelets.lasting_runtimes())
 
     def is_parked(self) -> bool:
         """Return whether only the user could move a workload on, and has scheduled nothing.
@@ -206,7 +205,7 @@ class _Waiter:
         cluster = self.cluster
         if self.goal.condition is not None or cluster.server.kinds.own or cluster.faults.busy:
             return False
-        if not isinstance(cluster, Sandbox) or not cluster._has_only_manager_timers():
+        if not cluster.has_only_manager_timers():
             return False
         if isinstance(self.obj, Job) and not self.obj.spec.suspend:
             has_deadline = self.obj.spec.active_deadline_seconds is not None
@@ -222,7 +221,7 @@ class _Waiter:
             and is_overdue(self.obj)
             and self.obj.status.ready_replicas == self.obj.status.available_replicas
             and not self.cluster.faults.busy
-            and (self.cluster.kubelets._transitions.is_empty or self.has_hopeless_pod())
+            and (not self.cluster.kubelets.has_pending_transitions or self.has_hopeless_pod())
             and matches_pods(self.cluster, self.obj)
         )
 
@@ -252,7 +251,7 @@ class _Waiter:
         return kind("\n  ".join([f"{heading}:", *lines]))
 
 
-def _has_scheduled_call(cluster: Cluster) -> bool:
+def _has_scheduled_call(cluster: Engine) -> bool:
     """Return whether a timer is going to call the user's code, or one of the cluster's methods."""
     for _, _, timer in cluster.clock._timers:
         if isinstance(timer, Handle) and not timer.cancelled():
@@ -264,7 +263,7 @@ def _has_scheduled_call(cluster: Cluster) -> bool:
     return False
 
 
-def _may_be_created(cluster: Cluster, target: Target) -> bool:
+def _may_be_created(cluster: Engine, target: Target) -> bool:
     """Return whether a controller might create an object with this name, which is then no typo."""
     resource, namespace, name = target
     if cluster.server.kinds.own:  # an operator can create anything
@@ -274,25 +273,25 @@ def _may_be_created(cluster: Cluster, target: Target) -> bool:
     return any(f"{owner.metadata.name}-" in name for owner in owners)
 
 
-def _default_timeout(cluster: Cluster, obj: Any) -> float:
+def _default_timeout(cluster: Engine, obj: Any) -> float:
     """Return the command's time limit, which for a CronJob starts at its next run."""
     end = cluster.kubelets.profile.default.exit
-    limit = time_limit([obj], [end.after if end else cluster._job_duration])
+    limit = time_limit([obj], [end.after if end else cluster.job_duration])
     if isinstance(obj, Job) and obj.spec.template.spec.restart_policy == "OnFailure":
         restarts = obj.spec.backoff_limit or 0  # they need not change the Job's status
         limit = max(limit, min(restarts * MAX_BACKOFF, DAY))
     now = cluster.clock.now()
-    is_scheduled = isinstance(obj, CronJob) and "cronjob-controller" in cluster._controllers
+    is_scheduled = isinstance(obj, CronJob) and "cronjob-controller" in cluster.controllers
     runs = next_runs(obj, now, 1) if is_scheduled else []
     return limit + sum((run - now).total_seconds() for run in runs)
 
 
-def trusted_from(cluster: Cluster, target: Target) -> float:
+def trusted_from(cluster: Engine, target: Target) -> float:
     """Return the time from which an unchanged status counts as the response to the last change.
 
     Not every status has an ``observedGeneration``, and a DaemonSet's also depends on the nodes.
     """
-    obj = stored(cluster, target)
+    obj = cluster.stored(target)
     if obj is None or not target[0].has_status or has_finished(obj):
         return 0.0
     reaction = REACTION + cluster.transport.latency.watch

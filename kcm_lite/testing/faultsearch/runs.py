@@ -98,8 +98,8 @@ class VirtualRun(Run):
             cluster = Cluster(controllers=others, detail=False, **options)
             super().__init__(cluster, cluster.transport.latency, cleanup)
             builder = copy(cluster)
-            builder._controllers = own
-            cluster.manager = ManagerProcess(self.wire, cluster.trace, builder._build)
+            builder.controllers = own
+            cluster.manager = ManagerProcess(self.wire, cluster.trace, builder.build_manager)
             self._start: Callable[[], object] = cluster.manager.start
         else:
             chosen = {} if controllers is None else {"controllers": controllers}

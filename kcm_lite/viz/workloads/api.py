@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.engine.lookup import is_custom, look_up, not_found
+from kcm_lite.sim.engine.lookup import is_custom, not_found
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.kubectl import Target
 from kcm_lite.sim.manifests.workloadkinds import BATCH, WORKLOADS
@@ -97,7 +97,7 @@ def _check_cluster(function: str, cluster: object) -> None:
 def _workload(
     cluster: Cluster, ref: str, namespace: str, allowed: Collection[type[Object]]
 ) -> tuple[Target, Any]:
-    target, obj = look_up(cluster, ref, namespace)
+    target, obj = cluster.look_up(ref, namespace)
     if target[0].type not in allowed:
         kinds = ", ".join(kind.KIND for kind in allowed)
         if is_custom(target[0]):

@@ -155,7 +155,7 @@ def _lack_of_nodes(run: Run, outcome: WorkloadOutcome) -> tuple[object, ...]:
     """
     cluster, namespace = run.cluster, outcome.data["namespace"]
     pods = (cluster.server.get(Pod, namespace, n) for n in outcome.data.get("notAvailable", ()))
-    diagnoses = [cluster._scheduler.diagnoses.get(pod.metadata.uid) for pod in pods]
+    diagnoses = [cluster.scheduler.diagnoses.get(pod.metadata.uid) for pod in pods]
     if not (run.scenario._nodes_assumed and diagnoses and all(diagnoses)):
         return ()
     return ((outcome.ref, frozenset(r for d in diagnoses if d for r in d.reasons)),)

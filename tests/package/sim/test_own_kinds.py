@@ -95,7 +95,7 @@ def test_a_controller_runs_only_where_it_is_wanted(example: dict[str, Any]) -> N
     cluster.apply(TASK)
     cluster.run_for(5)
     assert not cluster.get("pods")
-    assert Cluster(controllers=["task"])._controllers == ["task-controller"]
+    assert Cluster(controllers=["task"]).controllers == ["task-controller"]
 
 
 def test_scenarios_know_the_kind_and_its_controller(example: dict[str, Any]) -> None:

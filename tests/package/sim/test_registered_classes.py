@@ -142,7 +142,7 @@ def test_simulate_applies_the_schema(cluster, tmp_path, capsys, replicas, reject
 
 def test_controllers_accepts_a_star_and_exclusions():
     def running(names):
-        return Cluster(controllers=names)._controllers
+        return Cluster(controllers=names).controllers
 
     everything = running(None)
     assert running(["*", "job"]) == everything

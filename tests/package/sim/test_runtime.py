@@ -450,7 +450,7 @@ def test_statuses_stay_consistent(main, probes, first, sidecar, policy, profile,
     cluster.delete("pod/p")
     cluster.run_for(5)
     assert not cluster.objects(Pod)
-    assert not cluster.kubelets._runtimes()
+    assert not cluster.kubelets.lasting_runtimes()
     for write in cluster.trace.of(ApiWrite, resource="pods", subresource="status"):
         assert write.code == 200, write.message
         old, new = write.old, write.new

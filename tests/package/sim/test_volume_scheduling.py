@@ -154,7 +154,7 @@ def test_a_pod_that_is_deleted_while_it_waits_frees_its_place():
         "containers": [{"name": "c", "image": "a", "ports": [{"containerPort": 1, "hostPort": 1}]}]
     }
     cluster = zoned(DISKS, claim(), nodes=1)
-    cluster._driver.provisions = False
+    cluster.driver.provisions = False
     cluster.apply([user("first", **port), user("new", volumes=[], **port)])
     cluster.run_for(5)
     assert cluster.object("pvc/data").metadata.annotations[SELECTED_NODE] == "node-1"
@@ -166,12 +166,12 @@ def test_a_pod_that_is_deleted_while_it_waits_frees_its_place():
 
 def test_a_provisioner_can_ask_for_another_node():
     cluster = zoned(DISKS, claim())
-    cluster._driver.provisions = False
+    cluster.driver.provisions = False
     cluster.apply(user())
     cluster.run_for(5)
     first = cluster.object("pvc/data").metadata.annotations[SELECTED_NODE]
     cluster.patch(f"node/{first}", {"spec": {"unschedulable": True}})
-    cluster._driver.provisions = True
+    cluster.driver.provisions = True
     cluster.patch("pvc/data", {"metadata": {"annotations": {SELECTED_NODE: None}}})
     cluster.run_for(5)
     assert node_of(cluster) not in (None, first)
@@ -296,7 +296,7 @@ def test_every_pod_can_reach_its_own_volume(seed):
 @pytest.mark.parametrize("seed", range(4))
 def test_the_index_of_volumes_finds_all_that_suit_a_pvc(seed):
     rng, cluster = random.Random(seed), zoned(MANUAL)
-    storage, found = cluster._storage, 0
+    storage, found = cluster.storage, 0
     selector = {"matchLabels": {"tier": "a"}}
     cluster.apply(claim("large", "2Gi", storageClassName="manual"))
     cluster.apply(claim("shared", modes=["ReadWriteMany"], storageClassName="manual"))

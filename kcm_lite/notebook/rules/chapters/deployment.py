@@ -58,7 +58,7 @@ def expect_one_version(story: Story) -> None:
     """Check that the pods of two images have never run together."""
     images: dict[str, str] = {}
     history = [(0.0, 0.0)]
-    for write in story._writes("pods"):
+    for write in story.writes_to("pods"):
         images.pop(write.name, None)
         if write.new and (pod := encode(write.new))["status"]["phase"] in ("Pending", "Running"):
             images[write.name] = image_of(pod)

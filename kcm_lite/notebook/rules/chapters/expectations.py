@@ -262,7 +262,7 @@ def resumes_its_watches(start: Start) -> None:
     lists = [sent.time for sent in story.sent("list", "pods")]
     story.expect_always("lists of all pods", story.running_total(lists), at_most(1))
     story.expect_created(2)
-    latest = story._writes("pods")[-1].old
+    latest = story.writes_to("pods")[-1].old
     for sent in story.sent("watch", "pods"):
         if latest and sent.time > 20:
             version = int(sent.request.resource_version or 0)

@@ -78,7 +78,7 @@ rule = GROUP.rule
 
 def expect_an_event_for_each_change(story: Story) -> None:
     changes: Counter[str] = Counter()
-    for write in story._writes("replicasets"):
+    for write in story.writes_to("replicasets"):
         old, new = (encode(rs)["spec"]["replicas"] if rs else 0 for rs in (write.old, write.new))
         if old != new:
             direction = "up" if new > old else "down"

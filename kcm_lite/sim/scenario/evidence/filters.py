@@ -152,7 +152,7 @@ class Vocabulary:
         return _unknown("controller of pods", name, owners)
 
     def _absent_controller(self, name: str) -> str:
-        if name not in ALL_BUILDS or name in self.cluster._controllers:
+        if name not in ALL_BUILDS or name in self.cluster.controllers:
             return ""
         trace = self.cluster.trace
         agent = agents()[name]  # it may run in a manager that the user has started
