@@ -10,7 +10,6 @@
 
 from __future__ import annotations
 
-import difflib
 import textwrap
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -19,6 +18,7 @@ from typing import Any
 from kcm_lite.api.golang import quote
 from kcm_lite.manager.groups import SECTIONS
 from kcm_lite.manager.settings import Group, Setting
+from kcm_lite.util.spelling import closest
 
 
 @dataclass(slots=True)
@@ -76,8 +76,8 @@ class FlagError(ValueError):
 
 def nearest(word: str, words: Sequence[str], prefix: str = "") -> str:
     """Return ``did you mean X?`` for the closest match in ``words``, or an empty string."""
-    close = difflib.get_close_matches(word.lower(), words, n=1, cutoff=0.6)
-    return f"did you mean {prefix}{close[0]}?" if close else ""
+    close = closest(word.lower(), words)
+    return f"did you mean {prefix}{close}?" if close else ""
 
 
 def parse(flags: Mapping[str, Flag], args: Sequence[str], *, normalize: bool = False) -> list[str]:

@@ -5,9 +5,10 @@ This is the only list of them. The scheme, API discovery and manifest checks all
 
 from __future__ import annotations
 
-import difflib
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
+
+from kcm_lite.util.spelling import closest_ignoring_case
 
 Release = tuple[int, int]
 
@@ -300,10 +301,8 @@ def no_match(api_version: str, kind: str, release: str = LATEST) -> str:
         hints.append(f"use {(in_group or versions)[0]}")
     elif removed:
         hints.append("with no replacement")
-    else:
-        names = {other.lower(): other for _, other in BUILT_IN}
-        close = difflib.get_close_matches(kind.lower(), sorted(names), n=1)
-        hints += [f'did you mean "{names[name]}"?' for name in close]
+    elif close := closest_ignoring_case(kind, (other for _, other in BUILT_IN)):
+        hints.append(f'did you mean "{close}"?')
     hint = f" ({', '.join(hints)})" if hints else ""
     return f'no matches for kind "{kind}" in version "{api_version}"{hint}'
 

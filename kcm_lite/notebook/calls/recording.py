@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Collection, Iterator
-from difflib import get_close_matches
 from functools import cache
 from typing import Any
 
@@ -18,6 +17,7 @@ from kcm_lite.notebook.calls.recorder import MAX_CALLS, Recorder
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.waiting.durations import unknown_durations
 from kcm_lite.trace import ApiWrite
+from kcm_lite.util.spelling import closest
 
 AGENTS = {
     "replicaset-controller",
@@ -53,8 +53,8 @@ def check_names(names: Collection[str], *, workers: bool) -> None:
         if any(name in (row.name, row.full_name) for row in go_functions()):
             remedy = 'see the reference page "Go names" for its Python counterpart'
             raise ValueError(f'unfold: trees do not show "{name}"; {remedy}')
-        close = get_close_matches(str(name), sorted(shown), n=1)
-        remedy = f'did you mean "{close[0]}"?' if close else 'use a name such as "manageReplicas"'
+        close = closest(str(name), shown)
+        remedy = f'did you mean "{close}"?' if close else 'use a name such as "manageReplicas"'
         raise ValueError(f'unfold: unknown Go function "{name}"; {remedy}')
 
 

@@ -6,7 +6,6 @@ The Jupyter kernel and the static site's Pyodide worker both use `SESSION`.
 from __future__ import annotations
 
 import ast
-import difflib
 import importlib
 import re
 import sys
@@ -31,6 +30,7 @@ from kcm_lite.notebook.live.modules import (
 from kcm_lite.notebook.live.source import Statement, parse, undefined_globals
 from kcm_lite.reconcile.trackers.digests import canonical
 from kcm_lite.util.edits import EDIT_COUNTS, EDITED_MODULES, MODULES_WITH_EDITED_CODE
+from kcm_lite.util.spelling import SIMILAR_IDENTIFIER, closest
 from kcm_lite.viz.show import WIDTH
 from kcm_lite.workbook.directives import EXPORT
 
@@ -255,8 +255,8 @@ def _removed_names(module: ModuleType, cell: list[Statement]) -> list[str]:
 
 
 def _did_you_mean(name: str, known: Iterable[str]) -> str:
-    matches = difflib.get_close_matches(name, sorted(known), n=1, cutoff=0.75)
-    return f" Did you mean {matches[0]!r}?" if matches else ""
+    meant = closest(name, known, SIMILAR_IDENTIFIER)
+    return f" Did you mean {meant!r}?" if meant else ""
 
 
 SESSION = Session()

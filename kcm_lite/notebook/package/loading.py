@@ -4,7 +4,6 @@ from __future__ import annotations
 import __future__
 
 import ast
-import difflib
 import hashlib
 import importlib.abc
 import linecache
@@ -24,6 +23,7 @@ from kcm_lite.notebook.live.patching import MISSING
 from kcm_lite.notebook.live.source import undefined_globals
 from kcm_lite.notebook.package import bindings, toolkit, traps
 from kcm_lite.notebook.package.patches import Patch, Snapshot, is_simple
+from kcm_lite.util.spelling import SIMILAR_IDENTIFIER, closest
 from kcm_lite.workbook.cells import Cell, CellError
 from kcm_lite.workbook.modules import (
     Module,
@@ -481,6 +481,6 @@ def _advice(name: str, user: str, defined: Collection[str], modules: dict[str, M
             return f"Add `from .{origin} import {name}` to the cell."
     if "names" in modules and (file := toolkit.module_of(name)):
         return f"Add `from .{file} import {name}` to the cell."
-    if matches := difflib.get_close_matches(name, defined, n=1, cutoff=0.75):
-        return f"Did you mean {matches[0]!r}?"
+    if meant := closest(name, defined, SIMILAR_IDENTIFIER):
+        return f"Did you mean {meant!r}?"
     return "Define or import it in the cell. Exported code cannot see the notebook's variables."

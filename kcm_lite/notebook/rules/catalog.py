@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
-
 from kcm_lite.notebook.rules.chapters import (
     deployment,
     expectations,
@@ -14,6 +12,7 @@ from kcm_lite.notebook.rules.chapters import (
 )
 from kcm_lite.notebook.rules.features import events, indexed, proportional, suspend, ttl
 from kcm_lite.notebook.rules.rule import Group, Rule
+from kcm_lite.util.spelling import closest
 
 CHAPTERS = [each.GROUP for each in (startup, options, replicaset, job, deployment, expectations)]
 FEATURES = [each.GROUP for each in (events, suspend, ttl, proportional, indexed)]
@@ -39,7 +38,7 @@ def select(
     if rule is None:
         return [(group, group.rules) for group in groups]
     if rule not in RULES:
-        similar = difflib.get_close_matches(str(rule), RULES, n=1)
-        remedy = f"did you mean {similar[0]!r}?" if similar else "manager_rules() lists the names"
+        similar = closest(str(rule), RULES)
+        remedy = f"did you mean {similar!r}?" if similar else "manager_rules() lists the names"
         raise ValueError(f"rule: got {rule!r}; {remedy}")
     return [(group, [RULES[rule]]) for group in groups if RULES[rule] in group.rules]

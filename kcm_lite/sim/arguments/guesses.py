@@ -1,12 +1,12 @@
 """The methods and arguments that users expect a cluster to have, and what to use instead."""
 
 from collections.abc import Callable
-from difflib import get_close_matches
 from functools import wraps
 from inspect import Parameter, signature
 from typing import Any, ParamSpec
 
 from kcm_lite.sim.input.check import nearest
+from kcm_lite.util.spelling import closest
 
 _P = ParamSpec("_P")
 _SYNONYMS = {"lag": "latency", "version": "release", "count": "nodes"}
@@ -60,7 +60,7 @@ def _unknown_argument(cls: Any, name: str) -> str:
         if parameter.default is not Parameter.empty and not parameter.name.startswith("_")
     }
     known.discard(name)  # a subclass has passed its own argument on
-    guesses = get_close_matches(name, known, cutoff=0.8)
+    guesses = [close] if (close := closest(name, known, cutoff=0.8)) else []
     for word in reversed(name.split("_")):  # the subject comes last, as in kube_api_qps
         guesses += [guess for guess in (word, _SYNONYMS.get(word, word)) if guess in known]
     hint = nearest(guesses[0] if guesses else name, known)

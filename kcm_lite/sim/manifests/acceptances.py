@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 import json
 import re
 from pathlib import Path
@@ -15,6 +14,7 @@ from kcm_lite.api.kinds.catalog import BUILT_IN
 from kcm_lite.api.meta import Object
 from kcm_lite.sim.input.check import BadInput, Problem, choice, record, show, string
 from kcm_lite.sim.manifests.references import KNOWN_KINDS
+from kcm_lite.util.spelling import misspelling_of
 
 DEFAULT_FILE = ".kcm-lite-accept.yaml"
 
@@ -85,13 +85,12 @@ def read_acceptances(path: str | None) -> tuple[Acceptance, ...]:
 def _object(value: Any, path: str, problems: list[Problem]) -> Any:
     """Check ``Kind/name``. The object itself may be gone, because an entry outlives its change."""
     kind, _, name = value.partition("/") if isinstance(value, str) else ("", "", "")
-    kinds = {own.lower(): own for own in (*(key[1] for key in BUILT_IN), *KNOWN_KINDS)}
-    alike = [own for own in kinds if abs(len(own) - len(kind)) <= 1]  # others may be custom kinds
-    close = difflib.get_close_matches(kind.lower(), alike, n=1, cutoff=0.85)
+    kinds = [*(key[1] for key in BUILT_IN), *KNOWN_KINDS]
+    close = misspelling_of(kind, kinds)  # any other kind may be a custom one
     if not (kind and name) or re.search("[*?/]", name):
         problems.append(Problem(path, f"got {show(value)}, want one object, such as Service/web"))
-    elif close and kind not in kinds.values():
-        problems.append(Problem(path, f'unknown kind "{kind}" (did you mean "{kinds[close[0]]}"?)'))
+    elif close and kind not in kinds:
+        problems.append(Problem(path, f'unknown kind "{kind}" (did you mean "{close}"?)'))
     return value
 
 

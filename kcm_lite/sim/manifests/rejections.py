@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from difflib import get_close_matches
 from typing import Any
 
 from kcm_lite.api.codec.fieldcheck import Reading, availability, check_fields
@@ -17,6 +16,7 @@ from kcm_lite.api.validation.builtin.untyped import validate_stored
 from kcm_lite.manager.featuregates import parse_release
 from kcm_lite.sim.input.check import Problem, nearest, show
 from kcm_lite.sim.manifests.misplaced import valid_paths
+from kcm_lite.util.spelling import TYPO, closest
 
 MAX_SEARCHES = 20
 """How many errors of a manifest are checked for a misplaced field. Each check walks its schema."""
@@ -74,7 +74,7 @@ def _problems(errors: Iterable[DecodeError], raw: Mapping[str, Any]) -> list[Pro
 def _misplaced(error: DecodeError, raw: Mapping[str, Any]) -> str:
     """Describe a field that is valid at another level, unless it is a typo such as ``port``."""
     name = error.path.rpartition(".")[2]
-    if not error.choices or get_close_matches(name, error.choices, cutoff=0.85):
+    if not error.choices or closest(name, error.choices, TYPO):
         return ""
     paths = " or ".join(f'"{path}"' for path in valid_paths(raw, error.path)[:3])
     return paths and f"{error.problem} (did you mean {paths}?)"

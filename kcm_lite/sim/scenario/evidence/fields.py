@@ -26,9 +26,9 @@ from kcm_lite.sim.report.podhistory import PodHistory
 from kcm_lite.sim.report.status import CONDITIONS, REPLICATED, is_observed, reported_ready
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.report.wording import counted
-from kcm_lite.sim.scenario.evidence.spelling import misspelling_of
 from kcm_lite.sim.scenario.expect import Expectation
 from kcm_lite.trace import Trace
+from kcm_lite.util.spelling import misspelling_of
 
 USUAL_LAG = 1.0
 """A status that is corrected within these seconds is no sign of a controller that has stopped."""

@@ -23,9 +23,9 @@ from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.history import accepted_writes
 from kcm_lite.sim.report.podhistory import REPLICA_CONTROLLERS
-from kcm_lite.sim.scenario.evidence.spelling import misspelling_of
 from kcm_lite.sim.scenario.filters import Key, agents
 from kcm_lite.trace import ApiWrite, Refusal, SyncEnd
+from kcm_lite.util.spelling import misspelling_of
 
 SUBRESOURCES = ("status", "scale", "binding", "eviction", "finalize", "approval", "token", "resize")
 EVENT_TYPES = ("Normal", "Warning")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import builtins
-import difflib
 import dis
 import re
 from collections.abc import Collection, Iterator
@@ -13,6 +12,7 @@ from types import CodeType
 
 from kcm_book.browser.analysis.context import Context
 from kcm_lite.notebook.package import toolkit
+from kcm_lite.util.spelling import SIMILAR_IDENTIFIER, closest
 from kcm_lite.workbook.cells import Cell
 
 
@@ -109,6 +109,6 @@ def _advice(name: str, defined: Collection[str], cell: Cell, context: Context) -
     if module:
         package = "" if cell.module else "my_manager"
         return f"Add `from {package}.{module.replace('__init__', '')} import {name}` to the cell."
-    if matches := difflib.get_close_matches(name, defined, n=1, cutoff=0.75):
-        return f"Did you mean {matches[0]}?"
+    if meant := closest(name, defined, SIMILAR_IDENTIFIER):
+        return f"Did you mean {meant}?"
     return "Define or import it in this cell."
