@@ -39,7 +39,8 @@ from kcm_lite.sim.scenario.run import Run, play
 from kcm_lite.sim.snapshots.restore import location_of
 from kcm_lite.trace import Note
 from kcm_lite.util.extras import install_hint
-from kcm_lite.whatif.inputs.reading import Options, read_input
+from kcm_lite.whatif.inputs.questions import Options
+from kcm_lite.whatif.inputs.reading import read_input
 
 USAGE = """\
 The Kubernetes controller manager runs the control loops that move a cluster's

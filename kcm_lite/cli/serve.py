@@ -31,8 +31,9 @@ from kcm_lite.sim.nodes.profile import Behaviour, Profile
 from kcm_lite.sim.scenario.parse import VERSION, Scenario
 from kcm_lite.sim.snapshots.restore import location_of
 from kcm_lite.util.extras import install_hint
-from kcm_lite.whatif.inputs.questions import JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED
-from kcm_lite.whatif.inputs.reading import Options, read_input
+from kcm_lite.whatif.inputs.overrides import JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED
+from kcm_lite.whatif.inputs.questions import Options
+from kcm_lite.whatif.inputs.reading import read_input
 
 EXTRA = "kcm-lite serve needs the serve extra"
 

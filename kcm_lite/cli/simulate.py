@@ -33,10 +33,11 @@ from kcm_lite.sim.snapshots.restore import location_of
 from kcm_lite.util.extras import install_hint
 from kcm_lite.util.files import check_overwrite, check_writable, is_stdout, same_target, write_file
 from kcm_lite.util.progress import ProgressLine
+from kcm_lite.whatif.context import context_of
 from kcm_lite.whatif.failon import REGRESSION
 from kcm_lite.whatif.findings.checks import check
-from kcm_lite.whatif.inputs.questions import WhatIf
-from kcm_lite.whatif.inputs.reading import Options, read_input
+from kcm_lite.whatif.inputs.questions import Options, WhatIf
+from kcm_lite.whatif.inputs.reading import read_input
 from kcm_lite.whatif.results import MAX_LINES, as_json, truncate, verdicts
 
 CANNOT_TELL = 3  # the exit code
@@ -100,7 +101,7 @@ def _give_up(errors: list[str], markdown: str | None) -> int:
 
 def _exit_status(run: Run) -> tuple[int, list[str]]:
     """Return the exit code, and a message for each reason that ``--fail-on`` has for it."""
-    if not (checks := run.scenario._checks):
+    if not (checks := context_of(run).checks):
         return int(not run.ok), []
     result = check(run, verdicts(run))
     if result.undecided:

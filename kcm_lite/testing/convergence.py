@@ -13,8 +13,9 @@ from kcm_lite.api.scheme import resource_of
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.blockers import FinalState, describe_pods, stuck_pods
 from kcm_lite.sim.engine.engine import Engine
+from kcm_lite.sim.manifests.workloadkinds import CONVERGING, REPLICA_CONTROLLERS
 from kcm_lite.sim.report.history import accepted_writes, is_owned_by
-from kcm_lite.sim.report.status import REPLICATED, has_finished
+from kcm_lite.sim.report.status import has_finished
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario.run import is_leaving
 from kcm_lite.sim.waiting.causes import describe_failure
@@ -39,7 +40,7 @@ def why_not_converged(cluster: Cluster) -> list[str]:
     """Return the lines that name each unfinished object, with the causes that `wait` gives."""
     found = list(_unfinished(cluster))
     # A rollout always has terminating pods and a ReplicaSet in progress, which explain nothing.
-    workloads = [(obj, state) for obj, state in found if isinstance(obj, (*REPLICATED, Job))]
+    workloads = [(obj, state) for obj, state in found if isinstance(obj, CONVERGING)]
     found = [(obj, state) for obj, state in workloads if not is_owned_by(obj, Deployment)] or found
     lines = []
     for index, (obj, state) in enumerate(found):
@@ -130,7 +131,7 @@ def _pods_outside_jobs(final: FinalState) -> Iterator[tuple[Any, list[Pod]]]:
 
 def _pods_without_workload(final: FinalState) -> Iterator[Pod]:
     """Yield the standalone pods, and those of custom kinds."""
-    workload_kinds = {(kind.API_VERSION, kind.KIND) for kind in (*REPLICATED, Job)}
+    workload_kinds = {(kind.API_VERSION, kind.KIND) for kind in CONVERGING}
     for pods in final.pods.values():
         owner = controller_of(pods[0])
         if owner is None or (owner.api_version, owner.kind) not in workload_kinds:
@@ -146,11 +147,11 @@ def _unhealthy_pods_without_workload(final: FinalState) -> list[Pod]:
 
 def _has_had_workloads(cluster: Cluster) -> bool:
     writes = accepted_writes(cluster.trace)
-    return any(isinstance(obj, (*REPLICATED, Job, Pod)) for _, obj in writes)
+    return any(isinstance(obj, (*CONVERGING, Pod)) for _, obj in writes)
 
 
 def _replicated(cluster: Engine) -> Iterator[Any]:
-    for kind in REPLICATED:
+    for kind in (Deployment, *REPLICA_CONTROLLERS):  # in the order of the messages
         yield from cluster.objects(kind, namespace="")
 
 

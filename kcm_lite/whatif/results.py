@@ -45,10 +45,12 @@ from kcm_lite.sim.scenario.evidence.notes import assertion_notes
 from kcm_lite.sim.scenario.expect import Outcome
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.whatif.context import context_of
 from kcm_lite.whatif.findings.adoptions import adoption_lines
-from kcm_lite.whatif.findings.changes import changes_of, unfinished_installation
+from kcm_lite.whatif.findings.changes import changes_of
 from kcm_lite.whatif.findings.checks import check, findings_of, is_upgrade
 from kcm_lite.whatif.findings.guesses import with_guesses
+from kcm_lite.whatif.findings.helmchanges import unfinished_installation
 from kcm_lite.whatif.findings.outages import service_outages
 from kcm_lite.whatif.findings.resumed import export_notes
 from kcm_lite.whatif.findings.unchecked import check_notes
@@ -100,12 +102,12 @@ def findings(run: Run, found: Iterable[WorkloadOutcome]) -> list[str]:
 def input_warnings(run: Run) -> list[str]:
     """Return the warnings about the input, including old objects that the API server rejected."""
     rejected = (f"warning: {note.text}" for note in noted(run.cluster.trace, Invalid))
-    return [*run.scenario._warnings, *rejected]
+    return [*context_of(run).warnings, *rejected]
 
 
 def how_to_accept(run: Run) -> str:
     """Return the sentence that tells the user how to accept the failed findings."""
-    return f"if a finding is intended, add its line with a reason to {run.scenario._accept_file}"
+    return f"if a finding is intended, add its line with a reason to {context_of(run).accept_file}"
 
 
 def notes(run: Run, *, brief: bool = False) -> list[Sequence[str]]:
@@ -263,7 +265,7 @@ def as_json(run: Run) -> dict[str, Any]:
         "scenario": run.scenario.id,
         **{name: getattr(run.scenario, name) for name in SCENARIO_FIELDS},
         "ok": run.ok,
-        "passed": result.passed if run.scenario._checks else run.ok,
+        "passed": result.passed if context_of(run).checks else run.ok,
         "undecided": [each._asdict() for each in result.undecided],
         "verdicts": [
             {"subject": a.subject, "state": a.state, "text": a.lines(), **a.data} for a in found
@@ -277,7 +279,7 @@ def as_json(run: Run) -> dict[str, Any]:
         "accepted": [f.as_json() | {"reason": f.reason} for f in result.accepted],
         "unusedAcceptances": result.unused,
         "warnings": [line.strip() for line in input_warnings(run)],
-        "skipped": [{"path": item.path, "reason": item.reason} for item in run.scenario._skipped],
+        "skipped": [{"path": item.path, "reason": item.reason} for item in context_of(run).skipped],
         "notes": [line.strip() for paragraph in notes(run) for line in paragraph],
         "unplaced": [
             {"pods": list(group.pods), "message": group.why, "hints": list(group.hints)}

@@ -11,7 +11,8 @@ from kcm_lite.api.objects.paths import jsonpath
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.trace import ApiWrite
 from kcm_lite.whatif.findings.changes import changes_of
-from kcm_lite.whatif.inputs.reading import Options, read_input
+from kcm_lite.whatif.inputs.questions import Options
+from kcm_lite.whatif.inputs.reading import read_input
 from tests.fidelity.apiserver.conftest import prepared
 from tests.support.manifests import (
     annotated,

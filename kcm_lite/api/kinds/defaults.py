@@ -68,7 +68,7 @@ from kcm_lite.api.services import OUTSIDE, Endpoints, EndpointSlice, Service, Se
 
 S = TypeVar("S", bound=msgspec.Struct)
 
-WORKLOADS = frozenset({"DaemonSet", "Job", "ReplicaSet", "ReplicationController", "StatefulSet"})
+POD_OWNERS = frozenset({"DaemonSet", "Job", "ReplicaSet", "ReplicationController", "StatefulSet"})
 """The built-in kinds that create pods from a template."""
 
 NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name"
@@ -241,7 +241,7 @@ def _default_container_of_pod(container: Container, host_network: bool) -> Conta
 def default_pod(pod: Pod) -> Pod:
     """Set a pod's defaults."""
     spec, owners = pod.spec, pod.metadata.owner_references
-    if not owners or owners[0].kind not in WORKLOADS:  # a workload's template has had this done
+    if not owners or owners[0].kind not in POD_OWNERS:  # a workload's template has had this done
         spec = as_decoded(spec)
     spec = default_spec_of_pod(spec)
     return pod if spec is pod.spec else replace(pod, spec=spec)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from kcm_lite.api.apps import ControllerRevision, DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.apps import ControllerRevision, ReplicaSet
 from kcm_lite.api.batch import CronJob
 from kcm_lite.api.core import PodTemplateSpec
 from kcm_lite.api.meta import Object, controller_of, replace
@@ -19,11 +19,9 @@ from kcm_lite.reconcile.revisions import REVISION_LABEL, holds_template
 from kcm_lite.sim.actions.release import Result
 from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.manifests.reading import Key
-from kcm_lite.sim.manifests.workloadkinds import Workload
+from kcm_lite.sim.manifests.workloadkinds import ROLLING, Workload
 from kcm_lite.sim.nodes.profile import Override
 from kcm_lite.sim.report.templates import is_new_template
-
-ROLLING: tuple[type[Object], ...] = (Deployment, StatefulSet, DaemonSet)
 
 
 def pod_template(obj: Object | None) -> PodTemplateSpec | None:

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import Job
-from kcm_lite.api.core import Event, Namespace, Node, Pod, PodSpec, ReplicationController
+from kcm_lite.api.core import Event, Namespace, Node, Pod, PodSpec
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.api.objects.conditions import find_condition, is_ready
 from kcm_lite.api.objects.paths import value_at
@@ -42,6 +42,7 @@ from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubelet.nodefit import NODE_AFFINITY, NODE_PORTS, OUT_OF
 from kcm_lite.sim.kubelet.probes import fatal_probe
 from kcm_lite.sim.kubelet.startchecks import HOOK_FAILED, START_ERROR
+from kcm_lite.sim.manifests.workloadkinds import REPLICA_CONTROLLERS
 from kcm_lite.sim.report.history import grouped, is_owned_by, noted, owner_uid
 from kcm_lite.sim.report.wording import counted, first_names, format_taint
 from kcm_lite.sim.scheduler.binder import other_scheduler
@@ -93,7 +94,7 @@ class FinalState:
     @cached_property
     def min_ready(self) -> dict[str, int]:
         """The ``minReadySeconds`` of each controller of pods, by its UID."""
-        kinds = ReplicaSet, ReplicationController, StatefulSet, DaemonSet
+        kinds = REPLICA_CONTROLLERS
         owners = (obj for kind in kinds for obj in self.cluster.objects(kind, namespace=""))
         return {obj.metadata.uid: value_at(obj, "spec.minReadySeconds") or 0 for obj in owners}
 

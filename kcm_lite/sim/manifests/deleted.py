@@ -5,15 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, TypeVar
 
-from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
-from kcm_lite.api.batch import CronJob, Job
-from kcm_lite.api.core import ReplicationController
 from kcm_lite.api.validation.meta import ORPHAN
 from kcm_lite.sim.manifests.exported import metadata_of, owners_of
 from kcm_lite.sim.manifests.reading import Loaded
+from kcm_lite.sim.manifests.workloadkinds import WORKLOADS
 
 _Entry = TypeVar("_Entry", bound=tuple[Any, ...])
-_WORKLOADS = (CronJob, DaemonSet, Deployment, Job, ReplicaSet, ReplicationController, StatefulSet)
 
 
 def without_deleted(entries: Sequence[_Entry]) -> tuple[list[_Entry], list[str]]:
@@ -36,7 +33,7 @@ def without_deleted(entries: Sequence[_Entry]) -> tuple[list[_Entry], list[str]]
 
 
 def _is_deleted_workload(obj: Loaded) -> bool:
-    if not isinstance(obj, _WORKLOADS):
+    if not isinstance(obj, WORKLOADS):
         return False
     return bool(obj.metadata.uid and obj.metadata.deletion_timestamp)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import Any, NamedTuple
+from typing import Any
 
 from kcm_lite.api.apps import RECREATE, DaemonSet, Deployment, ReplicaSet
 from kcm_lite.api.codec.serial import convert, to_wire
@@ -32,14 +32,6 @@ FRESH: dict[str, Any] = {
     "self_link": "",
 }
 _NO_TOPOLOGY = "the zones of exported volumes are ignored; to simulate them, export the nodes too"
-
-
-class Unsettled(NamedTuple):
-    """An exported object, and a sentence about it that says why it has not settled."""
-
-    subject: str
-    namespace: str
-    message: str
 
 
 def adapted(

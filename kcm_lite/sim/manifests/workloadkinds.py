@@ -7,18 +7,22 @@ from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import ReplicationController
 from kcm_lite.api.meta import Object
 
-SCALABLE: tuple[type[Object], ...] = (Deployment, ReplicaSet, ReplicationController, StatefulSet)
-LONG_RUNNING: tuple[type[Object], ...] = (
-    Deployment,
-    StatefulSet,
-    DaemonSet,
-    ReplicaSet,
-    ReplicationController,
-)
-BATCH: tuple[type[Object], ...] = (Job, CronJob)
+SCALABLE = (Deployment, ReplicaSet, ReplicationController, StatefulSet)
+LONG_RUNNING = (Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController)
+BATCH = (Job, CronJob)
 WORKLOADS = (*LONG_RUNNING, *BATCH)
 
+ROLLING = (Deployment, StatefulSet, DaemonSet)
+"""The kinds that replace their pods when the template changes."""
+
+REPLICA_CONTROLLERS = (ReplicaSet, ReplicationController, StatefulSet, DaemonSet)
+"""The kinds that own pods directly and have ``minReadySeconds``."""
+
+CONVERGING = (*LONG_RUNNING, Job)
+"""The kinds that reach a desired state, unlike a CronJob, which keeps creating Jobs."""
+
 Workload = Deployment | ReplicaSet | ReplicationController | StatefulSet | DaemonSet | Job | CronJob
+Rolling = Deployment | StatefulSet | DaemonSet
 
 
 def name_of(obj: Object, namespace: str = "") -> str:

@@ -30,6 +30,7 @@ from kcm_lite.controllers.deployment.limits import (
 from kcm_lite.controllers.deployment.status import PROGRESSING, find_condition
 from kcm_lite.controllers.horizontalpodautoscaler.types import AGENT as _AUTOSCALER
 from kcm_lite.controllers.statefulset.replicas import max_unavailable
+from kcm_lite.sim.manifests.workloadkinds import Rolling
 from kcm_lite.sim.report.history import accepted_writes, owner_uid
 from kcm_lite.sim.report.podhistory import Counts, PodHistory
 from kcm_lite.sim.report.templates import is_new_template
@@ -102,9 +103,6 @@ class _Reader(msgspec.Struct):
     upgrade: float = math.inf
 
 
-_Rolling = Deployment | StatefulSet | DaemonSet
-
-
 def courses(
     trace: Trace, end: float, *, all_kinds: bool = False, upgrade: float | None = None
 ) -> list[Course]:
@@ -116,7 +114,7 @@ def courses(
     """
     reader = _Reader(upgrade=math.inf if upgrade is None else upgrade)
     for w, obj in accepted_writes(trace):
-        if isinstance(obj, _Rolling):
+        if isinstance(obj, Rolling):
             _read_workload(reader, w, obj)
         elif isinstance(obj, ReplicaSet):
             _read_replica_set(reader, w, obj)
@@ -126,7 +124,7 @@ def courses(
     return [c for c in reader.courses.values() if all_kinds or isinstance(c.last, Deployment)]
 
 
-def _read_workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
+def _read_workload(reader: _Reader, w: ApiWrite, d: Rolling) -> None:
     uid = d.metadata.uid
     course = reader.courses.get(uid)
     if course is None:
@@ -151,20 +149,20 @@ def _read_workload(reader: _Reader, w: ApiWrite, d: _Rolling) -> None:
         steps.append((w.t, *limits))
 
 
-def _is_edited(new: _Rolling, old: _Rolling) -> bool:
+def _is_edited(new: Rolling, old: Rolling) -> bool:
     """Return whether a workload's controller has a changed spec to act on."""
     if is_new_template(new, new.spec.template, old.spec.template):
         return True
     return not semantic_equal(new.spec, old.spec, f"apps.v1.{new.KIND}Spec")
 
 
-def _is_complete(obj: _Rolling) -> bool:
+def _is_complete(obj: Rolling) -> bool:
     if isinstance(obj, Deployment):
         return deployment_complete(obj, obj.status)
     return verdict_of(obj) == "complete"
 
 
-def _limits(obj: _Rolling) -> tuple[int, int, int]:
+def _limits(obj: Rolling) -> tuple[int, int, int]:
     """Return the desired number of pods, and the bounds that a rolling update keeps to."""
     if isinstance(obj, Deployment):
         return wanted(obj), min_available(obj), wanted(obj) + max_surge(obj)
@@ -177,7 +175,7 @@ def _limits(obj: _Rolling) -> tuple[int, int, int]:
     return desired, max(desired - unavailable, 0) if rolling else 0, desired + surge
 
 
-def _change(course: Course, d: _Rolling, t: float) -> None:
+def _change(course: Course, d: Rolling, t: float) -> None:
     """Start a new rollout on a template change, or on scaling if the last one has finished."""
     old = course.last.spec
     new_template = is_new_template(d, d.spec.template, old.template)

@@ -17,19 +17,17 @@ from operator import itemgetter
 
 import msgspec
 
-from kcm_lite.api.apps import DaemonSet, ReplicaSet, StatefulSet
-from kcm_lite.api.core import Pod, ReplicationController
+from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_available
 from kcm_lite.sim.input.durations import START
+from kcm_lite.sim.manifests.workloadkinds import REPLICA_CONTROLLERS
 from kcm_lite.sim.report.history import accepted_writes, owner_uid
 from kcm_lite.trace import ApiWrite, Trace
 
 FRACTION = START.microsecond / 1e6  # fractional second of the wall clock at t=0
 
-REPLICA_CONTROLLERS = (ReplicaSet, ReplicationController, StatefulSet, DaemonSet)
-"""The kinds that own pods directly and have ``minReadySeconds``."""
 
 Counts = tuple[float, int, int, int]
 """A time, and the active, terminating and available pods, either as totals or as changes."""

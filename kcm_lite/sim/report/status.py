@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from kcm_lite.api.apps import DaemonSet, Deployment
+from kcm_lite.api.apps import DaemonSet
 from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.core import Pod
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.reconcile.podutil import is_pod_terminal
-from kcm_lite.sim.report.podhistory import REPLICA_CONTROLLERS
-
-REPLICATED = (Deployment, *REPLICA_CONTROLLERS)
+from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING
 
 CONDITIONS = {
     "Deployment": "Available Progressing ReplicaFailure",
@@ -34,7 +32,7 @@ def has_finished(obj: Any) -> bool:
 def is_observed(obj: Any) -> bool:
     """Return False if an object's status is known to describe an earlier spec."""
     observed = value_at(obj, "status.observedGeneration") or 0
-    reports_it = observed or isinstance(obj, REPLICATED)
+    reports_it = observed or isinstance(obj, LONG_RUNNING)
     return not reports_it or observed >= obj.metadata.generation or has_finished(obj)
 
 

@@ -40,7 +40,6 @@ from kcm_lite.api.codec.yaml import Document
 from kcm_lite.api.core import Node
 from kcm_lite.api.kinds.catalog import NEWEST_RELEASE
 from kcm_lite.api.kinds.releases import RELEASE_OPTION, using
-from kcm_lite.api.meta import Object
 from kcm_lite.api.meta import replace as changed
 from kcm_lite.controllers.registry import REGISTERED
 from kcm_lite.manager.checks import CHECKS
@@ -64,9 +63,6 @@ from kcm_lite.sim.input.check import (
     string,
 )
 from kcm_lite.sim.input.durations import duration, moment
-from kcm_lite.sim.manifests.acceptances import DEFAULT_FILE, Acceptance
-from kcm_lite.sim.manifests.exported import Unsettled
-from kcm_lite.sim.manifests.files import Skipped
 from kcm_lite.sim.manifests.files import is_scenario as is_scenario
 from kcm_lite.sim.manifests.kinds import custom_kinds
 from kcm_lite.sim.manifests.reading import (
@@ -157,15 +153,6 @@ class Scenario:
     _limit: float | None = None
     # The last applied manifest of each exported object; see `restore_last_applied`.
     _last_applied: tuple[tuple[tuple[str, str, str, str], str | None], ...] = ()
-    _warnings: tuple[str, ...] = ()  # notes that the report prints next to the outcomes
-    _skipped: tuple[Skipped, ...] = ()  # the files and folders that were not read
-    _checks: tuple[str, ...] = ()  # the checks of --fail-on
-    _nodes_assumed: bool = False  # whether the input of an upgrade leaves the nodes to the defaults
-    _accepted: tuple[Acceptance, ...] = ()  # the findings that do not fail a check
-    _accept_file: str = DEFAULT_FILE  # where those are listed
-    _exported: tuple[Object, ...] = ()  # with their UIDs and status, unlike `objects`
-    _unsettled: tuple[Unsettled, ...] = ()  # the exported objects whose outcome is still open
-    _has_other_nodes: bool = False  # whether the user has described nodes that no dump has
 
     def __post_init__(self) -> None:
         for name in ("nodes", "start_at_second", "seed", "qps", "burst", "until", "heartbeat"):

@@ -35,13 +35,13 @@ from kcm_lite.sim.diagnosis.containers import (
     waiting_reason,
 )
 from kcm_lite.sim.kubelet.runtime import BACKOFF_RESET
+from kcm_lite.sim.manifests.workloadkinds import CONVERGING
 from kcm_lite.sim.report.history import grouped, owner_uid
-from kcm_lite.sim.report.status import REPLICATED, has_finished, is_observed, reported_ready
+from kcm_lite.sim.report.status import has_finished, is_observed, reported_ready
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.report.wording import counted, format_taint
 from kcm_lite.sim.snapshots.pendingpods import waiting_pods, why_unschedulable
 
-_WORKLOADS = (*REPLICATED, Job)
 _STUCK_CONDITIONS = ((PROGRESSING, "False"), (REPLICA_FAILURE, "True"))
 _EXPORT_ALL = "export its pods too, with their owners: kubectl get all -o yaml"
 
@@ -155,14 +155,14 @@ def exported_workloads(
     """
     saved = [obj for obj in objects if obj.metadata.uid]
     children = grouped(saved, owner_uid)
-    workloads = {obj.metadata.uid for obj in saved if isinstance(obj, _WORKLOADS)}
+    workloads = {obj.metadata.uid for obj in saved if isinstance(obj, CONVERGING)}
     nodes = {obj.metadata.name: obj for obj in saved if isinstance(obj, Node)}
     waiting = {*waiting_pods(saved), *delayed}
     for obj in saved:
         if owner_uid(obj) in workloads:
             continue
         family = [obj, *children.get(obj.metadata.uid, ())]
-        is_edited = isinstance(obj, _WORKLOADS) and not is_observed(obj)
+        is_edited = isinstance(obj, CONVERGING) and not is_observed(obj)
         new = None
         if isinstance(obj, Deployment):
             sets = [rs for rs in family if isinstance(rs, ReplicaSet)]
@@ -172,7 +172,7 @@ def exported_workloads(
         if isinstance(obj, Pod):
             has_status = is_pod_active(obj) and bool(obj.status.conditions)
         else:
-            has_status = isinstance(obj, _WORKLOADS) and obj.status != type(obj.status)()
+            has_status = isinstance(obj, CONVERGING) and obj.status != type(obj.status)()
         if has_status:
             # The counts describe the pods, even if the controller has yet to observe an edit.
             current = replace(obj, metadata=replace(obj.metadata, generation=0))

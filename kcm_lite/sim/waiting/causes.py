@@ -23,7 +23,7 @@ from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome, outdated_pods, wor
 from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.engine.lookup import is_custom, last_job
 from kcm_lite.sim.kubectl import Target
-from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING, WORKLOADS
+from kcm_lite.sim.manifests.workloadkinds import CONVERGING, WORKLOADS
 from kcm_lite.sim.report.history import accepted_writes, owner_uid
 from kcm_lite.sim.report.status import has_finished, is_observed
 from kcm_lite.sim.report.verdicts import verdict_of
@@ -177,7 +177,7 @@ def _rejection(final: FinalState, obj: Any) -> Iterator[str]:
 def _unattended(cluster: Engine, obj: Any) -> Iterator[str]:
     """Explain a status that no controller keeps up to date."""
     status: Any = getattr(obj, "status", None)
-    is_blank = isinstance(obj, (*LONG_RUNNING, Job)) and status == type(status)()
+    is_blank = isinstance(obj, CONVERGING) and status == type(status)()
     if isinstance(obj, CronJob):  # its status stays empty until it is due
         is_blank = (
             "cronjob-controller" not in cluster.controllers and not obj.status.last_schedule_time

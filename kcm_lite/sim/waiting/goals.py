@@ -23,7 +23,7 @@ from kcm_lite.sim.engine.lookup import kind_with_article
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.notes import log_note
 from kcm_lite.sim.kubelet.containers import exit_of
-from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING, WORKLOADS
+from kcm_lite.sim.manifests.workloadkinds import CONVERGING, LONG_RUNNING, WORKLOADS
 from kcm_lite.sim.report.history import owner_uid
 from kcm_lite.sim.report.status import CONDITIONS, has_finished, is_observed, reported_ready
 from kcm_lite.sim.report.verdicts import verdict_of
@@ -206,7 +206,7 @@ def has_rolled_out(workload: Any, find_pods: Callable[[Any], list[Pod]]) -> bool
 
 def matches_pods(cluster: Engine, obj: Any) -> bool:
     """Compare a workload's status with its pods, whose changes leave its generation as it is."""
-    if type(obj) not in (*LONG_RUNNING, Job) or has_finished(obj):
+    if type(obj) not in CONVERGING or has_finished(obj):
         return True
     return _agrees_with(obj, pods_of(cluster, obj))
 

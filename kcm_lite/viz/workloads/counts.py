@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import Any
 
-from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kcm_lite.api.apps import DaemonSet, ReplicaSet
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.controllers.deployment.revisions import revision
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.containers import CRASH_LOOP, statuses_of, waiting_reason
+from kcm_lite.sim.manifests.workloadkinds import Rolling
 from kcm_lite.sim.report.deployments import courses
 from kcm_lite.sim.report.history import accepted_writes, owner_uid
 from kcm_lite.trace import ApiWrite
@@ -60,7 +61,7 @@ class Counts:
         if isinstance(workload, Job | CronJob):
             self.columns["active"] = self.columns["existing"]
             names = ["active", "ready", "terminating", "succeeded", "failed"]
-        elif isinstance(workload, Deployment | StatefulSet | DaemonSet):
+        elif isinstance(workload, Rolling):
             self._read_limits(cluster)
             names += ["available", "min_available", "max_pods"]
         self.crashes = {n: {self.created: 0} | self.columns[n] for n in ("restarts", "backoff")}

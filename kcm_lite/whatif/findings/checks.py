@@ -15,9 +15,9 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome, workload_outcomes
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.manifests.acceptances import Ref, entry_for
-from kcm_lite.sim.manifests.exported import Unsettled
 from kcm_lite.sim.report.wording import counted
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.whatif.context import Unsettled, context_of
 from kcm_lite.whatif.failon import REGRESSION
 from kcm_lite.whatif.findings.crontrials import blocked_cron_jobs
 from kcm_lite.whatif.findings.damage import NEXT_POD, damage_of
@@ -79,7 +79,7 @@ class CheckResult(NamedTuple):
 
 def check(run: Run, found: Sequence[WorkloadOutcome]) -> CheckResult:
     """Evaluate the checks of ``--fail-on``. An upgrade without any still reports regressions."""
-    checks = run.scenario._checks or ((REGRESSION,) if is_upgrade(run) else ())
+    checks = context_of(run).checks or ((REGRESSION,) if is_upgrade(run) else ())
     if not checks:
         return CheckResult(run.ok, "", [], [], [], {}, [])
     failed, accepted, excused = list[Finding](), list[Finding](), dict[str, list[Finding]]()
@@ -101,9 +101,9 @@ def check(run: Run, found: Sequence[WorkloadOutcome]) -> CheckResult:
     counts = [*reasons, f"{len(accepted)} accepted"] if accepted else [*reasons]
     headline = f"{'FAILED' if reasons else 'PASSED'} ({', '.join(checks)})"
     headline += f": {', '.join(counts)}" if counts else ""
-    if failed and not run.scenario._checks:
+    if failed and not context_of(run).checks:
         headline += "; ignored because of --fail-on none"
-    acceptable = failed if is_upgrade(run) and run.scenario._checks else ()
+    acceptable = failed if is_upgrade(run) and context_of(run).checks else ()
     entries = [*dict.fromkeys(entry_for(f.name, f.ref) for f in acceptable)]
     unused = [*_unused_acceptances(run, failed, accepted)]
     return CheckResult(not reasons, headline, failed, accepted, unused, excused, entries)
@@ -116,7 +116,9 @@ def _undecided(run: Run) -> tuple[Unsettled, ...]:
     """
     scenario = run.scenario
     has_actions = any(step.at <= scenario.until for step in scenario.actions)
-    return scenario._unsettled if "stuck" in scenario._checks and not has_actions else ()
+    return (
+        context_of(run).unsettled if "stuck" in context_of(run).checks and not has_actions else ()
+    )
 
 
 def is_upgrade(run: Run) -> bool:
@@ -129,7 +131,7 @@ def _unused_acceptances(run: Run, failed: list[Finding], accepted: list[Finding]
         return f"{name} of {subject_of(ref)}" + (f" in {ref[1]}" if ref[1] else "")
 
     used, candidates = {(f.name, f.ref) for f in accepted}, [label(f.name, f.ref) for f in failed]
-    for entry in run.scenario._accepted:
+    for entry in context_of(run).accepted:
         if (entry.finding, entry.ref) not in used:
             own = label(entry.finding, entry.ref)
             yield f"{entry.where}: {own}{nearest(own, candidates) or '; remove the entry'}"
@@ -147,7 +149,7 @@ def findings_of(run: Run, found: Sequence[WorkloadOutcome]) -> list[Finding]:
     if upgrade_time(run.cluster) is None:
         return failures_of(run, found)
     if run.cluster not in _FINDINGS:
-        reasons = {(entry.finding, entry.ref): entry.reason for entry in run.scenario._accepted}
+        reasons = {(entry.finding, entry.ref): entry.reason for entry in context_of(run).accepted}
         findings = _with_hidden(run, _compared(run, found))
         _FINDINGS[run.cluster] = [f._replace(reason=reasons.get(f[:2], "")) for f in findings]
     return _FINDINGS[run.cluster]

@@ -26,16 +26,15 @@ from kcm_lite.sim.report.status import reported_ready
 from kcm_lite.sim.report.timeline import bare
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario.run import Run
-from kcm_lite.whatif.findings.changes import (
-    abridged,
-    changed_objects,
-    helm_status,
-    objects_before_upgrade,
-)
+from kcm_lite.whatif.context import context_of
+from kcm_lite.whatif.findings.changes import changed_objects
 from kcm_lite.whatif.findings.finding import OLD_TOO, Finding, Found, ref_of_key
+from kcm_lite.whatif.findings.helmchanges import helm_status
+from kcm_lite.whatif.findings.labels import abridged
 from kcm_lite.whatif.findings.outages import service_outages
 from kcm_lite.whatif.findings.reruns import RESTART
 from kcm_lite.whatif.findings.resumed import with_exported_state
+from kcm_lite.whatif.findings.versions import objects_before_upgrade
 
 BAD_STATES = ("stuck", "unfinished", "progressing", "failing", "Failed")
 
@@ -156,7 +155,7 @@ def _lack_of_nodes(run: Run, outcome: WorkloadOutcome) -> tuple[object, ...]:
     cluster, namespace = run.cluster, outcome.data["namespace"]
     pods = (cluster.server.get(Pod, namespace, n) for n in outcome.data.get("notAvailable", ()))
     diagnoses = [cluster.scheduler.diagnoses.get(pod.metadata.uid) for pod in pods]
-    if not (run.scenario._nodes_assumed and diagnoses and all(diagnoses)):
+    if not (context_of(run).nodes_assumed and diagnoses and all(diagnoses)):
         return ()
     return ((outcome.ref, frozenset(r for d in diagnoses if d for r in d.reasons)),)
 

@@ -8,12 +8,12 @@ from dataclasses import replace
 from typing import Any
 
 from kcm_lite.api.services import Service
-from kcm_lite.sim.actions.newpods import ROLLING
 from kcm_lite.sim.manifests.reading import key_of
+from kcm_lite.sim.manifests.workloadkinds import ROLLING
 from kcm_lite.sim.nodes.profile import Override
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.sim.scenario.steps import Step
-from kcm_lite.whatif.findings.changes import objects_before_upgrade
+from kcm_lite.whatif.findings.versions import objects_before_upgrade
 
 RESTART = "restart of the old version"
 """Marks the actions that take the place of an upgrade when a run is checked for regressions."""

@@ -22,14 +22,16 @@ from kcm_lite.sim.manifests.acceptances import ref_to
 from kcm_lite.sim.manifests.exported import deployment_of
 from kcm_lite.sim.manifests.kinds import resource_named
 from kcm_lite.sim.manifests.reading import key_of
+from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING
 from kcm_lite.sim.report.history import accepted_writes, is_owned_by
-from kcm_lite.sim.report.status import REPLICATED, has_finished
+from kcm_lite.sim.report.status import has_finished
 from kcm_lite.sim.report.timeline import name_of
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario.parse import VERSION
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.sim.snapshots.comparison import Exported, Remedies, exported_workloads
 from kcm_lite.sim.snapshots.pendingpods import rollout_of, why_unschedulable
+from kcm_lite.whatif.context import context_of
 from kcm_lite.whatif.findings.finding import Finding, ref_of_key
 from kcm_lite.whatif.findings.reruns import rerun
 
@@ -46,7 +48,7 @@ _CURES = ("apply", "create", "patch", "delete", "addNode", "labelNode", "taintNo
 def export_notes(run: Run) -> list[str]:
     """Return a note for each workload that does not keep the health that it was exported with."""
     scenario, cluster = run.scenario, run.cluster
-    exported = list(exported_workloads(scenario._exported))
+    exported = list(exported_workloads(context_of(run).exported))
     if not exported or not (scenario.actions or scenario.faults):
         return list(_differences(exported, run, cluster))
     if cluster not in _EXPORT_NOTES:  # the user's changes are meant to make a difference
@@ -57,7 +59,7 @@ def export_notes(run: Run) -> list[str]:
 
 def _differences(exported: list[Exported], run: Run, cluster: Cluster) -> Iterator[str]:
     final = FinalState(cluster)
-    has_nodes = any(isinstance(obj, Node) for obj in run.scenario._exported)
+    has_nodes = any(isinstance(obj, Node) for obj in context_of(run).exported)
     for each in exported:
         meta = each.obj.metadata
         text = each.eviction()
@@ -93,7 +95,7 @@ def _remedies(run: Run, obj: Any, *, has_nodes: bool) -> Remedies:
     nodes = "export the nodes too, or use --node-cpu, --node-memory or --node-label"
     if has_nodes:
         nodes = "export the other pods on those nodes too: kubectl get all -A -o yaml"
-    options = "--fail-ready or --crash" if isinstance(obj, REPLICATED) else ""
+    options = "--fail-ready or --crash" if isinstance(obj, LONG_RUNNING) else ""
     return Remedies(nodes, _advice(run, obj, options, "neverReady"))
 
 
@@ -112,7 +114,7 @@ def with_exported_state(run: Run, stuck: list[Finding]) -> list[Finding]:
 
     An upgrade needs no correction, because it answers only for the objects that it changes.
     """
-    saved = run.scenario._exported
+    saved = context_of(run).exported
     if not saved or upgrade_time(run.cluster) is not None:
         return stuck
     # Without its ReplicaSet, a pod outlasts the rollout that would replace it in a real cluster.
@@ -138,7 +140,12 @@ def blocked_without_owners(run: Run) -> list[Object]:
     Without its ReplicaSets, a Deployment creates all of its pods again, beside the exported ones.
     """
     scenario = run.scenario
-    if not scenario._exported or scenario.actions or scenario.faults or scenario._has_other_nodes:
+    if (
+        not context_of(run).exported
+        or scenario.actions
+        or scenario.faults
+        or context_of(run).has_other_nodes
+    ):
         return []
     if run.cluster not in _BLOCKED:
         _BLOCKED[run.cluster] = list(_blocked_without_owners(run))
@@ -146,7 +153,7 @@ def blocked_without_owners(run: Run) -> list[Object]:
 
 
 def _blocked_without_owners(run: Run) -> Iterator[Object]:
-    exported = list(exported_workloads(run.scenario._exported))
+    exported = list(exported_workloads(context_of(run).exported))
     orphans = {ref_to(e.obj): rollout_of(e.obj) for e in exported if isinstance(e.obj, Pod)}
     final = FinalState(run.cluster)
     duplicated = []
@@ -189,7 +196,7 @@ def _with_new_templates(cluster: Cluster) -> Iterator[tuple[str, str]]:
 
 def _may_be_cured(run: Run, obj: Any) -> bool:
     """Return whether the run has other nodes or an action that could cure an exported object."""
-    if run.scenario._has_other_nodes and not has_condition(obj, REPLICA_FAILURE, "True"):
+    if context_of(run).has_other_nodes and not has_condition(obj, REPLICA_FAILURE, "True"):
         return True
     for step in run.scenario.actions:
         if step.at > run.cluster.now:

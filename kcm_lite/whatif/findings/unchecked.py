@@ -9,13 +9,15 @@ from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.manifests.workloadkinds import WORKLOADS
 from kcm_lite.sim.report.deployments import courses
 from kcm_lite.sim.report.history import accepted_writes, owner_uid
-from kcm_lite.sim.report.status import REPLICATED, has_finished
+from kcm_lite.sim.report.status import has_finished
 from kcm_lite.sim.report.timeline import name_of
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.report.wording import first_names
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.whatif.context import context_of
 from kcm_lite.whatif.failon import REGRESSION
 from kcm_lite.whatif.findings.checks import is_upgrade
 from kcm_lite.whatif.findings.resumed import blocked_without_owners
@@ -23,7 +25,7 @@ from kcm_lite.whatif.findings.resumed import blocked_without_owners
 
 def check_notes(run: Run) -> Iterator[str]:
     """Yield a note for each selected check that passes, or would pass, without evidence."""
-    checks = run.scenario._checks
+    checks = context_of(run).checks
     # These two find a workload that never starts, so the check outage needs no note beside them.
     if name := next((name for name in ("stuck", REGRESSION) if name in checks), None):
         yield from (f"--fail-on {name}: {text}" for text in _unjudged_workloads(run))
@@ -37,7 +39,7 @@ def check_notes(run: Run) -> Iterator[str]:
 def _unjudged_workloads(run: Run) -> Iterator[str]:
     cluster = run.cluster
     objects = [obj for _, obj in accepted_writes(cluster.trace)]
-    if not any(isinstance(obj, (*REPLICATED, Job, CronJob, Pod)) for obj in objects):
+    if not any(isinstance(obj, (*WORKLOADS, Pod)) for obj in objects):
         yield "no rollout was checked, because the input has no built-in workload or pod to run"
     halted = []
     for deployment in cluster.objects(Deployment, namespace=""):

@@ -14,6 +14,8 @@ from kcm_lite.api.services import Service
 from kcm_lite.reconcile.servicepods import selects
 from kcm_lite.sim.actions.helm import Operation, is_hook, runs_at
 from kcm_lite.sim.actions.newpods import pod_template
+from kcm_lite.sim.actions.release import AppliedRelease
+from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.services import pod_from_template
 from kcm_lite.sim.manifests.acceptances import Ref, ref_to
 from kcm_lite.sim.manifests.files import HELM_HOOK
@@ -22,7 +24,7 @@ from kcm_lite.sim.manifests.references import Product, products_of
 from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING
 from kcm_lite.sim.report.history import noted
 from kcm_lite.sim.scenario.run import Run
-from kcm_lite.whatif.findings.changes import objects_after, objects_before_upgrade
+from kcm_lite.trace import ApiWrite, Note, Record
 from kcm_lite.whatif.findings.finding import ref_of_key
 
 
@@ -114,3 +116,24 @@ class Upgrade:
 def repository_of(container: Container) -> str:
     """Return a container's image without its registry, tag and digest."""
     return re.split("[:@]", container.image.rpartition("/")[2])[0]
+
+
+def objects_before_upgrade(cluster: Cluster) -> dict[Ref, Object]:
+    """Return the objects that existed when ``--apply`` began; none in a run without it."""
+    for i, record in enumerate(cluster.trace.records):
+        applied = record.data if isinstance(record, Note) else None
+        if isinstance(applied, AppliedRelease) and applied.release.where == "--apply":
+            return objects_after(cluster.trace.records[:i])
+    return {}
+
+
+def objects_after(records: Iterable[Record]) -> dict[Ref, Object]:
+    """Return the objects of all kinds that exist after the given trace records."""
+    objects: dict[Ref, Object] = {}
+    for record in records:
+        if isinstance(record, ApiWrite) and record.code < 300:
+            if (new := record.new) is not None:
+                objects[new.KIND, record.namespace, new.metadata.name] = new
+            elif (old := record.old) is not None:
+                objects.pop((old.KIND, record.namespace, old.metadata.name), None)
+    return objects

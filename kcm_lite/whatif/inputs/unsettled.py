@@ -14,12 +14,13 @@ from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.codec.yaml import Document
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, controller_of
-from kcm_lite.sim.manifests.exported import Unsettled, deployment_of
+from kcm_lite.sim.manifests.exported import deployment_of
 from kcm_lite.sim.manifests.reading import Key, Loaded, key_of
-from kcm_lite.sim.report.status import REPLICATED
+from kcm_lite.sim.manifests.workloadkinds import CONVERGING, LONG_RUNNING
 from kcm_lite.sim.report.verdicts import verdict_of
+from kcm_lite.whatif.context import Unsettled
 
-_WORKLOADS = {(kind.API_VERSION, kind.KIND) for kind in (*REPLICATED, Job)}
+_OWNER_KINDS = {(kind.API_VERSION, kind.KIND) for kind in CONVERGING}
 
 
 def unsettled_objects(items: Sequence[tuple[Loaded, Document]], home: str) -> Iterator[Unsettled]:
@@ -50,7 +51,7 @@ def _why_unsettled(obj: Any, known: Mapping[Key, Object]) -> str:
         has_deployment = (Deployment.API_VERSION, Deployment.KIND, *deployment_of(obj)) in known
         return "" if has_deployment else f"belongs to {owner[1]}/{owner[3]}, which the dump lacks"
     is_paused = isinstance(obj, Deployment) and obj.spec.paused
-    if isinstance(obj, REPLICATED) and not is_paused and verdict_of(obj) != "complete":
+    if isinstance(obj, LONG_RUNNING) and not is_paused and verdict_of(obj) != "complete":
         return "was not fully rolled out and available when it was exported"
     return ""
 
@@ -58,6 +59,6 @@ def _why_unsettled(obj: Any, known: Mapping[Key, Object]) -> str:
 def _workload_of(obj: Object) -> Key | None:
     """Return the key of an object's controller, if that is a built-in workload."""
     ref = controller_of(obj)
-    if ref is None or (ref.api_version, ref.kind) not in _WORKLOADS:
+    if ref is None or (ref.api_version, ref.kind) not in _OWNER_KINDS:
         return None
     return ref.api_version, ref.kind, obj.metadata.namespace, ref.name

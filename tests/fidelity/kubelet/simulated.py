@@ -7,7 +7,7 @@ from kcm_lite.api.core import Event, Pod
 from kcm_lite.serve.command import begin
 from kcm_lite.sim.nodes.profile import Behaviour, Profile
 from kcm_lite.sim.scenario.parse import Scenario
-from kcm_lite.whatif.inputs.questions import JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED
+from kcm_lite.whatif.inputs.overrides import JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED
 from tests.fidelity.kubelet.outcomes import INTERVAL, SAMPLES, SETTLE, outcomes
 from tests.fidelity.kubelet.pods import dependencies, manifest_of
 

@@ -13,7 +13,8 @@ from kcm_lite.cli.simulate import CANNOT_TELL
 from kcm_lite.sim import WaitError
 from kcm_lite.sim.report.deployments import measure
 from kcm_lite.sim.scenario.run import run_scenario
-from kcm_lite.whatif.inputs.reading import Options, read_input
+from kcm_lite.whatif.inputs.questions import Options
+from kcm_lite.whatif.inputs.reading import read_input
 from tests.support.library import (
     JOB,
     WEB,

@@ -167,7 +167,8 @@ def test_no_thread_is_left(cluster: str, free_port: int) -> None:
 
     from kcm_lite.manager.command import answer
     from kcm_lite.sim.manager.realtime import live
-    from kcm_lite.whatif.inputs.reading import Options, read_input
+    from kcm_lite.whatif.inputs.questions import Options
+    from kcm_lite.whatif.inputs.reading import read_input
 
     before = signal.getsignal(signal.SIGTERM)
     flags = [f"--secure-port={free_port}", "--leader-elect=false"]

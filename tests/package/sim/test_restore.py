@@ -24,7 +24,8 @@ from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.manifests.reading import read_manifest
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.trace import ApiWrite
-from kcm_lite.whatif.inputs.reading import Options, read_input
+from kcm_lite.whatif.inputs.questions import Options
+from kcm_lite.whatif.inputs.reading import read_input
 from kcm_lite.whatif.results import export_notes
 from tests.support.manifests import daemon_set, deployment, stateful_set
 

@@ -11,7 +11,8 @@ from kcm_lite.api.meta import Object
 from kcm_lite.cli import main
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.manifests.foreign import foreign
-from kcm_lite.whatif.inputs.reading import Options, read_input
+from kcm_lite.whatif.inputs.questions import Options
+from kcm_lite.whatif.inputs.reading import read_input
 
 CONFIG = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: shop}\n"
 NAMESPACE = "apiVersion: v1\nkind: Namespace\nmetadata: {name: shop, namespace: ignored}\n"

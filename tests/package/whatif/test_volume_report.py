@@ -9,7 +9,8 @@ from kcm_lite.api.objects.storage import BIND_COMPLETED
 from kcm_lite.cli.report import report
 from kcm_lite.sim.diagnosis.assumptions import multi_attach_warnings
 from kcm_lite.sim.scenario.run import run_scenario
-from kcm_lite.whatif.inputs.reading import Options, read_input
+from kcm_lite.whatif.inputs.questions import Options
+from kcm_lite.whatif.inputs.reading import read_input
 from tests.support.placement import HOSTNAME, REQUIRED, ZONE, term
 from tests.support.sim import run
 from tests.support.storage import claim, storage_class, volume

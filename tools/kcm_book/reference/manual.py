@@ -36,7 +36,8 @@ from kcm_lite.sim.faults.types import ERRORS
 from kcm_lite.sim.input.durations import START
 from kcm_lite.sim.scenario.filters import controller_agents
 from kcm_lite.testing import assertions, plugin
-from kcm_lite.whatif.inputs.reading import Options, read_input
+from kcm_lite.whatif.inputs.questions import Options
+from kcm_lite.whatif.inputs.reading import read_input
 from kcm_lite.whatif.results import as_json
 
 MARKER = re.compile(r"^<!-- generate: (.+) -->$", re.MULTILINE)

@@ -21,9 +21,10 @@ from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.fields import Step, steps_of, walk
+from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING
 from kcm_lite.sim.report.history import accepted_writes
 from kcm_lite.sim.report.podhistory import PodHistory
-from kcm_lite.sim.report.status import CONDITIONS, REPLICATED, is_observed, reported_ready
+from kcm_lite.sim.report.status import CONDITIONS, is_observed, reported_ready
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.report.wording import counted
 from kcm_lite.sim.scenario.expect import Expectation
@@ -149,7 +150,7 @@ def contradicted_status(trace: Trace, versions: Sequence[Version], times: Sequen
     text = ""
     for t in times:
         version = next((v for v in versions if v.start <= t < v.end), None)
-        if version is None or not isinstance(version.obj, REPLICATED):
+        if version is None or not isinstance(version.obj, LONG_RUNNING):
             return ""
         if version.end - t < USUAL_LAG or not _has_changed_a_ready_pod(trace, version.start, t):
             return ""

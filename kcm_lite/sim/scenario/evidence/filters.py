@@ -21,8 +21,8 @@ from kcm_lite.sim.actions.newpods import pod_template
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
+from kcm_lite.sim.manifests.workloadkinds import REPLICA_CONTROLLERS
 from kcm_lite.sim.report.history import accepted_writes
-from kcm_lite.sim.report.podhistory import REPLICA_CONTROLLERS
 from kcm_lite.sim.scenario.filters import Key, agents
 from kcm_lite.trace import ApiWrite, Refusal, SyncEnd
 from kcm_lite.util.spelling import misspelling_of

@@ -18,7 +18,7 @@ from kcm_lite.api.core import Container, ContainerStatus, Pod, PodSpec, PodTempl
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import parse_int
 from kcm_lite.api.kinds import defaults, strategy
-from kcm_lite.api.kinds.defaults import WORKLOADS, as_decoded
+from kcm_lite.api.kinds.defaults import POD_OWNERS, as_decoded
 from kcm_lite.api.meta import Condition, OpenObject, replace
 from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.objects.paths import value_at
@@ -236,7 +236,7 @@ def validate_pod(pod: Pod) -> Causes:
     """Check a new pod."""
     causes = validate_pod_content(pod)
     owners = pod.metadata.owner_references
-    if not owners or owners[0].kind not in WORKLOADS:
+    if not owners or owners[0].kind not in POD_OWNERS:
         causes += validate_pod_values(pod.spec, "spec")
         causes += validate_profile_annotations(
             pod.metadata.annotations, pod.spec, "metadata.annotations"
