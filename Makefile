@@ -65,7 +65,7 @@ lab: $(VENV)/book-ready
 	  --LabApp.app_settings_dir=binder
 
 check: $(VENV)/book-ready
-	@$(BIN)/python -m kcm_lite.notebook.rules "$(or $(NOTEBOOKS),book)"
+	@$(BIN)/python -m kcm_lite check-manager "$(or $(NOTEBOOKS),book)"
 
 # The tests of a file share fixtures such as servers, so each file stays in one process.
 PYTEST := $(BIN)/python -m pytest -q -n logical --dist loadfile $(if $(SLOWEST),--durations=$(SLOWEST))

@@ -153,6 +153,17 @@ def parser() -> argparse.ArgumentParser:
     )
     examples.set_defaults(run=partial(run_command, "examples"))
     _add(examples, "--write DIR", "copy the examples to this directory so that you can edit them")
+    manager = commands.add_parser(
+        "check-manager",
+        help="test the manager in one reader's notebooks, and explain each failure",
+        description="Test the manager in a folder of notebooks from the book's first part. This "
+        "runs their code with your permissions. The exit status is 1 if a rule fails, and 2 if "
+        "the folder has no chapter or its package does not load.",
+    )
+    manager.set_defaults(run=partial(run_command, "checkmanager"))
+    manager.add_argument(
+        "folder", metavar="FOLDER", type=Path, help="the folder with the saved notebooks"
+    )
     notebooks = commands.add_parser(
         "check-notebooks",
         help="grade students' notebooks from the book's first part",

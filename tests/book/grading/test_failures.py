@@ -7,13 +7,13 @@ import nbformat
 import pytest
 
 from kcm_lite import plot
+from kcm_lite.cli import main
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import check_manager
 from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.guard import watchdog
 from kcm_lite.notebook.package import loading
-from kcm_lite.notebook.rules import __main__ as command
 from kcm_lite.notebook.rules import catalog, story, traffic
 from tests.book.grading.support import check, edited, in_one_line
 from tests.book.support import read
@@ -148,14 +148,14 @@ def test_the_command_checks_saved_notebooks(tmp_path, monkeypatch, capsys, body,
     first_rules = [(group, group.rules[:1]) for group in catalog.CHAPTERS[:2]]
     monkeypatch.setattr(catalog, "select", lambda *_: first_rules)
     monkeypatch.setattr(blanks, "folder", tmp_path)
-    assert command.main([str(tmp_path)]) == 2
+    assert main(["check-manager", str(tmp_path)]) == 2
     assert "has no chapter" in capsys.readouterr().err
     notebook = read("3_replicaset")
     (blank,) = (cell for cell in notebook.cells if cell.id == "your-slow-start")
     blank.source = blank.source.replace("raise NotImplementedError", body)
     nbformat.write(notebook, tmp_path / "3_replicaset.ipynb")
     with loading.loaded([]):
-        assert command.main([str(tmp_path)]) == status
+        assert main(["check-manager", str(tmp_path)]) == status
     output = "".join(capsys.readouterr())
     assert message in output
     if status < 2:

@@ -8,11 +8,11 @@ import nbformat
 import pytest
 
 from kcm_book.export import stamp
+from kcm_lite.cli.checkmanager import authorship, load
 from kcm_lite.notebook import download_manager, load_package, load_work
 from kcm_lite.notebook.chapter import blanks, kernel
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.grading import work
-from kcm_lite.notebook.rules.__main__ import authorship, load
 from kcm_lite.workbook import editions
 from kcm_lite.workbook.cells import CHAPTERS, code_of, source_of, tags_of
 from kcm_lite.workbook.edits import header

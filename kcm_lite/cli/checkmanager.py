@@ -1,13 +1,12 @@
-"""Check the manager in a folder of saved notebooks. ``make check`` runs this module."""
+"""The ``kcm-lite check-manager`` command, which ``make check`` runs."""
 
 from __future__ import annotations
 
 import argparse
 import importlib
 import sys
-from collections.abc import Sequence
-from pathlib import Path
 
+from kcm_lite.cli.terminal import print_error
 from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.guard.watchdog import watchdog
@@ -43,15 +42,12 @@ def authorship(workbook: Workbook) -> str:
     return f"Written: {written} of {len(found)} blanks. Other edited cells: {edited}."
 
 
-def main(arguments: Sequence[str] | None = None) -> int:
+def main(args: argparse.Namespace) -> int:
     """Return 0 if the six chapters pass, 1 if a rule fails, and 2 if there is nothing to check."""
-    parser = argparse.ArgumentParser("make check", description="Check a reader's manager.")
-    parser.add_argument("folder", metavar="NOTEBOOKS", type=Path, help="the saved notebooks")
-    folder = Folder(parser.parse_args(arguments).folder.expanduser().resolve())
+    folder = Folder(args.folder.expanduser().resolve())
     if not any(map(folder.has, MANAGER_CHAPTERS)):
         remedy = f"pass the folder that has {NOTEBOOKS[0]}.ipynb, or use kcm-lite check-notebooks"
-        print(f"NOTEBOOKS: {folder.path} has no chapter; {remedy}", file=sys.stderr)
-        return 2
+        return print_error(f"{folder.path} has no chapter; {remedy}")
     try:
         workbook = load(folder)
         run = importlib.import_module(f"{loading.NAME}.manager").run
@@ -63,7 +59,3 @@ def main(arguments: Sequence[str] | None = None) -> int:
     result = check_manager(run, new_config)
     print(f"\n{authorship(workbook)}")
     return 0 if result.passed else 1
-
-
-if __name__ == "__main__":
-    sys.exit(main())
