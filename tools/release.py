@@ -73,6 +73,7 @@ def record(commit: str, checkout: Path) -> None:
     prefix = str(archive.folder_of(commit) / "saved_work")
     run_with(checkout, "-m", "tests.book.saved_work.record", prefix, cwd=checkout)
     record_lists(checkout)
+    notebooks.record_second_part(commit, checkout)
     if released()[-1].release != commit:
         print("Running its chapters", flush=True)
         notebooks.record_notebooks(commit, checkout)

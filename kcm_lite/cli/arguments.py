@@ -172,6 +172,17 @@ def parser() -> argparse.ArgumentParser:
     )
     notebooks.set_defaults(run=partial(run_command, "checknotebooks"))
     _add_notebook_options(notebooks)
+    migrate = commands.add_parser(
+        "migrate-notebooks",
+        help="update the module paths in notebooks from an earlier release",
+        description="Rewrite the paths of kcm_lite that have moved, in the code cells of "
+        "notebooks. The original of each changed notebook is kept beside it, as NAME.ipynb.bak. "
+        "Close the notebooks in Jupyter first.",
+    )
+    migrate.set_defaults(run=partial(run_command, "migratenotebooks"))
+    migrate.add_argument(
+        "paths", metavar="PATH", nargs="+", type=Path, help="a notebook, or a folder to search"
+    )
     return top
 
 

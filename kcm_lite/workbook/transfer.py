@@ -28,6 +28,7 @@ from kcm_lite.workbook.cells import (
     source_of,
     stamp_of,
 )
+from kcm_lite.workbook.migration import migrated
 from kcm_lite.workbook.recognition import Reading, editions_of, recognize, shape_of
 from kcm_lite.workbook.shapes import is_same_code
 
@@ -108,7 +109,7 @@ def decode(content: bytes) -> Json | None:
 
 
 def read_work(*paths: Path) -> SavedWork:
-    """Return the chapters in some ZIP files, folders or notebooks.
+    """Return the chapters in some ZIP files, folders or notebooks, with current module paths.
 
     Raises:
         WorkError: It is damaged or too large, is from a later release, has no chapter, or has two
@@ -149,6 +150,7 @@ def read_work(*paths: Path) -> SavedWork:
             work.skipped.append(message)
             continue
         _check_stamp(name, notebook)
+        notebook = migrated(notebook)
         if chapter in names and _shapes(notebook) != _shapes(work.notebooks[chapter]):
             raise WorkError(
                 f"{names[chapter]} and {name} are two versions of chapter {chapter}. "

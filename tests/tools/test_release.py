@@ -5,6 +5,7 @@ import re
 import shutil
 import subprocess
 import sys
+import zipfile
 
 import pytest
 
@@ -56,5 +57,7 @@ def test_a_release_is_recorded_from_its_commit(tmp_path):
     run(sys.executable, "-c", script).check_returncode()
     commit = re.search(r"Recorded (\w+)", done.stdout)[1]
     assert f"after-{commit}" in (tmp_path / "book/1_startup.ipynb").read_text()
+    with zipfile.ZipFile(tmp_path / f"releases/99.0.0-{commit}/second_part.zip") as stored:
+        assert "kubernetes/25_endpoints.ipynb" in stored.namelist()
     loaded = run(sys.executable, "-m", "pytest", "tests/compat/test_saved_work.py", "-k", commit)
     assert "2 passed" in loaded.stdout

@@ -33,6 +33,8 @@ from kcm_lite.util.edits import EDIT_COUNTS, EDITED_MODULES, MODULES_WITH_EDITED
 from kcm_lite.util.spelling import SIMILAR_IDENTIFIER, closest
 from kcm_lite.viz.show import WIDTH
 from kcm_lite.workbook.directives import EXPORT
+from kcm_lite.workbook.migration import REMEDY
+from kcm_lite.workbook.moves import new_path
 
 NOT_APPLIED = "This cell was not applied. The last working version is still in use."
 _CachedFunction = type(cache(len))
@@ -43,7 +45,7 @@ class EditError(Exception):
 
     def _render_traceback_(self) -> list[str]:
         """Make IPython show the message alone, because it already says where the problem is."""
-        return [textwrap.fill(str(self), WIDTH), NOT_APPLIED]
+        return [*(textwrap.fill(line, WIDTH) for line in str(self).split("\n")), NOT_APPLIED]
 
 
 class Session:
@@ -129,6 +131,8 @@ class Session:
                 "with a line such as '#| export reconcile.slowstart'."
             )
         name = f"kcm_lite.{directive['module']}"
+        if (current := new_path(directive["module"])) != directive["module"]:
+            raise EditError(f"{name} has moved to kcm_lite.{current}. {REMEDY}")
         try:
             module = importlib.import_module(name)
         except ModuleNotFoundError as error:

@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 
 from kcm_lite.controllers.setup.builtin import ALL_BUILDS
@@ -18,6 +19,8 @@ from kcm_lite.notebook.live.modules import shipped_source
 from kcm_lite.notebook.live.source import parse, undefined_globals
 from kcm_lite.util.edits import EDITED_MODULES
 from kcm_lite.util.files import write_file
+from kcm_lite.workbook.migration import REMEDY, migrated
+from kcm_lite.workbook.transfer import decode
 
 FOLDERS = ("book", "examples", "kcm_lite", "tools")
 FILES = ("LICENSE", "NOTICE", "README.md", "_toc.yml", "pyproject.toml", "setup.py")
@@ -35,6 +38,22 @@ class ExportError(RuntimeError):
 def build_wheel(directory: Path) -> tuple[Path, list[str]]:
     """Write the wheel, and return its path and the names of the edited modules."""
     root = _find_repository()
+    try:
+        return _build_in_copy(root, directory)
+    except ExportError as error:
+        if outdated := ", ".join(_outdated_notebooks(root / "book")):
+            reason = f"These notebooks name modules that have moved: {outdated}"
+            raise ExportError(f"{error}\n{reason}\n{REMEDY}") from None
+        raise
+
+
+def _outdated_notebooks(folder: Path) -> Iterator[str]:
+    for path in sorted(folder.glob("kubernetes/*.ipynb")):
+        if (notebook := decode(path.read_bytes())) and migrated(notebook) != notebook:
+            yield path.name
+
+
+def _build_in_copy(root: Path, directory: Path) -> tuple[Path, list[str]]:
     with tempfile.TemporaryDirectory() as scratch:
         copy = Path(scratch)
         ignored = shutil.ignore_patterns("__pycache__", ".*", "dist")

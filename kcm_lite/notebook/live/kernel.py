@@ -11,6 +11,8 @@ from kcm_lite.viz.jupyter import current_shell
 
 # Also matches a misplaced or misspelled directive, which the session then rejects.
 from kcm_lite.workbook.directives import LOOKS_LIKE_EXPORT
+from kcm_lite.workbook.migration import REMEDY
+from kcm_lite.workbook.moves import with_new_paths
 
 
 class ExportedCells(ast.NodeTransformer):
@@ -35,6 +37,14 @@ class ExportedCells(ast.NodeTransformer):
         if self._pending is not None:  # a syntax error stopped IPython before the transformation
             self._pending = None
             print(NOT_APPLIED)
+
+
+def explain_old_paths(result: Any) -> None:
+    """Name the migration after a cell has failed to import something that has moved."""
+    if isinstance(getattr(result, "error_in_exec", None), ImportError):
+        source = result.info.raw_cell
+        if with_new_paths(source) != source:
+            print(f"This cell names a module that has moved.\n{REMEDY}")
 
 
 def call_of(module: str, call: str) -> ast.Module:
@@ -78,3 +88,4 @@ def enable_live_cells() -> None:
         shell.ast_transformers.append(transformer)
         shell.events.register("pre_run_cell", transformer.before_cell)
         shell.events.register("post_run_cell", transformer.after_cell)
+        shell.events.register("post_run_cell", explain_old_paths)

@@ -38,6 +38,7 @@ from tests.book.saved_work.support import (
     from_finder,
     text_of,
     written,
+    zipped,
 )
 from tests.book.saved_work.tools import several
 from tests.support.trials import trials
@@ -54,6 +55,21 @@ def test_released_work_loads(site, path):
     assert drafts.keys() == SAVED_WORK[path].keys()
     for cell_id, edit in SAVED_WORK[path].items():
         assert edit in drafts[cell_id]["code"]
+
+
+def test_stored_and_loaded_drafts_get_the_current_paths(site, tmp_path):
+    old, new = "\nimport kcm_lite.client._log", "\nimport kcm_lite.client.log"
+    stored = json.dumps(draft("job-scratch", old))
+    key = "kcm-draft:/book/#job-scratch"
+    site.clear({key: stored})
+    assert site.drafts()["job-scratch"] == draft("job-scratch", new)
+    assert site.storage()[key] == stored
+
+    site.clear()
+    path = zipped(tmp_path / "my-work.zip", {"4_job.ipynb": chapter(4, "job-scratch", text=old)})
+    assert len(site.load(path)["taken"]) == 1
+    assert site.drafts()["job-scratch"]["code"].endswith(new)
+    assert site.load(path) == {"taken": [], "offered": [], "warnings": []}
 
 
 def test_an_edit_to_every_cell_travels(site, tmp_path):

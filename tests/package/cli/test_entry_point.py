@@ -33,7 +33,9 @@ def test_a_program_that_calls_main_keeps_its_ca_bundle(tmp_path, module, trusted
     assert output == f"{trusted} {bundle}\n"
 
 
-@pytest.mark.parametrize("command", [[], ["simulate"], ["serve"], ["examples"], ["check-manager"]])
+@pytest.mark.parametrize(
+    "command", [[], ["simulate"], ["serve"], ["examples"], ["check-manager"], ["migrate-notebooks"]]
+)
 def test_help_does_not_load_the_simulator(command):
     program = (
         "import atexit, sys; from kcm_lite.cli import main; "

@@ -17,3 +17,8 @@ def folder_of(commit: str) -> Path:
 def notebooks_of(commit: str) -> Path:
     """Return the ZIP file with a release's first part."""
     return folder_of(commit) / "first_part.zip"
+
+
+def second_part_of(commit: str) -> Path:
+    """Return the ZIP file with a release's other notebooks, which exists from 0.15.3 on."""
+    return folder_of(commit) / "second_part.zip"

@@ -1,7 +1,7 @@
-"""Store the first part of a release, so that readers' copies of its notebooks keep working.
+"""Store the notebooks of a release, so that readers' copies of them keep working.
 
-The edition goes into ``kcm_lite/workbook/data/``. The notebooks, and what they print with that
-release's own package, go into ``releases/``, where ``tests/compat/`` finds them.
+The edition goes into ``kcm_lite/workbook/data/``. The notebooks, and what the first part prints
+with that release's package, go into ``releases/``, where ``tests/compat/`` finds them.
 """
 
 import json
@@ -69,6 +69,14 @@ def store_edition(commit: str, checkout: Path) -> None:
     edition = editions.Edition(editions.edition_id(cells), cells, commit, stamp, files)
     path = editions.FOLDER / f"{len(earlier) + 1:03}-{commit}.json"
     path.write_text(encode(edition, *earlier[-1:]), encoding="utf-8", newline="\n")
+
+
+def record_second_part(commit: str, checkout: Path) -> None:
+    """Store the notebooks in the folders of a release's ``book/``, by their paths within it."""
+    book = checkout / "book"
+    paths = sorted(book.glob("*/*.ipynb"))
+    notebooks = {path.relative_to(book).as_posix(): without_outputs(path) for path in paths}
+    archive.second_part_of(commit).write_bytes(archives.zipped(notebooks, compress=True))
 
 
 def record_notebooks(commit: str, checkout: Path) -> None:

@@ -5,7 +5,10 @@
 // the storage is full, the stored answer stays as it is, and the new draft is only in memory.
 //
 // The last text that passed a check has an entry of its own, so no number of edits displaces it.
+//
+// A text is read with the package's current paths. The stored one stays as it is until the next edit.
 import { digest } from "./digest.mjs";
+import { withNewPaths } from "./moves.mjs";
 
 /**
  * @typedef {object} Draft
@@ -28,6 +31,14 @@ const resultsKey = (key) => `kcm-results:${key}`;
 
 /** @param {any} value @returns {value is Draft} */
 const isDraft = (value) => typeof value?.code === "string";
+
+/** @param {Version} draft @returns {Version} */
+function migrated(draft) {
+  if (draft.note && draft.note.cell?.cell_type !== "code") return draft;
+  const result = { ...draft, code: withNewPaths(draft.code) };
+  if (typeof draft.base === "string") result.base = withNewPaths(draft.base);
+  return result;
+}
 
 /** Returns whether a draft is neither empty nor the book's text. @param {Draft} draft */
 export const hasOwnText = ({ code, base }) => ![base?.trim(), ""].includes(code.trim());
@@ -105,7 +116,7 @@ export class Store {
   /** @param {string} key @returns {Version | undefined} */
   lastPass(key) {
     const pass = this.get(passKey(key));
-    return isDraft(pass) ? pass : undefined;
+    return isDraft(pass) ? migrated(pass) : undefined;
   }
 
   /** Returns the last pass, unless it is in use or only set aside. @param {string} key */
@@ -178,13 +189,13 @@ export class Store {
   #current(key) {
     const { format, ...draft } = this.get(key) ?? {};
     // One release stored the edition as a format.
-    return isDraft(draft) ? { edition: format, ...draft } : undefined;
+    return isDraft(draft) ? migrated({ edition: format, ...draft }) : undefined;
   }
 
   /** Returns the texts that others have replaced, most recently replaced first. @param {string} key @returns {Version[]} */
   #replaced(key) {
     const versions = this.get(versionsKey(key));
-    return Array.isArray(versions) ? versions.filter(isDraft) : [];
+    return Array.isArray(versions) ? versions.filter(isDraft).map(migrated) : [];
   }
 
   /** @param {string} key @returns {Version[]} */

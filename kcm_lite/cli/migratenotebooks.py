@@ -1,0 +1,79 @@
+"""The ``kcm-lite migrate-notebooks`` command."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import shutil
+from collections.abc import Iterator
+from itertools import count
+from pathlib import Path
+
+from kcm_lite.cli.terminal import print_error, print_line
+from kcm_lite.util.files import check_writable, os_error, write_file
+from kcm_lite.workbook import transfer
+from kcm_lite.workbook.migration import migrated
+from kcm_lite.workbook.saves import saved_content
+
+
+def main(args: argparse.Namespace) -> int:
+    """Migrate each notebook, even if another one fails, and return the exit code."""
+    code = checked = changed = 0
+    for argument in args.paths:
+        paths = list(_notebooks_in(argument)) if argument.is_dir() else [argument]
+        if not paths:
+            code = print_error(f"{argument} has no notebook; pass a folder with .ipynb files")
+        for path in paths:
+            try:
+                copy = _migrate(path)
+            except OSError as error:
+                code = print_error(os_error(error))
+            except transfer.WorkError as error:
+                code = print_error(str(error))
+            else:
+                checked += 1
+                if copy:
+                    changed += 1
+                    print_line(f"Migrated {path}. The original is {copy.name}.")
+    if checked:
+        print_line(f"Notebooks migrated: {changed}. Already up to date: {checked - changed}.")
+    return code
+
+
+def _notebooks_in(folder: Path) -> Iterator[Path]:
+    """Skip checkpoints, environments and other folders that have only copies."""
+    for parent, folders, files in os.walk(folder):
+        visible = (name for name in folders if not name.startswith("."))
+        folders[:] = sorted(set(visible) - transfer.IGNORED)
+        names = (name for name in files if name.endswith(".ipynb") and not name.startswith("."))
+        yield from (Path(parent, name) for name in sorted(names))
+
+
+def _migrate(path: Path) -> Path | None:
+    """Rewrite a notebook if it is outdated, and return the copy of its original."""
+    if path.suffix == ".zip":
+        raise transfer.WorkError(
+            f"{path} is a ZIP file; unpack it first. A file from Save my work needs no command, "
+            "because loading migrates it"
+        )
+    content = saved_content(path)
+    if transfer.decode(content) is None:
+        raise transfer.WorkError(f"{path} is damaged or is not a notebook, so it was not changed")
+    notebook = json.loads(content)
+    result = migrated(notebook)
+    if result == notebook:
+        return None
+    check_writable(str(path))
+    copy = _keep_copy(path, content)
+    write_file(path, json.dumps(result, indent=1, ensure_ascii=False) + "\n")
+    return copy
+
+
+def _keep_copy(path: Path, content: bytes) -> Path:
+    """The copy must not end in .ipynb, or an export would find each of its cells twice."""
+    names = (f"{path.name}.bak{number if number > 1 else ''}" for number in count(1))
+    copy = next(each for each in map(path.with_name, names) if not os.path.lexists(each))
+    write_file(copy, content)
+    shutil.copystat(path, copy)
+    return copy

@@ -1,0 +1,89 @@
+"""Rewrite the paths in a reader's code that have moved within the package.
+
+For example, ``moves.json`` says that ``client._labels`` is now ``client.labelindex``::
+
+    from kcm_lite.client._labels import matching    # before
+    from kcm_lite.client.labelindex import matching
+
+    from kcm_lite.client import _labels             # before
+    from kcm_lite.client import labelindex as _labels
+
+The table's ``paths`` has packages, modules and definitions, and the longest match wins. Its
+``strings`` is for paths without ``kcm_lite``, such as an argument of ``compare_edit``: in a cell
+that contains a key, a string can list paths that are relative to the key's value.
+
+A draft need not be valid Python, so this module works on text. The site shows drafts before Python
+has loaded, so ``tools/kcm_book/web/work/moves.mjs`` applies the same table by the same rules.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from functools import partial
+from pathlib import Path
+
+from kcm_lite.workbook.directives import EXPORT_HEADER
+
+_TABLE = json.loads(Path(__file__).with_suffix(".json").read_bytes())
+PATHS: dict[str, str] = _TABLE["paths"]
+STRINGS: dict[str, str] = _TABLE["strings"]
+
+_FROM_IMPORT = re.compile(
+    r"\bfrom[ \t]+kcm_lite\.([\w.]+)[ \t]+import\b[ \t]*"
+    r"(\((?:[\w\s,]|#[^\n]*\n)*\)|(?:[\w \t,]|\\\r?\n)*\w)"
+)
+_COMMENT = re.compile(r"#[^\r\n]*")
+_IMPORTED_NAME = re.compile(r"(\w+)(?:[\s\\]+as[\s\\]+(\w+))?")
+_FULL_PATH = re.compile(r"(?<![\w.])kcm_lite\.([\w.]+)")
+_PATHS_IN_STRING = re.compile(r"""(?<=(["']))[\w. ]+(?=\1)""")
+
+
+def new_path(path: str) -> str:
+    """Return the current form of a dotted path below ``kcm_lite``."""
+    matches = [old for old in PATHS if f"{path}.".startswith(f"{old}.")]
+    old = max(matches, key=len, default="")
+    return PATHS[old] + path[len(old) :] if old else path
+
+
+def with_new_paths(source: str) -> str:
+    """Return a code cell's text with the current paths."""
+    if header := EXPORT_HEADER.match(source):
+        start, end = header.span("module")
+        source = source[:start] + new_path(header["module"]) + source[end:]
+    source = _FROM_IMPORT.sub(_new_import, source)
+    source = _FULL_PATH.sub(lambda match: f"kcm_lite.{new_path(match[1])}", source)
+    for marker, package in STRINGS.items():
+        if marker in source:
+            source = _PATHS_IN_STRING.sub(partial(_new_string, package), source)
+    return source
+
+
+def _new_string(package: str, match: re.Match[str]) -> str:
+    words = match[0].split(" ")
+    return " ".join(new_path(package + word).removeprefix(package) for word in words)
+
+
+def _new_import(match: re.Match[str]) -> str:
+    """Import each name from its current module, and bind it as before."""
+    module, names = match.groups()
+    by_module: dict[str, list[str]] = {}
+    is_renamed = False
+    for name, alias in _IMPORTED_NAME.findall(_COMMENT.sub("", names)):
+        home, _, new = new_path(f"{module}.{name}").rpartition(".")
+        is_renamed |= new != name
+        bound = f"{new} as {alias or name}" if alias or new != name else new
+        by_module.setdefault(home, []).append(bound)
+    if len(by_module) <= 1 and not is_renamed:
+        home = next(iter(by_module), module)
+        return match[0].replace(f"kcm_lite.{module}", f"kcm_lite.{home}", 1)
+
+    before = match.string[: match.start()].rpartition("\n")[2]
+    starts_line = not before.strip()
+    indent = before if starts_line else ""
+    lists = {home: ", ".join(bound) for home, bound in by_module.items()}
+    if comments := "  ".join(_COMMENT.findall(names)):
+        first = next(iter(lists))
+        lists[first] = f"(  {comments}\n{indent}    {lists[first]}\n{indent})"
+    separator = f"\n{indent}" if starts_line else "; "
+    return separator.join(f"from kcm_lite.{home} import {text}" for home, text in lists.items())
