@@ -13,7 +13,7 @@ from pathlib import Path
 from kcm_lite.cli.terminal import print_error, print_line
 from kcm_lite.util.files import check_writable, os_error, write_file
 from kcm_lite.workbook import transfer
-from kcm_lite.workbook.migration import migrated
+from kcm_lite.workbook.moves import migrated
 from kcm_lite.workbook.saves import saved_content
 
 

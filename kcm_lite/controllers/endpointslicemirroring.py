@@ -34,8 +34,7 @@ from kcm_lite.clock import Clock
 from kcm_lite.controllers.endpoints import repacked
 from kcm_lite.controllers.endpointslice.content import Ports, slice_owned_by
 from kcm_lite.controllers.endpointslice.handlers import watch_slices
-from kcm_lite.controllers.endpointslice.packing import identity, reuse
-from kcm_lite.controllers.endpointslice.slices import Plan, Wanted
+from kcm_lite.controllers.endpointslice.packing import Plan, Wanted, identity, reuse
 from kcm_lite.controllers.endpointslice.sync import execute_plan, slices_kept
 from kcm_lite.controllers.endpointslice.types import MANAGED_BY, SERVICE_NAME, Written, service_key
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run

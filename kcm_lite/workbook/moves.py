@@ -23,11 +23,18 @@ import re
 from functools import partial
 from pathlib import Path
 
+from kcm_lite.workbook.cells import Json
 from kcm_lite.workbook.directives import EXPORT_HEADER
 
 _TABLE = json.loads(Path(__file__).with_suffix(".json").read_bytes())
 PATHS: dict[str, str] = _TABLE["paths"]
 STRINGS: dict[str, str] = _TABLE["strings"]
+
+REMEDY = (
+    "Save and close your notebooks, run this on their folder, and restart the kernel:\n"
+    "  kcm-lite migrate-notebooks FOLDER"
+)
+"""The instruction for a reader whose notebook has an old path."""
 
 _FROM_IMPORT = re.compile(
     r"\bfrom[ \t]+kcm_lite\.([\w.]+)[ \t]+import\b[ \t]*"
@@ -57,6 +64,18 @@ def with_new_paths(source: str) -> str:
         if marker in source:
             source = _PATHS_IN_STRING.sub(partial(_new_string, package), source)
     return source
+
+
+def migrated(notebook: Json) -> Json:
+    """Return a copy of a notebook in which only the text of outdated code cells differs."""
+    return notebook | {"cells": [_migrated_cell(cell) for cell in notebook["cells"]]}
+
+
+def _migrated_cell(cell: Json) -> Json:
+    old = "".join(cell["source"]) if cell["cell_type"] == "code" else ""
+    if (new := with_new_paths(old)) == old:
+        return cell
+    return cell | {"source": new if isinstance(cell["source"], str) else new.splitlines(True)}
 
 
 def _new_string(package: str, match: re.Match[str]) -> str:

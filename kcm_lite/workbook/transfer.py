@@ -28,7 +28,7 @@ from kcm_lite.workbook.cells import (
     source_of,
     stamp_of,
 )
-from kcm_lite.workbook.migration import migrated
+from kcm_lite.workbook.moves import migrated
 from kcm_lite.workbook.recognition import Reading, editions_of, recognize, shape_of
 from kcm_lite.workbook.shapes import is_same_code
 

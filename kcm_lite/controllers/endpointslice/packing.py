@@ -15,14 +15,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from kcm_lite.api.meta import replace
 from kcm_lite.api.services import Endpoint, EndpointPort, EndpointSlice, Service
 from kcm_lite.controllers.endpointslice.content import Ports, has_labels_of, new_slice
-from kcm_lite.controllers.endpointslice.slices import (
-    Identity,
-    Plan,
-    Wanted,
-    is_owned,
-    place,
-    with_endpoints,
-)
+from kcm_lite.controllers.endpointslice.slices import Identity as Identity
+from kcm_lite.controllers.endpointslice.slices import Plan as Plan
+from kcm_lite.controllers.endpointslice.slices import Wanted as Wanted
+from kcm_lite.controllers.endpointslice.slices import is_owned, place, with_endpoints
 
 
 # %% book/kubernetes/25_endpoints.ipynb#ep-plan

@@ -18,8 +18,7 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.labelindex import candidates
 from kcm_lite.controllers.endpointslice.content import Ports, endpoint_of, ports_of
-from kcm_lite.controllers.endpointslice.packing import identity, plan_writes
-from kcm_lite.controllers.endpointslice.slices import Plan, Wanted
+from kcm_lite.controllers.endpointslice.packing import Plan, Wanted, identity, plan_writes
 from kcm_lite.controllers.endpointslice.state import EndpointSliceController
 from kcm_lite.controllers.endpointslice.tracker import SliceTracker
 from kcm_lite.controllers.endpointslice.types import (

@@ -20,15 +20,8 @@ from kcm_lite.controllers.endpointslice.content import (
     new_slice,
     ports_of,
 )
-from kcm_lite.controllers.endpointslice.packing import identity, reuse
-from kcm_lite.controllers.endpointslice.slices import (
-    Identity,
-    Plan,
-    Wanted,
-    is_owned,
-    place,
-    with_endpoints,
-)
+from kcm_lite.controllers.endpointslice.packing import Identity, Plan, Wanted, identity, reuse
+from kcm_lite.controllers.endpointslice.slices import is_owned, place, with_endpoints
 from kcm_lite.reconcile.servicepods import can_be_reached, selects
 from kcm_lite.reconcile.trackers import Projection
 

@@ -33,8 +33,7 @@ from kcm_lite.util.edits import EDIT_COUNTS, EDITED_MODULES, MODULES_WITH_EDITED
 from kcm_lite.util.spelling import SIMILAR_IDENTIFIER, closest
 from kcm_lite.viz.show import WIDTH
 from kcm_lite.workbook.directives import EXPORT
-from kcm_lite.workbook.migration import REMEDY
-from kcm_lite.workbook.moves import new_path
+from kcm_lite.workbook.moves import REMEDY, new_path
 
 NOT_APPLIED = "This cell was not applied. The last working version is still in use."
 _CachedFunction = type(cache(len))

@@ -19,7 +19,7 @@ from kcm_lite.notebook.live.modules import shipped_source
 from kcm_lite.notebook.live.source import parse, undefined_globals
 from kcm_lite.util.edits import EDITED_MODULES
 from kcm_lite.util.files import write_file
-from kcm_lite.workbook.migration import REMEDY, migrated
+from kcm_lite.workbook.moves import REMEDY, migrated
 from kcm_lite.workbook.transfer import decode
 
 FOLDERS = ("book", "examples", "kcm_lite", "tools")

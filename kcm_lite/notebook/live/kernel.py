@@ -11,8 +11,7 @@ from kcm_lite.viz.jupyter import current_shell
 
 # Also matches a misplaced or misspelled directive, which the session then rejects.
 from kcm_lite.workbook.directives import LOOKS_LIKE_EXPORT
-from kcm_lite.workbook.migration import REMEDY
-from kcm_lite.workbook.moves import with_new_paths
+from kcm_lite.workbook.moves import REMEDY, with_new_paths
 
 
 class ExportedCells(ast.NodeTransformer):
