@@ -1,6 +1,6 @@
 """Typed, immutable Kubernetes API objects, with YAML parsing, defaulting and validation.
 
-Any other subpackage can import this one, which depends on none of them.
+Any other subpackage can import this one, which depends only on ``util``.
 """
 
 from kcm_lite.util.exports import lazy_exports

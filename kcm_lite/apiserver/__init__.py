@@ -1,6 +1,6 @@
 """The in-memory API server: storage, verbs, admission, deletion and watches.
 
-Clients connect through a transport. Only the simulator and tests create a server directly.
+Clients connect through a transport.
 """
 
 from kcm_lite.util.exports import lazy_exports

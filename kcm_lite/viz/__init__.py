@@ -1,4 +1,4 @@
-"""Figures, tables and the interactive Explorer. Only this subpackage needs the ``viz`` extra.
+"""Figures, tables and the interactive Explorer. They need the ``viz`` extra.
 
 Start with `plot` and `to_pandas`. The book's chapters and ``kcm-lite simulate --html`` use it.
 """

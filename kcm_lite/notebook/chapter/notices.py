@@ -7,7 +7,8 @@ uses the changed name, says once whether it has that experiment::
     This example runs without your experiment with BACKOFF_BASE.
 
 A sandbox reports when a manager runs, so the line precedes the results. Any other use is estimated
-by `uses`, when the cell ends. A change that the running cell has made itself needs no reminder.
+by ``package/uses.py``, when the cell ends. A change that the running cell has made itself needs no
+reminder.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Parsing and validation of user input, such as durations and distributions.
+"""Parse and check what users write, such as durations, distributions and field paths.
 
 Any module in ``sim`` may import this package.
 """
