@@ -60,7 +60,7 @@ def test_every_checker_has_a_stored_solution():
     assert set(SOLUTIONS) == {
         f"{subject}.{name}"
         for subject in ("deployment", "expectations", "job", "options", "replicaset", "startup")
-        for name in importlib.import_module(f"kcm_lite.notebook.answers.{subject}").EXERCISES
+        for name in importlib.import_module(f"kcm_lite.notebook.exercises.full.{subject}").EXERCISES
     }
 
 
