@@ -164,6 +164,14 @@ def parser() -> argparse.ArgumentParser:
     manager.add_argument(
         "folder", metavar="FOLDER", type=Path, help="the folder with the saved notebooks"
     )
+    export = commands.add_parser(
+        "export",
+        help="build a Python package from your notebooks of the book's first part",
+        description="Export the manager that you have built in the book, with your edits, as a "
+        "wheel or a plain project. This runs the notebooks' exported cells.",
+    )
+    export.set_defaults(run=partial(run_command, "export"))
+    _add_export_options(export)
     notebooks = commands.add_parser(
         "check-notebooks",
         help="grade students' notebooks from the book's first part",
@@ -184,6 +192,30 @@ def parser() -> argparse.ArgumentParser:
         "paths", metavar="PATH", nargs="+", type=Path, help="a notebook, or a folder to search"
     )
     return top
+
+
+def _add_export_options(command: argparse.ArgumentParser) -> None:
+    command.add_argument(
+        "notebooks",
+        metavar="NOTEBOOKS",
+        nargs="?",
+        type=Path,
+        help="a folder of chapters, or my-work.zip (default: the working directory or its book/)",
+    )
+    _add(
+        command,
+        "--name NAME",
+        "name of the distribution, its command and, with underscores, the package to import, "
+        "such as acme-manager (default: my-manager)",
+        default="my-manager",
+    )
+    _add(command, "--version VERSION", "package version, such as 1.2.0 (default: the time in UTC)")
+    _add(command, "--output DIR", "folder to write to (default: dist, or NAME for a project)", Path)
+    command.add_argument(
+        "--source",
+        action="store_true",
+        help="write a plain project with tests instead of a wheel, without overwriting any file",
+    )
 
 
 def _add_notebook_options(command: argparse.ArgumentParser) -> None:

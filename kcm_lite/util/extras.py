@@ -82,6 +82,8 @@ def _requirement(record: dict[str, Any], extra: str) -> str | None:
         if not vcs and not subdirectory:
             return f"{path}[{extra}]"
     user, _, host = url.netloc.rpartition("@")
+    if url.scheme == "file":
+        host = host or "localhost"  # pip 23 rejects a git+file URL without a host
     # SSH needs the well-known user "git". Any other user name may be a token.
     source = f"{url.scheme}://{'git@' if user == 'git' else ''}{host}{url.path}"
     if vcs:

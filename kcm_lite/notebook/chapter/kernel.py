@@ -28,6 +28,7 @@ from kcm_lite.notebook.chapter.notices import Notices
 from kcm_lite.notebook.chapter.workspace import Workspace
 from kcm_lite.notebook.live import NOT_APPLIED
 from kcm_lite.notebook.package import loading
+from kcm_lite.util.extras import install_hint
 from kcm_lite.viz.jupyter import current_shell
 from kcm_lite.viz.show import is_static
 from kcm_lite.workbook import editions
@@ -135,6 +136,8 @@ class Chapter:
             is_placed = not is_own or SCRATCH in cell.tags
             place = Place(self.page.position if is_placed else self._furthest(), is_own, cell)
             workbook, index = self._load(place)
+            if not (is_own or cell.module):
+                _require_libraries(cell)
         except BaseException as error:
             self.page.cells, self.page.position, self.workspace.experiments = before
             if Cell(0, "", request.source).module:
@@ -389,6 +392,16 @@ def _is_ended_by(experiment: loading.Experiment, cell: Cell) -> bool:
 def _defines(cell: Cell, name: str) -> bool:
     """A blank does not count, because the book's version below it has the definition."""
     return bool(cell.module) and not cell.target and name in names_in(cell)
+
+
+def _require_libraries(example: Cell) -> None:
+    """Raise a `CellError` if an example calls a function whose module could not be loaded."""
+    for name in re.findall(r"(?<![\w.])(\w+)\(", example.source):
+        if library := loading.missing_library(name):
+            raise CellError(
+                f"{name} needs {library}, which is not installed. Run this command, and then "
+                f"restart the kernel:\n  {install_hint('serve')}"
+            )
 
 
 def _report_end(names: Sequence[str]) -> None:

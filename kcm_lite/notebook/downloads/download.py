@@ -14,8 +14,8 @@ from urllib.parse import quote
 
 from kcm_lite.notebook.chapter import blanks, kernel
 from kcm_lite.notebook.chapter.folder import Folder
-from kcm_lite.notebook.downloads import library, project, saving, wheel, work_file
-from kcm_lite.notebook.package import loading, toolkit
+from kcm_lite.notebook.downloads import distribution, library, project, saving, wheel, work_file
+from kcm_lite.notebook.package import imports, loading, toolkit
 from kcm_lite.util.files import write_file
 from kcm_lite.viz.jupyter import current_shell
 from kcm_lite.viz.show import WIDTH
@@ -80,7 +80,12 @@ def download_work(directory: str | os.PathLike[str] = "dist") -> Path:
     return path
 
 
-def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
+def download_manager(
+    directory: str | os.PathLike[str] = "dist",
+    *,
+    name: str = distribution.DEFAULT_NAME,
+    version: str | None = None,
+) -> Path:
     """Build a wheel of ``my_manager``, the package of the first part, with your edits.
 
     A wheel of kcm-lite comes with it, for the simulator and its plots. Your wheel does not depend
@@ -88,23 +93,28 @@ def download_manager(directory: str | os.PathLike[str] = "dist") -> Path:
 
     Args:
         directory: Where to write the two wheels.
+        name: The name of the distribution and its command. With ``acme-manager``, you import
+            ``acme_manager``.
+        version: Its version. By default, it is the time in UTC, such as ``2026.3.14.92653``.
 
     Returns:
-        The path of the wheel of ``my_manager``.
+        The path of the wheel of your manager.
 
     Raises:
+        ValueError: The name or the version is invalid.
         Exception: The package does not load. The error names the cell.
     """
-    workbook = _checked_workbook(MANAGER_CHAPTERS)
-    path = wheel.build(workbook.cells, Path(directory), warn, workbook.book)
+    chosen = distribution.choose(name, version)
+    workbook = checked(reader_workbook(MANAGER_CHAPTERS, False), MANAGER_CHAPTERS)
+    path = wheel.build(workbook.cells, Path(directory), warn, workbook.book, chosen)
     simulator = path.with_name(library.NAME)
     write_file(simulator, library.build())
-    _print_edits(workbook)
+    print_edits(workbook, place_of, offer_repeat)
     print(
         "There are two wheels: your manager, and kcm-lite for the simulator and plots.",
         "To install both, run this in their folder, in a virtual environment:",
         f'  pip install {path.name} "{simulator.name}[viz]"',
-        f"Your manager's wheel also installs the command {wheel.COMMAND}. Before you run it on a",
+        f"Your manager's wheel also installs the command {name}. Before you run it on a",
         'test cluster, read "Run it with kubectl" on the page "Run your manager".',
         sep="\n",
     )
@@ -142,13 +152,13 @@ def download_project(
         ValueError: A name is invalid.
         Exception: The package does not load. The error names the cell.
     """
-    workbook = _checked_workbook(CHAPTERS, own_edition)
+    workbook = checked(reader_workbook(CHAPTERS, own_edition), CHAPTERS)
     names = {"name": name, "group": group, "namespace": namespace}
     notebooks = reader_notebooks()
     path = project.build(
         workbook.cells, Path(directory), warn, workbook.edition, notebooks, workbook.book, **names
     )
-    _print_edits(workbook)
+    print_edits(workbook, place_of, offer_repeat)
     print(
         "Unpack it with this command, which stops if an earlier project is in the way:",
         f"  mkdir {path.stem} && python3 -m zipfile -e {path.name} .",
@@ -161,16 +171,17 @@ def download_project(
     return path
 
 
-def _checked_workbook(chapters: Sequence[int], own_edition: bool = False) -> Workbook:
+def checked(workbook: Workbook, chapters: Sequence[int]) -> Workbook:
     """Return some chapters, unless a cell would lose its code."""
-    workbook = reader_workbook(chapters, own_edition).only(chapters)
+    workbook = workbook.only(chapters)
     for warning in workbook.warnings:
         warn(warning)
     workbook.exported(len(workbook.cells) - 1)
     return workbook
 
 
-def _print_edits(workbook: Workbook) -> None:
+def print_edits(workbook: Workbook, place: Place, offer_to_repeat: Offer) -> None:
+    """List the edited cells, and then print the warnings."""
     book, cells = workbook.book, workbook.cells
     answers = [cell for cell in cells if cell.target and answer_in(cell)]
     edited = {cell for cell in edited_cells(book, cells) if not cell.target}.union(answers)
@@ -183,7 +194,7 @@ def _print_edits(workbook: Workbook) -> None:
     print(heading, *names, sep="\n")
     if names and (note := pythons.note_for_download()):
         print(_fill(note))
-    print_warnings(workbook, place_of, offer_repeat)
+    print_warnings(workbook, place, offer_to_repeat)
 
 
 def print_warnings(workbook: Workbook, place: Place, offer_to_repeat: Offer) -> None:
@@ -221,14 +232,7 @@ def _print_lost_edits(
 
 def _extra_libraries(cells: Sequence[Cell]) -> dict[str, Cell]:
     available = {*sys.stdlib_module_names, "aiohttp", "yaml", loading.NAME}
-    found = {
-        (getattr(node, "module", "") or alias.name).partition(".")[0]: statement.cell
-        for module in assemble(cells).values()
-        for statement in module.statements
-        for node in statement.imports
-        for alias in node.names
-        if not getattr(node, "level", 0)
-    }
+    found = {name: cell for name, cell, _ in imports.absolute(assemble(cells))}
     return {name: cell for name, cell in found.items() if name not in available}
 
 
@@ -238,9 +242,9 @@ def warn(text: str) -> None:
         print(line if line.startswith(" ") else _fill(line))  # a traceback keeps its layout
 
 
-def _in_clone() -> bool:
+def _is_in_clone(folder: Folder) -> bool:
     """Return whether saving a notebook overwrites the book's, as it does on Binder."""
-    return reader_folder().path == FOLDER.resolve()
+    return folder.path == FOLDER.resolve()
 
 
 def reader_folder() -> Folder:
@@ -275,9 +279,14 @@ def _workbook_in_jupyter(chapters: Sequence[int], own_edition: bool) -> Workbook
             f"your experiment with {name} is not in the download. To keep it, put it into "
             f"{experiment.place}."
         )
-    workbook = reader_folder().for_download(_open_page(), chapters, own_edition)
-    _print_unsaved_cells(chapters)
-    if _in_clone() and workbook.edition == editions.current():
+    return workbook_in(reader_folder(), chapters, own_edition)
+
+
+def workbook_in(folder: Folder, chapters: Sequence[int], own_edition: bool = False) -> Workbook:
+    """Return a folder's saved notebooks plus the cells that have run since, and list the latter."""
+    workbook = folder.for_download(_open_page(), chapters, own_edition)
+    _print_unsaved_cells(folder, chapters)
+    if _is_in_clone(folder) and workbook.edition == editions.current():
         workbook.book = _committed_cells()
     return workbook
 
@@ -299,12 +308,11 @@ def _save_work_in_jupyter(path: Path) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     if earlier := work_file.write(path, work_file.zipped(files)):
         print(f"The earlier {path.name} may have work that this one lacks, so it is now {earlier}.")
-    _print_unsaved_cells(CHAPTERS)
+    _print_unsaved_cells(folder, CHAPTERS)
     print("Any other change is missing unless you chose File > Save All before you ran this cell.")
 
 
-def _print_unsaved_cells(chapters: Sequence[int]) -> None:
-    folder = reader_folder()
+def _print_unsaved_cells(folder: Folder, chapters: Sequence[int]) -> None:
     if cells := folder.unsaved_cells(_open_page(), chapters):
         print(
             "These edits have run, so they are included, although they are not saved:",

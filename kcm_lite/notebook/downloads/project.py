@@ -76,7 +76,7 @@ def build(
         warn(edition.warning)
     for module, text in toolkit.sources(folder).items():
         files[f"{loading.NAME}/{module}.py"] = text.encode()
-    for name, text in _read_template(folder.parent).items():
+    for name, text in read_template(folder.parent).items():
         text = constants["with_names"](text.replace("KCM_LITE_WHEEL", library.NAME))
         files.setdefault(HIDDEN.get(name, name), text.encode())  # a cell can replace a manifest
     for constant, name in MANIFESTS.items():
@@ -98,7 +98,8 @@ def build(
     return path
 
 
-def _read_template(folder: Path) -> dict[str, str]:
+def read_template(folder: Path) -> dict[str, str]:
+    """Return the text of each file, by its path without the extra suffix."""
     return {
         path.relative_to(folder).with_suffix("").as_posix(): path.read_text(encoding="utf-8")
         for path in sorted(folder.rglob("*.txt"))

@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 import ast
-import hashlib
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
-import kcm_lite
 from kcm_lite.notebook.downloads import archives, delivery
+from kcm_lite.notebook.downloads.distribution import Distribution, choose
 from kcm_lite.notebook.package import imports, loading
 from kcm_lite.util.files import write_file
 from kcm_lite.workbook import editions
 from kcm_lite.workbook.cells import FOLDER, OPERATOR_CHAPTERS, Cell, CellError
 from kcm_lite.workbook.modules import Import, assemble, defined_names
 
-COMMAND = "my-manager"
 HEADER = "# Built from the chapters of kcm-lite, with your edits.\n"
 LICENSES = ("LICENSE", "NOTICE")
 METADATA = """\
@@ -30,7 +28,6 @@ Requires-Python: >=3.11
 Requires-Dist: aiohttp>=3.12
 Requires-Dist: PyYAML>=6
 """
-SCRIPTS = f"[console_scripts]\n{COMMAND} = {loading.NAME}.__main__:main\n"
 
 
 def build(
@@ -38,32 +35,59 @@ def build(
     directory: Path,
     warn: Callable[[str], None] = print,
     book: Sequence[Cell] = (),
+    chosen: Distribution | None = None,
 ) -> Path:
-    """Write the wheel and return its path. The same code gives the same bytes.
+    """Check the package as `checked_files` does, write its wheel, and return the path."""
+    chosen = chosen or choose()
+    return write(checked_files(cells, chosen, warn, book), directory, chosen)
 
-    ``book`` has the cells without the reader's edits, which are the current edition by default.
+
+def checked_files(
+    cells: Sequence[Cell], chosen: Distribution, warn: Callable[[str], None], book: Sequence[Cell]
+) -> dict[str, bytes]:
+    """Return the files of the manager, without the operator.
+
+    ``book`` has the cells without the reader's edits. If it is empty, the current edition has them.
 
     Raises:
-        Exception: The package does not load without the operator, or `delivery.check` fails.
+        Exception: The package does not load, or `delivery.check` fails.
     """
     cells = [cell for cell in cells if cell.chapter not in OPERATOR_CHAPTERS]
     check_imports(cells)
+    if chosen.package != loading.NAME:
+        _check_new_name(cells, chosen.package)
     with loading.loaded(cells, files=None):  # to check it
-        files = package_files(cells)
+        files = package_files(cells, chosen.package)
     delivery.check(book or editions.current().cells, cells, warn)
-    # pip skips a version that is already installed. The letter stops it from reading a number.
-    code = b"\0".join(name.encode() + b"\0" + text for name, text in files.items())
-    version = f"{kcm_lite.__version__}+h{hashlib.sha256(code).hexdigest()[:8]}"
+    return files
+
+
+def write(files: Mapping[str, bytes], directory: Path, chosen: Distribution) -> Path:
+    """Write a wheel and return its path. The same arguments give the same bytes."""
+    scripts = f"[console_scripts]\n{chosen.name} = {chosen.package}.__main__:main\n"
     info = {
         **licenses(),
-        "METADATA": METADATA.format(name=COMMAND, version=version).encode(),
-        "entry_points.txt": SCRIPTS.encode(),
+        "METADATA": METADATA.format(name=chosen.name, version=chosen.version).encode(),
+        "entry_points.txt": scripts.encode(),
     }
     directory.mkdir(parents=True, exist_ok=True)
-    path = directory / archives.wheel_name(loading.NAME, version)
-    content = archives.wheel_files(loading.NAME, version, files, info)
+    path = directory / archives.wheel_name(chosen.package, chosen.version)
+    content = archives.wheel_files(chosen.package, chosen.version, files, info)
     write_file(path, archives.zipped(content, compress=False))
     return path
+
+
+def _check_new_name(cells: Sequence[Cell], package: str) -> None:
+    """Reject an import that would find another package after the renaming."""
+    problems = {
+        loading.NAME: f"the package is named {package}, so it cannot import {loading.NAME}. "
+        "Use a relative import, as in `from .pods import is_active`.",
+        package: f"the package would hide the library {package}, which this line imports. "
+        "Choose another name.",
+    }
+    for name, cell, line in imports.absolute(assemble(cells)):
+        if name in problems:
+            raise CellError(f"{cell.filename}, line {line}: {problems[name]}")
 
 
 def check_imports(cells: Sequence[Cell]) -> None:
@@ -91,13 +115,13 @@ def _unguarded_imports(node: ast.AST) -> Iterator[Import]:
             yield from _unguarded_imports(child)
 
 
-def package_files(cells: Sequence[Cell]) -> dict[str, bytes]:
+def package_files(cells: Sequence[Cell], package: str = loading.NAME) -> dict[str, bytes]:
     """Return the files of the package."""
     modules = sorted(assemble(cells).items())
     files = {f"{name}.py": HEADER + module.source() for name, module in modules}
     files.setdefault("__init__.py", HEADER)
     files["py.typed"] = ""
-    return {f"{loading.NAME}/{name}": text.encode() for name, text in files.items()}
+    return {f"{package}/{name}": text.encode() for name, text in files.items()}
 
 
 def licenses() -> dict[str, bytes]:

@@ -6,6 +6,7 @@ import ast
 from collections.abc import Iterable, Iterator
 
 from kcm_lite.notebook.package import toolkit
+from kcm_lite.workbook.cells import Cell
 from kcm_lite.workbook.modules import Import, Module
 
 PACKAGE = toolkit.FOLDER.name
@@ -23,6 +24,16 @@ def own_modules(node: ast.stmt) -> Iterator[str]:
         first, *rest = [*prefix, *alias.name.split(".")]
         if first == PACKAGE and rest and rest[0] != "*":
             yield rest[0]
+
+
+def absolute(modules: dict[str, Module]) -> Iterator[tuple[str, Cell, int]]:
+    """Yield the top-level name, the cell and the line of each import that is not relative."""
+    for statement in (each for module in modules.values() for each in module.statements):
+        for node in statement.imports:
+            if not getattr(node, "level", 0):
+                for alias in node.names:
+                    path = getattr(node, "module", "") or alias.name
+                    yield path.partition(".")[0], statement.cell, node.lineno
 
 
 def reached(modules: dict[str, Module], start: Iterable[str], *, at_load: bool) -> list[str]:

@@ -248,6 +248,12 @@ def namespace_of(module: str) -> dict[str, Any]:
     return dict(getattr(sys.modules.get(f"{NAME}.{module}"), "__dict__", {}))
 
 
+def missing_library(name: str) -> str | None:
+    """Return the uninstalled library because of which the loaded package lacks a name, if any."""
+    loader = _loader_of(sys.modules.get(NAME))
+    return loader.unavailable.get(name) if loader and name not in current else None
+
+
 def cells_of(function: object) -> tuple[Cell, ...]:
     """Return the cells of the package that defines a function, unless that comes from files."""
     loader = getattr(function, "__globals__", {}).get("__loader__")
@@ -298,6 +304,7 @@ class _Loader(importlib.abc.Loader):
         self.variables: dict[ModuleType, dict[str, Any]] = {}  # as the cells left them
         self.assigned: set[str] = set()  # from outside a module
         self.declared_global: dict[str, dict[str, Any]] = {}
+        self.unavailable: dict[str, str] = {}  # the missing library, by the name that needs it
         self.snapshot = Snapshot({}, NAME)
 
     @cached_property
@@ -412,6 +419,7 @@ def _import_all(loader: _Loader) -> dict[str, Any]:
             # The module cannot run here, but a misspelled name must not reach the download.
             statements = modules[name].all_imports + modules[name].body
             _check_names(name, modules, {n for s in statements for n in defined_names(s.node)})
+            loader.unavailable |= {s.name: str(error.name) for s in modules[name].body}
             continue
         for key, value in namespace.items():
             # Python adds the submodules to the package, where one could hide a function.

@@ -13,6 +13,7 @@ from types import CodeType, FrameType
 from typing import NamedTuple
 
 from kcm_lite.notebook.steps.moments import Source
+from kcm_lite.util.small_manager import is_small_manager
 from kcm_lite.workbook import editions
 from kcm_lite.workbook.directives import MINI_EXPORT
 
@@ -46,7 +47,7 @@ def is_readers(frame: FrameType) -> bool:
     package = module.partition(".")[0]
     if package == "kcm_lite":
         return module.startswith("kcm_lite.mini.")
-    is_library = "site-packages" in frame.f_code.co_filename and package != "my_manager"
+    is_library = "site-packages" in frame.f_code.co_filename and not is_small_manager(package)
     return package not in sys.stdlib_module_names and not is_library
 
 

@@ -37,6 +37,7 @@ from kcm_lite.sim.waiting.goals import (
 from kcm_lite.sim.waiting.limits import DAY, time_limit
 from kcm_lite.sim.waiting.messages import error_lines, log_expired_durations, warn_about_caveats
 from kcm_lite.trace import ApiWrite
+from kcm_lite.util.small_manager import is_small_manager
 
 REACTION = 2.0
 """Seconds, besides the watch lag, in which a controller is assumed to update a status."""
@@ -258,7 +259,8 @@ def _has_scheduled_call(cluster: Engine) -> bool:
             function = getattr(timer.callback, "func", timer.callback)  # of a partial
             package = (getattr(function, "__module__", None) or "asyncio").partition(".")[0]
             is_command = getattr(function, "__self__", None) in (cluster, cluster.rollout)
-            if is_command or package not in ("kcm_lite", "my_manager", "asyncio"):
+            is_ours = package in ("kcm_lite", "asyncio") or is_small_manager(package)
+            if is_command or not is_ours:
                 return True
     return False
 

@@ -104,3 +104,19 @@ def test_the_readmes_commands_leave_the_namespace_alone(build, control_plane, tm
     metadata = control_plane.request("GET", f"/api/v1/namespaces/{name}").json()["metadata"]
     assert "deletionTimestamp" not in metadata
     assert metadata["labels"].get(POD_SECURITY) == ("restricted" if exists else None)
+
+
+def test_each_run_of_the_readmes_steps_deploys_its_own_build(build, control_plane, tmp_path):
+    folder = build(name="twice", group="twice.test", namespace="twice")
+    path = os.pathsep.join([str(require("kubectl").parent), os.defpath])
+    env = {"PATH": path, "HOME": str(tmp_path), "KUBECONFIG": str(control_plane.kubeconfig)}
+    (steps,) = (text for text in sh_blocks(folder / "README.md") if "docker build" in text)
+    steps = steps.partition("kubectl -n")[0]  # this control plane runs no pods
+    for time in "1", "2":
+        fakes = f'date() {{ echo {time}; }}; docker() {{ echo "$3" > built; }}; kind() {{ :; }}'
+        subprocess.run(["sh", "-ec", f"{fakes}\n{steps}"], cwd=folder, env=env, check=True)
+        url = "/apis/apps/v1/namespaces/twice/deployments/twice"
+        deployment = control_plane.request("GET", url).json()
+        (container,) = deployment["spec"]["template"]["spec"]["containers"]
+        assert container["image"] == (folder / "built").read_text().strip()
+        assert deployment["metadata"]["generation"] == int(time)

@@ -9,10 +9,10 @@ import pytest
 from kcm_book.export import stamp
 from kcm_lite.notebook.downloads import download
 from kcm_lite.workbook import editions
-from kcm_lite.workbook.cells import read_cells
+from kcm_lite.workbook.cells import Cell, read_cells
 from kcm_lite.workbook.edits import replacements, with_drafts
 from tests.book.running_cells.front_end import KINDS, Editor
-from tests.book.running_cells.support import BOOK, save
+from tests.book.running_cells.support import BOOK, exported, save
 
 pytestmark = pytest.mark.slow
 
@@ -30,6 +30,24 @@ def chapter(kernel, tmp_path, request):
 @pytest.fixture
 def second(kernel, tmp_path):
     return Editor(kernel, "JupyterLab", tmp_path, BOOK, 2)
+
+
+@pytest.mark.parametrize("is_installed", [True, False])
+def test_an_example_names_the_library_that_its_function_lacks(kernel, tmp_path, is_installed):
+    http = exported("http", "import aiohttp\ndef connect(): return 'connected'", "connection")
+    cells = [*BOOK[:2], http, Cell(1, "uses", "print(connect())"), *BOOK[2:]]
+    editor = Editor(kernel, "JupyterLab", tmp_path, cells, 1)
+    if not is_installed:
+        kernel.quietly("import sys; sys.modules['aiohttp'] = None")
+    try:
+        *_, uses, early, _, _ = editor.run_all()
+    finally:
+        if not is_installed:
+            kernel.restart()
+    assert (
+        "connected" if is_installed else "connect needs aiohttp, which is not installed"
+    ) in uses
+    assert early == "early 1\n"
 
 
 def test_an_early_example_still_gives_the_early_result(chapter):

@@ -12,7 +12,7 @@ from importlib.metadata import PathDistribution
 import pytest
 
 from kcm_lite.notebook import download_manager
-from kcm_lite.notebook.downloads import library, wheel
+from kcm_lite.notebook.downloads import distribution, library, wheel
 from kcm_lite.notebook.package import loading
 from kcm_lite.workbook.cells import CellError, read_cells, source_of
 from kcm_lite.workbook.edits import with_drafts
@@ -103,12 +103,12 @@ def test_a_download_points_to_the_section_about_the_lease(tmp_path, monkeypatch,
     assert "--leader-elect-resource-name=my-manager" in section
 
 
-def test_the_wheel_depends_on_the_code_alone(tmp_path, monkeypatch):
-    first = wheel.build(BOOK, tmp_path / "a")
+def test_the_wheel_depends_on_the_code_and_the_version_alone(tmp_path, monkeypatch):
+    chosen = distribution.choose(version="1.0")
+    first = wheel.build(BOOK, tmp_path / "a", chosen=chosen)
     monkeypatch.setattr("time.time", lambda: 1e9)
-    again = wheel.build(with_drafts(BOOK, {"early": "print(0)"}), tmp_path / "b")
+    again = wheel.build(with_drafts(BOOK, {"early": "print(0)"}), tmp_path / "b", chosen=chosen)
     assert (again.name, again.read_bytes()) == (first.name, first.read_bytes())
-    assert wheel.build(with_drafts(BOOK, {"total": "A = 1"}), tmp_path).name != first.name
 
 
 def test_a_package_that_does_not_load_gives_no_wheel(tmp_path):

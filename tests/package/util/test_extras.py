@@ -77,6 +77,11 @@ def test_the_hint_says_if_the_cel_extra_would_not_install_its_library(minor, mon
     assert ("3.14 or earlier" in hint) != library.marker.evaluate({"python_version": f"3.{minor}"})
 
 
+def test_a_local_repository_has_a_host_because_pip_23_needs_one(hint_for, tmp_path):
+    source = f"git+file://localhost{tmp_path}@abc"
+    assert hint_for({"url": tmp_path.as_uri(), **GIT}).endswith(f' @ {source}"')
+
+
 def test_a_local_file_is_named_and_quoted(hint_for, tmp_path):
     (wheel := tmp_path / "my $files.whl").touch()
     assert hint_for({"url": wheel.as_uri()}) == f"pip install '{wheel}[serve]'"
