@@ -69,6 +69,7 @@ parts:
         sections:
           - file: book/guides/use_the_python_library
           - file: book/guides/edit_and_export_the_code
+          - file: book/guides/write_a_controller
           - file: book/guides/test_your_manager
           - file: book/guides/grade_a_class
           - file: book/guides/use_the_sandbox

@@ -87,8 +87,8 @@ class UnknownKindError(KeyError):
     """The client cannot build a path, because it does not know the kind's version."""
 
     def __str__(self) -> str:
-        entry = f'API_VERSIONS["{self.args[0]}"] = "GROUP/VERSION"'
-        return f"the kind {self.args[0]} is unknown; add its apiVersion with {entry}"
+        entry = f'{__name__}.API_VERSIONS["{self.args[0]}"] = "GROUP/VERSION"'
+        return f'the kind {self.args[0]} is unknown; set {entry}, or "v1" for core/v1'
 
 
 def build_path(kind: str, namespace: str, name: str) -> str:

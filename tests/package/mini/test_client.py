@@ -37,7 +37,8 @@ def test_the_path_of_a_namespaced_object_needs_its_namespace(kind, path):
 
 
 def test_an_unknown_kind_is_explained():
-    with pytest.raises(KeyError, match=r'Gizmo is unknown; .* API_VERSIONS\["Gizmo"\] = '):
+    remedy = r'set kcm_lite\.mini\.client\.API_VERSIONS\["Gizmo"\] = "GROUP/VERSION", or "v1"'
+    with pytest.raises(KeyError, match=f"Gizmo is unknown; {remedy}"):
         path_of("Gizmo")
 
 

@@ -1,0 +1,69 @@
+"""The guide *Write a controller* works as written, and so does the top of the API page."""
+
+import re
+import signal
+import subprocess
+import sys
+from collections import defaultdict
+from importlib import import_module
+
+import pytest
+
+from kcm_lite.mini.controller import Controller
+from kcm_lite.mini.informer import Informer
+from tests.book import guides
+from tests.book.support import read
+from tests.support.controlplane import control_plane
+from tests.support.programs import require
+
+pytestmark = pytest.mark.slow
+
+PAGE = "guides/write_a_controller.ipynb"
+CELLS = [c.source for c in read("guides/write_a_controller").cells if c.cell_type == "code"]
+
+
+@pytest.fixture
+def folder(tmp_path):
+    (tmp_path / "budgets.py").write_text(CELLS[0], encoding="utf-8")
+    return tmp_path
+
+
+def test_the_controller_is_short_and_its_examples_show_what_the_text_says():
+    assert len(CELLS[0].splitlines()) <= 40
+    output = subprocess.check_output([sys.executable, "-c", "\n".join(CELLS)], text=True)
+    assert re.findall(r"web +N/A +(\d) +\1", output) == ["1", "2"] and "No resources" in output
+    requests = dict.fromkeys(re.findall(r"(\w+) +(\d{3})\n", output))
+    assert list(requests) == [("POST", "200"), ("POST", "409"), ("PUT", "200"), ("PUT", "409")]
+    assert "'maxUnavailable': 2" in output
+
+
+def test_the_files_and_commands_work(folder):
+    guides.follow(PAGE, folder)
+
+
+def test_the_command_works_on_a_real_api_server(folder):
+    require("kubectl")
+    for step in guides.steps(PAGE):
+        if isinstance(step, guides.File):
+            step.run(folder)
+    session = next(text for _, text in guides.blocks(PAGE) if "kubectl annotate" in text)
+    command = [sys.executable, "command.py", "--kubeconfig", "kubeconfig"]
+    with control_plane(folder), subprocess.Popen(command, cwd=folder) as controller:
+        try:
+            script = session.replace("demo.kubeconfig", "kubeconfig")
+            guides.Command(f"set -e\n{script}", "... web N/A 2 ...").run(folder)
+        finally:
+            controller.send_signal(signal.SIGTERM)
+        assert controller.wait(60) == 0
+
+
+def test_the_names_at_the_top_of_the_api_page_exist():
+    page = (guides.BOOK / "reference/api/small_manager.md").read_text(encoding="utf-8")
+    names = re.findall(r"(?m)^\| `(\w+).*?` \| \[`(\w+)`\]", page)
+    attributes = re.findall(r"(?m)^\| `(controller|informer)\.(\w+)`", page)
+    assert len(names) >= 10 and len(attributes) >= 5
+    for name, module in names:
+        assert hasattr(import_module(f"kcm_lite.mini.{module}"), name)
+    controller = Controller(None, defaultdict(Informer), "Pod", None)
+    for owner, name in attributes:
+        assert hasattr(controller if owner == "controller" else Informer(), name)
