@@ -71,6 +71,7 @@ parts:
           - file: book/guides/edit_and_export_the_code
           - file: book/guides/write_a_controller
           - file: book/guides/test_your_manager
+          - file: book/guides/teach_a_workshop
           - file: book/guides/grade_a_class
           - file: book/guides/use_the_sandbox
           - file: book/guides/build_and_publish_the_book

@@ -5,7 +5,16 @@ import subprocess
 import sys
 
 from kcm_book import generated
-from kcm_book.export import chapters, collapse, reading_times, stamp, strip, tangle, verdicts
+from kcm_book.export import (
+    chapters,
+    collapse,
+    reading_times,
+    stamp,
+    strip,
+    tangle,
+    verdicts,
+    workshop,
+)
 from kcm_book.page_lists import MAINTAINED, ROOT
 from kcm_lite.workbook.cells import CellError
 
@@ -48,6 +57,7 @@ def main() -> int:
             or tangle.run(ROOT, check=False)
             or collapse.run(MAINTAINED, check=False)
             or reading_times.run(check=False)
+            or workshop.run(check=False)
             or refresh_outputs()
         )
     except CellError as error:

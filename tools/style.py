@@ -4,7 +4,7 @@ import argparse
 import sys
 
 from kcm_book import generated
-from kcm_book.export import chapters, collapse, reading_times, stamp, strip, tangle
+from kcm_book.export import chapters, collapse, reading_times, stamp, strip, tangle, workshop
 from kcm_book.page_lists import MAINTAINED, ROOT
 from kcm_book.style import code
 from kcm_book.style.book import read_book
@@ -35,6 +35,7 @@ def main() -> int:
             or stamp.run(check=True)
             or collapse.run(MAINTAINED, check=True)
             or reading_times.run(check=True)
+            or workshop.run(check=True)
             or check_pages()
             or strip.run(MAINTAINED, check=True)
             or code.lint()

@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Iterable
 from pathlib import Path
 
 from kcm_book.page_lists import ROOT
 from kcm_book.pages.folding import summary
+from kcm_lite.workbook.cells import Json
 
 FOLDER = ROOT / "book" / "kubernetes"
 OVERVIEW = FOLDER / "00_overview.ipynb"
@@ -29,13 +31,17 @@ def minutes(path: Path) -> int:
     if path.stem in ESTIMATED:
         return ESTIMATED[path.stem]
     text = path.read_text(encoding="utf-8")
-    words, lines = (len(text.split()), 0) if path.suffix == ".md" else _lesson_size(text)
-    return max(5, 5 * round((words / WORDS_PER_MINUTE + lines / LINES_PER_MINUTE) / 5))
+    if path.suffix == ".md":
+        exact = len(text.split()) / WORDS_PER_MINUTE
+    else:
+        exact = exact_minutes(json.loads(text)["cells"])
+    return max(5, 5 * round(exact / 5))
 
 
-def _lesson_size(notebook: str) -> tuple[int, int]:
+def exact_minutes(cells: Iterable[Json]) -> float:
+    """Return the reading time of some of a notebook's cells."""
     words = lines = 0
-    for cell in json.loads(notebook)["cells"]:
+    for cell in cells:
         source, tags = "".join(cell["source"]), cell["metadata"].get("tags", [])
         if cell.get("id") == "supporting-code":
             break
@@ -43,7 +49,7 @@ def _lesson_size(notebook: str) -> tuple[int, int]:
             words += len(source.split())
         elif not summary(source, tags) and not any(tag.startswith("remove") for tag in tags):
             lines += sum(1 for line in source.splitlines() if line.strip())
-    return words, lines
+    return words / WORDS_PER_MINUTE + lines / LINES_PER_MINUTE
 
 
 def run(check: bool) -> int:
