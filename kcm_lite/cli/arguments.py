@@ -392,14 +392,13 @@ def _speed(text: str) -> float:
     return float(text)
 
 
-_CHECKS = ("regression", "stuck", "rejected", "outage", "damage")
-
-
 def _checks(text: str) -> list[str]:
     """Parse a comma-separated list of the checks for ``--fail-on``."""
+    from kcm_lite.whatif.failon import CHECKS
+
     names = [name.strip() for name in text.split(",")]
-    if not {*names} <= {*_CHECKS, "any", "none"}:
-        raise ValueError(f'got "{text}", want any, or one or more of {", ".join(_CHECKS)}, or none')
+    if not {*names} <= {*CHECKS, "any", "none"}:
+        raise ValueError(f'got "{text}", want any, or one or more of {", ".join(CHECKS)}, or none')
     return names
 
 

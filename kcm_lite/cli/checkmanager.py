@@ -47,7 +47,8 @@ def main(args: argparse.Namespace) -> int:
     folder = Folder(args.folder.expanduser().resolve())
     if not any(map(folder.has, MANAGER_CHAPTERS)):
         remedy = f"pass the folder that has {NOTEBOOKS[0]}.ipynb, or use kcm-lite check-notebooks"
-        return print_error(f"{folder.path} has no chapter; {remedy}")
+        problem = "has no chapter" if folder.path.is_dir() else "is not a folder"
+        return print_error(f"{folder.path} {problem}; {remedy}")
     try:
         workbook = load(folder)
         run = importlib.import_module(f"{loading.NAME}.manager").run

@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import re
 import shutil
 from collections.abc import Iterator
 from itertools import count
@@ -13,31 +14,37 @@ from pathlib import Path
 from kcm_lite.cli.terminal import print_error, print_line
 from kcm_lite.util.files import check_writable, os_error, write_file
 from kcm_lite.workbook import transfer
-from kcm_lite.workbook.moves import migrated
+from kcm_lite.workbook.moves import migrated, missing_paths
 from kcm_lite.workbook.saves import saved_content
 
 
 def main(args: argparse.Namespace) -> int:
     """Migrate each notebook, even if another one fails, and return the exit code."""
-    code = checked = changed = 0
+    code = current = changed = 0
     for argument in args.paths:
         paths = list(_notebooks_in(argument)) if argument.is_dir() else [argument]
         if not paths:
             code = print_error(f"{argument} has no notebook; pass a folder with .ipynb files")
         for path in paths:
             try:
-                copy = _migrate(path)
+                copy, missing = _migrate(path)
             except OSError as error:
                 code = print_error(os_error(error))
             except transfer.WorkError as error:
                 code = print_error(str(error))
             else:
-                checked += 1
                 if copy:
                     changed += 1
                     print_line(f"Migrated {path}. The original is {copy.name}.")
-    if checked:
-        print_line(f"Notebooks migrated: {changed}. Already up to date: {checked - changed}.")
+                for number, name in missing:
+                    code = print_error(
+                        f"{path}, cell {number}: {name} does not exist, and has no known "
+                        "replacement; look up what you need in the API reference"
+                    )
+                if not copy and not missing:
+                    current += 1
+    if changed or current:
+        print_line(f"Notebooks migrated: {changed}. Already up to date: {current}.")
     return code
 
 
@@ -50,8 +57,10 @@ def _notebooks_in(folder: Path) -> Iterator[Path]:
         yield from (Path(parent, name) for name in sorted(names))
 
 
-def _migrate(path: Path) -> Path | None:
-    """Rewrite a notebook if it is outdated, and return the copy of its original."""
+def _migrate(path: Path) -> tuple[Path | None, list[tuple[int, str]]]:
+    """Rewrite an outdated notebook. Return the copy of its original, and what it still lacks."""
+    if re.fullmatch(r"\.bak\d*", path.suffix):
+        raise transfer.WorkError(f"{path} is the copy of an original, so it was not changed")
     if path.suffix == ".zip":
         raise transfer.WorkError(
             f"{path} is a ZIP file; unpack it first. A file from Save my work needs no command, "
@@ -62,12 +71,13 @@ def _migrate(path: Path) -> Path | None:
         raise transfer.WorkError(f"{path} is damaged or is not a notebook, so it was not changed")
     notebook = json.loads(content)
     result = migrated(notebook)
+    missing = missing_paths(result)
     if result == notebook:
-        return None
+        return None, missing
     check_writable(str(path))
     copy = _keep_copy(path, content)
     write_file(path, json.dumps(result, indent=1, ensure_ascii=False) + "\n")
-    return copy
+    return copy, missing
 
 
 def _keep_copy(path: Path, content: bytes) -> Path:

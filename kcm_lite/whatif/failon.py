@@ -8,7 +8,9 @@ from kcm_lite.sim.input.check import BadInput, Problem
 
 REGRESSION = "regression"
 _ANY = ("stuck", "rejected", "outage")
-_UPGRADE_CHECKS = (REGRESSION, "damage")
+_DAMAGE = "damage"
+_UPGRADE_CHECKS = (REGRESSION, _DAMAGE)
+CHECKS = (REGRESSION, *_ANY, _DAMAGE)
 
 
 def selected_checks(names: Sequence[str], *, is_upgrade: bool) -> tuple[str, ...]:

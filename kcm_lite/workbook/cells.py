@@ -184,7 +184,7 @@ def reporting_damage(path: Path) -> Iterator[None]:
         raise CellError(f"{path} is missing. Restore that file.") from None
     raise CellError(
         f"{path} {problem}. Repair that file, or move it to another folder to go on without your "
-        "edits to it. Then run this cell again."
+        "edits to it. Then try again."
     ) from None
 
 

@@ -44,4 +44,5 @@ def test_a_subpackage_lists_its_names_and_no_submodule_hides_one(package):
 def test_importing_a_subpackage_loads_none_of_its_modules():
     program = f"import sys, {', '.join(SUBPACKAGES)}; print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
-    assert {name for name in loaded if re.match(r"kcm_lite\.[a-z]", name)} == set(SUBPACKAGES)
+    lazy_names = {"kcm_lite.util", "kcm_lite.util.exports"}
+    assert {name for name in loaded if name.startswith("kcm_lite.")} == {*SUBPACKAGES, *lazy_names}

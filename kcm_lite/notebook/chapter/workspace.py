@@ -1,7 +1,7 @@
 """Give plain cells the package's names, and let their changes take effect in the package.
 
 Suppose that a plain cell defines ``create_pods``. Python first creates the function as usual, so it
-sees the notebook's variables. `bindings` has added a call below the definition, which then puts
+sees the notebook's variables. `package.bindings` has added a call below the definition, which then puts
 this function in place of the one from the cell ``slow-start``. The experiment applies wherever that
 cell's version would, so an early example still shows its failure.
 
@@ -41,7 +41,7 @@ class Workspace:
         experiments: The changes from plain cells, by name.
         known_names: The names that the package has at any point of the book.
         modified_tables: The collections whose entries the reader's own cells change.
-        is_dynamic: Whether a cell has used the variables as a dictionary; see `bindings`.
+        is_dynamic: Whether a cell has used the variables as a dictionary; see `package.bindings`.
 
     Args:
         namespace: The variables.

@@ -212,7 +212,7 @@ def _is_attached(cluster: Engine, key: str) -> bool:
 
     An unknown volume is assumed to have this restriction.
     """
-    volume = cluster.kubelets._mounts.volume_of(key)
+    volume = cluster.kubelets.mounts.volume_of(key)
     if volume is None:
         return True
     if allows_multi_attach(volume) or HOSTNAME in str(spec_of(volume).get("nodeAffinity")):
@@ -250,7 +250,7 @@ def _shared_claims(
                 continue
             remedy, node = remedy_for_sharing([first, pod]), pod.spec.node_name
             if first.spec.node_name != node:
-                known = cluster.kubelets._mounts.volume_of(key)
+                known = cluster.kubelets.mounts.volume_of(key)
                 blocked = "with most volume types, the new pod would be blocked"
                 if known is not None and "csi" in spec_of(known):
                     blocked = "the new pod is blocked"

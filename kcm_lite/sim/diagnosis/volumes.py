@@ -164,7 +164,7 @@ def _location_hints(cluster: Engine, claim: str, volume: OpenObject) -> Iterator
 
 def _holder(cluster: Engine, pod: Pod) -> tuple[str, str, list[Pod]] | None:
     """Return the PVC that a pod waits for, the node it is attached to, and its users there."""
-    kubelets, mounts = cluster.kubelets, cluster.kubelets._mounts
+    kubelets, mounts = cluster.kubelets, cluster.kubelets.mounts
     obstacle = mounts.obstacle(pod)
     if obstacle is None or not obstacle.attachment:
         return None
@@ -192,7 +192,7 @@ def node_problem(cluster: Engine, node: str) -> str:
 
 def mount_problem(cluster: Engine, pod: Pod) -> str:
     """Return why the PVCs of a scheduled pod are not mounted, or an empty string."""
-    if (obstacle := cluster.kubelets._mounts.obstacle(pod)) is None:
+    if (obstacle := cluster.kubelets.mounts.obstacle(pod)) is None:
         return ""
     if (holder := _holder(cluster, pod)) is None:
         waiting = f"waiting for the volume of PVC {obstacle.claim.partition('/')[2]} to be attached"
@@ -212,7 +212,7 @@ def attachment_lines(cluster: Engine) -> list[str]:
 
 
 def _stranded(cluster: Engine) -> Iterator[str]:
-    nodes, mounts = cluster.machines.by_name, cluster.kubelets._mounts
+    nodes, mounts = cluster.machines.by_name, cluster.kubelets.mounts
     for state in cluster.kubelets.pods.values() if any(m.frozen for m in nodes.values()) else ():
         node = state.pod.spec.node_name
         if not state.demands.claims or node not in nodes:

@@ -147,11 +147,11 @@ class Kubelets:
         self._rejections = Counter[str]()  # by the uid of the controller
         self._postponed_rejections: dict[str, list[PodState]] = {}  # by node
         storage = self.binder.storage
-        self._mounts = Mounts(server, clock, machines, storage, self._on_volumes, reports=enabled)
+        self.mounts = Mounts(server, clock, machines, storage, self._on_volumes, reports=enabled)
         if binder is None:
             Driver(server, clock, machines, storage, watch + call)
         self._environment = Environment(
-            clock, self.config, self.events.record, profile.version, self._mounts, storage.claims
+            clock, self.config, self.events.record, profile.version, self.mounts, storage.claims
         )
         self._start_plan: StartPlan | None = None  # the last one, which most pods can reuse
         self._blocked: dict[str, PodState] = {}  # by uid, waiting for a ConfigMap or Secret
@@ -323,7 +323,7 @@ class Kubelets:
         self.machines.set_frozen(node, False)
         self.heartbeats.resume(node)
         report_node(self.server, node, ready, self.clock.timestamp())
-        self._mounts.report(node)
+        self.mounts.report(node)
         missed = self._missed.pop(node, [])
         for state in list(self.pods.values()):
             if state.pod.spec.node_name == node and state.started is not None and not state.done:
@@ -375,7 +375,7 @@ class Kubelets:
             _update_readiness(state, False, now)
             self._report(state, creating_status(state, now, self._host_ips(state)))
 
-    def _skip_startup(self, pod: Pod, ready_since: datetime) -> None:
+    def skip_startup(self, pod: Pod, ready_since: datetime) -> None:
         """Make an exported pod ready as soon as it has a node, unless the profile prevents that."""
         state = self.pods[pod.metadata.uid]
         behaviour = state.behaviour
@@ -389,7 +389,7 @@ class Kubelets:
             self._run("start", state, self.clock.time())
 
     def _start_ready(self, state: PodState, due: float, since: datetime) -> None:
-        if state.runtime is not None:  # `_skip_startup` has already started it
+        if state.runtime is not None:  # `skip_startup` has already started it
             return
         # The next status keeps these times, so that no stage follows the pod's readiness.
         passed = (
@@ -543,11 +543,11 @@ class Kubelets:
     def _forget_runtime(self, state: PodState) -> None:
         self._blocked.pop(state.pod.metadata.uid, None)
         self._syncs.pop(state.pod.metadata.uid, None)
-        self._mounts.forget(state.pod.metadata.uid)
+        self.mounts.forget(state.pod.metadata.uid)
 
     def _can_mount(self, pod: Pod) -> bool:
         invalid = self.profile.version > 1 and setup_error(pod, self._environment.claims)
-        return not (invalid or self._mounts.obstacle(pod))
+        return not (invalid or self.mounts.obstacle(pod))
 
     def _on_volumes(self, uid: str) -> None:
         self._plan(self.clock.time() + SYNC_DELAY, "sync", self.pods[uid])
@@ -560,7 +560,7 @@ class Kubelets:
                 state.runtime.retry_config()
                 self._plan(self.clock.time() + SYNC_DELAY, "sync", state)
 
-    def _fail_probe(self, state: PodState, kind: str, seconds: float) -> bool:
+    def fail_probe(self, state: PodState, kind: str, seconds: float) -> bool:
         """Make a running pod's liveness or readiness probes fail. Return False if it has none."""
         containers = (*state.pod.spec.init_containers, *state.pod.spec.containers)
         if state.started is None or state.done or not any(probe_of(c, kind) for c in containers):

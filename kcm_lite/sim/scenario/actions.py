@@ -204,7 +204,7 @@ def _set_pod_ready(cluster: Cluster, args: Args) -> None:
 
 def _fail_probe(cluster: Cluster, args: Args) -> None:
     kind, seconds = args["probe"], args["for"]
-    pods = [s for s in picked(cluster, args) if cluster.kubelets._fail_probe(s, kind, seconds)]
+    pods = [s for s in picked(cluster, args) if cluster.kubelets.fail_probe(s, kind, seconds)]
     if not pods:
         raise LookupError(f"none of the selected pods is running and has a {kind} probe")
     for state in pods:

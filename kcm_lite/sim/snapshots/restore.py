@@ -132,7 +132,7 @@ class Restorer:
         since = self._cluster.clock.timestamp() - _READY_FOR
         for pod in self._ready:
             _backdate(self._cluster, pod, since)
-            self._cluster.kubelets._skip_startup(pod, since)
+            self._cluster.kubelets.skip_startup(pod, since)
         if self._replica_sets:  # listing the pods of a large cluster is expensive
             pods = grouped(self._cluster.objects(Pod, namespace=""), owner_uid)
             for rs in self._replica_sets:

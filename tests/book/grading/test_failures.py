@@ -150,6 +150,8 @@ def test_the_command_checks_saved_notebooks(tmp_path, monkeypatch, capsys, body,
     monkeypatch.setattr(blanks, "folder", tmp_path)
     assert main(["check-manager", str(tmp_path)]) == 2
     assert "has no chapter" in capsys.readouterr().err
+    assert main(["check-manager", str(tmp_path / "absent")]) == 2
+    assert "is not a folder" in capsys.readouterr().err
     notebook = read("3_replicaset")
     (blank,) = (cell for cell in notebook.cells if cell.id == "your-slow-start")
     blank.source = blank.source.replace("raise NotImplementedError", body)

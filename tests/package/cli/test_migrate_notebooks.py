@@ -87,3 +87,18 @@ def test_a_full_disk_leaves_the_notebook_as_it_was(tmp_path, monkeypatch, capsys
     assert main(["migrate-notebooks", str(path)]) == 2
     assert "no space left" in capsys.readouterr().err
     assert files_in(tmp_path) == {"a.ipynb": content(OLD), "a.ipynb.bak": content(OLD)}
+
+
+def test_an_import_without_a_replacement_is_named(tmp_path, capsys):
+    write(tmp_path / "a.ipynb", "from kcm_lite.sim._loader import inputs")
+    write(tmp_path / "b.ipynb", "import kcm_lite\nprint(kcm_lite.Cluster._private)")
+    assert main(["migrate-notebooks", str(tmp_path)]) == 2
+    output, errors = capsys.readouterr()
+    assert "a.ipynb, cell 2: kcm_lite.sim._loader does not exist" in errors
+    assert "b.ipynb" not in errors
+    assert output == "Notebooks migrated: 0. Already up to date: 1.\n"
+
+
+def test_the_copy_of_an_original_is_not_migrated(tmp_path):
+    assert main(["migrate-notebooks", str(write(tmp_path / "a.ipynb.bak2"))]) == 2
+    assert files_in(tmp_path) == {"a.ipynb.bak2": content(OLD)}

@@ -244,7 +244,7 @@ def test_probes_of_an_application_that_responds_after_45_seconds(probes, ready, 
 def test_a_liveness_probe_that_fails_for_a_while(seconds, restarted):
     cluster = started(pod_with({"livenessProbe": HTTP}), seconds=105)
     (seen,) = cluster.kubelets.pods.values()
-    assert cluster.kubelets._fail_probe(seen, "liveness", seconds)
+    assert cluster.kubelets.fail_probe(seen, "liveness", seconds)
     cluster.settle(until=1000)
     assert times(cluster, restarts) == restarted
     assert column(cluster, "READY") == "1/1"
@@ -253,8 +253,8 @@ def test_a_liveness_probe_that_fails_for_a_while(seconds, restarted):
 def test_a_readiness_probe_that_fails_for_a_while():
     cluster = started(pod_with({"readinessProbe": HTTP}), seconds=105)
     (seen,) = cluster.kubelets.pods.values()
-    assert not cluster.kubelets._fail_probe(seen, "liveness", 60)
-    assert cluster.kubelets._fail_probe(seen, "readiness", 60)
+    assert not cluster.kubelets.fail_probe(seen, "liveness", 60)
+    assert cluster.kubelets.fail_probe(seen, "readiness", 60)
     cluster.settle(until=1000)
     assert times(cluster, lambda pod: not is_pod_ready(pod)) == [131]
     assert (times(cluster, is_pod_ready), times(cluster, restarts)) == ([11, 171], [])
@@ -421,8 +421,8 @@ CHANGES = {
     "no config": lambda cluster, _: cluster.kubelets.config.absent.add(
         ("ConfigMap", "default", "a")
     ),
-    "liveness": lambda cluster, seen: cluster.kubelets._fail_probe(seen, "liveness", 45),
-    "readiness": lambda cluster, seen: cluster.kubelets._fail_probe(seen, "readiness", 45),
+    "liveness": lambda cluster, seen: cluster.kubelets.fail_probe(seen, "liveness", 45),
+    "readiness": lambda cluster, seen: cluster.kubelets.fail_probe(seen, "readiness", 45),
     "unready": lambda cluster, seen: cluster.kubelets.set_ready(seen, False),
 }
 
@@ -448,7 +448,7 @@ def test_statuses_stay_consistent(main, probes, first, sidecar, policy, profile,
         cluster.run_for(seconds)
     cluster.run_for(100)
     cluster.delete("pod/p")
-    cluster.run_for(5)
+    cluster.run_for(35)  # sleep ignores SIGTERM, so only the grace period is certain to end it
     assert not cluster.objects(Pod)
     assert not cluster.kubelets.lasting_runtimes()
     for write in cluster.trace.of(ApiWrite, resource="pods", subresource="status"):
