@@ -62,6 +62,7 @@ book/guide_real_api_server: book/guides/run_on_a_real_api_server
 book/guide_scenarios: book/guides/write_a_scenario
 book/guide_serve: book/guides/serve_a_cluster
 book/guide_simulate: book/guides/simulate_your_manifests
+book/guides/upgrade_from_0_4: book/guides/upgrade
 book/kubernetes/01_startup: book/kubernetes/01_startup_in_depth
 book/kubernetes/01b_leader_election: book/kubernetes/02_leader_election
 book/kubernetes/02_options: book/kubernetes/03_options_in_depth

@@ -87,7 +87,6 @@ parts:
           - file: book/guides/test_with_pytest
           - file: book/guides/run_on_a_real_api_server
           - file: book/guides/upgrade
-          - file: book/guides/upgrade_from_0_4
       - file: book/reference/index
         sections:
           - file: book/reference/cells_and_saved_work
@@ -96,7 +95,6 @@ parts:
           - file: book/reference/scenario_file
           - file: book/reference/json_output
           - file: book/reference/pytest_plugin
-          - file: book/reference/compatibility
           - file: book/reference/go_names
           - file: book/reference/kubernetes_versions
           - file: book/reference/all_52_controllers

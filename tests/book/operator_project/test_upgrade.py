@@ -1,4 +1,4 @@
-"""The operator takes over from each released one, as the upgrade guide describes."""
+"""The operator takes over from each released one, as the changelog describes."""
 
 import pytest
 import yaml
@@ -41,7 +41,7 @@ def test_no_pod_restarts_and_every_object_is_ours(release, tmp_path, monkeypatch
         metadata = {"name": "theirs", "annotations": {"my-operator/fingerprint": "1"}}
         stranger = api.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
         if release == "937e4b2":
-            guides.follow("guides/upgrade_from_0_4.md", new, {"KUBECONFIG": str(kubeconfig)})
+            guides.follow("../CHANGELOG.md", new, {"KUBECONFIG": str(kubeconfig)})
         assert "labels" not in api.request("GET", stranger).json()["metadata"]
 
         api.request("PATCH", f"{WEBSITE}/status", {"status": {"conditions": None}}, MERGE)
