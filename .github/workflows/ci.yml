@@ -2,8 +2,8 @@ name: CI
 on:
   push: {branches: [main]}
   pull_request:
-  # These two run all trials. Start the second one before a release.
-  schedule: [{cron: "17 4 * * 0"}]
+  # These two run all trials. weekly.yml calls the first; start the second before a release.
+  workflow_call:
   workflow_dispatch:
 permissions: {contents: read}
 jobs:
@@ -33,6 +33,7 @@ jobs:
       fail-fast: false
       matrix: {stage: [lint, test, installs, slow, browser]} # browser includes book
     env:
+      # In a called workflow, the event is the caller's.
       KCM_LITE_ALL_TRIALS: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '1' || '0' }}
     steps:
       - uses: actions/checkout@v5

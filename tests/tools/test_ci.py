@@ -18,6 +18,14 @@ def test_github_runs_every_stage(workflow):
     assert {*job["strategy"]["matrix"]["stage"], "book"} == set(stages)  # browser includes book
 
 
+def test_no_workflow_that_runs_on_push_has_a_schedule():
+    """GitHub disables the whole of a scheduled workflow in an idle repository."""
+    paths = (ROOT / ".github/workflows").glob("*.yml")
+    events = {path.name: yaml.load(path.read_bytes(), yaml.BaseLoader)["on"] for path in paths}
+    assert "push" in events["ci.yml"] and "schedule" in events["weekly.yml"]
+    assert [name for name, on in events.items() if "push" in on and "schedule" in on] == []
+
+
 def test_a_misspelled_stage_does_not_pass():
     command = ["bash", ROOT / ".ci/run", "lint", "brwser"]
     result = subprocess.run(command, capture_output=True, text=True)
