@@ -7,7 +7,7 @@
 
     <!-- launch-links -->
 
-    $notice<a href="guides/edit_and_export_the_code.ipynb">save your work</a>.</p>
+    $notice<a href="guides/edit_and_export_the_code.ipynb">save your work</a> often, because <b>idle sessions are deleted</b>.</p>
 - id: setup
   tags: [setup, hide-input]
   code: |-

@@ -213,8 +213,8 @@ def test_launch_links_stand_under_the_title(page: str) -> None:
 
 
 def test_only_the_notebook_has_the_notice_for_jupyterlab(site: Path, page: str) -> None:
-    assert "idle minutes" in (site / "_sources/book/page.ipynb").read_text(encoding="utf-8")
-    assert "idle minutes" not in page and "5 minutes" in page
+    assert "Run All Cells" in (site / "_sources/book/page.ipynb").read_text(encoding="utf-8")
+    assert "Run All Cells" not in page and "5 minutes" in page
     assert "jupyterlab" not in (site / "searchindex.js").read_text(encoding="utf-8").lower()
 
 

@@ -34,8 +34,6 @@ WITHOUT_OUTPUTS = [page for page in OTHERS if page.endswith(".ipynb") and page n
 JUPYTER_NOTICE = (
     '<p class="kcm-jupyter">In JupyterLab, start with <b>Run &gt; Run All Cells</b>, '
     "also after a kernel restart. On Binder, "
-    "<b>your files are deleted</b> after 10 to 20 idle minutes, even while you read, "
-    "and after six hours in any case, so "
 )
 MAINTAINED = sorted(ROOT / page for page in WITH_OUTPUTS + WITHOUT_OUTPUTS)
 """The notebooks that the export can rewrite."""
