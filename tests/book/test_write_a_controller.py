@@ -9,8 +9,11 @@ from importlib import import_module
 
 import pytest
 
+from kcm_lite import Sandbox, workload
+from kcm_lite.mini.client import API_VERSIONS
 from kcm_lite.mini.controller import Controller
 from kcm_lite.mini.informer import Informer
+from kcm_lite.mini.manager import run
 from tests.book import guides
 from tests.book.support import read
 from tests.support.controlplane import control_plane
@@ -37,6 +40,18 @@ def test_the_controller_is_short_and_its_examples_show_what_the_text_says():
     assert "'maxUnavailable': 2" in output
 
 
+def test_a_percentage_changes_the_budget_and_a_typo_does_not_delete_it(monkeypatch):
+    monkeypatch.setitem(API_VERSIONS, "PodDisruptionBudget", "")  # to remove it afterward
+    exec(CELLS[0], names := {})
+    with Sandbox().start(run, names["configure"]()) as sandbox:
+        for text, expected in [("0", 0), ("25%", "25%"), ("2x", "25%")]:
+            deployment = workload("Deployment", "web")
+            deployment["metadata"]["annotations"] = {"example.com/max-unavailable": text}
+            sandbox.apply(deployment)
+            sandbox.run_for(10)
+            assert sandbox.read("poddisruptionbudget/web")["spec"]["maxUnavailable"] == expected
+
+
 def test_the_files_and_commands_work(folder):
     guides.follow(PAGE, folder)
 
@@ -57,13 +72,15 @@ def test_the_command_works_on_a_real_api_server(folder):
         assert controller.wait(60) == 0
 
 
-def test_the_names_at_the_top_of_the_api_page_exist():
+def test_the_top_of_the_api_page_has_real_names_and_all_that_the_guide_imports():
     page = (guides.BOOK / "reference/api/small_manager.md").read_text(encoding="utf-8")
     names = re.findall(r"(?m)^\| `(\w+).*?` \| \[`(\w+)`\]", page)
     attributes = re.findall(r"(?m)^\| `(controller|informer)\.(\w+)`", page)
     assert len(names) >= 10 and len(attributes) >= 5
     for name, module in names:
         assert hasattr(import_module(f"kcm_lite.mini.{module}"), name)
+    imports = re.findall(r"(?m)^from kcm_lite\.mini\.(\w+) import (.+)", "\n".join(CELLS))
+    assert {(name, module) for module, line in imports for name in line.split(", ")} <= set(names)
     controller = Controller(None, defaultdict(Informer), "Pod", None)
     for owner, name in attributes:
         assert hasattr(controller if owner == "controller" else Informer(), name)
