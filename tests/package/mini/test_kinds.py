@@ -189,7 +189,7 @@ def test_a_bug_in_a_handler_does_not_keep_the_controllers_from_starting(sandbox,
 
 def test_an_unknown_kind_stops_the_startup_with_the_remedy(sandbox):
     start(sandbox, "Gizmo", None)
-    with pytest.raises(UnknownKindError, match=r'add its apiVersion with API_VERSIONS\["Gizmo"\]'):
+    with pytest.raises(UnknownKindError, match=r'set \S+\.client\.API_VERSIONS\["Gizmo"\]'):
         sandbox.run_for(5)
     assert sandbox.requests == []
 
