@@ -21,7 +21,8 @@ def write(package: Mapping[str, bytes], folder: Path, chosen: Distribution) -> N
     Raises:
         OSError: One of the files exists already, or cannot be written.
     """
-    files = {folder / name: content for name, content in {**package, **_others(chosen)}.items()}
+    contents = {**package, **_supporting_files(chosen)}
+    files = {folder / name: content for name, content in contents.items()}
     for path in filter(os.path.lexists, files):
         problem = "this file exists, so nothing was written; choose another folder with --output"
         raise FileExistsError(errno.EEXIST, problem, str(path))
@@ -38,10 +39,11 @@ def write(package: Mapping[str, bytes], folder: Path, chosen: Distribution) -> N
         raise
 
 
-def _others(chosen: Distribution) -> dict[str, bytes]:
+def _supporting_files(chosen: Distribution) -> dict[str, bytes]:
     values = vars(chosen) | {"package": chosen.package, "simulator": library.NAME}
     values["lease"] = chosen.name.replace("_", "-")
-    templates, shared = project.read_template(TEMPLATE), project.read_template(project.TEMPLATE)
+    templates = project.read_template(TEMPLATE)
+    shared = project.read_template(project.TEMPLATE)  # with the operator's project
     texts = {name: Template(text).substitute(values) for name, text in templates.items()}
     texts[".gitignore"] = shared["gitignore"]
     tests = "tests/test_manager.py"
