@@ -12,6 +12,7 @@ from pathlib import Path
 from kcm_lite.notebook.grading.attempt import Failure
 from kcm_lite.notebook.grading.grade import Grade
 from kcm_lite.notebook.grading.grader import Grader
+from kcm_lite.notebook.grading.grouping import has_too_large_notebook
 from kcm_lite.notebook.grading.submissions import has_chapter
 from kcm_lite.notebook.guard.watchdog import without_real_sleep
 from kcm_lite.notebook.package import loading
@@ -40,8 +41,8 @@ def main(path: Path, result: Path) -> None:
     limit_memory()
     os.chdir(result.parent)  # an answer may write files
     try:
-        if not (path.is_dir() and has_chapter(path)):
-            work = read_work(path)
+        if not (path.is_dir() and has_chapter(path)) or has_too_large_notebook(path):
+            work = read_work(path)  # it checks the size first
             path = result.parent / "notebooks"
             work.write(path)
         with without_real_sleep():  # early enough for `from time import sleep`

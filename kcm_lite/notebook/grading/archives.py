@@ -79,6 +79,9 @@ def _extract(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, target: Path) -> 
         target.touch()
     elif target.exists():
         raise WorkError(f"The ZIP file has {entry.filename} twice, so it is unclear which counts.")
+    elif entry.file_size > transfer.MAX_BYTES and entry.filename.endswith(".ipynb"):
+        with target.open("wb") as file:
+            file.truncate(entry.file_size)  # grading refuses it for its size alone
     else:
         with transfer.open_entry(archive, entry) as source, target.open("wb") as file:
             shutil.copyfileobj(source, file)

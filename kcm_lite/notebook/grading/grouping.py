@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from kcm_lite.workbook import images
-from kcm_lite.workbook.cells import CHAPTERS, NOTEBOOKS, is_chapter
+from kcm_lite.workbook import images, transfer
+from kcm_lite.workbook.cells import CHAPTERS, NOTEBOOKS, is_chapter, notebooks_in
 
 USUAL_NAMES = {"book", "notebooks", "my-work", "my-operator", "kcm-lite"}
 """These names come from the book, so they say nothing about the student."""
@@ -46,8 +46,21 @@ def chapters_in(folder: Path) -> dict[Path, int]:
         path: chapter
         for path in sorted(folder.glob("*.ipynb"))
         for chapter, title in zip(CHAPTERS, NOTEBOOKS, strict=True)
-        if (path.stem == title if path.stem in NOTEBOOKS else is_chapter(path, chapter))
+        if (path.stem == title if path.stem in NOTEBOOKS else _is_renamed(path, chapter, title))
     }
+
+
+def _is_renamed(path: Path, chapter: int, title: str) -> bool:
+    return title in path.name if _is_too_large(path) else is_chapter(path, chapter)
+
+
+def has_too_large_notebook(folder: Path) -> bool:
+    """Return whether a folder has a notebook that must not be read. Grading reports that."""
+    return any(map(_is_too_large, notebooks_in(folder)))
+
+
+def _is_too_large(path: Path) -> bool:
+    return path.is_file() and path.stat().st_size > transfer.MAX_BYTES
 
 
 def images_beside(chapters: Iterable[Path]) -> set[str]:
@@ -55,6 +68,8 @@ def images_beside(chapters: Iterable[Path]) -> set[str]:
     names = set()
     for chapter in chapters:
         names.add("images")  # a student may have removed the chapters that show them
+        if _is_too_large(chapter):
+            continue
         with suppress(OSError):  # grading reports an unreadable chapter
             paths = images.paths_in_file(chapter.read_bytes())
             names.update(path.partition("/")[0] for path in paths)

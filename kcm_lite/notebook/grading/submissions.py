@@ -202,6 +202,8 @@ def has_chapter(folder: Path) -> bool:
 
 def _row_for(chapters: dict[Path, int], folder: Path, shown: Path) -> Submission:
     """Return the row for one student's chapters."""
+    if grouping.has_too_large_notebook(folder):
+        return Submission(folder, shown)  # looking for copies of a chapter would read that file
     if rivals := [path.name for path, n in chapters.items() if not find_notebook(folder, n)]:
         return Submission(folder, shown, RIVALS.format(", ".join(rivals)))
     used = [path for path, chapter in chapters.items() if path == find_notebook(folder, chapter)]

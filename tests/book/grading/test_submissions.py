@@ -10,6 +10,7 @@ from kcm_lite.cli import main
 from kcm_lite.notebook.grading import archives, submissions
 from kcm_lite.workbook import transfer
 from tests.book.saved_work.support import encoded, written, zipped
+from tests.support.caps import capped
 from tests.support.memory import peak_bytes
 
 
@@ -249,3 +250,37 @@ def test_an_entry_that_understates_its_size_is_not_unpacked(tmp_path, read):
 
     assert read(tmp_path / "honest.zip") == content
     assert peak_bytes(reject) < 1_000_000
+
+
+@pytest.mark.parametrize("name", ["4_job.ipynb", "ada_4_job.ipynb", "4_job (1).ipynb"])
+@pytest.mark.parametrize("is_zipped", [True, False])
+def test_a_notebook_past_the_limit_is_not_read(tmp_path, monkeypatch, name, is_zipped):
+    limit = 4 * 10**6
+    monkeypatch.setattr(transfer, "MAX_BYTES", limit)
+    files = {f"ada/{name}": FOUR.ljust(limit + 1), "bob/4_job.ipynb": FOUR}
+    path = zipped(tmp_path / "class.zip", files) if is_zipped else tmp_path / "class"
+    if not is_zipped:
+        for file, content in files.items():
+            (path / file).parent.mkdir(parents=True)
+            written(path / file, content)
+    rows = []
+    with capped():
+        assert peak_bytes(lambda: rows.extend(submissions.find([path], tmp_path).rows)) < limit / 4
+    assert [row.name for row in rows] == ["ada", "bob"]
+    with pytest.raises(transfer.WorkError, match="larger than the limit of 4 MB"):
+        transfer.read_work(rows[0].path)
+
+
+def test_the_command_refuses_a_notebook_of_500_mb_in_a_folder(tmp_path, capsys):
+    with (tmp_path / "4_job.ipynb").open("wb") as file:
+        file.truncate(500 * 10**6)
+    with capped():
+        assert main(["check-notebooks", str(tmp_path)]) == 2
+    assert "larger than the limit of 50 MB" in capsys.readouterr().out
+
+
+def test_a_notebook_at_the_limit_is_unpacked_and_recognized(tmp_path, monkeypatch):
+    monkeypatch.setattr(transfer, "MAX_BYTES", len(FOUR))
+    path = zipped(tmp_path / "class.zip", {"ada/vier.ipynb": FOUR, "bob/vier.ipynb": FOUR})
+    rows = submissions.find([path], tmp_path).rows
+    assert [(row.path / "vier.ipynb").read_bytes() for row in rows] == [FOUR, FOUR]
