@@ -14,7 +14,8 @@ from io import TextIOWrapper
 
 from kcm_lite.cli.arguments import parser as parser
 from kcm_lite.cli.arguments import run_command
-from kcm_lite.cli.terminal import EscapingFormatter, discard_output, escape, print_error
+from kcm_lite.cli.terminal import EscapingFormatter, discard_output, print_error
+from kcm_lite.util.escaping import escape
 
 
 def main(argv: Sequence[str] | None = None) -> int:

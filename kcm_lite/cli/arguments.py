@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from kcm_lite import __version__
-from kcm_lite.cli.terminal import escape
+from kcm_lite.util.escaping import escape
 
 TOP_LEVEL_EPILOG = """\
 try:

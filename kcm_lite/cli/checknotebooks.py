@@ -12,10 +12,11 @@ import unicodedata
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from kcm_lite.cli.terminal import escape, print_error, print_line
+from kcm_lite.cli.terminal import print_error, print_line
 from kcm_lite.notebook.grading import catalog, submissions
 from kcm_lite.notebook.grading.grade import Grade, count
 from kcm_lite.notebook.grading.process import grade_in_process
+from kcm_lite.util.escaping import escape
 from kcm_lite.util.files import check_overwrite, check_writable, write_file
 from kcm_lite.workbook import pythons
 

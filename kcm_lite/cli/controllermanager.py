@@ -19,7 +19,7 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.kinds.catalog import LATEST
 from kcm_lite.cli.logs import log_to_stderr
 from kcm_lite.cli.report import report
-from kcm_lite.cli.terminal import escape_lines, print_error, print_line, until_closed
+from kcm_lite.cli.terminal import print_error, print_line, until_closed
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
@@ -38,6 +38,7 @@ from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run, play
 from kcm_lite.sim.snapshots.restore import location_of
 from kcm_lite.trace import Note
+from kcm_lite.util.escaping import escape_lines
 from kcm_lite.util.extras import install_hint
 from kcm_lite.whatif.inputs.questions import Options
 from kcm_lite.whatif.inputs.reading import read_input

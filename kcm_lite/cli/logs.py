@@ -8,8 +8,8 @@ from collections import OrderedDict
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from kcm_lite.cli.terminal import escape
 from kcm_lite.client.log import SYNCS, causes, describe, logger
+from kcm_lite.util.escaping import escape
 
 REPEAT_SECONDS = 10.0
 

@@ -7,9 +7,9 @@ from collections.abc import Iterable
 
 from kcm_lite.api.codec.redaction import redact_patch
 from kcm_lite.cli.repeats import summarized, summarized_findings
-from kcm_lite.cli.terminal import escape
 from kcm_lite.sim.manifests.files import MARKDOWN_START
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.util.escaping import escape
 from kcm_lite.whatif.findings.changes import changes_of
 from kcm_lite.whatif.findings.checks import check
 from kcm_lite.whatif.results import (

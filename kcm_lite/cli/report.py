@@ -10,7 +10,6 @@ from textwrap import wrap
 from typing import TextIO
 
 from kcm_lite.cli.repeats import summarized, summarized_findings
-from kcm_lite.cli.terminal import Styled, escape
 from kcm_lite.sim.actions.release import upgrade_time
 from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome
 from kcm_lite.sim.input.durations import stamp
@@ -19,6 +18,7 @@ from kcm_lite.sim.report.tables import Table
 from kcm_lite.sim.report.timeline import digest, timeline
 from kcm_lite.sim.report.wording import omitted
 from kcm_lite.sim.scenario.run import Run
+from kcm_lite.util.escaping import Styled, escape
 from kcm_lite.whatif.findings.changes import changes_of
 from kcm_lite.whatif.findings.checks import CheckResult, check, is_upgrade
 from kcm_lite.whatif.results import (

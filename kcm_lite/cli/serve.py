@@ -14,7 +14,7 @@ from dataclasses import replace
 from kcm_lite.api.codec.yaml import ManifestError
 from kcm_lite.api.errors import StatusError
 from kcm_lite.cli.arguments import COMPONENTS
-from kcm_lite.cli.terminal import escape, print_error, print_line
+from kcm_lite.cli.terminal import print_error, print_line
 from kcm_lite.controllers.setup.builtin import ALL_BUILDS
 from kcm_lite.manager.registry import (
     disabled_by_default,
@@ -30,6 +30,7 @@ from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.nodes.profile import Behaviour, Profile
 from kcm_lite.sim.scenario.parse import VERSION, Scenario
 from kcm_lite.sim.snapshots.restore import location_of
+from kcm_lite.util.escaping import escape
 from kcm_lite.util.extras import install_hint
 from kcm_lite.whatif.inputs.overrides import JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED
 from kcm_lite.whatif.inputs.questions import Options

@@ -21,7 +21,7 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.kinds.notices import collect
 from kcm_lite.cli.markdown import error_summary, summary
 from kcm_lite.cli.report import detect_style, report
-from kcm_lite.cli.terminal import escape_json, escape_page, print_error, until_closed
+from kcm_lite.cli.terminal import escape_page, print_error, until_closed
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubectl import CommandError
@@ -30,6 +30,7 @@ from kcm_lite.sim.report.explain import explain, in_short
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run, run_scenario
 from kcm_lite.sim.snapshots.restore import location_of
+from kcm_lite.util.escaping import escape_json
 from kcm_lite.util.extras import install_hint
 from kcm_lite.util.files import check_overwrite, check_writable, is_stdout, same_target, write_file
 from kcm_lite.util.progress import ProgressLine

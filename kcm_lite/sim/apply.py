@@ -32,6 +32,7 @@ from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.manifests.reading import SIMULATED_KINDS, Loaded, key_of
 from kcm_lite.trace import ApiWrite, Note, Record
+from kcm_lite.util.escaping import escape
 
 O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
@@ -64,7 +65,7 @@ class Applied(list[Object]):
         self.lines = lines
 
     def __str__(self) -> str:
-        return "\n".join(self.lines)
+        return "\n".join(map(escape, self.lines))
 
     __repr__ = __str__
 

@@ -18,6 +18,7 @@ from kcm_lite.sim.input.check import BadInput, Check, Problem
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.nodes.profile import Exit, Match, Override, Profile
 from kcm_lite.sim.nodes.shape import NodeShape, check_shape
+from kcm_lite.util.escaping import escape_lines
 
 Duration = float | str | timedelta
 
@@ -64,7 +65,7 @@ def warn(message: str, category: type[Warning] = SimulationWarning) -> None:
     while frame.f_back and frame.f_globals.get("__name__", "").startswith("kcm_lite."):
         frame = frame.f_back
         level += 1
-    warnings.warn(message, category, stacklevel=level)
+    warnings.warn(escape_lines(message), category, stacklevel=level)
 
 
 @contextmanager

@@ -9,12 +9,15 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 
+from kcm_lite.util.escaping import escape_lines
+
 LISTENERS: list[Callable[[str], None]] = []
 """They receive every note, whichever log level the program has set."""
 
 
 def log_note(text: str) -> None:
     """Log a note, and pass it to the listeners."""
+    text = escape_lines(text)
     logging.getLogger("kcm_lite.sim").warning("%s", text)
     for listener in LISTENERS:
         listener(text)

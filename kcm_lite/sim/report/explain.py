@@ -86,6 +86,7 @@ from kcm_lite.sim.report.history import accepted_writes
 from kcm_lite.sim.report.timeline import TOLD_ANYWAY, happenings, is_furniture
 from kcm_lite.sim.report.wording import omitted
 from kcm_lite.trace import ApiWrite, Decision, Delivery, QueueOp, SyncEnd, SyncStart, Trace
+from kcm_lite.util.escaping import escape
 
 BEHIND = re.compile(r"read version: (\d+) is not as new as written version: (\d+) .* (\S+)")
 _NEGATIVE_COUNTDOWN = re.compile(r"expires in -\S+ s$")
@@ -117,10 +118,12 @@ class Explanation:
 
     def __str__(self) -> str:
         if len(self.reasons) <= _MOST_PRINTED:
-            return "\n".join(self._lines())
+            return "\n".join(map(escape, self._lines()))
         *lines, _ = in_short(self, _SHORTENED)  # its last line names an option of the command
         count = len(self.reasons)
-        return "\n".join([*lines, f"  ... shortened from {count} lines, which .reasons has"])
+        return "\n".join(
+            [*map(escape, lines), f"  ... shortened from {count} lines, which .reasons has"]
+        )
 
     def _lines(self) -> list[str]:
         if not self.reasons:

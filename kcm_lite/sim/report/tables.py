@@ -9,6 +9,7 @@ from typing import Any
 
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import Resource
+from kcm_lite.util.escaping import escape
 
 Row = tuple[str, ...]
 
@@ -28,7 +29,7 @@ class Table:
     def __str__(self) -> str:
         if not self.rows:
             return "No resources found."
-        lines = [self.columns, *self.rows]
+        lines = [[escape(cell) for cell in row] for row in (self.columns, *self.rows)]
         widths = [max(len(line[i]) for line in lines) for i in range(len(self.columns))]
         return "\n".join(
             "   ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True)).rstrip()

@@ -35,6 +35,7 @@ from kcm_lite.controllers.nodelifecycle.health import NODE_LEASES
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.report.wording import counted, format_taint
 from kcm_lite.trace import ApiWrite, Note, Record, Refusal, Trace
+from kcm_lite.util.escaping import escape
 
 CLOSE = 0.5  # similar events within this many seconds are merged
 SILENT_AGENTS = frozenset({"cluster", "kube-apiserver"})
@@ -87,7 +88,7 @@ class Line(msgspec.Struct):
 
     def __str__(self) -> str:
         until = f" (until {stamp(self.end)})" if self.end - self.t >= 0.1 else ""
-        return f"{stamp(self.t)}  {self.text}{until}"
+        return f"{stamp(self.t)}  {escape(self.text)}{until}"
 
 
 class Happening(msgspec.Struct, frozen=True):

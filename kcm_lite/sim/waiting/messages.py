@@ -23,6 +23,7 @@ from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.waiting.causes import causes, main_causes
 from kcm_lite.sim.waiting.caveats import caveats
 from kcm_lite.sim.waiting.durations import assumed_durations, expired_durations, unknown_durations
+from kcm_lite.util.escaping import escape
 
 
 def warn_about_caveats(cluster: Engine, obj: Any) -> None:
@@ -41,7 +42,8 @@ def log_expired_durations(cluster: Engine, obj: Any) -> None:
 
 def error_lines(cluster: Engine, target: Target, obj: Any, *, settled: bool) -> list[str]:
     """Return the details of a `WaitError`."""
-    return [*causes(cluster, target, obj, settled=settled), *_assumptions(cluster, target, obj)]
+    lines = [*causes(cluster, target, obj, settled=settled), *_assumptions(cluster, target, obj)]
+    return [escape(line) for line in lines]
 
 
 def notes(cluster: Engine, target: Target, obj: Any) -> list[str]:
