@@ -95,6 +95,7 @@ parts:
           - file: book/reference/scenario_file
           - file: book/reference/json_output
           - file: book/reference/pytest_plugin
+          - file: book/reference/limits
           - file: book/reference/go_names
           - file: book/reference/kubernetes_versions
           - file: book/reference/all_52_controllers

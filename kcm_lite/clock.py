@@ -99,6 +99,12 @@ def _waiting(loop: Loop) -> str:
     return f"{len(names)} waiting: {', '.join(names[:10])}{more}"
 
 
+def _nanoseconds(seconds: float) -> int:
+    if abs(seconds * SECOND) == inf:
+        raise ValueError(f"cannot run for {seconds} s; pass a finite number of seconds")
+    return round(seconds * SECOND)
+
+
 class Driven(Loop):
     """An event loop that advances to a time chosen by the caller."""
 
@@ -139,7 +145,7 @@ class Driven(Loop):
     @plain_arguments
     def run_for(self, seconds: float) -> None:
         """Run the loop for the given number of virtual seconds."""
-        end = self._ns + round(seconds * SECOND)
+        end = self._ns + _nanoseconds(seconds)
         self._advance(end)
         self._ns = end
 
@@ -151,8 +157,9 @@ class Driven(Loop):
             ValueError: ``when`` is in the past.
             RunLimit: A virtual second took more than ``limit_steps`` steps.
         """
-        self._advance(round(when * SECOND))
-        self._ns = round(when * SECOND)
+        end = _nanoseconds(when)
+        self._advance(end)
+        self._ns = end
 
 
 class _Left(BaseException):
@@ -203,7 +210,7 @@ class VirtualClock(Driven):
     @plain_arguments
     def settle(self, *, until: float = inf) -> float:
         """Run until only background timers remain or ``until`` is reached. Return the time."""
-        end = self._ns + self._limit_ns if until == inf else round(until * SECOND)
+        end = self._ns + self._limit_ns if until == inf else _nanoseconds(until)
         if not self._advance(end, settle=True):
             if until == inf:
                 limit = self._limit_ns / SECOND

@@ -25,6 +25,7 @@ from kcm_lite.cli.terminal import escape_page, print_error, until_closed
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubectl import CommandError
+from kcm_lite.sim.limits.error import LimitError
 from kcm_lite.sim.manifests.files import is_report
 from kcm_lite.sim.report.explain import explain, in_short
 from kcm_lite.sim.scenario.parse import Scenario
@@ -56,6 +57,13 @@ def options_of(args: argparse.Namespace) -> Options:
 
 def main(args: argparse.Namespace) -> int:
     """Run the simulation, write the reports, and return the exit code."""
+    try:
+        return _simulate_and_report(args)
+    except LimitError as error:  # the checks of --fail-on run further simulations
+        return _give_up(error.lines(), args.markdown)
+
+
+def _simulate_and_report(args: argparse.Namespace) -> int:
     options = options_of(args)
     try:
         paths = {"--json": args.json, "--html": args.html, "--markdown": args.markdown}

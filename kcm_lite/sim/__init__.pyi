@@ -6,6 +6,7 @@ from kcm_lite.sim.cluster import Cluster as Cluster
 from kcm_lite.sim.sandbox import Sandbox as Sandbox
 from kcm_lite.sim.apply import Applied as Applied
 from kcm_lite.sim.input.check import BadInput as BadInput
+from kcm_lite.sim.limits.error import LimitError as LimitError
 from kcm_lite.sim.waiting.wait import WaitError as WaitError
 from kcm_lite.api.kinds.notices import SimulationWarning as SimulationWarning
 from kcm_lite.sim.kubectl import CommandError as CommandError

@@ -99,8 +99,8 @@ def test_the_time_zone_of_a_cron_job_counts(page) -> None:
 
 
 def test_a_long_run_can_be_stopped(page) -> None:
-    page.get_by_label("More options").fill("--until 365d")
-    # Half a million Jobs, so that even a fast machine cannot finish before the click.
+    page.get_by_label("More options").fill("--until 13d")
+    # Over 18,000 Jobs, so that even a fast machine cannot finish before the click.
     page.get_by_label("Your manifest").fill(CRON_JOB.replace("0 9 * * *", "* * * * *"))
     run(page)
     page.get_by_role("status").get_by_text("Running").wait_for()

@@ -1216,7 +1216,7 @@ def test_an_infinite_timer_never_fires(clock: VirtualClock, seconds: float) -> N
     with pytest.raises(Deadlock, match=r"t=0\.0 s"):
         clock.run(wait_forever())
     for advance in (clock.run_for, clock.run_until):
-        with pytest.raises(OverflowError):
+        with pytest.raises(ValueError, match="pass a finite number"):
             advance(seconds)
 
 

@@ -51,6 +51,8 @@ ORDER = (
     "ServiceAddresses",
     "NodeTTL",
     "ManagedFields",
+    "ReplicaSetLimit",
+    "CronRunLimit",
     "PodLimit",
     "ResourceQuota",  # last, because it records usage, which a later rejection would not undo
 )

@@ -34,6 +34,7 @@ from kcm_lite.serve.cluster.retention import Snapshots
 from kcm_lite.serve.webhooks.runner import Runner
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.wire import Answer, FaultyWire
+from kcm_lite.sim.limits.pods import MAX_PODS
 
 TICK = 0.02
 """Real seconds between updates of the simulated clock."""
@@ -43,9 +44,6 @@ STRIDE = 0.25
 
 NO_LATENCY = Latency(0.0, 0.0)
 """No latency is simulated, because real clients already have network latency."""
-
-MAX_PODS = 200_000
-"""Bounds the server's memory. Kubernetes supports 150,000 pods; the rest is room for rollouts."""
 
 RESTART_DELAY = 10.0
 """Simulated seconds from an unexpected exception to the restart of the controller manager."""

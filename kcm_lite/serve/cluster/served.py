@@ -20,6 +20,7 @@ class ServedCluster(Cluster):
     """
 
     _strict = True
+    _is_real_time = True
     _may_elect_leader = True
 
     def __init__(self, scenario: Scenario, disabled: Collection[str], **arguments: Any) -> None:

@@ -18,6 +18,9 @@ from kcm_lite.sim.input.check import BadInput, Problem
 
 _P = ParamSpec("_P")
 
+MAX_NODES = 50_000
+"""Ten times as many as Kubernetes supports."""
+
 
 class _Rule(NamedTuple):
     """A test, which returns false or raises an error for a wrong value, and what to pass."""
@@ -57,7 +60,10 @@ def _are_settings(settings: Mapping[str, Any]) -> bool:
 
 _DURATION = 'seconds, or a duration such as "2m"'
 _RULES = {
-    "nodes": _Rule(lambda v: isinstance(v, int) and v >= 0, "a whole number, such as 3"),
+    "nodes": _Rule(
+        lambda v: isinstance(v, int) and 0 <= v <= MAX_NODES,
+        f"a whole number, such as 3, and at most {MAX_NODES:,}",
+    ),
     "job_duration": _Rule(_is(Real, str, timedelta, type(None)), _DURATION),
     "qps": _Rule(_is_amount, "a number of requests per second, or 0 for no limit"),
     "burst": _Rule(_is(Real), "an integer of at least 1, such as 30"),

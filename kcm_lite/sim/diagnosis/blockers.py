@@ -42,6 +42,7 @@ from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubelet.nodefit import NODE_AFFINITY, NODE_PORTS, OUT_OF
 from kcm_lite.sim.kubelet.probes import fatal_probe
 from kcm_lite.sim.kubelet.startchecks import HOOK_FAILED, START_ERROR
+from kcm_lite.sim.limits.replicasets import describe_fixed_hash, unselected_sets
 from kcm_lite.sim.manifests.workloadkinds import REPLICA_CONTROLLERS
 from kcm_lite.sim.report.history import grouped, is_owned_by, noted, owner_uid
 from kcm_lite.sim.report.wording import counted, first_names, format_taint
@@ -171,6 +172,8 @@ def _deployment_blockers(final: FinalState, d: Deployment) -> list[str]:
     running = [] if is_rolling_update(d) else [p for p in old if not is_pod_terminal(p)]
     out = describe_pods(final, running, "old ")
     if new is None:
+        if unselected_sets(final.cluster.server.registry, d):
+            return [describe_fixed_hash(d), *out]
         return out or ["no pods have been created from the new template yet"]
     out += _replica_blockers(final, new, wanted(d))
     if out:

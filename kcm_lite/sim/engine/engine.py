@@ -9,6 +9,7 @@ The API reference lists the methods that ``Cluster`` inherits, except for those 
 
 from __future__ import annotations
 
+import math
 import random
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
@@ -22,6 +23,7 @@ from kcm_lite.api.kinds.catalog import LATEST
 from kcm_lite.api.meta import Object, ObjectMeta
 from kcm_lite.api.scheme import Resource, resource_of
 from kcm_lite.apiserver.extensions import Extensions
+from kcm_lite.apiserver.plugins.chain import enable
 from kcm_lite.apiserver.plugins.crdschema import definition_of, enforce_schemas
 from kcm_lite.apiserver.registry import key_of
 from kcm_lite.apiserver.requests.quiet import separate_uids
@@ -61,6 +63,9 @@ from kcm_lite.sim.input.notes import log_note
 from kcm_lite.sim.kubectl import Rollout, Target
 from kcm_lite.sim.kubelet.kubelet import Kubelets
 from kcm_lite.sim.kubelet.startchecks import allowable_sysctls
+from kcm_lite.sim.limits.pods import PodLimit
+from kcm_lite.sim.limits.replicasets import REPLICA_SET_LIMIT
+from kcm_lite.sim.limits.runs import RunLimits
 from kcm_lite.sim.manifests.kinds import resource_named
 from kcm_lite.sim.manifests.reading import (
     Inert,
@@ -115,6 +120,7 @@ class Engine:
     _strict = False  # whether pods wait for objects that the input never mentions
     _disabled: Collection[str] = ()  # the components that an outside client provides
     _may_elect_leader = False
+    _is_real_time = False  # such a cluster runs until it is stopped, and cannot raise a LimitError
 
     def __init__(self, options: EngineOptions) -> None:
         self._options = options
@@ -132,6 +138,7 @@ class Engine:
         self._start_api_server(options)
         self._start_node_components(options)
         self._enforce_quotas(options)
+        self._enforce_limits()
         self._add_nodes(options.nodes)
         self.ensure_namespace(self.namespace)
         with self._separate_random_stream():
@@ -197,6 +204,15 @@ class Engine:
         if self.controllers and "resourcequota-controller" not in self.controllers:
             latency = options.latency
             QuotaLoop(self.server, self.clock, delay=latency.watch + latency.call / 2)
+
+    def _enforce_limits(self) -> None:
+        registry, running = self.server.registry, self.storage.controllers
+        self._pod_limit = PodLimit(registry, self.clock, None if self.has_user_manager else running)
+        self._run_limits = RunLimits(registry, running)
+        enable(registry, REPLICA_SET_LIMIT)
+        if not self._is_real_time:
+            self._pod_limit.enforce()
+            self._run_limits.enforce()
 
     def _add_nodes(self, count: int) -> None:
         self.server.subscribe(Node, self.machines.on_node)
@@ -315,12 +331,16 @@ class Engine:
     @plain_arguments
     def run_for(self, seconds: Duration) -> None:
         """Advance the simulation by a number of seconds, or by a duration such as ``"2m"``."""
-        self.clock.run_for(seconds_of(seconds, "run_for"))
+        seconds = seconds_of(seconds, "run_for")
+        self._run_limits.check(seconds, "run_for")
+        self.clock.run_for(seconds)
 
     @plain_arguments
     def run_until(self, when: Duration) -> None:
         """Advance the simulation to time ``when``, in seconds since the start."""
-        self.clock.run_until(seconds_of(when, "run_until"))
+        when = seconds_of(when, "run_until")
+        self._run_limits.check(when - self.now, "run_until")
+        self.clock.run_until(when)
 
     @plain_arguments
     def settle(self, *, until: Duration) -> float:
@@ -328,7 +348,10 @@ class Engine:
 
         Timers keep a cluster busy long after a rollout has finished, so use `wait` to time one.
         """
-        return self.clock.settle(until=seconds_of(until, "until"))
+        until = seconds_of(until, "until")
+        if until != math.inf:  # the clock has its own limit for that
+            self._run_limits.check(until - self.now, "until")
+        return self.clock.settle(until=until)
 
     def has_only_manager_timers(self) -> bool:
         """Return whether only the timers of the user's manager keep the cluster from being idle.

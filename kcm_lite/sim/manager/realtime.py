@@ -35,6 +35,8 @@ class LiveCluster(ManagedCluster):
         stop: Set to end the run.
     """
 
+    _is_real_time = True
+
     def __init__(self, lock: threading.Lock, stop: threading.Event, *args: Any, **more: Any):
         super().__init__(*args, **more)
         self.lock, self.stop = lock, stop

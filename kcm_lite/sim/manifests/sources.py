@@ -11,6 +11,7 @@ from kcm_lite.api.codec.yaml import Document, load_documents
 from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.meta import Object
 from kcm_lite.sim.input.check import BadInput, Problem
+from kcm_lite.sim.input.nesting import check_nesting
 from kcm_lite.sim.manifests.reading import (
     Loaded,
     crds_of_classes,
@@ -46,7 +47,10 @@ def read_sources(
     """Return the validated objects, and notes about what was skipped."""
     is_several = isinstance(what, Iterable) and not isinstance(what, str | bytes | IOBase | Mapping)
     is_several = is_several and not _is_model(what)  # a model can iterate over its fields
-    sources = [plain(source) for source in (what if is_several else [what])]
+    sources = list(what) if is_several else [what]
+    for i, source in enumerate(sources):
+        check_nesting(source, f"[{i}]")
+    sources = [plain(source) for source in sources]
     if sources and all(map(_is_path, sources)):
         return _read_paths(sources, namespace, kinds, release)
     items: list[Item] = []

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from datetime import date
 from typing import Any, NamedTuple, NoReturn
 
+from kcm_lite.api.codec.yamlreader import TOO_DEEP
 from kcm_lite.api.errors import BadRequest
 
 _SCALARS = (str, int, float, type(None))
@@ -52,18 +53,22 @@ def as_received(request: str, body: object, *, is_yaml: bool) -> Any:
 
     Raises:
         TypeError: JSON has no type for a value or a key.
-        ValueError: The body contains itself, or a string that is not valid Unicode.
+        ValueError: The body is too deep, contains itself, or has text that is not Unicode.
         BadRequest: A number is not finite. A connection sends it, and the server rejects it.
     """
 
     def reject(constant: str) -> NoReturn:
         raise BadRequest(f"{request}: the body is not valid JSON, because it contains {constant}")
 
+    problem: tuple[type[Exception], str]
     try:
         sent = json.dumps(body, ensure_ascii=False).encode()
+    except RecursionError:
+        problem = ValueError, TOO_DEEP
     except (TypeError, ValueError):
-        if (problem := next(_problems(body, "", ()), None)) is None:
+        if (found := next(_problems(body, "", ()), None)) is None:
             raise
+        problem = found
     else:
         return json.loads(sent, parse_constant=str if is_yaml else reject)
     _fail(request, *problem)

@@ -23,6 +23,7 @@ from kcm_lite.sim.faults.types import KINDS, check_fault
 from kcm_lite.sim.input.check import BadInput, Problem, choice, mapping, record, show, string
 from kcm_lite.sim.input.durations import duration
 from kcm_lite.sim.kubectl import CommandError
+from kcm_lite.sim.limits.error import LimitError
 from kcm_lite.sim.manifests.files import read_files
 from kcm_lite.sim.manifests.kinds import Unknown, resource_named
 from kcm_lite.sim.manifests.reading import check_manifest
@@ -166,6 +167,8 @@ def perform(cluster: Cluster, step: Step) -> None:
         refusal = refusal_of(error, cluster.now, step.where, step.do)
         where = f"{step.where} ({step.do} at {step.at:g})"
         raise ActionFailed(f"{where}: {refusal.message}", refusal) from error
+    except LimitError as error:
+        raise error.at(step.where) from None
 
 
 def attempt(cluster: Cluster, step: Step) -> None:

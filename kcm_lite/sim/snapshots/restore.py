@@ -41,6 +41,7 @@ from kcm_lite.reconcile.revisions import REVISION_LABEL, new_revision, template_
 from kcm_lite.sim.apply import apply
 from kcm_lite.sim.engine.engine import CLUSTER, Engine
 from kcm_lite.sim.kubectl import CommandError
+from kcm_lite.sim.limits.error import LimitError
 from kcm_lite.sim.manifests.reading import Loaded
 from kcm_lite.sim.report.history import grouped, owner_uid
 
@@ -61,6 +62,8 @@ def put_from(cluster: Engine, obj: Loaded, location: str | None) -> Object | Non
         if location:
             error.add_note(location)
         raise
+    except LimitError as error:
+        raise error.at(location or "") from None
 
 
 def location_of(error: Exception) -> str:

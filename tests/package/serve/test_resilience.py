@@ -152,6 +152,8 @@ def test_huge_workloads_block_neither_requests_nor_ctrl_c(speed):
 @pytest.mark.parametrize("policy", ["OrderedReady", "Parallel"])
 def test_a_huge_statefulset_can_be_scaled_back(policy):
     cluster = Cluster(detail=False)
+    # Without a quota, the simulator would refuse this replica count.
+    cluster.apply(manifest("v1", "ResourceQuota", spec={"hard": {"pods": str(HUGE)}}))
     cluster.apply(workload("StatefulSet", replicas=HUGE, podManagementPolicy=policy))
     cluster.run_for(10)
     assert len(cluster.objects(Pod)) > 2
