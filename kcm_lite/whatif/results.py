@@ -11,6 +11,7 @@ from kcm_lite.api.core import Namespace, Node
 from kcm_lite.api.custom.definition import skipped_checks
 from kcm_lite.api.kinds.catalog import LATEST
 from kcm_lite.api.scheme import RESOURCES
+from kcm_lite.sim.actions.release import UPGRADE
 from kcm_lite.sim.actions.running import Invalid
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.assumptions import (
@@ -123,7 +124,7 @@ def notes(run: Run, *, brief: bool = False) -> list[Sequence[str]]:
     out.append(export_notes(run))
     if count := cluster.faults.waiting:
         out.append([f"{count} {'fault has' if count == 1 else 'faults have'} not started"])
-    if rejected := [r for r in run.refused if r.where != "--apply"]:  # those have their own lines
+    if rejected := [r for r in run.refused if r.where != UPGRADE]:  # those have their own lines
         count, what = len(rejected), ", ".join(f"{r.action} at {r.t:g}" for r in rejected)
         out.append([f"{count} {'action was' if count == 1 else 'actions were'} rejected: {what}"])
     if late := [step for step in scenario.actions if step.at > scenario.until]:

@@ -37,6 +37,7 @@ Item = tuple[Loaded, Document]
 Put = Callable[[Engine, Loaded, Mapping[str, Any]], Object | None]
 """Writes an object, given its manifest."""
 
+UPGRADE = "--apply"  # the ``where`` of the release, the step and the rejections of an upgrade
 MAX_FIELDS = 10  # in one rejection, because reordering a list changes all of its items
 
 
@@ -234,7 +235,7 @@ def apply_item(cluster: Engine, item: Item, where: str, put: Put = Engine.put) -
     obj, document = item
     key, text = key_of(obj), ""
     before, after = stored(cluster, key), None
-    if where == "--apply":
+    if where == UPGRADE:
         assume_bound(cluster, before, obj)
     try:
         after = put(cluster, obj, document.raw)
@@ -275,5 +276,5 @@ def stored(cluster: Engine, key: Key) -> Object | None:
 
 def upgrade_time(cluster: Engine) -> float | None:
     """Return when the manifests of ``--apply`` were applied, if they were."""
-    found = (a.t for a in noted(cluster.trace, AppliedRelease) if a.release.where == "--apply")
+    found = (a.t for a in noted(cluster.trace, AppliedRelease) if a.release.where == UPGRADE)
     return next(found, None)

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
-from kcm_lite.sim.actions.release import upgrade_time
+from kcm_lite.sim.actions.release import UPGRADE, upgrade_time
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.workloads import WorkloadOutcome, workload_outcomes
 from kcm_lite.sim.input.check import nearest
@@ -123,7 +123,7 @@ def _undecided(run: Run) -> tuple[Unsettled, ...]:
 
 def is_upgrade(run: Run) -> bool:
     """Return whether a run has ``--apply``."""
-    return any(step.where == "--apply" for step in run.scenario.actions)
+    return any(step.where == UPGRADE for step in run.scenario.actions)
 
 
 def _unused_acceptances(run: Run, failed: list[Finding], accepted: list[Finding]) -> Iterator[str]:

@@ -8,7 +8,7 @@ from kcm_lite.api.core import Pod
 from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.actions.helm import Operation
-from kcm_lite.sim.actions.release import upgrade_time
+from kcm_lite.sim.actions.release import UPGRADE, upgrade_time
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.blockers import (
     FinalState,
@@ -75,7 +75,7 @@ def _service_outages(cluster: Cluster, since: float) -> Found:
 def _stuck_hooks(run: Run) -> Found:
     """Yield why a Helm upgrade failed or did not end, unless the cause is a rejection."""
     for operation in noted(run.cluster.trace, Operation):
-        rejected = any(r.where == "--apply" and r._key not in operation.forced for r in run.refused)
+        rejected = any(r.where == UPGRADE and r._key not in operation.forced for r in run.refused)
         if operation.ended is None or (
             operation.verb == "upgrade" and operation.error and not rejected
         ):

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from kcm_lite.api.services import Service
+from kcm_lite.sim.actions.release import UPGRADE
 from kcm_lite.sim.manifests.reading import key_of
 from kcm_lite.sim.manifests.workloadkinds import ROLLING
 from kcm_lite.sim.nodes.profile import Override
@@ -44,7 +45,7 @@ def restart_steps(run: Run) -> Iterator[Step]:
     """
     before = objects_before_upgrade(run.cluster)
     for step in run.scenario.actions:
-        if step.where == "--apply":
+        if step.where == UPGRADE:
             # This release has the old one's hooks, and marks the time of the change.
             release = step.args["release"]
             plan = release.helm and release.helm._replace(
@@ -69,7 +70,7 @@ def restart_steps(run: Run) -> Iterator[Step]:
 def calm_steps(run: Run) -> Iterator[Step]:
     """Yield the actions of a run without the failures that its options add."""
     for step in run.scenario.actions:
-        if step.where == "--apply":
+        if step.where == UPGRADE:
             overrides = step.args["overrides"].items()
             calm = {key: [o for o in own if not _adds_failures(o)] for key, own in overrides}
             yield replace(step, args={**step.args, "overrides": calm})

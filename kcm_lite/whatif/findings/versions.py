@@ -14,7 +14,7 @@ from kcm_lite.api.services import Service
 from kcm_lite.reconcile.servicepods import selects
 from kcm_lite.sim.actions.helm import Operation, is_hook, runs_at
 from kcm_lite.sim.actions.newpods import pod_template
-from kcm_lite.sim.actions.release import AppliedRelease
+from kcm_lite.sim.actions.release import UPGRADE, AppliedRelease
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.services import pod_from_template
 from kcm_lite.sim.manifests.acceptances import Ref, ref_to
@@ -95,7 +95,7 @@ class Upgrade:
 
     def __init__(self, run: Run) -> None:
         self.cluster = cluster = run.cluster
-        release = next(s.args["release"] for s in run.scenario.actions if s.where == "--apply")
+        release = next(s.args["release"] for s in run.scenario.actions if s.where == UPGRADE)
         hooks = release.helm.install_hooks if release.helm else ()
         old = [*run.scenario.objects, *(obj for obj, _ in hooks)]
         new = [
@@ -122,7 +122,7 @@ def objects_before_upgrade(cluster: Cluster) -> dict[Ref, Object]:
     """Return the objects that existed when ``--apply`` began; none in a run without it."""
     for i, record in enumerate(cluster.trace.records):
         applied = record.data if isinstance(record, Note) else None
-        if isinstance(applied, AppliedRelease) and applied.release.where == "--apply":
+        if isinstance(applied, AppliedRelease) and applied.release.where == UPGRADE:
             return objects_after(cluster.trace.records[:i])
     return {}
 

@@ -11,7 +11,7 @@ from kcm_lite.api.codec.yaml import ManifestError, load_documents
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.sim.actions.images import new_images
-from kcm_lite.sim.actions.release import Release
+from kcm_lite.sim.actions.release import UPGRADE, Release
 from kcm_lite.sim.faults.types import PodChaos
 from kcm_lite.sim.input.check import BadInput, Problem, show
 from kcm_lite.sim.manifests.reading import Key, key_of
@@ -70,7 +70,7 @@ def upgrade_step(
             kinds = kind_names(SUPPORTED_KINDS[name])
             text = f"this option describes the pods of --apply, which needs one of: {kinds}"
             problems.append(Problem(flag(name), text))
-    return _step(what_if, "apply", {"release": upgrade, "overrides": overrides}, "--apply")
+    return _step(what_if, "apply", {"release": upgrade, "overrides": overrides}, UPGRADE)
 
 
 def target_steps(target: Workload, what_if: WhatIf, problems: list[Problem]) -> list[Step]:

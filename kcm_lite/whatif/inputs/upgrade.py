@@ -21,6 +21,7 @@ from kcm_lite.sim.actions.helm import (
 )
 from kcm_lite.sim.actions.newpods import pod_template
 from kcm_lite.sim.actions.release import (
+    UPGRADE,
     Files,
     HelmPlan,
     Item,
@@ -101,7 +102,7 @@ def read_upgrade(
     """
     namespaces = {o.metadata.namespace for o in running if isinstance(o, Object)} - {""}
     namespace = namespaces.pop() if len(namespaces) == 1 else default
-    release = read_release(paths, files, "--apply", namespace=namespace, release=scenario.release)
+    release = read_release(paths, files, UPGRADE, namespace=namespace, release=scenario.release)
     notes = release.notes
     if namespace != scenario.namespace and any(
         _identity(obj)[2] and not d.raw["metadata"].get("namespace") for obj, d in release.items

@@ -196,7 +196,7 @@ def in_a_controller(function, numbers):
     with pytest.MonkeyPatch.context() as patch:
         patch.setitem(ALL_BUILDS, "test", build)
         with Cluster(controllers=()) as cluster:
-            patch.setattr(cluster, "_controllers", ["test"])
+            patch.setattr(cluster, "controllers", ["test"])
             cluster.manager.kill()
             cluster.manager.start()
             cluster.run_for(5)
@@ -454,7 +454,11 @@ def public_functions():
             yield value
         if inspect.isclass(value):
             methods = inspect.getmembers(value, inspect.isroutine)
-            yield from (method for name, method in methods if not name.startswith("_"))
+            yield from (method for name, method in methods if is_documented(name, method))
+
+
+def is_documented(name, method):
+    return not name.startswith("_") and ":meta private:" not in (method.__doc__ or "")
 
 
 def identity(function):
