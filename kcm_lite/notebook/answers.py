@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite.api.errors import StatusError
+from kcm_lite.notebook.guard.lines import MAX_LINES
 from kcm_lite.notebook.guard.watchdog import TURN, Endless, watchdog
 from kcm_lite.notebook.live import SESSION
 from kcm_lite.notebook.plots import Plot
@@ -30,7 +31,6 @@ from kcm_lite.viz.show import WIDTH
 
 CHAPTERS = ("deployment", "expectations", "job", "mini", "options", "replicaset", "startup")
 MAX_CALLS = 100_000
-MAX_LINES = 5
 UNANSWERED = "replace `raise NotImplementedError` with your code."
 UNREGISTERED = (
     'CONTROLLERS has no "ttl-after-finished" entry. Register your builder under that name.'

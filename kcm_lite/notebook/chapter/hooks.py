@@ -6,14 +6,17 @@ import ast
 import os
 import re
 import sys
+import threading
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from types import TracebackType
+from types import FrameType, TracebackType
 from typing import Any, NamedTuple, Protocol
 
 from kcm_lite.notebook.chapter.callbacks import Callbacks
 from kcm_lite.notebook.chapter.workspace import NO_CELL, Workspace
+from kcm_lite.notebook.guard.cells import Stopped, stopping_endless_loops
 from kcm_lite.notebook.live.kernel import call_of
 from kcm_lite.notebook.package import bindings, uses
 from kcm_lite.workbook.cells import Cell
@@ -69,6 +72,7 @@ class Hooks(ast.NodeTransformer):
         self._tables_modified: set[str] = set()
         self._has_turn = False
         self.has_entered = False
+        self._guards = defaultdict[int, ExitStack](ExitStack)  # a subshell has its own thread
         kernel = getattr(shell, "kernel", None)
         self._callbacks = Callbacks(kernel, self) if hasattr(kernel, "shell_handlers") else None
 
@@ -93,10 +97,16 @@ class Hooks(ast.NodeTransformer):
         return Path(name).resolve() if name and name.endswith(".ipynb") else None
 
     def take_turn(self) -> None:
-        """Let the running cell wait for a callback that started before it."""
+        """Let the running cell wait for a callback that started before it, and then watch it."""
         if self._callbacks:
             self._callbacks.wait()
         self._has_turn = True
+        guard = self._guards[threading.get_ident()]
+        guard.close()  # a cell can call open_chapter twice
+        guard.enter_context(stopping_endless_loops(self._is_in_package))
+
+    def _is_in_package(self, frame: FrameType) -> bool:
+        return self.chapter is not None and self.chapter.workspace.is_in_package(frame)
 
     def conflicts_with(self, widget_id: str) -> bool:
         """Return whether a widget's callbacks and the running cell could disturb each other."""
@@ -117,10 +127,13 @@ class Hooks(ast.NodeTransformer):
         if not (self.chapter and place):
             yield
             return
-        with suppress(Exception):  # a widget has no place for the error; the next cell shows it
-            self.chapter.enter_callback(place)
         try:
-            yield
+            with stopping_endless_loops(self._is_in_package):
+                with suppress(Exception, Stopped):  # the next cell shows the error
+                    self.chapter.enter_callback(place)
+                yield
+        except Stopped as error:  # the callback has not shown it
+            print(error, file=sys.stderr)
         finally:
             self.chapter.leave()
             self._register_widgets(place)
@@ -170,6 +183,7 @@ class Hooks(ast.NodeTransformer):
             self._inner_cells -= 1
             return
         try:
+            self._guards[threading.get_ident()].close()
             if self.chapter and self._has_turn:  # otherwise, a callback may still be running
                 self.chapter.leave(self._names_read if self.has_entered else ())
                 self._register_widgets(self.chapter.place)

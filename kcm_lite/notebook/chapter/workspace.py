@@ -16,7 +16,7 @@ import importlib
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from types import FunctionType, ModuleType
+from types import FrameType, FunctionType, ModuleType
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
 
@@ -200,6 +200,13 @@ class Workspace:
     def is_from(self, name: str, cells: Sequence[Cell]) -> bool:
         """Return whether the loaded package has the definition of a name that some cells have."""
         return self._origin(name, cells) == self._origin(name, self._package.cells)
+
+    def is_in_package(self, frame: FrameType) -> bool:
+        """Return whether a frame runs the package's code, or an experiment in its place."""
+        module = frame.f_globals.get("__name__", "")
+        if module == "__main__":
+            return frame.f_code.co_qualname.partition(".")[0] in self.experiments
+        return loading.has_module(module)
 
     def apply_changes(self, names: Iterable[str] | None = None) -> None:
         """Give the package the new value of some names, or of all that have one."""

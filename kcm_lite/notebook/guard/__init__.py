@@ -1,1 +1,1 @@
-"""Interrupt a reader's runaway code, and find its line. The rules and the exercises share this."""
+"""Interrupt a reader's runaway code, and find its line. Checks and Jupyter's cells share this."""

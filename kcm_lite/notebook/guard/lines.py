@@ -10,6 +10,8 @@ from collections.abc import Collection, Iterable, Iterator
 from types import CodeType, FrameType
 from typing import Any, NamedTuple
 
+MAX_LINES = 5
+"""How many of the reader's calls a message quotes."""
 DEBUGGERS = "bdb", "pdb", "pydevd", "_pydevd_bundle"
 _CALLERS = {
     "kcm_lite.eventloop",
@@ -42,21 +44,27 @@ def is_readers(frame: FrameType) -> bool:
 
 def running_frames(frame: FrameType | None) -> list[FrameType]:
     """Return the reader's calls that have led from a check to a frame, the outermost first."""
-    return [each for each in _stack(frame) if is_readers(each)][::-1]
+    return [each for each in stack(frame) if is_readers(each)][::-1]
 
 
 def running_lines(frame: FrameType | None) -> list[Line]:
     """Return the places of the `running_frames`."""
-    return _lines((each, each.f_lineno) for each in _stack(frame))[::-1]
+    return lines_of(running_frames(frame))
+
+
+def lines_of(frames: Iterable[FrameType]) -> list[Line]:
+    """Return the places at which some of the reader's frames are now."""
+    return _lines((each, each.f_lineno) for each in frames)
 
 
 def is_within(frame: FrameType | None, packages: Collection[str]) -> bool:
     """Return whether a frame, or one of its callers within the check, is from some packages."""
-    modules = (each.f_globals.get("__name__", "") for each in _stack(frame))
+    modules = (each.f_globals.get("__name__", "") for each in stack(frame))
     return any(module.partition(".")[0] in packages for module in modules)
 
 
-def _stack(frame: FrameType | None) -> Iterator[FrameType]:
+def stack(frame: FrameType | None) -> Iterator[FrameType]:
+    """Yield a frame and its callers, as far as the check or the step of the simulation."""
     while frame and frame.f_globals.get("__name__") not in _CALLERS:
         yield frame
         frame = frame.f_back

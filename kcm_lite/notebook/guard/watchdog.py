@@ -30,6 +30,7 @@ from kcm_lite.notebook.guard.lines import (
     Line,
     is_readers,
     is_within,
+    lines_of,
     running_frames,
     running_lines,
 )
@@ -45,6 +46,7 @@ TURN = threading.RLock()
 """A check replaces settings of the whole process, so checks in several threads take turns."""
 
 Progress = Callable[[FrameType | None], object]
+IsWatched = Callable[[FrameType], bool]
 Look = Callable[[FrameType | None], None]
 
 
@@ -57,13 +59,18 @@ class Endless(SystemExit):
 
     def release(self) -> None:
         """Free the loop's variables, which a failed sandbox would keep through this exception."""
-        with warnings.catch_warnings(action="ignore"):  # they can be a million coroutines
-            traceback.clear_frames(self.__traceback__)
-            gc.collect()
+        release(self)
 
 
 class OutOfMemory(Endless):
     """The manager would fill the memory."""
+
+
+def release(error: BaseException) -> None:
+    """Free the variables of the calls that an exception has ended."""
+    with warnings.catch_warnings(action="ignore"):  # they can be a million coroutines
+        traceback.clear_frames(error.__traceback__)
+        gc.collect()
 
 
 def current_call(frame: FrameType | None) -> object:
@@ -72,54 +79,68 @@ def current_call(frame: FrameType | None) -> object:
     return running_frames(frame)[:1], connection and connection.sandbox.now
 
 
-class _Watch:
-    """What the looks at one block have found."""
+class Watch:
+    """What the looks at one block have found.
 
-    def __init__(self, progress: Progress) -> None:
+    Attributes:
+        repeats: How many looks in a row have found no progress.
+        allowance: The memory that the block may add.
+    """
+
+    def __init__(self, progress: Progress, is_watched: IsWatched = is_readers) -> None:
+        self.is_watched = is_watched
+        self.repeats = 0
+        self.allowance = memory.Allowance()
         self._progress = progress
         self._state: object = None
-        self._repeats = 0
-        self._allowance = memory.Allowance()
         self._interrupted: dict[FrameType, Endless] = {}
 
+    def frames(self, frame: FrameType | None) -> list[FrameType]:
+        """Return the watched calls that have led to a frame, the outermost first."""
+        return [each for each in running_frames(frame) if self.is_watched(each)]
+
     def look(self, frame: FrameType | None) -> None:
-        frames = running_frames(frame)
+        frames = self.frames(frame)
         if not frames or is_within(frame, DEBUGGERS):
             return
         state = self._progress(frame), len(sys.modules)  # a first import can take seconds
-        self._repeats = self._repeats + 1 if state == self._state else 0
+        self.repeats = self.repeats + 1 if state == self._state else 0
         self._state = state
         if is_within(frame, FINALIZERS):
             return
         if frames[0] in self._interrupted:  # a bare `except` has caught the exception
             raise self._interrupted[frames[0]]
-        if self._repeats >= LOOKS:
-            error = Endless("is in an endless loop that never waits", running_lines(frame))
-        elif self._allowance.is_exceeded(is_stalled=self._repeats > 1):
+        if self.repeats >= LOOKS:
+            error = Endless("is in an endless loop that never waits", lines_of(frames))
+        elif self._is_filling_memory():
             problem = "is filling the memory, probably in an endless loop"
-            error = OutOfMemory(problem, running_lines(frame))
+            error = OutOfMemory(problem, lines_of(frames))
         else:
             return
         self._interrupted[frames[0]] = error
         # The manager's other tasks still have to clean up.
-        self._repeats = 0
-        self._allowance = memory.Allowance()
+        self.repeats = 0
+        self.allowance = memory.Allowance()
         raise error
+
+    def _is_filling_memory(self) -> bool:
+        return self.allowance.is_exceeded(is_stalled=self.repeats > 1)
 
 
 @contextmanager
 def watchdog(progress: Progress = current_call) -> Iterator[None]:
     """Raise `Endless` in a block that fills the memory, or whose ``progress`` stops changing."""
-    with TURN, _periodically(_Watch(progress).look):
+    with TURN, periodically(Watch(progress).look, is_readers):
         yield
 
 
-def _periodically(look: Look) -> AbstractContextManager[None]:
+def periodically(look: Look, is_watched: IsWatched) -> AbstractContextManager[None]:
+    """Look at the running frame every `INTERVAL` in a block, at least while it is a watched one."""
     has_timer = sys.platform not in ("emscripten", "win32")
     if has_timer and threading.current_thread() is threading.main_thread():
         return _by_cpu_time(look)
     if hasattr(sys, "monitoring"):
-        return _by_iterations(look)
+        return _by_iterations(look, is_watched)
     return nullcontext()
 
 
@@ -131,11 +152,12 @@ def _by_cpu_time(look: Look) -> Iterator[None]:
         yield
     finally:
         signal.setitimer(signal.ITIMER_VIRTUAL, *timer)
-        signal.signal(signal.SIGVTALRM, handler)
+        # By default, a last signal that is on its way to another thread would kill the process.
+        signal.signal(signal.SIGVTALRM, handler if callable(handler) else signal.SIG_IGN)
 
 
 @contextmanager
-def _by_iterations(look: Look) -> Iterator[None]:
+def _by_iterations(look: Look, is_watched: IsWatched) -> Iterator[None]:
     monitoring = vars(sys)["monitoring"]
     thread = threading.get_ident()
     next_look = time.monotonic() + INTERVAL
@@ -143,7 +165,7 @@ def _by_iterations(look: Look) -> Iterator[None]:
     def on_jump(*_: object) -> object:
         nonlocal next_look
         frame = sys._getframe(1)
-        if not is_readers(frame):
+        if not is_watched(frame):
             return monitoring.DISABLE  # so that the simulator runs at full speed
         if time.monotonic() >= next_look and threading.get_ident() == thread:
             look(frame)

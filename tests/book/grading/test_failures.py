@@ -106,12 +106,13 @@ def low_limits(monkeypatch):
     ids=lambda text: text.strip()[:20],
 )
 def test_a_manager_that_cannot_run_gets_its_own_line(low_limits, capfd, old, new, diagnosis, line):
-    before = time.sleep, signal.getsignal(signal.SIGVTALRM)
+    before = time.sleep, signal.getitimer(signal.ITIMER_VIRTUAL)
     (failure,) = check(edited(old, new), rule=FIRST, show=False).failures
     text = in_one_line(failure)
     assert diagnosis in text and line in text and "<chapter " in text
     assert capfd.readouterr() == ("", "")
-    assert (time.sleep, signal.getsignal(signal.SIGVTALRM)) == before
+    assert (time.sleep, signal.getitimer(signal.ITIMER_VIRTUAL)) == before
+    assert not callable(signal.getsignal(signal.SIGVTALRM))
 
 
 def test_a_check_gives_up_after_three_endless_loops(low_limits, capsys):
