@@ -21,6 +21,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from html import escape
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 from kcm_lite.util.values import plain
@@ -34,6 +35,9 @@ if TYPE_CHECKING:
 MAX_POINTS = 200
 """The maximum number of parameter combinations. A static page embeds one figure for each."""
 MIME = "application/vnd.kcm-explorer.v1+json"
+FAILED = "Fix the error above, then move a control."
+STOPPED = "The run was stopped. Move a control to run it again."
+_PACKAGE = Path(__file__).parents[1]
 
 
 @dataclass(frozen=True)
@@ -181,6 +185,16 @@ class Explorer:
     def _update_inputs(self, inputs: Mapping[str, Any], moved: object) -> None:
         """Let a subclass change the controls after the reader has moved one, before the redraw."""
 
+    def _explain(self, error: BaseException) -> str:
+        """Return an error's traceback, without our own calls that have led to the reader's."""
+        if render := getattr(error, "_render_traceback_", None):  # as IPython would show it
+            return "\n".join(render())
+        report = traceback.TracebackException.from_exception(error)
+        frames = report.stack
+        last = max((i for i, frame in enumerate(frames) if not _is_ours(frame)), default=0)
+        frames[:last] = [frame for frame in frames[:last] if not _is_ours(frame)]
+        return "".join(report.format())
+
     @cached_property
     def widget(self) -> ipywidgets.VBox:
         """A Jupyter widget that recomputes the figure in Python whenever a control changes."""
@@ -206,11 +220,14 @@ class Explorer:
             try:
                 self._update_inputs(dict(zip(self._controls, inputs, strict=True)), change.owner)
                 draw()
-            except Exception:
+            except BaseException as error:
                 # JupyterLab would only log the error, and leave a stale plot on the screen.
+                text, advice = self._explain(error), FAILED
+                if type(error) is KeyboardInterrupt:
+                    text, advice = "", STOPPED
                 _show(plot, None)
-                readout.value = _as_html(traceback.format_exc())
-                caption.value = "<b role='alert'>Fix the error above, then move a control.</b>"
+                readout.value = _as_html(text)
+                caption.value = f"<b role='alert'>{advice}</b>{jupyter.THEME_STYLE}"
             finally:
                 is_updating = False
 
@@ -281,6 +298,10 @@ class Explorer:
 def _number(indexes: dict[str, int], part: object) -> int:
     """Return the index of a trace or layout in a deduplicated collection."""
     return indexes.setdefault(json.dumps(part, separators=(",", ":")), len(indexes))
+
+
+def _is_ours(frame: traceback.FrameSummary) -> bool:
+    return Path(frame.filename).is_relative_to(_PACKAGE)
 
 
 def _as_html(text: str) -> str:

@@ -56,9 +56,12 @@ class Callbacks:
 
     def can_use_package(self, widget_id: str, namespace: Mapping[str, object]) -> bool:
         """Return whether a widget's callbacks can use the package. If in doubt, they can."""
+        return any(_can_use_package(callback, namespace) for callback in self.of(widget_id))
+
+    def of(self, widget_id: str) -> Iterator[object]:
+        """Yield a widget's callbacks."""
         comm = self._kernel.comm_manager.comms.get(widget_id)
-        widget = getattr(getattr(comm, "_msg_callback", None), "__self__", None)
-        return any(_can_use_package(callback, namespace) for callback in _callbacks_of(widget))
+        return _callbacks_of(getattr(getattr(comm, "_msg_callback", None), "__self__", None))
 
     async def _handle(self, stream: object, identity: object, message: Message) -> None:
         is_overtaking = bool(self._waiting)

@@ -14,11 +14,13 @@ from pathlib import Path
 from types import FrameType, TracebackType
 from typing import Any, NamedTuple, Protocol
 
+from kcm_lite.notebook.chapter import interacts
 from kcm_lite.notebook.chapter.callbacks import Callbacks
 from kcm_lite.notebook.chapter.workspace import NO_CELL, Workspace
 from kcm_lite.notebook.guard.cells import Stopped, stopping_endless_loops
 from kcm_lite.notebook.live.kernel import call_of
 from kcm_lite.notebook.package import bindings, uses
+from kcm_lite.viz.explorer import STOPPED
 from kcm_lite.workbook.cells import Cell
 from kcm_lite.workbook.modules import answer_in, split_blank
 
@@ -124,14 +126,14 @@ class Hooks(ast.NodeTransformer):
     def callback_of(self, widget_id: str) -> Iterator[None]:
         """Run a block with the package of the cell that made a widget."""
         place = self._widgets.get(widget_id)
-        if not (self.chapter and place):
+        if not (self.chapter and self._callbacks and place):
             yield
             return
         try:
             with stopping_endless_loops(self._is_in_package):
-                with suppress(Exception, Stopped):  # the next cell shows the error
-                    self.chapter.enter_callback(place)
-                yield
+                load_error = _enter_callback(self.chapter, place)
+                with interacts.reporting(self._callbacks.of(widget_id), load_error):
+                    yield
         except Stopped as error:  # the callback has not shown it
             print(error, file=sys.stderr)
         finally:
@@ -209,6 +211,17 @@ def enter_cell(shell: Any) -> None:
     except Exception as error:
         error.__traceback__ = _readers_frames(error.__traceback__)
         raise
+
+
+def _enter_callback(chapter: Listener, place: Place) -> BaseException | None:
+    """Return any error. The widget still gets its new value, and may not need the package."""
+    try:
+        chapter.enter_callback(place)
+    except (Exception, Stopped) as error:
+        return error
+    except KeyboardInterrupt:
+        return Stopped(STOPPED)
+    return None
 
 
 def _readers_frames(entry: TracebackType | None) -> TracebackType | None:
