@@ -317,6 +317,10 @@ VARIANTS = {
         ("key=revision", "key=lambda rs: str(revision(rs))", "as numbers"),
         ("key=revision", 'key=lambda rs: rs["metadata"]["creationTimestamp"]', "Sort by revision"),
         ("sorted(sets, key=revision)", "sets", "Sort by revision"),
+        ("[-2]", "[0]", "Use the second-highest revision"),  # it is sorted, so no guess fits
+        ("[-2]", "[-1]", "but the previous revision is"),
+        ("[-2]", "[1]", "Use the second-highest revision"),
+        ('changed(deployment, "spec", template=template_of(rs))', "rs", "not a Deployment"),
         (
             PREVIOUS,
             "max((s for s in sets if revision(s) < revision(deployment)), key=revision)",

@@ -2,7 +2,6 @@
 
 import inspect
 import math
-from collections import Counter
 from collections.abc import Callable
 from copy import deepcopy
 from decimal import Decimal
@@ -21,6 +20,8 @@ from kcm_lite.notebook.answers import (
 )
 
 CASES = 300
+DIFFERS = "differs"
+"""Stands for the diagnosis of a wrong result, until all cases have run."""
 
 
 class Case(NamedTuple):
@@ -33,6 +34,7 @@ class Case(NamedTuple):
         mistakes: For each diagnosis, the wrong result that it explains, or a test for it.
         text: Describes arguments that are too long to print.
         judge: Replaces the comparison with ``expected``. It returns a diagnosis or "".
+        outcome: Says what is wrong with a result, without guessing the cause.
     """
 
     args: tuple[Any, ...]
@@ -41,6 +43,7 @@ class Case(NamedTuple):
     mistakes: dict[str, Any] | None = None
     text: str = ""
     judge: Callable[[Any], str] | None = None
+    outcome: Callable[[Any], str] = lambda _: "the result is wrong."
 
 
 NewCase = Callable[[Random, int], Case]
@@ -73,34 +76,43 @@ def _check(
             if before != after:
                 advice = "Its caller still uses the original, so change a copy."
                 raise Mistake(f"your function modified its argument `{name}`. {advice}")
-        if diagnoses := _diagnose(case, actual):
-            failures.append((case, actual, diagnoses))
+        if diagnosis := _diagnose(case, actual):
+            failures.append((case, actual, diagnosis))
     if not failures:
         return Feedback(True, f"all {CASES} random cases are correct.")
-    # Several mistakes can explain a small case, so choose the one that explains the most cases.
-    votes = Counter(diagnosis for *_, diagnoses in failures for diagnosis in diagnoses)
-    case, actual, diagnoses = failures[0]
+    case, actual, diagnosis = failures[0]
+    if diagnosis == DIFFERS:
+        results = [(each, result) for each, result, problem in failures if problem == DIFFERS]
+        diagnosis = f"{case.outcome(actual)} {_cause(results) or case.hint}".strip()
     text = case.text or ", ".join(f"{n}={v!r}" for n, v in zip(names, case.args, strict=True))
     label = "One valid answer" if case.judge and not case.hint else "Expected"
-    lines = [max(diagnoses, key=votes.__getitem__), f"Case: {text}"]
+    lines = [diagnosis, f"Case: {text}"]
     lines += [f"{label}: {_describe(case.expected, show)}", f"Actual: {_describe(actual, show)}"]
     traceback = explain_error(actual).traceback if isinstance(actual, Exception) else ""
     return Feedback(False, "\n".join(lines), traceback=traceback)
 
 
-def _diagnose(case: Case, actual: Any) -> list[str]:
-    """Return the possible explanations of a wrong result, or none for a correct one."""
+def _diagnose(case: Case, actual: Any) -> str:
+    """Return what is wrong with a result, or "" for a correct one."""
     if isinstance(case.expected, Exception):
         if not isinstance(actual, type(case.expected)):
-            return [case.hint]
+            return case.hint
     elif isinstance(actual, Exception):
-        return [f"your function raised {type(actual).__name__}. {case.hint}".strip()]
+        return f"your function raised {type(actual).__name__}. {case.hint}".strip()
     elif _kind(actual) != _kind(case.expected):
-        return [f"your function must return {_kind(case.expected)}."]
+        return f"your function must return {_kind(case.expected)}."
     elif not case.judge and not _same(actual, case.expected):
-        known = [text for text, wrong in (case.mistakes or {}).items() if _fits(actual, wrong)]
-        return [f"the result is wrong. {text}" for text in known or [case.hint]]
-    return [diagnosis] if case.judge and (diagnosis := case.judge(actual)) else []
+        return DIFFERS
+    return case.judge(actual) if case.judge else ""
+
+
+def _cause(results: list[tuple[Case, Any]]) -> str:
+    """Return a mistake that explains every wrong result, because one can fit by chance."""
+    for text in results[0][0].mistakes or {}:
+        known = ((actual, case.mistakes or {}) for case, actual in results)
+        if all(_fits(actual, mistakes[text]) for actual, mistakes in known if text in mistakes):
+            return text
+    return ""
 
 
 def _kind(value: object) -> str:

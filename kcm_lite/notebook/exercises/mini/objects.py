@@ -2,6 +2,7 @@
 
 from collections import Counter
 from copy import deepcopy
+from functools import partial
 from random import Random
 from typing import Any
 
@@ -240,27 +241,39 @@ def check_undo(random: Random, size: int) -> Case:
     with_hash = changed(deployment, "spec", template=ordered[-2]["spec"]["template"])
     by_revision = "Sort by revision, because neither list order nor creation order reflects it."
     previous = template_of(ordered[-2])
+    empty = [rs for rs in ordered if not rs["spec"]["replicas"]]
     mistakes: dict[str, Any] = {
         f"Remove the {HASH_LABEL} label from the template.": with_hash,
         "Compare revisions as numbers, because '9' > '10' as strings.": undo(as_strings),
         by_revision: undo(by_age),
         f"{by_revision} The highest revision is the current one.": undo(sets),
+        "Choose by revision alone. In a stuck rollout, the previous ReplicaSet still has pods, and "
+        "the current one may have none.": undo([*(empty or ordered), ordered[-1]]),
         "Replace spec.template, and leave the rest of the Deployment as it is.": lambda got: (
             got["spec"]["template"] == previous
         ),
-        "Replace the whole template, because revisions can differ in any field.": lambda got: (
-            got["spec"]["template"] not in [rs["spec"]["template"] for rs in sets]
-            and got["spec"]["template"] not in map(template_of, sets)
-        ),
     }
     hint = (
-        "Use the second-highest revision; revisions can have gaps. Replace the whole of "
-        "spec.template, and nothing else."
+        "Use the second-highest revision; revisions can have gaps. Replace the whole template, "
+        "without its hash label, and nothing else."
     )
-    if stuck:
-        hint = (
-            "Choose by revision alone. In a stuck rollout, the previous ReplicaSet still has "
-            "pods, and the current one may have none."
-        )
-        mistakes = {}  # simpler cases have ruled these out, so they would fit only by chance
-    return Case((deployment, sets), undo(ordered), hint, mistakes, text)
+    outcome = partial(_outcome_of_undo, ordered)
+    return Case((deployment, sets), undo(ordered), hint, mistakes, text, outcome=outcome)
+
+
+def _outcome_of_undo(ordered: list[Object], result: Object) -> str:
+    if result.get("kind") != "Deployment":
+        return "the result is not a Deployment."
+    spec = result.get("spec")
+    template = spec.get("template") if isinstance(spec, dict) else None
+    if template == template_of(ordered[-2]):
+        return "the result has the right template, but it differs elsewhere."
+    for rs in ordered:
+        if template in (template_of(rs), rs["spec"]["template"]):
+            if rs is ordered[-2]:
+                return "the result has the right template, but with one label too many."
+            return (
+                f"the result has the template of revision {revision(rs)}, but the previous "
+                f"revision is {revision(ordered[-2])}."
+            )
+    return "the result's template is not that of any revision."

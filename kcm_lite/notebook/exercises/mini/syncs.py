@@ -18,8 +18,8 @@ from kcm_lite.notebook.exercises.mini.rig import in_virtual_time, lookup, trying
 
 REJECTED = {"status": "Failure", "reason": "Forbidden", "message": "rejected by the checker"}
 ONE_COROUTINE = (
-    "each batch sends only one request. Call `create_pod` once for each pod. A list such as "
-    "`[create_pod(...)] * batch` repeats one coroutine, which cannot be awaited twice."
+    "each batch sends only one request. Call `create_pod` once for each pod, because one "
+    "coroutine sends one request, even if a list has it several times."
 )
 
 
@@ -71,15 +71,15 @@ class Server:
 @in_virtual_time("the batches double, and stop after a rejection or at 500 pods.")
 async def check_create_pods(connection: Any, create_pods: Answer) -> None:
     """Compare the sizes of the batches, with and without a quota."""
-    for count, room, expected, hint in [
-        (1, 99, [1], "create the pod, and await the request."),
-        (15, 99, [1, 2, 4, 8], "send one request, then two concurrently, then four, and so on."),
-        (10, 99, [1, 2, 4, 3], "the last batch must have only the pods that are still missing."),
-        (2, 99, [1, 1], "the last batch must have only the pods that are still missing."),
-        (0, 99, [], "no pod is missing."),
-        (100, 0, [1], "stop after the first batch that has a rejection."),
-        (100, 4, [1, 2, 4], "stop after the first batch that has a rejection."),
-        (600, 999, [*(2**n for n in range(8)), 245], "one call creates at most 500 pods."),
+    for count, room, expected in [
+        (1, 99, [1]),
+        (15, 99, [1, 2, 4, 8]),
+        (10, 99, [1, 2, 4, 3]),
+        (2, 99, [1, 1]),
+        (0, 99, []),
+        (100, 0, [1]),
+        (100, 4, [1, 2, 4]),
+        (600, 999, [*(2**n for n in range(8)), 245]),
     ]:
         server = Server(room)
         case = f"Case: count={count}"
@@ -88,9 +88,9 @@ async def check_create_pods(connection: Any, create_pods: Answer) -> None:
         with trying(case):
             result = await server.call(create_pods, {"metadata": {"namespace": "default"}}, count)
         if (actual := list(server.sent.values())) != expected:
-            if actual == [1] * len(expected):
-                hint = ONE_COROUTINE
-            raise Mistake(f"{hint}\n{case}\nExpected batches: {expected}\nActual: {actual[:20]}")
+            shown = f"{actual[:20]}{' and more' * (len(actual) > 20)}"
+            problem = _diagnose_batches(count, room, expected, actual)
+            raise Mistake(f"{problem}\n{case}\nExpected batches: {expected}\nActual: {shown}")
         if room < count and result is not REJECTED:
             raise Mistake(f"let the error escape, so that the worker retries the sync.\n{case}")
         if server.in_flight:
@@ -98,6 +98,32 @@ async def check_create_pods(connection: Any, create_pods: Answer) -> None:
                 f"wait for the whole batch after an error, as `concurrently` does.\n{case}"
             )
     await _check_helper(create_pods, "create_pod", {"metadata": {"namespace": "default"}}, 1)
+
+
+def _diagnose_batches(count: int, room: int, expected: list[int], actual: list[int]) -> str:
+    """Say how the batches differ. Many mistakes lead to each difference, so name none of them."""
+    sent = f"your function sent {_requests(sum(actual))}"
+    if not actual:
+        return f"{sent}. Create each pod, and await the request."
+    if actual == [1] * len(expected):
+        return ONE_COROUTINE
+    if count > 500 and sum(actual) > 500:
+        return f"{sent}, but one call creates at most 500 pods."
+    if actual[: len(expected)] == expected:
+        if room < count:
+            return f"{sent}. It must stop after the first batch that has a rejection."
+        return f"{sent}, because it went on when no pod was missing any more."
+    if actual == expected[: len(actual)]:
+        return f"{sent}, and returned while pods were still missing."
+    index = next(i for i, size in enumerate(actual) if size != expected[i])
+    rule = "Send one request, then two concurrently, then four, and so on."
+    if expected[index] < 2**index or (index == len(expected) - 1 and room >= count):
+        rule = "The last batch must have exactly the pods that are still missing."
+    return f"batch {index + 1} had {_requests(actual[index])} instead of {expected[index]}. {rule}"
+
+
+def _requests(count: int) -> str:
+    return "1 request" if count == 1 else f"{count} requests"
 
 
 async def _check_helper(function: Answer, name: str, *args: Any) -> None:
