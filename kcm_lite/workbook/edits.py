@@ -15,10 +15,12 @@ from kcm_lite.workbook.modules import (
     Module,
     Statement,
     assemble,
+    defined_names,
     imported_from,
     names_in,
     parse,
     replaced_by_answer,
+    split_blank,
 )
 from kcm_lite.workbook.repeats import Edit, is_repeated
 from kcm_lite.workbook.shapes import is_same_code
@@ -166,6 +168,42 @@ def misplaced_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[s
     return warnings
 
 
+def clashing_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:
+    """Return a warning for each helper of the reader's whose name the book uses further on."""
+    positions = {cell.id: index for index, cell in enumerate(cells)}
+    first_uses: dict[tuple[str, str], Statement] = {}
+    # The cells can end before the book does, but one that is missing before that is deleted.
+    end = max((index for index, cell in enumerate(book) if cell.id in positions), default=0)
+    kept = (cell for index, cell in enumerate(book) if cell.id in positions or index > end)
+    for cell in (cell for cell in kept if cell.module and not cell.target):
+        for statement in parse(cell):
+            for name in defined_names(statement.node):
+                first_uses.setdefault((cell.module, name), statement)
+    warnings = []
+    for cell in edited_cells(book, cells):
+        statements = split_blank(cell)[0] if cell.target else parse(cell)
+        for mine in (each for each in statements if each.name != cell.target.rpartition(".")[2]):
+            theirs = first_uses.get((cell.module, mine.name))
+            if not theirs or _is_version_of(mine, theirs):
+                continue
+            if positions.get(theirs.cell.id, len(cells)) > positions[cell.id]:
+                warnings.append(
+                    f"{cell.filename} defines {mine.name}, but {theirs.cell.filename} has another "
+                    f"{mine.name} for {cell.module}.py, which can have only one. Give yours "
+                    "another name."
+                )
+    return warnings
+
+
+def _is_version_of(mine: Statement, theirs: Statement) -> bool:
+    """The reader may have moved one of the book's definitions, or written it in advance."""
+    functions = ast.FunctionDef | ast.AsyncFunctionDef
+    if not (isinstance(mine.node, functions) and isinstance(theirs.node, functions)):
+        return is_same_code(mine.text, theirs.text)
+    own, book = ([each.arg for each in node.args.args] for node in (mine.node, theirs.node))
+    return type(mine.node) is type(theirs.node) and own == book
+
+
 def log_notices(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:
     """Return the notices about logging in the last cell, if that is an edited exported cell."""
     cell = cells[-1]
@@ -224,5 +262,6 @@ def _log_calls(cells: Sequence[Cell], names: Collection[str]) -> set[str]:
 
 
 def unused_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:
-    """Return the warnings about code that seems to replace a definition, but does not."""
-    return reverted_definitions(book, cells) + misplaced_definitions(book, cells)
+    """Return the warnings about code that the package does not use as the reader expects."""
+    finders = reverted_definitions, misplaced_definitions, clashing_definitions
+    return [warning for find in finders for warning in find(book, cells)]

@@ -9,7 +9,14 @@ from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.downloads import download
 from kcm_lite.notebook.package import loading
 from kcm_lite.workbook.cells import CellError
-from kcm_lite.workbook.edits import header, lost_edits, reverted_definitions, with_drafts
+from kcm_lite.workbook.edits import (
+    clashing_definitions,
+    header,
+    lost_edits,
+    reverted_definitions,
+    unused_definitions,
+    with_drafts,
+)
 from kcm_lite.workbook.modules import assemble, split_blank
 from kcm_lite.workbook.workbook import Workbook
 from tests.book.running_cells.answers import BLANKS, BOOK, book_answer
@@ -300,3 +307,23 @@ def test_renaming_a_replacement_warns_that_callers_use_the_earlier_version():
     assert reverted_definitions(BOOK, BOOK) == []
     (warning,) = reverted_definitions(BOOK, edited(BOOK, "slow-start", "create_pods", "make_pods"))
     assert "no longer defines create_pods" in warning and "cell pod-requests" in warning
+
+
+@pytest.mark.parametrize(
+    ("helper", "place"),
+    [
+        ("def scale(size, by): ...", "cell scale-only> has another scale for rollout.py"),
+        ("scale = 2", "cell scale-only> has another scale"),
+        ("def report_unsupported(): ...", "cell scale-all-cases> has another"),  # an import
+        ("def my_scale(size, by): ...", ""),
+        ("def job_backoff(): ...", ""),  # that is in another module
+        ("async def scale(rollout): ...", ""),  # the same function, written in advance
+    ],
+)
+def test_a_helper_that_clashes_with_a_later_name_is_reported_in_its_cell(helper, place):
+    cells = answered(5, f"{helper}\n\n\n{book_answer(5)}")
+    for reached in cells[: BOOK.index(BLANKS[5]) + 1], cells:
+        warnings = [text for text in unused_definitions(BOOK, reached) if "has another" in text]
+        assert [place in warning for warning in warnings] == [True] * bool(place)
+    deleted = [cell for cell in cells if not cell.id.startswith("scale-")]
+    assert not clashing_definitions(BOOK, deleted)
