@@ -18,6 +18,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -375,6 +376,10 @@ def open_chapter(number: int) -> None:
     workspace.forget_packages()
     blanks.folder = folder.path
     hooks.chapter = opened = Chapter(folder, page, workspace, shell)
+    if find_spec("plotly") and not is_static():  # the site styles its figures itself
+        from kcm_lite.viz.themed import follow_theme
+
+        follow_theme()
     opened.start()
 
 
