@@ -25,7 +25,8 @@ from kcm_lite.workbook.transfer import REPLACED, UNUSED_ANSWERS, SavedWork, Work
 
 RELOAD = (
     "If one of these notebooks is open, choose File > Reload Notebook from Disk there.\n"
-    "In a File Changed dialog, choose Revert, because Overwrite would undo the load.\n"
+    "In a File Changed dialog, choose Reload from Disk (Revert in an older JupyterLab),\n"
+    "because Overwrite would undo the load.\n"
     "Both discard any edit that you had not saved, so copy such an edit first."
 )
 BUTTON_LIMIT = "For a file over 10 MB, drag it into the file browser, and call load_work(path)."
