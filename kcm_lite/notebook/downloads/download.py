@@ -25,6 +25,7 @@ from kcm_lite.workbook.edits import (
     edited_cells,
     lost_edits,
     rearranged_cells,
+    replacements,
     unused_definitions,
 )
 from kcm_lite.workbook.later_versions import repeat
@@ -185,7 +186,11 @@ def print_edits(workbook: Workbook, place: Place, offer_to_repeat: Offer) -> Non
     book, cells = workbook.book, workbook.cells
     answers = [cell for cell in cells if cell.target and answer_in(cell)]
     edited = {cell for cell in edited_cells(book, cells) if not cell.target}.union(answers)
-    names = [f"  {cell.filename} in {cell.module}.py" for cell in cells if cell in edited]
+    names = [
+        f"  {cell.filename} in {cell.module}.py{' (your answer)' if cell.target else ''}"
+        for cell in cells
+        if cell in edited
+    ]
     exported = {cell.id for cell in cells if cell.module}
     for cell in rearranged_cells(book, cells):
         change = "moved" if cell.id in exported else "removed"
@@ -213,20 +218,27 @@ def _print_lost_edits(
     book: Sequence[Cell], cells: Sequence[Cell], place: Place, offer_to_repeat: Offer
 ) -> None:
     lost = lost_edits(book, cells)
+    replaced = {old for old, _ in replacements(cells)}
     for cell in dict.fromkeys(old.cell for old, _ in lost):
         doubtful = {(each.cell, each.name) for each in repeat(book, cells, cell).doubtful}
         is_certain = False
         for old, new in (pair for pair in lost if pair[0].cell == cell):
-            subject = f"{old.name} in {place(cell)}"
+            # An answer is in the same section as the book's version, so the place is not enough.
+            is_answer = bool(new.cell.target)
+            # An answer for a method leaves the other edits to the last version of its class.
+            name = new.cell.target if is_answer and old not in replaced else old.name
+            subject = f"{name} in {place(cell)}"
             if (new.cell, new.name) in doubtful:
-                version = f"your other version, from {place(new.cell)}"
-                print(_fill(f"You have edited {subject}. The package has {version}."))
+                version = f"your {'answer' if is_answer else 'other version'}"
+                source = f"The package has {version}, from {place(new.cell)}."
+                print(_fill(f"You have edited {subject}. {source}"))
             else:
                 is_certain = True
-                warn(
-                    f"your edit to {subject} is not in the package, "
-                    f"because {place(new.cell)} replaces that definition."
-                )
+                reason = f"{place(new.cell)} replaces that definition"
+                if is_answer:
+                    subject = f"the book's {subject}"
+                    reason = "the package has your answer instead"
+                warn(f"your edit to {subject} is not in the package, because {reason}.")
         offer_to_repeat(cell, is_certain)
 
 

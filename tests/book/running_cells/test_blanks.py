@@ -300,7 +300,17 @@ def test_the_download_warns_of_a_wrong_answer_and_of_the_edit_it_hides(
     monkeypatch.setattr(download, "reader_workbook", lambda *_: Workbook(cells, BOOK))
     download_manager(tmp_path)
     text = " ".join(capsys.readouterr().out.split())
-    assert "your WorkQueue.add fails the check" in text and "your edit to WorkQueue in" in text
+    assert "your WorkQueue.add fails the check" in text
+    assert "your-queue-add> in workqueue.py (your answer)" in text
+    assert "your edit to the book's WorkQueue.add in" in text
+    assert "is not in the package, because the package has your answer instead." in text
+
+
+def test_the_download_calls_an_answer_an_answer_and_no_other_version(capsys):
+    cells = edited(answered(3, book_answer(3)), "pod-requests", "range(count)", "range(count + 1)")
+    download.print_edits(Workbook(cells, BOOK), lambda cell: cell.id, lambda *_: None)
+    text = " ".join(capsys.readouterr().out.split())
+    assert "create_pods in pod-requests. The package has your answer, from your-slow-start." in text
 
 
 def test_renaming_a_replacement_warns_that_callers_use_the_earlier_version():
