@@ -7,6 +7,7 @@ import importlib
 import sys
 
 from kcm_lite.cli.terminal import print_error
+from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.guard.watchdog import watchdog
@@ -24,7 +25,7 @@ def load(folder: Folder) -> Workbook:
     blanks.folder = folder.path
     workbook = folder.as_saved(MANAGER_CHAPTERS).only(MANAGER_CHAPTERS)
     for warning in workbook.warnings:
-        print(f"Warning: {warning}")
+        places.say(f"Warning: {warning}")
     cells = workbook.exported(len(workbook.cells) - 1)
     with watchdog(lambda frame: None):
         loading.load(cells, toolkit.folder_of(workbook.edition))
@@ -49,12 +50,18 @@ def main(args: argparse.Namespace) -> int:
         remedy = f"pass the folder that has {NOTEBOOKS[0]}.ipynb, or use kcm-lite check-notebooks"
         problem = "has no chapter" if folder.path.is_dir() else "is not a folder"
         return print_error(f"{folder.path} {problem}; {remedy}")
+    with places.naming(folder.find_cell):
+        return _check(folder)
+
+
+def _check(folder: Folder) -> int:
     try:
         workbook = load(folder)
         run = importlib.import_module(f"{loading.NAME}.manager").run
         new_config = importlib.import_module(f"{loading.NAME}.options").new_config
     except (Exception, SystemExit) as error:
-        print(f"The package does not load.\n{loading.describe(error)}", end="", file=sys.stderr)
+        problem = places.named(loading.describe(error))
+        print(f"The package does not load.\n{problem}", end="", file=sys.stderr)
         print("To grade the other answers, use kcm-lite check-notebooks.", file=sys.stderr)
         return 2
     result = check_manager(run, new_config)

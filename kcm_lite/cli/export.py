@@ -9,6 +9,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from kcm_lite.cli.terminal import print_error, print_line
+from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import distribution, download, source_project, wheel
@@ -28,7 +29,7 @@ def main(args: argparse.Namespace) -> int:
     try:
         with TemporaryDirectory(prefix="kcm-lite-") as temporary:
             folder = _open(args.notebooks, Path(temporary))
-            package = attempt(lambda: _package_files(folder, chosen))
+            package = _checked_package(folder, chosen)
     except (transfer.WorkError, Failure) as error:
         return print_error(*str(error).splitlines())
     try:
@@ -64,6 +65,15 @@ def _open(notebooks: Path | None, temporary: Path) -> Folder:
     for line in lines:
         print_line(line)
     return folder
+
+
+def _checked_package(folder: Folder, chosen: Distribution) -> dict[str, bytes]:
+    """Return `_package_files`, or raise a `Failure`. Both name cells as Jupyter shows them."""
+    with places.naming(folder.find_cell):
+        try:
+            return attempt(lambda: _package_files(folder, chosen))
+        except Failure as error:
+            raise Failure(places.named(str(error))) from None
 
 
 def _package_files(folder: Folder, chosen: Distribution) -> dict[str, bytes]:

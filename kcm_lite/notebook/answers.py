@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite.api.errors import StatusError
+from kcm_lite.notebook import places
 from kcm_lite.notebook.guard.lines import MAX_LINES
 from kcm_lite.notebook.guard.watchdog import TURN, Endless, watchdog
 from kcm_lite.notebook.live import SESSION
@@ -66,9 +67,9 @@ class Feedback:
     def show(self) -> None:
         if self.message not in (UNANSWERED, UNREGISTERED):  # or there is nothing to judge yet
             show_verdict(self.passed)
-        text = f"{'Passed' if self.passed else 'Not yet'}: {self.message}"
+        text = places.named(f"{'Passed' if self.passed else 'Not yet'}: {self.message}")
         lines = [textwrap.fill(line, WIDTH, break_on_hyphens=False) for line in text.splitlines()]
-        print("\n".join([*lines, *self.traceback.splitlines()]))
+        places.say(*lines, *self.traceback.splitlines())
         if self.plot:
             self.plot.show()
 

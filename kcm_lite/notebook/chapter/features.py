@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import kernel
 from kcm_lite.viz.jupyter import current_shell
 from kcm_lite.workbook import editions
@@ -47,4 +48,4 @@ def start_from_my_code(feature: str) -> None:
         shell.set_next_input(text, replace=True)
         chapter.page.run(cell.id, text)  # or the page would have the call until the next run
     else:
-        print(f"Copy this into {cell.filename}:\n\n{text}")
+        print(places.named(f"Copy this into {cell.filename}:"), text, sep="\n\n")

@@ -7,6 +7,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
 
+from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import blanks, kernel
 from kcm_lite.notebook.chapter.notices import Notices
 from kcm_lite.notebook.plots import Plot
@@ -125,6 +126,9 @@ class _ChapterExplorer(Explorer):
         if repr(settings) not in self._captions:
             self._figure(**settings)
         return self._captions[repr(settings)]
+
+    def _explain(self, error: BaseException) -> str:
+        return places.named(super()._explain(error))
 
     def _update_inputs(self, inputs: Mapping[str, Any], moved: object) -> None:
         """Move each control whose initial value has changed, unless the reader has just set it."""

@@ -22,6 +22,7 @@ from kcm_lite.workbook.cells import (
     headings_of,
     is_chapter,
     notebooks_in,
+    source_of,
     unknown_chapters,
 )
 from kcm_lite.workbook.damage import find_unreadable, unreadable_notebooks
@@ -79,6 +80,27 @@ class Folder:
         notebook = self._read(cell.chapter, is_needed=False)
         heading = headings_of(notebook.reading.cells).get(cell.id)
         return f"{notebook.path.name} (section “{heading}”)" if heading else notebook.path.name
+
+    def find_cell(
+        self, chapter: int, cell_id: str, page: Page | None = None
+    ) -> tuple[Cell, str] | None:
+        """Return a cell as it has last run or been saved, and the heading above it."""
+        is_open = page is not None and page.chapter == chapter
+        notebook = page.saved if page and is_open else self._read(chapter, is_needed=False)
+        entries = notebook.reading.cells
+        # Only code cells get a heading, but the reader can also edit the text.
+        headings = headings_of(
+            [each | {"cell_type": "code"} if each["id"] == cell_id else each for each in entries]
+        )
+        saved = [Cell(chapter, each["id"], source_of(each)) for each in entries]
+        heading = ""
+        for cells in unsaved.as_run(self.path, notebook, page).cells, saved:
+            for cell in cells:
+                heading = headings.get(cell.id, heading)  # a new cell is not in the file yet
+                if cell.id == cell_id:
+                    return cell, heading
+        # A download also lists the book's cells that the reader has removed.
+        return next(((cell, "") for cell in editions.current().cells if cell.id == cell_id), None)
 
     def for_run(self, page: Page, position: str) -> Workbook:
         """Return the workbook on which a cell of the open chapter runs."""

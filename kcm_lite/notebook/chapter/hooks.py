@@ -14,6 +14,7 @@ from pathlib import Path
 from types import FrameType, TracebackType
 from typing import Any, NamedTuple, Protocol
 
+from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import interacts
 from kcm_lite.notebook.chapter.callbacks import Callbacks
 from kcm_lite.notebook.chapter.workspace import NO_CELL, Workspace
@@ -135,7 +136,7 @@ class Hooks(ast.NodeTransformer):
                 with interacts.reporting(self._callbacks.of(widget_id), load_error):
                     yield
         except Stopped as error:  # the callback has not shown it
-            print(error, file=sys.stderr)
+            print(places.named(str(error)), file=sys.stderr)
         finally:
             self.chapter.leave()
             self._register_widgets(place)

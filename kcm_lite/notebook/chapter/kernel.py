@@ -22,6 +22,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
+from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import blanks, pasting, unsaved
 from kcm_lite.notebook.chapter.folder import Folder, locate
 from kcm_lite.notebook.chapter.hooks import Hooks, Place, Request
@@ -122,7 +123,7 @@ class Chapter:
         self.workspace.apply_changes()  # a callback or a thread may have made some
         self.follow_file()
         for cell in self.page.delete(set(request.deleted) - {request.cell_id}):
-            print(f"The deleted {cell.filename} stays in your package until you save.")
+            places.say(f"The deleted {cell.filename} stays in your package until you save.")
         before = self.page.cells, self.page.position, dict(self.workspace.experiments)
         try:
             cell, assumption = self.page.run(request.cell_id, request.source)
@@ -159,7 +160,7 @@ class Chapter:
             self._texts_that_ran[cell.id].add(cell.source)
         else:
             for warning in blanks.failed_answers(workbook.cells[:index]):
-                print(f"Warning: {warning}")
+                places.say(f"Warning: {warning}")
 
     def enter_callback(self, place: Place) -> None:
         """Prepare for a widget's callback, which runs as a part of the cell that made it."""
@@ -167,6 +168,10 @@ class Chapter:
         self.workspace.start_cell(place.cell, is_example=not place.is_own)
         if not place.is_own:
             self.workspace.put_variables_aside()
+
+    def find_cell(self, chapter: int, cell_id: str) -> tuple[Cell, str] | None:
+        """Return a cell of any chapter, and the heading above it."""
+        return self.folder.find_cell(chapter, cell_id, self.page)
 
     def leave(self, names_read: Iterable[str] = ()) -> None:
         """Give the reader their variables back, after a cell or a callback has finished."""
@@ -227,7 +232,7 @@ class Chapter:
             warnings.append(workbook.edition.warning)
         for warning in warnings:
             if warning not in self._warned:
-                print(f"Warning: {warning}")
+                places.say(f"Warning: {warning}")
         self._warned.update(warnings)
         return workbook
 
@@ -240,7 +245,7 @@ class Chapter:
         except CellError as error:
             if not self._last_working:
                 raise
-            print(f"Warning: this runs the last version of your package that worked. {error}")
+            places.say(f"Warning: this runs the last version of your package that worked. {error}")
             workbook, index, cells = self._last_working
             self.workspace.load(workbook, cells, is_kept=True)
             return workbook, index
@@ -308,7 +313,7 @@ class Chapter:
         else:
             name = self.page.saved.path.name
             text = f"This cell is not in the saved {name}, and {assumption}. {self._remedy()}"
-        print(text)
+        places.say(text)
 
     def _report(self, cell: Cell, workbook: Workbook, index: int) -> None:
         """Say what an exported cell has changed, and which edits to it will not last."""
@@ -323,7 +328,7 @@ class Chapter:
             _print_changes(cells[: index + 1])
         with suppress(SyntaxError, CellError):  # a later cell is broken, and says so when it runs
             for warning in unused_definitions(workbook.book, cells[: index + 1]):
-                print(f"Warning: {warning}")
+                places.say(f"Warning: {warning}")
             for notice in log_notices(workbook.book, cells[: index + 1]):
                 print(notice)
             # A cell that the book does not have counts as edited once it changes in this kernel.
@@ -376,6 +381,7 @@ def open_chapter(number: int) -> None:
     workspace.forget_packages()
     blanks.folder = folder.path
     hooks.chapter = opened = Chapter(folder, page, workspace, shell)
+    places.use(opened.find_cell)
     if find_spec("plotly") and not is_static():  # the site styles its figures itself
         from kcm_lite.viz.themed import follow_theme
 

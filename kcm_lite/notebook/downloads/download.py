@@ -12,6 +12,7 @@ from html import escape
 from pathlib import Path
 from urllib.parse import quote
 
+from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import blanks, kernel
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import distribution, library, project, saving, wheel, work_file
@@ -196,7 +197,7 @@ def print_edits(workbook: Workbook, place: Place, offer_to_repeat: Offer) -> Non
         change = "moved" if cell.id in exported else "removed"
         names.append(f"  {cell.filename} in {cell.module}.py ({change})")
     heading = "Edited cells:" if names else "No cell is edited, so this is the book's code."
-    print(heading, *names, sep="\n")
+    places.say(heading, *names)
     if names and (note := pythons.note_for_download()):
         print(_fill(note))
     print_warnings(workbook, place, offer_to_repeat)
@@ -250,7 +251,7 @@ def _extra_libraries(cells: Sequence[Cell]) -> dict[str, Cell]:
 
 def warn(text: str) -> None:
     """Print a warning."""
-    for line in f"Warning: {text}".split("\n"):
+    for line in places.named(f"Warning: {text}").split("\n"):
         print(line if line.startswith(" ") else _fill(line))  # a traceback keeps its layout
 
 
@@ -285,6 +286,8 @@ def _workbook_in_jupyter(chapters: Sequence[int], own_edition: bool) -> Workbook
     chapter = kernel.opened
     if chapter:
         chapter.follow_file()
+    else:
+        places.use(reader_folder().find_cell)
     print(*reader_folder().describe(chapters), sep="\n")
     for name, experiment in chapter.workspace.experiments.items() if chapter else ():
         warn(
@@ -326,11 +329,10 @@ def _save_work_in_jupyter(path: Path) -> None:
 
 def _print_unsaved_cells(folder: Folder, chapters: Sequence[int]) -> None:
     if cells := folder.unsaved_cells(_open_page(), chapters):
-        print(
+        places.say(
             "These edits have run, so they are included, although they are not saved:",
-            *(f"  {cell.filename} in {folder.place_of(cell)}" for cell in cells),
+            *(f"  {cell.filename} in {folder.file_of(cell.chapter).name}" for cell in cells),
             "Shutting down a notebook's kernel drops them, but closing its tab does not.",
-            sep="\n",
         )
 
 

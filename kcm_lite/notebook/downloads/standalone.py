@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 from types import ModuleType
 
+from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import blanks, kernel
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import delivery, download
@@ -51,11 +52,17 @@ def load_package(folder: str | os.PathLike[str] | None = None) -> ModuleType:
     if len(sources := notebooks.describe(CHAPTERS)) > 1:  # a chapter is missing or has a copy
         print(*sources, sep="\n")
     blanks.folder = notebooks.path
+    places.use(notebooks.find_cell)
+    with places.naming(notebooks.find_cell):  # a script has no shell
+        return _load(notebooks)
+
+
+def _load(notebooks: Folder) -> ModuleType:
     workbook = notebooks.as_saved(CHAPTERS)
     cells, files = workbook.exported(len(workbook.cells) - 1), toolkit.folder_of(workbook.edition)
     toolkit.check_module_names(cells, files)
     for warning in workbook.warnings:
-        print(f"Warning: {warning}")
+        places.say(f"Warning: {warning}")
     # Checking the answers runs the cells too, so the load whose side effects must last comes later.
     offer_repeat = partial(download.offer_repeat_in_jupyter, notebooks.place_of)
     download.print_warnings(workbook, notebooks.place_of, offer_repeat)

@@ -6,19 +6,20 @@ import os
 import shutil
 import sys
 import tempfile
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from html import escape
 from itertools import count
 from pathlib import Path
 from typing import Any
 
+from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import download
 from kcm_lite.util.files import write_file
 from kcm_lite.viz.jupyter import current_shell
 from kcm_lite.workbook import images, loading, pythons, transfer
-from kcm_lite.workbook.cells import CHAPTERS, FOLDER
+from kcm_lite.workbook.cells import CHAPTERS, FOLDER, Cell
 from kcm_lite.workbook.recognition import missing_lines, recognize
 from kcm_lite.workbook.saves import saved_content
 from kcm_lite.workbook.transfer import REPLACED, UNUSED_ANSWERS, SavedWork, WorkError
@@ -87,13 +88,13 @@ def load(work: SavedWork, folder: Folder) -> str:
             if transfer.texts_of(notebook) == transfer.texts_of(existing):
                 continue
         files[path] = transfer.encode(notebook)
-        lines.append(f"Loaded {path.name}. Edited cells: {', '.join(edited) or 'none'}")
+        lines.append(f"Loaded {path.name}. Edited cells:{_listed(chapter, edited) or ' none'}")
         if left_out:
-            lines.append(f"  The copy has your earlier text of: {', '.join(left_out)}")
+            lines.append(f"  The copy has your earlier text of:{_listed(chapter, left_out)}")
     lines += [f"Warning: {warning}" for warning in loading.conflict_in(readings)]
     lines += work.skipped
     copies = _replace(files, folder.path) if files else None
-    lines += _add_images(folder)
+    lines = [places.named(line, folder.find_cell) for line in lines] + _add_images(folder)
     if not files:
         return "\n".join([*lines, f"Nothing has changed, because {folder.path} has every edit."])
     if copies:
@@ -101,6 +102,10 @@ def load(work: SavedWork, folder: Folder) -> str:
     if note := pythons.note_for_work():
         lines.append(note)
     return "\n".join([*lines, RELOAD])
+
+
+def _listed(chapter: int, cell_ids: Iterable[str]) -> str:
+    return "".join(f"\n    {Cell(chapter, cell_id, '').filename}" for cell_id in cell_ids)
 
 
 def _add_images(folder: Folder) -> list[str]:

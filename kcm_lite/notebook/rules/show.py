@@ -8,7 +8,7 @@ import textwrap
 from collections.abc import Callable, Iterator, Sequence
 from html import escape
 
-from kcm_lite.notebook import answers
+from kcm_lite.notebook import answers, places
 from kcm_lite.notebook.package import loading
 from kcm_lite.notebook.rules.result import (
     NOT_RUN,
@@ -78,7 +78,7 @@ def verdict(result: CheckResult, rules: Sequence[Rule], run: object) -> None:
     """Explain the earliest failure, and only list the others."""
     statuses = [each.status for each in result.rules.values()]
     if set(statuses) == {NOT_STARTED}:
-        print(result.rules[rules[0].name].explanation)
+        places.say(result.rules[rules[0].name].explanation)
         return
     if not result.failures:
         count = statuses.count(PASSED)
@@ -95,7 +95,7 @@ def verdict(result: CheckResult, rules: Sequence[Rule], run: object) -> None:
     print()
     answers.show_verdict(False)
     first, *others = result.failures
-    print(first.explanation)
+    places.say(first.explanation)
     failed = [rule for rule in rules if result.rules[rule.name].status == NOT_YET]
     renderer(first, failed[0].section)
     if others:

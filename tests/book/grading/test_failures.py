@@ -142,7 +142,7 @@ def test_a_wrong_argument_is_explained(arguments, message):
     [
         ("await concurrently(create_pod(controller, pod) for _ in range(count))", 0, "Passed"),
         ("pass", 1, "Not yet: The manager starts"),
-        ("(", 2, "<chapter 3, cell your-slow-start>"),
+        ("(", 2, "<chapter 3, section “Slow start”, blank for create_pods>"),
     ],
 )
 def test_the_command_checks_saved_notebooks(tmp_path, monkeypatch, capsys, body, status, message):

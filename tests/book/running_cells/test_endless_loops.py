@@ -87,7 +87,14 @@ def test_a_check_still_gives_its_own_verdict(page):
         "from concurrent.futures import ThreadPoolExecutor as Pool\n"
         "Pool().submit(check_manager, run, new_config, chapter=1, show=False).result();",
     ],
-    ids=["alone", "between calls", "in a task", "in a handler", "many calls", "a check in a thread"],
+    ids=[
+        "alone",
+        "between calls",
+        "in a task",
+        "in a handler",
+        "many calls",
+        "a check in a thread",
+    ],
 )
 def test_a_slow_and_large_plain_cell_finishes(page, code):
     assert page.evaluate(code) == ""

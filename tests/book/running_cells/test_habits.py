@@ -1,5 +1,6 @@
 """Ordinary notebook habits, in the book's own chapters and a real kernel."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -118,8 +119,8 @@ def test_a_download_has_a_saved_edit_that_never_ran(page):
     page.save()
     output, source = page.download("pods")
     assert f"notebooks in {page.path.parent}" in output and EDIT[1] in source
-    assert "cell slow-start> in pods.py" in output
-    assert "cell deletion-rank> in pods.py (moved)" in output
+    assert "cell with create_pods> in pods.py" in output
+    assert "cell with is_ready> in pods.py (moved)" in output
 
 
 def test_a_deleted_copy_is_gone(page):
@@ -217,7 +218,8 @@ def test_an_edit_to_a_current_notebook_is_not_taken_for_an_old_one(opened):
     *_, cell_id = (cell.id for cell in page.cells if "max_delay = 60" in cell.source)
     page.run(page.edit(cell_id, "max_delay = 60", "max_delay = 30"))
     output = page.download("job")[0]
-    assert f"cell {cell_id}> in job.py" in output and "Warning" not in output
+    assert re.search(r"Edited cells: <chapter 4, cell with \w+> in job.py", output)
+    assert "Warning" not in output
 
     page = opened(1)
     last = [cell for cell in page.cells if cell.module][-1]
@@ -303,7 +305,7 @@ def test_a_new_cell_that_needs_its_place_asks_to_be_saved(kernel, tmp_path, code
         page.run(cell_id)
     new = page.add(code, below="job-backoff")
     error = page.run(new)
-    assert "runs above <chapter 4, cell job-backoff>" in error and "save the notebook" in error
+    assert "runs above <chapter 4, cell with job_backoff>" in error and "save the notebook" in error
     assert "Did you mean" not in error
     page.save()
     assert page.run(new) == ""

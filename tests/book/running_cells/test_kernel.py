@@ -102,13 +102,13 @@ def test_an_error_leaves_the_last_working_version(chapter, old, new, error):
 def test_an_unsaved_copy_leaves_the_original_or_says_that_it_does_not(chapter):
     copy = chapter.add(chapter.source("better").replace("2", "3"), below="better")
     place = "runs in place of" if chapter.kind == "no IDs" else "runs after"
-    assert f"{place} <chapter 1, cell better>. Save" in chapter.run(copy)
+    assert f"{place} <chapter 1, cell with batch, extra>. Save" in chapter.run(copy)
     assert chapter.run("late") == "late 3\n"
 
 
 def test_a_cell_that_could_belong_in_two_places_has_to_be_saved(chapter):
     new = chapter.add("#| export mini.pods\ndef batch(): return 3\nA = 1", below="better")
-    assert "cell naive> or <chapter 1, cell better>. Save the notebook" in chapter.run(new)
+    assert "with batch> or <chapter 1, cell with batch, extra>. Save the" in chapter.run(new)
     chapter.save()
     assert [chapter.run("early"), chapter.run("late")] == ["early 1\n", "late 3\n"]
 
@@ -122,7 +122,7 @@ def test_a_broken_saved_cell_is_named_by_the_cells_below_it(chapter):
     chapter.edit("better", "batch()", "batch(")
     chapter.save()
     assert chapter.run("early") == "early 1\n"
-    assert "<chapter 1, cell better>" in chapter.run("late")
+    assert "<chapter 1, cell with batch>" in chapter.run("late")
     assert "SyntaxError" in chapter.download("pods")[0]
 
 
@@ -132,7 +132,7 @@ def test_jupyterlab_says_that_a_deleted_cell_counts_until_the_save(kernel, tmp_p
     editor.run(copy := editor.add(editor.source("better").replace("2", "3")))
     editor.delete(copy)
     editor.delete("better")
-    notice = "The deleted <chapter 1, cell better> stays in your package until you save."
+    notice = "The deleted <chapter 1, cell with batch, extra> stays in your package until you save."
     assert editor.run("late") == f"{notice}\nlate 2\n"
 
 
@@ -145,7 +145,7 @@ def test_saved_edits_carry_over_even_to_a_running_chapter(second, tmp_path):
 def test_a_broken_saved_edit_is_named_in_the_next_chapter(second, tmp_path):
     save(tmp_path, with_drafts(BOOK, {"better": "def batch(:"}))
     for output in second.run_all():
-        assert "<chapter 1, cell better>" in output and "save its notebook" in output
+        assert "<chapter 1, cell with batch>" in output and "save its notebook" in output
     save(tmp_path, BOOK)
     assert second.run_all()[-1] == "20\n"
 

@@ -228,7 +228,9 @@ def test_a_half_typed_cell_that_autosave_has_caught_does_not_stop_a_cell(job):
     job.edit("job-backoff", "def job_backoff(", "def job_backoff((")
     job.save()
     output = job.evaluate(DELAY)
-    assert "last version" in output and "cell job-backoff>" in output and delays(output) == [20]
+    assert (
+        "last version" in output and "cell with job_backoff>" in output and delays(output) == [20]
+    )
 
 
 def test_the_readers_variables_stay_theirs(job):

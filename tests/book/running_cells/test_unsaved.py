@@ -71,7 +71,7 @@ def test_runs_and_downloads_have_an_edit_and_a_new_cell(kernels, tmp_path, kind)
     assert "return 7" in pods and "FIRST = 1" in pods and "SECOND =" in pods
     saving, files = tabs.saved_work()
     for text in output, saving:
-        assert "not saved: <chapter 1, cell better> in 1_startup.ipynb" in text
+        assert "not saved: <chapter 1, cell with batch, extra> in 1_startup.ipynb" in text
         assert "Shutting down a notebook's kernel drops them" in text
     first = files["my-work/1_startup.ipynb"]
     assert first.index("return 7") < first.index("FIRST = 1")
@@ -157,7 +157,7 @@ def test_a_disagreement_about_an_example_stops_nothing(tabs):
     for editor, text in (tabs.first, "one"), (tabs.again, "other"):
         editor.run(editor.edit("early", "early", text))
     assert tabs.second.run("sum") == "20\n"
-    assert "different edits to <chapter 1, cell early>" in tabs.saved_work()[0]
+    assert "different edits to <chapter 1, cell with `print('early'" in tabs.saved_work()[0]
 
 
 def test_an_edit_follows_a_renamed_notebook_but_not_a_copied_folder(tabs, tmp_path_factory):
@@ -181,7 +181,7 @@ def test_a_disagreement_stops_only_what_needs_the_chapter_and_saving_keeps_both(
     tabs.change(7)
     tabs.change(8, tabs.again)
     tabs.again.run(tabs.again.edit("early", "early", "earlier"))
-    message = "Two kernels of 1_startup.ipynb have run different edits to <chapter 1, cell better>"
+    message = "kernels of 1_startup.ipynb have run different edits to <chapter 1, cell with batch"
     assert message in tabs.second.run("sum")
     output, pods = tabs.second.download("pods")
     assert message in output and not pods

@@ -84,7 +84,8 @@ def test_the_file_wins_only_where_it_has_an_edit(folder, tmp_path, capsys):
     cell_of(mine, "job-scratch")["source"][-1] = MINE
     assert transfer.texts_of(chapter(4, folder=folder)) == transfer.texts_of(mine)
     assert (folder / "replaced-notebooks/1/4_job.ipynb").read_bytes() == before
-    assert "earlier text of: job-scratch\n" in capsys.readouterr().out
+    place = "chapter 4, section “Your own experiments”, cell with MINE"
+    assert f"earlier text of:\n    <{place}>\n" in capsys.readouterr().out
     loaded = contents(folder)
     load_work(path)
     assert contents(folder) == loaded and "Nothing has changed" in capsys.readouterr().out
@@ -135,7 +136,7 @@ def test_an_edit_to_an_outdated_cell_stays_out_of_the_loaded_edition(folder, tmp
     written(folder / "4_job.ipynb", chapter(4, outdated, folder=old))
     load_work(written(tmp_path / "new.ipynb", chapter(4, "job-scratch")))
     assert text_of(chapter(4, folder=folder), outdated) == CELLS[outdated].source
-    assert outdated in capsys.readouterr().out
+    assert "cell with desired_pods>" in capsys.readouterr().out.partition("earlier text of:")[2]
 
 
 def test_a_corrupt_archive_is_read_correctly_or_rejected(tmp_path):
