@@ -103,7 +103,7 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     write_notebook(notebooks / "scratch/edit.ipynb", EDIT)
     write_notebook(notebooks / "film.ipynb", FILM)
     write_notebook(notebooks / "rule.ipynb", [code("rule", FAILED_RULE)])
-    with started_lab(home) as address:
+    with started_lab(home, as_on_binder=True) as address:
         yield address
 
 

@@ -1,5 +1,6 @@
 """Ordinary notebook habits in a real JupyterLab, with the IDs and the path that it really sends."""
 
+import re
 import shutil
 import zipfile
 
@@ -7,19 +8,13 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.book.support import copy_repository
-from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
+from tests.support.lab import ADD, CLOSE, OPEN, READY, REPLACE, RUN_CELL, opened_lab, started_lab
 
 pytestmark = pytest.mark.book
 
 EDIT = "2 * batch", "10 * batch"
+PLACE = "<chapter 3, section “Slow start”, cell with create_pods>"
 DOWNLOAD = "from kcm_lite.notebook import download_manager\n_ = download_manager()"
-ADD = """
-([below, source]) => {
-  const { model, widgets } = jupyterapp.shell.currentWidget.content;
-  const index = widgets.findIndex((cell) => cell.model.id === below) + 1;
-  return model.sharedModel.insertCell(index, { cell_type: "code", source }).id;
-}
-"""
 COMMAND = """
 async ([id, command]) => {
   const notebook = jupyterapp.shell.currentWidget.content;
@@ -36,13 +31,6 @@ CELLS = """
 TRUST = """
 () => {
   for (const cell of jupyterapp.shell.currentWidget.content.model.cells) cell.trusted = true;
-}
-"""
-REPLACE = """
-([id, old, replacement]) => {
-  const cells = [...jupyterapp.shell.currentWidget.content.model.cells];
-  const { sharedModel } = cells.find((cell) => cell.id === id);
-  sharedModel.source = sharedModel.source.replace(old, replacement);
 }
 """
 
@@ -67,7 +55,7 @@ def home(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def page(browser, home):
-    with started_lab(home) as address, opened_lab(browser, address) as page:
+    with started_lab(home, as_on_binder=True) as address, opened_lab(browser, address) as page:
         yield page
 
 
@@ -100,7 +88,7 @@ def test_a_pasted_definition_takes_effect(notebook):
 
 def test_a_deleted_copy_is_gone(notebook):
     copy = notebook.tab.evaluate(ADD, ["slow-start", notebook.sources["slow-start"]])
-    assert "runs after <chapter 3, cell slow-start>" in notebook.run(copy, *EDIT)
+    assert f"runs after {PLACE}" in notebook.run(copy, *EDIT)
     notebook.save()
     assert "7 in the first sync" in notebook.run(notebook.example)
     notebook.tab.evaluate(COMMAND, [copy, "notebook:delete-cell"])
@@ -113,7 +101,7 @@ def test_a_saved_edit_is_downloaded_after_a_change_of_directory(notebook):
     new = notebook.tab.evaluate(ADD, [notebook.example, f"%cd kubernetes\n{DOWNLOAD}"])
     notebook.tab.evaluate(REPLACE, ["slow-start", *EDIT])
     notebook.save()
-    assert "<chapter 3, cell slow-start> in pods.py" in notebook.run(new)
+    assert f"{PLACE} in pods.py" in notebook.run(new)
     with notebook.tab.expect_download() as download:
         notebook.tab.get_by_role("link", name="Download my_manager-").click()
     assert EDIT[1] in zipfile.Path(download.value.path(), "my_manager/pods.py").read_text()
@@ -131,7 +119,7 @@ def test_an_edit_that_has_run_in_a_closed_tab_is_downloaded_from_another(noteboo
     tab.evaluate(OPEN, name)
     tab.wait_for_function(READY, arg=name)
     new = tab.evaluate(ADD, [notebook.example, DOWNLOAD])
-    assert f"not saved:\n  <chapter 4, cell {backoff}> in 4_job.ipynb" in notebook.run(new)
+    assert re.search(r"not saved:\n  <.*, cell with BACKOFF_BASE> in 4_job", notebook.run(new))
     with tab.expect_download() as download:
         tab.get_by_role("link", name="Download my_manager-").click()
     job = zipfile.Path(download.value.path(), "my_manager/job.py").read_text()

@@ -6,9 +6,10 @@ import secrets
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext, suppress
 from pathlib import Path
 
 import psutil
@@ -21,11 +22,17 @@ SETTINGS = {
     # A slow test would otherwise leave its edits and outputs in the files that later tests read.
     "docmanager-extension/plugin": '{"autosave": false}',
 }
+BINDER_PREFIX = "/user/someone-kcm-lite-1a2b3c4d/"
+BINDER_MEMORY = 2 * 10**9
 
 
 @contextmanager
-def started_lab(home: Path) -> Iterator[str]:
-    """Serve the folder ``book`` in a copy of the repository, and yield the address."""
+def started_lab(home: Path, as_on_binder: bool = False) -> Iterator[str]:
+    """Serve the folder ``book`` in a copy of the repository, and yield the address.
+
+    Binder serves JupyterLab under a URL prefix, and limits its memory.
+    """
+    prefix = BINDER_PREFIX if as_on_binder else "/"
     notebooks = home / "book"
     token = secrets.token_hex(8)
     for plugin, content in SETTINGS.items():
@@ -45,6 +52,7 @@ def started_lab(home: Path) -> Iterator[str]:
         *(f"--ServerApp.root_dir={notebooks}", "--expose-app-in-browser"),
         "--LabApp.check_for_updates_class=jupyterlab.NeverCheckForUpdate",
         "--LabApp.news_url=None",
+        f"--ServerApp.base_url={prefix}",
         f"--LabApp.app_settings_dir={ROOT / 'binder'}",  # as in make lab
         # Another process can take a TCP port after the server picks it and before a kernel binds.
         "--KernelManager.transport=ipc",
@@ -54,7 +62,8 @@ def started_lab(home: Path) -> Iterator[str]:
         server = subprocess.Popen(command, env=environment, stdout=log, stderr=log)
         try:
             port = wait_for_port(server, home)
-            yield f"http://127.0.0.1:{port}/lab?token={token}&reset"
+            with limited_memory(server, BINDER_MEMORY) if as_on_binder else nullcontext():
+                yield f"http://127.0.0.1:{port}{prefix}lab?token={token}&reset"
         finally:
             server.terminate()
             try:
@@ -64,6 +73,33 @@ def started_lab(home: Path) -> Iterator[str]:
                 # worker thread of AnyIO. Its kernels exit when their parent is gone.
                 server.kill()
                 server.wait()
+
+
+@contextmanager
+def limited_memory(server: subprocess.Popen[bytes], limit: int) -> Iterator[None]:
+    """Kill a server's kernels, and fail, if it uses too much memory together with them."""
+    root, ended = psutil.Process(server.pid), threading.Event()
+    peak = 0
+
+    def enforce() -> None:
+        nonlocal peak
+        while not ended.wait(0.5):
+            with suppress(psutil.NoSuchProcess):
+                kernels = root.children(recursive=True)
+                used = sum(each.memory_info().rss for each in [root, *kernels])
+                peak = max(peak, used)
+                if used > limit:
+                    for kernel in kernels:
+                        kernel.kill()
+
+    thread = threading.Thread(target=enforce)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()
+    assert peak <= limit, f"JupyterLab and its kernels have used {peak / 10**6:.0f} MB"
 
 
 def write_kernel_spec(folder: Path, python: str) -> None:
@@ -129,5 +165,19 @@ async ([id, old, replacement]) => {
   if (old) sharedModel.source = sharedModel.source.replace(old, replacement);
   await jupyterapp.commands.execute("notebook:run-cell");
   return sharedModel.outputs.map(({ text }) => text).join("");
+}
+"""
+ADD = """
+([below, source]) => {
+  const { model, widgets } = jupyterapp.shell.currentWidget.content;
+  const index = widgets.findIndex((cell) => cell.model.id === below) + 1;
+  return model.sharedModel.insertCell(index, { cell_type: "code", source }).id;
+}
+"""
+REPLACE = """
+([id, old, replacement]) => {
+  const cells = [...jupyterapp.shell.currentWidget.content.model.cells];
+  const { sharedModel } = cells.find((cell) => cell.id === id);
+  sharedModel.source = sharedModel.source.replace(old, replacement);
 }
 """
