@@ -18,6 +18,7 @@ from typing import IO, Any, ClassVar, NamedTuple, TextIO
 from kcm_lite.api.codec.documents import Document, Node, Part, parts
 from kcm_lite.api.codec.redaction import REDACTED, contains_secret
 from kcm_lite.api.codec.serial import encode, to_wire
+from kcm_lite.api.codec.spaces import blame_spaces, check_indentation
 from kcm_lite.api.codec.strictjson import MAX_REQUEST_BYTES, sanitize
 from kcm_lite.api.codec.yamlreader import LARGEST as LARGEST
 from kcm_lite.api.codec.yamlreader import TAG, RepeatedKey, Unreadable, read_value
@@ -218,7 +219,11 @@ def _values(part: Part, repeats: dict[str, None] | None) -> list[_Value]:
         problem = f"the document is {len(part) >> 20} MB, but the limit is {LARGEST >> 20} MB"
         raise Unreadable(f'{problem}; separate its objects with "---" lines', part.first)
     lines: dict[int, int] = {}
-    raw = read_value(str(part), lines, None, repeats)
+    try:
+        raw = read_value(str(part), lines, None, repeats)
+    except Unreadable as error:
+        raise blame_spaces(str(part), error) from None
+    check_indentation(part)
     return [] if raw is None else [_Value(raw, part.first, lines)]
 
 

@@ -79,7 +79,7 @@ songs: []
             'line 1: found character that cannot start any token: "`"; remove',
         ),
         (
-            "a:\u00a01\nb: 2\n",
+            "a:\u200b1\nb: 2\n",
             "line 2: mapping values are not allowed in this context: this line or",
         ),
         ("é: 1\n```\n", 'line 2: found character that cannot start any token: "`"'),
