@@ -11,7 +11,7 @@ from typing import Any
 
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.codec.serial import to_wire
-from kcm_lite.api.core import Namespace, PersistentVolumeClaim, Pod, PodSpec
+from kcm_lite.api.core import Event, Namespace, PersistentVolumeClaim, Pod, PodSpec
 from kcm_lite.api.objects.storage import allows_multi_attach, attachable_name, pod_claims, spec_of
 from kcm_lite.api.scheduling.interpodaffinity import pod_terms
 from kcm_lite.api.scheduling.nodeaffinity import label_demands, named_nodes
@@ -28,6 +28,7 @@ from kcm_lite.sim.diagnosis.volumes import RECREATE, remedy_for_sharing
 from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubelet.config import references
+from kcm_lite.sim.kubelet.probes import PROBES, probe_of
 from kcm_lite.sim.kubelet.startchecks import defect_of, run_as, unsafe_sysctls
 from kcm_lite.sim.manifests.kinds import resource_named
 from kcm_lite.sim.manifests.references import products_of
@@ -40,9 +41,6 @@ CLAIM = PersistentVolumeClaim.KIND
 LOCAL_PROFILES = "the nodes have the Localhost security profiles"
 
 ASSUMED = {
-    "containers[].readinessProbe": "probes succeed",
-    "containers[].livenessProbe": "probes succeed",
-    "containers[].startupProbe": "probes succeed",
     "readinessGates[]": "a controller sets the conditions of readiness gates",
     "securityContext.seccompProfile.localhostProfile": LOCAL_PROFILES,
     "securityContext.appArmorProfile.localhostProfile": LOCAL_PROFILES,
@@ -81,7 +79,8 @@ def assumptions_of(cluster: Engine, *, _pods: list[Pod] | None = None) -> dict[s
     They cover every pod of the run, and the objects that were created only after it had started.
     ``_pods`` selects some current pods instead, without the cost of reading the trace.
     """
-    past = PastObjects(cluster.trace if _pods is None else Trace())
+    trace = cluster.trace if _pods is None else Trace()
+    past = PastObjects(trace)
     kinds = (kind for kind, _ in ADMISSION_REFERENCES.values())
     known = cluster.kubelets.config.absent | {  # such as the objects that Helm has deleted
         (resource.kind, obj.metadata.namespace, obj.metadata.name)
@@ -98,9 +97,11 @@ def assumptions_of(cluster: Engine, *, _pods: list[Pod] | None = None) -> dict[s
     }
     storage = cluster.storage
     products = {} if upgrade_time(cluster) is None else products_of(cluster.inert)
+    failing = _failing_probes(cluster, trace)
     pods = past.pods.values() if _pods is None else _pods
     for pod, *_ in grouped(pods, _origin).values():
         namespace, spec = pod.metadata.namespace, to_wire(pod.spec)
+        granted |= dict.fromkeys(_probe_assumptions(pod.spec, failing))
         granted |= dict.fromkeys(t for path, t in ASSUMED.items() if any(values_at(spec, path)))
         granted |= dict.fromkeys(_start_assumptions(cluster, pod.spec))
         ignored |= dict.fromkeys(_ignored_probes(cluster, pod.spec))
@@ -152,12 +153,34 @@ def _origin(pod: Pod) -> tuple[object, ...]:
     )
 
 
+def _is_set(cluster: Engine, setting: str) -> bool:
+    """Return whether a kubelet setting, such as ``never_ready``, is on for any pods."""
+    profile = cluster.kubelets.profile
+    overridden = (override.changes.get(setting) for override in profile.overrides)
+    return bool(getattr(profile.default, setting)) or any(overridden)
+
+
+def _failing_probes(cluster: Engine, trace: Trace) -> set[str]:
+    """Return the kinds of probes that are set to fail, or that have failed."""
+    events = (obj for _, obj in accepted_writes(trace, resource="events") if isinstance(obj, Event))
+    messages = {event.message for event in events if event.reason == "Unhealthy"}
+    failed = {kind for kind in PROBES if f"{kind.capitalize()} probe failed" in messages}
+    return failed | {"readiness"} if _is_set(cluster, "never_ready") else failed
+
+
+def _probe_assumptions(spec: PodSpec, failing: set[str]) -> Iterator[str]:
+    """Yield which probes of a pod succeed. If some kinds fail in this run, name the others."""
+    for kind in PROBES:
+        if kind not in failing and any(probe_of(container, kind) for container in spec.containers):
+            yield f"{kind} probes succeed" if failing else "probes succeed"
+
+
 def _start_assumptions(cluster: Engine, spec: PodSpec) -> Iterator[str]:
     """Yield what the images and the nodes must provide for a pod to start."""
     for container in (*spec.init_containers, *spec.containers):
         if run_as(container, spec.security_context) == (True, None):
             yield "images with runAsNonRoot have a numeric non-root user"
-        if container.image_pull_policy == "Never":
+        if container.image_pull_policy == "Never" and not _is_set(cluster, "never_pull"):
             yield "the nodes have the images that are never pulled"
     for name in unsafe_sysctls(spec):
         if name in cluster.kubelets.allowed_sysctls:

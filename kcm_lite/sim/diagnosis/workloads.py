@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from itertools import pairwise
 from typing import Any
 
 import msgspec
@@ -49,7 +50,7 @@ from kcm_lite.sim.kubelet.containers import exit_of, init_exit_of, is_scripted, 
 from kcm_lite.sim.manifests.acceptances import Ref
 from kcm_lite.sim.nodes.load import METRICS_DELAY, lacks_metrics
 from kcm_lite.sim.nodes.profile import Behaviour, behaviour_of
-from kcm_lite.sim.report.deployments import Course, courses
+from kcm_lite.sim.report.deployments import Course, Point, courses
 from kcm_lite.sim.report.history import is_owned_by
 from kcm_lite.sim.report.jobs import JobCourse, job_courses
 from kcm_lite.sim.report.timeline import bare, name_of
@@ -219,6 +220,8 @@ def _pod_counts(final: FinalState, course: Course, stop: float) -> tuple[list[st
     inactive = "failed and deleted" if _has_failed_pods(final, course.last) else "terminating"
     more = f", {total} including {inactive} pods" if total > top.pods else ""
     facts = [f"peak of {counted(top.pods)} ({top.wanted} desired{surge}){more}"]
+    if top.pods > top.ceiling:
+        facts.append(_explain_excess(course, top))
     numbers = {"peak": top.pods, "peakAllowed": top.ceiling, "peakWithTerminating": total}
     if course.is_first:
         return facts, numbers
@@ -247,6 +250,24 @@ def _pod_counts(final: FinalState, course: Course, stop: float) -> tuple[list[st
         "promised": floor,
         "secondsBelow": below,
     }
+
+
+def _explain_excess(course: Course, peak: Point) -> str:
+    """Say why a workload had more pods than its limit."""
+    earlier = course.points[: course.points.index(peak) + 1]
+    subject = f"the peak exceeds the limit of {peak.ceiling}"
+    # Find the moment at which the pod count went above the limit, or the limit below the count.
+    for before, after in reversed([*pairwise(earlier)]):
+        if before.pods > before.ceiling:
+            continue
+        if after.wanted < before.wanted:
+            change = f"a scale-down from {before.wanted} to {after.wanted}"
+        elif after.ceiling < before.ceiling:
+            change = f"the limit was lowered from {before.ceiling}"
+        else:
+            return f"{subject}, because extra pods were created or adopted at {stamp(after.t)}"
+        return f"{subject}, because pods remained from before {change} at {stamp(after.t)}"
+    return f"{subject}, because there were too many pods from the start"
 
 
 def _availability_drop(course: Course, end: float) -> dict[str, Any] | None:

@@ -56,6 +56,21 @@ def verdict(data: dict[str, Any]) -> dict[str, Any]:
 # ---- Deployment
 
 
+@pytest.mark.parametrize(
+    ("options", "reasons"),
+    [
+        (["--scale", "4"], ["a scale-down from 10 to 4 at 00:30.0"]),
+        (["--scale", "4", "--set-image", "app:2"], ["a scale-down from 10 to 4 at 00:30.0"]),
+        (["--scale", "12", "--set-image", "app:2"], []),
+    ],
+)
+def test_a_peak_above_the_limit_has_its_reason(ask, options, reasons):
+    _, out, _, _ = ask(deployment(10), *options)
+    lines = [line for line in out.splitlines() if "the peak exceeds the limit of 5" in line]
+    assert [line.partition("from before ")[2] for line in lines] == reasons
+    assert out.count("the peak exceeds") == len(reasons)
+
+
 def test_a_new_image_is_rolled_out_at_30_seconds(ask: Any) -> None:
     code, out, err, data = ask(deployment(10), "--set-image", "app:2")
     assert (code, err) == (0, "")

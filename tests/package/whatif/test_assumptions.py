@@ -12,7 +12,7 @@ from kcm_lite import workload
 from kcm_lite.cli import main
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.diagnosis.assumptions import assumption_lines, assumptions_of
-from tests.support.manifests import pod_with, secret
+from tests.support.manifests import deployment, pod_with, secret
 from tests.support.simulate import container, pod_spec, simulate, upgrade
 
 
@@ -62,6 +62,26 @@ def test_what_is_assumed(made: dict[str, Any], line: list[str]) -> None:
     cluster.apply(made)
     cluster.run_for(2)
     assert assumption_lines(cluster) == line
+
+
+PROBE = {"httpGet": {"port": 80}}
+
+
+@pytest.mark.parametrize(
+    ("probes", "options", "granted"),
+    [
+        (["readiness", "liveness"], [], ["probes succeed"]),
+        (["readiness"], ["--set-image", "app:2", "--fail-ready", "100%"], []),
+        (["readiness", "liveness"], ["--fail-ready", "50%"], ["liveness probes succeed"]),
+        (["startup"], ["--ready", "60s", "--until", "2m"], []),
+        (["liveness"], ["--do", "failProbe, probe: liveness, for: 60, pick: newest"], []),
+    ],
+)
+def test_no_probe_that_fails_is_assumed_to_succeed(probes, options, granted, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    made = container(deployment(2), **{f"{kind}Probe": PROBE for kind in probes})
+    report = simulate([made], *options)
+    assert report.data["assumed"]["granted"] == granted, report.err
 
 
 def test_what_the_manifests_hold_is_not_assumed() -> None:
