@@ -110,6 +110,7 @@ def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader,
     reader.edit("website-crd", "nginx:1.27", "httpd:2.4")
     reader.edit("website-children", '"server"', '"apache"')
     assert reader.cell("your-sync").run(MY_SYNC).startswith("Passed")
+    reader.edit("operator-download", "group=GROUP", 'group="acme.test"')
     reader.open(9)
     # The build has made the whole search. One fault shows that it also works in a browser.
     reader.edit(
@@ -126,7 +127,8 @@ def test_edits_to_the_manager_the_operator_and_its_crd_reach_the_project(reader,
     assert ONE_TOO_FEW[1] in (project / "my_manager/pods.py").read_text()
     assert 'SUPPORTED.add("suspend")' in (project / "my_manager/job.py").read_text()
     assert '"apache"' in (project / "my_manager/website.py").read_text()
-    assert "httpd:2.4" in (project / "manifests/1-crd.yaml").read_text()
+    crd = (project / "manifests/1-crd.yaml").read_text()
+    assert "httpd:2.4" in crd and "group: acme.test" in crd
     assert "KCM_LITE_WHEEL" not in (project / "requirements-test.txt").read_text()
     with zipfile.ZipFile((project / "wheels" / library.NAME).open("rb")) as wheel:
         assert "kcm_lite/sim/sandbox/__init__.py" in wheel.namelist()

@@ -140,8 +140,9 @@ def download_project(
 
     Args:
         directory: Where to write the file.
-        name: The name of the project, its command and its Lease. The defaults of all three names
-            are in the first exported cell of page 8, where this one is ``my-operator``.
+        name: The name of the project, its command and its Lease. Each of the three names
+            defaults to the string that you have written in the download cell of page 8, or else
+            to the constant in that page's first exported cell, where this one is ``my-operator``.
         group: The API group of its CRD, in place of ``example.com``.
         namespace: The namespace in which it runs, in place of ``my-operator``.
         own_edition: If your edits are to an earlier edition of the book, use that edition and its

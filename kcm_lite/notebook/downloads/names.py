@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import ast
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.cells import Cell, CellError
 from kcm_lite.workbook.modules import Module, assemble
 
 CONSTANTS = {"name": "OPERATOR", "group": "GROUP", "namespace": "DEFAULT_NAMESPACE"}
 """The constant in the reader's ``names.py`` for each argument of a download."""
 DEFAULTS = {"name": "my-operator", "group": "example.com", "namespace": "my-operator"}
+CHOOSING_CELL = "operator-download"
+"""The download cell of page 8, in which the reader chooses the names for all downloads."""
 LABEL = r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?"
 NOT_STRINGS = {"y", "n", "yes", "no", "on", "off", "true", "false", "null"}
 """kubectl does not read these words as strings."""
@@ -43,6 +46,56 @@ def check(argument: str, value: object) -> None:
     else:
         return
     raise ValueError(f"{argument}: got {value!r}; {problem}")
+
+
+def completed(
+    cells: Sequence[Cell], given: Mapping[str, str | None], warn: Callable[[str], None]
+) -> dict[str, str | None]:
+    """Fill in the names that a download omits with the strings in `CHOOSING_CELL`.
+
+    That cell is only read, because running it would start another download.
+
+    Raises:
+        CellError: One of those strings is not a valid name.
+    """
+    names = dict(given)
+    cell = next((cell for cell in cells if cell.id == CHOOSING_CELL), None)
+    if cell is None:
+        return names
+    for argument, node in _arguments_in(cell.source).items():
+        if argument not in CONSTANTS or given.get(argument) is not None:
+            continue
+        match node:
+            case ast.Constant(None):
+                pass
+            case ast.Constant(value):
+                try:
+                    check(argument, value)
+                except ValueError as error:
+                    raise CellError(f"{cell.filename}: {error}") from None
+                names[argument] = str(value)
+            case _ if ast.unparse(node) != CONSTANTS[argument]:
+                warn(
+                    f"{cell.filename} computes the {argument}, so this download cannot use it. "
+                    "Write it as a string there, or pass it to this download too."
+                )
+    return names
+
+
+def _arguments_in(source: str) -> dict[str | None, ast.expr]:
+    """Return the keyword arguments of a cell's download, with the cell's variables filled in."""
+    try:
+        tree = ast.parse(source)
+    except SyntaxError:  # the cell has never made a download
+        return {}
+    variables, arguments = {}, {}
+    for node in ast.walk(tree):
+        match node:
+            case ast.Assign([ast.Name(name)], value):
+                variables[name] = value
+            case ast.Call(ast.Name("download_project"), _, keywords):
+                arguments = {keyword.arg: keyword.value for keyword in keywords}
+    return {key: variables.get(ast.unparse(value), value) for key, value in arguments.items()}
 
 
 def renamed(cells: Sequence[Cell], names: Mapping[str, str | None]) -> list[Cell]:

@@ -54,7 +54,7 @@ def build(
     if edition and all(cell.module != "names" for cell in edition.cells):
         constants = names.fixed(chosen)
     else:
-        constants, cells = {}, names.renamed(cells, chosen)
+        constants, cells = {}, names.renamed(cells, names.completed(cells, chosen, warn))
     toolkit.check_module_names(cells, folder)
     with loading.loaded(cells, folder):
         constants |= loading.namespace_of("names")
