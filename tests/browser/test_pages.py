@@ -196,6 +196,49 @@ def plots_follow_the_theme(watched: Watched) -> None:
     assert watched.page.evaluate(state, plot)[1] == zoom
 
 
+def moved_to_an_end(explorer):
+    """Move the first control, and wait for its plot."""
+    plot, field = explorer.locator(".kcm-plot"), explorer.locator("input, select").first
+    drawn, start = plot.get_attribute("data-drawn"), value(field)
+    field.press("End")
+    if value(field) == start:
+        field.press("Home")
+    expect(plot).not_to_have_attribute("data-drawn", drawn)
+
+
+@pytest.mark.parametrize("path", ["5_deployment", "kubernetes/23_autoscaling"])
+def test_a_plots_label_follows_the_controls_and_the_caption_is_announced(watched, path):
+    watched.open(f"book/{path}.html")
+    explorer = watched.page.locator(".kcm-explorer").first
+    caption = explorer.locator("figcaption")
+    before = caption.text_content()
+    moved_to_an_end(explorer)
+    assert caption.text_content() != before
+    assert (
+        explorer.locator(".kcm-plot").get_attribute("aria-label").endswith(caption.text_content())
+    )
+    assert caption.get_attribute("aria-live") == "polite"
+
+
+def test_a_new_result_is_not_hidden_by_the_zoom_into_the_old_one(watched):
+    watched.open("book/5_deployment.html")
+    explorer = watched.page.locator(".kcm-explorer").first
+    plot, area = explorer.locator(".kcm-plot"), explorer.locator(".nsewdrag").first
+    x_range = "(plot) => plot._fullLayout.xaxis.range"
+    start, _ = plot.evaluate(x_range)
+    area.hover(position={"x": 200, "y": 50}, force=True)
+    watched.page.mouse.down()
+    area.hover(position={"x": 300, "y": 120}, force=True)
+    watched.page.mouse.up()
+    assert plot.evaluate(x_range)[0] > start
+    explorer.locator(".legendtoggle").first.click()
+    hidden = explorer.locator(".legend .traces[style*='opacity: 0.5']")
+    expect(hidden).to_have_count(1)
+    moved_to_an_end(explorer)
+    assert plot.evaluate(x_range)[0] == start
+    assert hidden.count() == 1  # the legend shows that choice, so it stays
+
+
 def label_of(field: Locator) -> str:
     return str(field.evaluate("(field) => field.labels[0].firstElementChild.textContent"))
 

@@ -519,3 +519,23 @@ def test_pages_of_source_code_share_their_navigation() -> None:
     assert shown("_modules/kcm_lite/api/core").startswith("../../../index")
     assert shown("book/a") == shown("book/a")
     assert asked == ["_modules/kcm_lite/clock", "_modules/kcm_lite/api/core", "book/a", "book/a"]
+
+
+@pytest.mark.parametrize(
+    ("alt", "caption", "point", "expected"),
+    [
+        ("First.", "First.", {"caption": "Second."}, "Second."),
+        ("Pods over time.", "First.", {"caption": "Second."}, "Pods over time. Second."),
+        ("Pods over time.", "Always.", {}, "Pods over time."),
+        ("It takes 10 s", "Always.", {}, "It takes 20 s"),
+    ],
+)
+def test_a_plots_alternative_text_follows_its_explorer(alt, caption, point, expected):
+    spec = {
+        "alt": alt,
+        "caption": caption,
+        "controls": [{"options": ["1", "2"], "start": 0}],
+        "layouts": [{"title": {"text": f"It takes {seconds} s"}} for seconds in (10, 20)],
+        "points": [{"layout": 0}, {"layout": 1, **point}],
+    }
+    assert cells.alt_text(spec, spec["points"][1]) == expected

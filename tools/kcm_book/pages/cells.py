@@ -165,10 +165,11 @@ def figure_html(figure: dict[str, Any]) -> str:
 def explorer_html(spec: dict[str, Any]) -> str:
     """An Explorer: labelled controls, the plot, the readout and the caption."""
     controls = "".join(control_html(control) for control in spec["controls"])
-    spec = {**spec, "template": slim(spec["template"])}
+    points = [{**point, "alt": alt_text(spec, point)} for point in spec["points"]]
+    spec = {**spec, "template": slim(spec["template"]), "points": points}
     first = starting_point(spec)
     height = spec["layouts"][first["layout"]].get("height") if "layout" in first else None
-    plot = plot_html(spec["alt"] or "Figure", height) if "layout" in first else ""
+    plot = plot_html(first["alt"], height) if "layout" in first else ""
     readout = (
         f'<pre class="kcm-readout" role="status">{escape(first["readout"])}</pre>'
         if "readout" in first
@@ -180,6 +181,21 @@ def explorer_html(spec: dict[str, Any]) -> str:
         f'<figure class="kcm-explorer">{question}<div class="kcm-controls">{controls}</div>{plot}'
         f"{readout}{caption_html(spec['caption'])}{data_html(spec)}</figure>"
     )
+
+
+def alt_text(spec: dict[str, Any], point: dict[str, Any]) -> str:
+    """Describe an Explorer's plot at one point. ``spec["alt"]`` can state the starting result."""
+
+    def title(point: dict[str, Any]) -> str:
+        layout = spec["layouts"][point["layout"]] if "layout" in point else {}
+        return str(layout.get("title", {}).get("text", ""))
+
+    alt = spec["alt"]
+    if alt == spec["caption"]:
+        return str(point.get("caption", alt)) or "Figure"
+    if alt == title(starting_point(spec)):
+        alt = title(point)
+    return f"{alt} {point.get('caption', '')}".strip() or "Figure"
 
 
 def starting_point(spec: dict[str, Any]) -> dict[str, Any]:

@@ -63,7 +63,6 @@
     if (!Plotly) return;
     unfinished.delete(plot);
     const layout = {
-      uirevision: "keep",
       margin: { l: small.matches ? 48 : 64, r: 16, t: figure.layout.title ? 56 : 24, b: 48 },
       ...figure.layout,
       autosize: true,
@@ -82,6 +81,8 @@
         const title = layout[key].title;
         if (title?.text) layout[key] = { ...layout[key], title: { ...title, text: halved(title.text, 36) } };
       }
+    // A new result keeps the lines that the reader has hidden, and their tool. A zoom could hide it, so that is reset.
+    for (const part of ["legend", "modebar"]) layout[part] = { ...layout[part], uirevision: "keep" };
     if (touch.matches) layout.dragmode = false; // a finger on the plot scrolls the page
     const config = { responsive: true, displaylogo: false, showSendToCloud: false, displayModeBar: touch.matches ? false : "hover" };
     const data = figure.data.map((trace) =>
@@ -125,6 +126,7 @@
     const fields = [...root.querySelectorAll(".kcm-controls input, .kcm-controls select")];
     const readout = root.querySelector(".kcm-readout");
     const caption = root.querySelector("figcaption");
+    caption?.setAttribute("aria-live", "polite");
     const at = spec.controls.map((control) => control.start);
     const point = () =>
       spec.points[spec.controls.reduce((index, control, i) => index * control.options.length + at[i], 0)];
@@ -144,7 +146,10 @@
         field.nextElementSibling.textContent = text;
       }
       if (readout) readout.textContent = point().readout;
-      if (caption) caption.textContent = point().caption ?? spec.caption;
+      const result = point().caption ?? spec.caption;
+      // A screen reader announces every assignment, even of the same text.
+      if (caption && caption.textContent !== result) caption.textContent = result;
+      plot?.setAttribute("aria-label", point().alt);
       if (plot && !waiting.has(plot)) show();
     }));
     if (plot) whenSeen(plot, show);

@@ -48,7 +48,9 @@
       const plot = make("div", undefined, "kcm-plot");
       plot.setAttribute("role", "img");
       plot.style.height = "320px";
-      root.append(make("p", "", "kcm-question"), make("div", undefined, "kcm-controls"), plot, make("figcaption"), data);
+      const caption = make("figcaption");
+      caption.setAttribute("aria-live", "polite");
+      root.append(make("p", "", "kcm-question"), make("div", undefined, "kcm-controls"), plot, caption, data);
       return new this(root, moved);
     }
 
