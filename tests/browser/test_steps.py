@@ -36,6 +36,7 @@ def test_the_steps_work_on_a_phone_without_python(reader, chapter):
         for key, number in ("ArrowRight", 1), ("ArrowRight", 2), ("ArrowLeft", 1):
             reader.page.keyboard.press(key)
             expect(film.locator(".kcm-say")).to_have_text(sentences[number])
+        assert film.locator(".kcm-live").text_content() == sentences[1]  # for a screen reader
         film.get_by_role("slider").press("End")
         expect(film.locator(".kcm-say")).to_have_text(sentences[-1])
         assert film.evaluate("(film) => film.scrollWidth <= film.clientWidth + 1")

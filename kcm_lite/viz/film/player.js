@@ -41,10 +41,7 @@ function makePlayer(root) {
   function jumpTo(label) {
     const jump = Object.assign(document.createElement("button"), { type: "button", textContent: label });
     const steps = [...run.beats.keys()].filter((k) => run.beats[k].label === label);
-    jump.addEventListener("click", () => {
-      seek(endOf(steps[at > 0 ? (steps.indexOf(current()) + 1) % steps.length : 0]));
-      announce();
-    });
+    jump.addEventListener("click", () => goTo(steps[at > 0 ? (steps.indexOf(current()) + 1) % steps.length : 0]));
     return jump;
   }
 
@@ -53,7 +50,7 @@ function makePlayer(root) {
     const [line, jump] = ["li", "button"].map((tag) => document.createElement(tag));
     jump.type = "button";
     jump.textContent = beat.say;
-    jump.addEventListener("click", () => seek(endOf(k)));
+    jump.addEventListener("click", () => goTo(k));
     line.append(`${clockText(beat.t)} `, jump);
     return line;
   }
@@ -89,6 +86,12 @@ function makePlayer(root) {
     at = Math.max(0, Math.min(total - 0.01, moment));
     draw();
     remember();
+  }
+
+  // For a button. The slider announces its own value.
+  function goTo(k) {
+    seek(endOf(k));
+    announce();
   }
 
   function frame(now) {
@@ -140,12 +143,11 @@ function makePlayer(root) {
   // One beat on: with its motion, or at once for who wants none.
   function step(by) {
     const k = Math.max(0, Math.min(run.beats.length - 1, current() + (at > 0 ? by : 0)));
-    if (calm.matches || by < 0) seek(endOf(k));
+    if (calm.matches || by < 0) goTo(k);
     else {
       at = starts[k] + 0.001;
       play(starts[k] + run.beats[k].hold);
     }
-    if (calm.matches) announce();
   }
 
   // The address leads back to this moment.
