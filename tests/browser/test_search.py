@@ -146,3 +146,14 @@ def test_a_name_of_the_small_manager_finds_its_chapter_before_its_entry(ranking,
 
 def test_an_unknown_word_has_no_results(watched):
     assert search(watched, "quuxfrobnicate") == []
+
+
+def test_a_snippet_has_no_values_of_controls(watched):
+    search(watched, "what the two limits cost")
+    snippet = watched.page.locator("li:has(> a[href*='5_deployment']) .context").first.inner_text()
+    assert "cost during a rollout? The rollout took" in snippet
+
+
+def test_the_index_has_an_explorers_caption_but_not_its_controls(ranking):
+    assert "5_deployment" in ranking("highest number of active pods")
+    assert ranking("2app") == []  # from the options app:2 and app:broken

@@ -6,6 +6,9 @@ explains each term, so its links become index entries, which Sphinx ranks highes
 Sphinx can find neither a Go function that a page knows only by its Python name, nor a part of a
 Chinese word, and it splits a flag into common words. The search page therefore gets its own list of
 each, which ``search_scorer.js`` reads.
+
+Sphinx also removes HTML tags without leaving a space, so the options 1, 2 and 4 of a menu would
+become the word 124. The index and the snippets therefore omit controls, and keep blocks apart.
 """
 
 from __future__ import annotations
@@ -14,13 +17,16 @@ import json
 import re
 from collections import Counter, defaultdict
 from functools import cache
+from html import escape
 from pathlib import Path
 from posixpath import dirname, normpath
 from typing import Any
 
+from bs4 import BeautifulSoup
 from docutils import nodes
 from sphinx import addnodes
 from sphinx.application import Sphinx
+from sphinx.builders.html import StandaloneHTMLBuilder
 from sphinx.config import Config
 from sphinx.search.en import SearchEnglish
 from sphinx.util.nodes import traverse_parent
@@ -37,6 +43,10 @@ ENTRY = re.compile(
 CHINESE = re.compile(r"^(?P<term>\S.*)\n  (?P<chinese>[^.]*[\u4e00-\u9fff][^.]*)\.", re.MULTILINE)
 FLAG = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 NAMES = "search_names.js"
+
+CONTROLS = ".kcm-controls, button, form, label, select"
+BLOCKS = "div, figcaption, li, p, pre, summary, td, text, th"
+"""Selects the elements that end a word, including the labels of a drawing."""
 
 
 def index_glossary_terms(app: Sphinx, doctree: nodes.document) -> None:
@@ -109,9 +119,40 @@ def write_names(app: Sphinx, error: Exception | None) -> None:
 def load_names(
     app: Sphinx, pagename: str, templatename: str, context: dict[str, Any], doctree: object
 ) -> None:
-    """Load those lists on the search page."""
-    if pagename == "search" and Path(app.srcdir, GLOSSARY).exists():
+    """Load those lists on the search page, and the selectors for its snippets."""
+    if pagename != "search":
+        return
+    selectors = json.dumps({"controls": CONTROLS, "blocks": BLOCKS})
+    app.add_js_file(None, body=f"var kcmSelectors = {selectors};")
+    if Path(app.srcdir, GLOSSARY).exists():
         app.add_js_file(NAMES)
+
+
+def searchable_text(html: str) -> str:
+    """Return the words of some HTML, without those of its controls."""
+    fragment = BeautifulSoup(html, "html.parser")
+    for control in fragment.select(CONTROLS):
+        control.replace_with(" ")
+    for block in fragment.select(BLOCKS):
+        block.insert_after(" ")
+    return fragment.get_text()
+
+
+def index_without_controls(app: Sphinx) -> None:
+    """Give the indexer `searchable_text` in place of raw HTML. Sphinx has no event for this."""
+    if not isinstance(app.builder, StandaloneHTMLBuilder):
+        return
+    index_page = app.builder.index_page
+
+    def index(pagename: str, doctree: nodes.document, title: str) -> None:
+        originals = [(raw, raw.children) for raw in doctree.findall(nodes.raw)]
+        for raw, _ in originals:
+            raw.children = [nodes.Text(escape(searchable_text(raw.astext()), quote=False))]
+        index_page(pagename, doctree, title)
+        for raw, children in originals:  # the page is written afterward
+            raw.children = children
+
+    app.builder.index_page = index  # type: ignore[method-assign]
 
 
 def use_scorer(app: Sphinx, config: Config) -> None:
@@ -132,6 +173,7 @@ def setup(app: Sphinx) -> None:
     """Register the listeners."""
     app.add_search_language(English)
     app.connect("config-inited", use_scorer)
+    app.connect("builder-inited", index_without_controls)
     app.connect("doctree-read", index_glossary_terms)
     app.connect("doctree-read", index_go_names)
     app.connect("html-page-context", load_names)

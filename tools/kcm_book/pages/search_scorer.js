@@ -24,6 +24,15 @@ if (typeof Search !== "undefined") {
   const stems = (text) => content(text).map((word) => new Stemmer().stemWord(word));
   const { _parseQuery, _performSearch, performTermsSearch } = Search;
 
+  // A snippet omits the same controls as the index. See search.py.
+  Search.htmlToText = (html, anchor) => {
+    const main = new DOMParser().parseFromString(html, "text/html").querySelector('[role="main"]');
+    const root = (anchor && main.querySelector(`[id="${CSS.escape(anchor.slice(1))}"]`)) || main.querySelector("article");
+    for (const part of root.querySelectorAll(`${kcmSelectors.controls}, .headerlink, script, style`)) part.replaceWith(" ");
+    for (const block of root.querySelectorAll(kcmSelectors.blocks)) block.after(" ");
+    return root.textContent;
+  };
+
   // "What is an informer?" searches for "informer", and so does "how do informers work".
   Search._parseQuery = (query) => {
     const words = content(query.replace(/^(how .*) works?\W*$/i, "$1"));
