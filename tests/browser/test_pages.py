@@ -59,7 +59,9 @@ def test_on_a_phone(phone: Watched, site: Path, page_path: str) -> None:
     assert phone.page.evaluate(WIDTH) <= 380
     assert phone.page.evaluate(SCROLLING_CODE) == []
     for slider in phone.page.locator(".kcm-controls input[type=range]").all():
-        assert slider.evaluate("(slider) => slider.offsetWidth") >= 60  # a finger's room
+        width, height, card = slider.evaluate(TARGET)
+        assert not card or (width >= 0.85 * card and height >= 24)  # a folded one has no size
+    assert phone.page.evaluate(SMALL_TARGETS) == []
     # A change of theme draws every plot again. The page on scale-down has a heatmap with labels.
     is_chosen = page_path in (*KINDS_OF_PAGE, "book/kubernetes/10_scale_down.html")
     for scheme in ("light", "dark") if trials(is_chosen, full=True) else ("light",):
@@ -100,6 +102,30 @@ def test_a_phone_aligns_the_keys_of_an_item_in_a_yaml_list(phone):
     assert image["x"] == pytest.approx(name["x"], abs=1)
 
 
+@pytest.mark.parametrize("side", ["primary", "secondary"])
+def test_a_drawer_closes_after_a_choice(phone, side):
+    page = phone.page
+    page.goto(f"{phone.origin}book/4_job.html")
+    page.locator(f".{side}-toggle").click()
+    drawer = page.locator(f"#pst-{side}-sidebar-modal")
+    link = drawer.locator("a[href^='#']:visible").last
+    target = link.get_attribute("href")
+    link.click()
+    assert drawer.is_hidden()
+    expect(
+        page.locator("article h1" if target == "#" else f"{target} > :is(h2, h3)").first
+    ).to_be_in_viewport()
+
+
+def test_a_table_with_many_columns_is_readable_on_a_phone(phone):
+    phone.page.goto(f"{phone.origin}book/reference/all_52_controllers.html")
+    tables = phone.page.locator("table.kcm-lookup")
+    assert tables.evaluate_all("(all) => all.filter((t) => t.scrollWidth > t.clientWidth)") == []
+    description = tables.first.locator("td").nth(1)
+    assert description.bounding_box()["width"] > 250
+    assert "what it does" in description.evaluate("(td) => getComputedStyle(td, ':before').content")
+
+
 def test_sources_on_a_phone(phone: Watched, site: Path) -> None:
     """The highlighted source of each module, which a reference links to."""
     paths = [path for path in built_pages(site) if path.startswith("_modules/")]
@@ -122,6 +148,12 @@ def phone(browser: Browser, address: str) -> Iterator[Watched]:
 LOADED = """
 performance.getEntriesByType("resource")
   .map(({name}) => decodeURIComponent(new URL(name).pathname).slice(1))
+"""
+TARGET = "(field) => [field.offsetWidth, field.offsetHeight, field.closest('figure').offsetWidth]"
+SMALL_TARGETS = """
+[...document.querySelectorAll("article :is(button, input, select, summary)")]
+  .filter(({offsetHeight}) => offsetHeight > 0 && offsetHeight < 24)
+  .map((target) => target.outerHTML.slice(0, 100))
 """
 WIDTH = "Math.max(document.documentElement.scrollWidth, document.body.scrollWidth)"
 SCROLLING_CODE = """

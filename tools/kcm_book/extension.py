@@ -112,7 +112,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_directive("public-api", api.PublicApi)
     plotly: dict[str, Any] = {"data-plotly-version": light.PLOTLY.version}
     app.add_js_file("kcm_book.js", loading_method="defer", **plotly)
-    for script in ("kcm_code.js", "kcm_lines.js", "kcm_link.js", "kcm_names.js"):
+    for script in ("kcm_code.js", "kcm_lines.js", "kcm_link.js", "kcm_names.js", "kcm_phone.js"):
         app.add_js_file(script, loading_method="defer")
     app.add_css_file("kcm_book.css")
     for sheet in ("kcm_print.css", "kcm_print_site.css"):
