@@ -9,6 +9,8 @@ module.exports = [
   { ignores: ["**/.*/", "_build/", "build/", ...exempt] },
   js.configs.recommended,
   { languageOptions: { globals: globals.browser } },
+  // Pyodide runs on Safari 16.4, so the site must too.
+  { rules: { "no-restricted-properties": ["error", { property: "checkVisibility", message: "It needs Safari 17.4." }] } },
   { files: ["**/*.js"], languageOptions: { sourceType: "script" } },
   { files: ["**/*.mjs"], languageOptions: { globals: globals.nodeBuiltin } },
 ];

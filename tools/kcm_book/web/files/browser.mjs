@@ -2,6 +2,7 @@
 import { make } from "../editor/page.mjs";
 import { showFile, showNotices } from "./file.mjs";
 import { Source } from "./source.mjs";
+import { isVisible } from "./visible.mjs";
 
 /** @typedef {{at?: string, module: string, name?: string}} Target */
 
@@ -10,7 +11,7 @@ function nearestModule() {
   /** @param {Element} badge */
   const distance = (badge) => Math.abs(badge.getBoundingClientRect().top - innerHeight / 2);
   const badges = [...document.querySelectorAll(".cell > .kcm-export > code:first-child")]
-    .filter((badge) => badge.checkVisibility() && badge.textContent.endsWith(".py"));
+    .filter((badge) => isVisible(badge) && badge.textContent.endsWith(".py"));
   return badges.sort((a, b) => distance(a) - distance(b))[0]?.textContent.replace(".py", "");
 }
 

@@ -1,6 +1,7 @@
 // Keeps a view supplied with the reader's files. Python is needed only if they have edited any.
 import { downloadText } from "../bundles.mjs";
 import { draftsOf, page } from "../editor/page.mjs";
+import { isVisible } from "./visible.mjs";
 
 /**
  * See kcm_book.browser.analysis.listing.
@@ -51,7 +52,7 @@ export class Source {
     let timer = 0;
     const follow = () => {
       clearTimeout(timer);
-      timer = window.setTimeout(() => this.#root.checkVisibility() && this.update(), TYPING_PAUSE);
+      timer = window.setTimeout(() => isVisible(this.#root) && this.update(), TYPING_PAUSE);
     };
     document.addEventListener("kcm-drafts", follow);
     document.addEventListener("kcm-idle", () => {

@@ -205,7 +205,7 @@ export class Panel {
   #draw() {
     const { work } = this.#context;
     const unsaved = work.countUnsaved();
-    this.#unsaved.textContent = unsaved ? `${counted(unsaved, "unsaved edit")}. A browser can delete its storage, so save before you leave.` : "No unsaved edits.";
+    this.#unsaved.textContent = unsaved ? `${counted(unsaved, "unsaved edit")}. A browser can delete its storage, as Safari does after seven days without a visit, so save before you leave.` : "No unsaved edits.";
     this.#unsaved.classList.toggle("kcm-unsaved", unsaved > 0);
     if (this.#displaced.contains(document.activeElement)) this.#root.focus({ preventScroll: true }); // its buttons are replaced
     this.#displaced.replaceChildren(...offerDisplaced(work));
