@@ -3,6 +3,7 @@
 from pathlib import Path
 
 import pytest
+from playwright.sync_api import expect
 
 from tests.browser.conftest import Watched
 from tests.support.browser import MANIFEST, run, says
@@ -98,7 +99,44 @@ def test_the_time_zone_of_a_cron_job_counts(page) -> None:
     says(page.locator(".kcm-verdict"), "(2026-01-03 00:00 UTC)")  # nine o'clock in Tokyo
 
 
+def test_the_reader_chooses_the_workload_and_the_container(page):
+    sidecar = MANIFEST.replace("pasted", "api").replace("}]}", '}, {name: log, image: "log:1"}]}')
+    page.get_by_label("Your manifest").fill(f"{MANIFEST}---{sidecar}")
+    run(page)
+    says(page.locator(".kcm-answer"), "--target=deployment/pasted")
+    container = page.get_by_role("combobox", name="Container")
+    assert container.is_hidden()
+    page.get_by_label("Workload").select_option("deployment/api")
+    container.select_option("log")
+    says(page.locator(".kcm-answer"), "You have changed the form since this result")
+    run(page)
+    says(page.locator(".kcm-answer"), "=log=registry.example/shop:2 --target=deployment/api")
+    assert page.locator(".kcm-old").count() == 0
+    page.get_by_label("Your manifest").fill(MANIFEST)
+    expect(page.get_by_label("Workload")).to_be_hidden()
+
+
+def test_the_form_is_kept_only_for_its_tab(watched):
+    page = watched.page
+    watched.open("book/guides/paste_your_deployment.html")
+    page.get_by_label("Your manifest").fill(MANIFEST)
+    page.get_by_role("button", name="Copy before to after").click()
+    page.get_by_label("A node dies").check()
+    page.reload()
+    assert page.get_by_label("Your manifest").input_value() == MANIFEST
+    assert page.get_by_label("New version").input_value() == MANIFEST
+    assert page.get_by_label("A node dies").is_checked()
+    assert page.get_by_label("New image").is_disabled()
+    assert "pasted" not in str(page.context.storage_state())
+    other = page.context.new_page()
+    other.goto(page.url)
+    assert "pasted" not in other.get_by_label("Your manifest").input_value()
+
+
 def test_a_long_run_can_be_stopped(page) -> None:
+    page.get_by_label("Your manifest").fill(MANIFEST)
+    run(page)
+    says(page.locator(".kcm-verdict"), "Deployment/pasted finished")
     page.get_by_label("More options").fill("--until 13d")
     # Over 18,000 Jobs, so that even a fast machine cannot finish before the click.
     page.get_by_label("Your manifest").fill(CRON_JOB.replace("0 9 * * *", "* * * * *"))
@@ -106,6 +144,7 @@ def test_a_long_run_can_be_stopped(page) -> None:
     page.get_by_role("status").get_by_text("Running").wait_for()
     page.get_by_role("button", name="Stop").click()
     page.get_by_role("status").get_by_text("Stopped.").wait_for()
+    assert page.locator(".kcm-answer").inner_text() == ""
     page.get_by_label("More options").fill("")
     page.get_by_label("Your manifest").fill(MANIFEST)
     run(page)

@@ -1,4 +1,4 @@
-"""Python in the reader's browser: its files from sources that the test makes, and the form."""
+"""Python in the reader's browser: its files from sources that the test makes, and cells."""
 
 from __future__ import annotations
 
@@ -17,13 +17,11 @@ import pytest
 from sphinx.errors import ExtensionError
 
 from kcm_book.assets import bundle, npm, runtime
-from kcm_book.browser import in_cell, in_page
-from tests.support.manifests import autoscaler, stateful_set
-from tests.support.tools import ROOT, build_book, code, lay_book, text
+from kcm_book.browser import in_cell
+from tests.support.tools import build_book, code, lay_book, text
 
 pytestmark = pytest.mark.slow
 
-MANIFEST = (ROOT / "examples/deployment.yaml").read_text(encoding="utf-8")
 INDEX = "# The start\n\n```{paste-manifest}\nkind: <Deployment>\n```\n\n[A page](page.ipynb)\n"
 
 
@@ -151,68 +149,6 @@ def test_a_book_without_the_files_leads_to_the_command_line(tmp_path: Path) -> N
     assert "was built without Python for the browser" in page and "&lt;Deployment&gt;" in page
     assert "<form" not in page.partition("<article")[2].partition("</article>")[0]
     assert "kcm_live.js" not in page
-
-
-def ask(manifest: str, *options: str, more: str = "") -> dict[str, Any]:
-    found: dict[str, Any] = json.loads(in_page.answer(manifest, json.dumps(options), more))
-    return found
-
-
-@pytest.fixture(autouse=True)
-def elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.chdir(tmp_path)  # the manifest becomes a file there
-
-
-def test_a_before_and_an_after_are_an_upgrade() -> None:
-    found = json.loads(in_page.answer(MANIFEST, "[]", after=MANIFEST.replace("shop:1", "shop:2")))
-    assert found["changes"][0] == ["PASSED (regression)"]
-    assert found["changes"][1][0] == "applied after.yaml at 00:30.0: 1 changed"
-    assert found["command"] == "kcm-lite simulate manifest.yaml --apply=after.yaml"
-    assert json.loads(in_page.answer(MANIFEST, "[]", after=" \n"))["changes"] == []
-    (problem,) = json.loads(in_page.answer(MANIFEST, "[]", after="a: ["))["problems"]
-    assert problem.startswith("after.yaml: document 1, line 2")
-
-
-def test_the_page_names_the_unsettled_objects_of_a_dump() -> None:
-    dump = stateful_set() | {"status": {}}
-    dump["metadata"]["uid"] = "1"
-    found = json.loads(in_page.answer(json.dumps(dump), "[]", "--fail-on stuck"))
-    headline, reason, _ = found["changes"][0]
-    assert headline.startswith("CANNOT TELL") and reason.startswith("StatefulSet/")
-
-
-def test_the_page_names_the_option_that_selects_a_newer_release() -> None:
-    strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 2}}
-    manifest = json.dumps(stateful_set(updateStrategy=strategy))
-    (note,) = (note for note in ask(manifest)["notes"] if "maxUnavailable is ignored" in note)
-    assert note.endswith("use --release 1.37")
-    assert "ignored" not in str(ask(manifest, more="--release 1.37")["notes"])
-    assert "use --release 1.37" in str(ask(json.dumps(autoscaler(minReplicas=0)))["problems"])
-
-
-def test_an_answer_has_verdict_pictures_and_timeline() -> None:
-    found = ask(MANIFEST, "--set-image=shop:2", more="--nodes 4 --start '2s..3s'")
-    assert found["verdicts"][0][0].startswith("Deployment/shop finished in")
-    assert found["pictures"][0]["heading"] == "Availability"
-    assert found["timeline"][0] == ["00:00.0", "Deployment/shop: created by user, replicas 10"]
-    command = "kcm-lite simulate manifest.yaml --set-image=shop:2 --nodes 4 --start 2s..3s"
-    assert found["command"] == command
-
-
-@pytest.mark.parametrize(
-    ("manifest", "options", "more", "problem"),
-    [
-        ("a: [", [], "", "manifest.yaml: document 1, line 2: did not find expected node content"),
-        ("", [], "", "manifest.yaml: no manifests or scenario found"),
-        (MANIFEST, ["--scale=-1"], "", 'argument --scale: got "-1", want a whole number >= 0'),
-        (MANIFEST, [], "--nodes '5", "More options: No closing quotation"),
-        (MANIFEST, [], "nowhere.yaml", "nowhere.yaml: No such file or directory"),
-    ],
-)
-def test_a_mistake_is_told_as_on_the_command_line(
-    manifest: str, options: list[str], more: str, problem: str
-) -> None:
-    assert ask(manifest, *options, more=more) == {"problems": [problem]}
 
 
 def run_cell(source, exported=""):

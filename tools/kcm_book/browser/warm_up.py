@@ -69,4 +69,4 @@ def manifest() -> Iterator[None]:
     """Prepare for `in_page.answer`."""
     page = import_module("kcm_book.browser.in_page")
     yield
-    page.answer(MANIFEST, "[]")
+    page.answer(json.dumps({"manifest": MANIFEST}))

@@ -137,10 +137,11 @@ const does = {
     await zonesFor(python, exported + code);
     return python.pyimport("kcm_book.browser.in_cell").run(code, exported, sendTo(id));
   },
-  async manifest(python, { manifest, options, more, after = "" }) {
-    await zonesFor(python, manifest + after);
-    return JSON.parse(python.pyimport("kcm_book.browser.in_page").answer(manifest, JSON.stringify(options), more, after));
+  async manifest(python, { fields }) {
+    await zonesFor(python, fields.manifest + fields.after);
+    return JSON.parse(python.pyimport("kcm_book.browser.in_page").answer(JSON.stringify(fields)));
   },
+  workloads: (python, { fields }) => JSON.parse(python.pyimport("kcm_book.browser.in_page").workloads(JSON.stringify(fields))),
 };
 
 let hasRequest = false;

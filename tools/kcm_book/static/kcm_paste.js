@@ -1,8 +1,8 @@
 // The form that simulates a pasted manifest.
 (() => {
   "use strict";
-  const { ask, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
-  const ROLLED_OUT = /\bkind["']?\s*:\s*["']?(Deployment|StatefulSet|DaemonSet)\b/;
+  const { ask, isIdle, load, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
+  const OLD = "You have changed the form since this result. Run it again.";
   const small = matchMedia("(max-width: 600px)");
 
   function picture({ heading, caption, figure }) {
@@ -29,7 +29,6 @@
   }
 
   function show(answer, found) {
-    clear(answer);
     if (found.problems) {
       answer.append(...found.problems.map((line) => make("pre", line, "kcm-problem")));
       return;
@@ -46,14 +45,70 @@
     for (const [, draw] of drawings) draw();
   }
 
-  for (const form of document.querySelectorAll("form.kcm-paste")) {
+  // A manifest can have a Secret, so the form is stored only for this tab.
+  function store(key, state) {
+    try {
+      sessionStorage.removeItem(key); // if the new text does not fit, the old one must not return
+      sessionStorage.setItem(key, JSON.stringify(state));
+    } catch { /* storage is full or blocked */ }
+  }
+
+  function stored(key) {
+    try {
+      return JSON.parse(sessionStorage.getItem(key)) ?? {};
+    } catch { // storage is blocked
+      return {};
+    }
+  }
+
+  // A menu appears only if there is a choice.
+  function offer(menu, values, chosen) {
+    menu.replaceChildren(...values.map((value) => new Option(value || "all", value, false, value === chosen)));
+    menu.parentElement.hidden = values.length < 2;
+  }
+
+  const valueProperty = (field) => (field.type === "checkbox" ? "checked" : "value");
+
+  function setUp(form, key) {
     const answer = form.nextElementSibling;
-    const { manifest: before, after: changed, "set-image": image } = form.elements;
-    // A new version replaces the new image, which is the example's change.
-    const follow = () => {
-      image.disabled = Boolean(changed.value.trim());
-    };
-    changed.addEventListener("input", follow);
+    const { manifest: before, after: changed, image, workload, container } = form.elements;
+    // `edits` has the fields that the reader has changed. A menu's choice outlasts a typo in the manifest.
+    const state = { edits: {}, workloads: [], ...stored(key) };
+    const fields = () => ({ ...Object.fromEntries(new FormData(form)), isExampleImage: image.value === image.defaultValue });
+    let listedTexts;
+    let fieldsOfAnswer;
+
+    function follow() {
+      offer(workload, state.workloads.map(({ target }) => target), state.edits.workload);
+      offer(container, state.workloads[workload.selectedIndex]?.containers ?? [], state.edits.container);
+      // A new version replaces the new image, which is the example's change.
+      image.disabled = container.disabled = Boolean(changed.value.trim());
+      const isOld = answer.hasChildNodes() && fieldsOfAnswer !== JSON.stringify(fields());
+      answer.querySelector(".kcm-old")?.remove();
+      if (isOld) answer.prepend(make("p", OLD, "kcm-old"));
+    }
+
+    async function listWorkloads() {
+      const texts = JSON.stringify([before.value, changed.value]);
+      if (texts === listedTexts) return;
+      state.workloads = await ask({ does: "workloads", fields: fields() }, { started() {} });
+      listedTexts = texts;
+      store(key, state);
+      follow();
+    }
+
+    // This must neither start Python nor wait for a run. The next run reports a failure.
+    const listIfIdle = () => isIdle() && listWorkloads().catch(() => {});
+    document.addEventListener("kcm-idle", () => setTimeout(listIfIdle)); // after the last answer is handled
+
+    function record(field) {
+      state.edits[field.name] = field[valueProperty(field)];
+      store(key, state);
+      follow();
+      listIfIdle();
+    }
+
+    form.addEventListener("input", ({ target }) => record(target));
     form.querySelector(".kcm-copy").addEventListener("click", () => {
       changed.focus();
       changed.select();
@@ -61,24 +116,26 @@
       if (!document.execCommand("insertText", false, before.value)) changed.value = before.value;
       changed.setSelectionRange(0, 0);
       changed.scrollTop = 0;
-      follow();
+      record(changed);
     });
-    follow();
     for (const field of form.querySelectorAll("textarea, input, select")) {
+      if (field.name in state.edits) field[valueProperty(field)] = state.edits[field.name];
       loadOnTouch(field, form.querySelector(".kcm-go"), () => {
         document.dispatchEvent(new CustomEvent("kcm-draw")); // loads plotly
         return { does: "manifest" };
       });
     }
+    follow();
+
     const run = runner(form.querySelector(".kcm-go button"), form.querySelector("[role=status]"), async (started) => {
-      const { manifest, after, more, ...questions } = Object.fromEntries(new FormData(form));
-      // The new image comes with the example; of a Job, say, it would be no question.
-      if (image.value === image.defaultValue && !ROLLED_OUT.test(manifest)) delete questions["set-image"];
-      const options = Object.entries(questions).filter(([, value]) => value.trim());
+      clear(answer); // if this run is stopped, the previous result must not look like its own
       document.dispatchEvent(new CustomEvent("kcm-draw"));
-      const message = { does: "manifest", manifest, after, more, options: options.map(([name, value]) => `--${name}=${value.trim()}`) };
-      const found = await ask(message, { started });
+      load({ does: "manifest" });
+      await listWorkloads();
+      fieldsOfAnswer = JSON.stringify(fields());
+      const found = await ask({ does: "manifest", fields: fields() }, { started });
       show(answer, found);
+      follow(); // the reader can type during a run
       return found.problems && "This does not run:";
     });
     form.addEventListener("submit", (event) => {
@@ -86,4 +143,6 @@
       run();
     });
   }
+
+  document.querySelectorAll("form.kcm-paste").forEach((form, i) => setUp(form, `kcm-paste:${location.pathname}#${i}`));
 })();

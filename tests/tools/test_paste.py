@@ -1,0 +1,144 @@
+"""The Python behind the form of "Paste your Deployment"."""
+
+import json
+
+import pytest
+
+from kcm_book.browser import in_page, paste_form
+from tests.support.manifests import autoscaler, deployment, job, stateful_set
+from tests.support.simulate import edited, pod_spec
+from tests.support.tools import ROOT
+
+pytestmark = pytest.mark.slow
+
+MANIFEST = (ROOT / "examples/deployment.yaml").read_text(encoding="utf-8")
+CONTAINERS = [{"name": "istio-proxy", "image": "envoy:1"}, {"name": "app", "image": "app:1"}]
+WITH_SIDECAR = pod_spec(deployment(2, "api"), containers=CONTAINERS)
+
+
+def joined(*documents):
+    return "\n---\n".join(map(json.dumps, documents))
+
+
+SEVERAL = joined(job(), deployment(2), WITH_SIDECAR)
+
+
+def ask(manifest, **fields):
+    return json.loads(in_page.answer(json.dumps({"manifest": manifest, **fields})))
+
+
+@pytest.fixture(autouse=True)
+def elsewhere(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)  # the manifest becomes a file there
+
+
+def test_a_before_and_an_after_are_an_upgrade():
+    found = ask(MANIFEST, after=MANIFEST.replace("shop:1", "shop:2"))
+    assert found["changes"][0] == ["PASSED: “New version” causes no regression"]
+    assert found["changes"][1][0] == "applied “New version” at 00:30.0: 1 changed"
+    assert found["command"] == "kcm-lite simulate manifest.yaml --apply=after.yaml"
+    assert ask(MANIFEST, after=" \n")["changes"] == []
+    (problem,) = ask(MANIFEST, after="a: [")["problems"]
+    assert problem.startswith("New version: document 1, line 2")
+
+
+def test_the_headline_of_a_failed_upgrade_names_no_flag():
+    found = ask(MANIFEST, after=MANIFEST.replace("shop:1", "shop:2"), neverReady="100%")
+    assert found["changes"][0][0] == "FAILED: “New version” causes 1 regression"
+
+
+def test_the_page_names_the_unsettled_objects_of_a_dump():
+    dump = stateful_set() | {"status": {}}
+    dump["metadata"]["uid"] = "1"
+    headline, reason, _ = ask(json.dumps(dump), more="--fail-on stuck")["changes"][0]
+    assert headline.startswith("CANNOT TELL") and reason.startswith("StatefulSet/")
+
+
+def test_the_page_names_the_option_that_selects_a_newer_release():
+    strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 2}}
+    manifest = json.dumps(stateful_set(updateStrategy=strategy))
+    (note,) = (note for note in ask(manifest)["notes"] if "maxUnavailable is ignored" in note)
+    assert note.endswith("use --release 1.37 (under “More options”)")
+    assert "ignored" not in str(ask(manifest, more="--release 1.37")["notes"])
+    assert "use --release 1.37" in str(ask(json.dumps(autoscaler(minReplicas=0)))["problems"])
+
+
+def test_an_answer_has_verdict_pictures_and_timeline():
+    found = ask(MANIFEST, image="shop:2", more="--nodes 4 --start '2s..3s'")
+    assert found["verdicts"][0][0].startswith("Deployment/shop finished in")
+    assert found["pictures"][0]["heading"] == "Availability"
+    assert found["timeline"][0] == ["00:00.0", "Deployment/shop: created by user, replicas 10"]
+    command = "kcm-lite simulate manifest.yaml --set-image=shop:2 --nodes 4 --start 2s..3s"
+    assert found["command"] == command
+
+
+def test_the_likeliest_workload_and_container_come_first():
+    broken = edited(deployment(2, "broken"), "spec", replicas="many")
+    found = json.loads(
+        in_page.workloads(json.dumps({"manifest": f"{SEVERAL}\n---\n{joined(broken)}"}))
+    )
+    assert [each["target"] for each in found] == ["deployment/web", "deployment/api", "job/batch"]
+    assert found[1]["containers"] == ["app", "istio-proxy"]
+
+
+@pytest.mark.parametrize(
+    ("manifest", "fields", "options"),
+    [
+        (joined(WITH_SIDECAR), {"image": "a:2"}, "--set-image=app=a:2"),
+        (joined(WITH_SIDECAR), {"image": "istio-proxy=a:2"}, "--set-image=istio-proxy=a:2"),
+        (SEVERAL, {"image": "a:2"}, "--set-image=a:2 --target=deployment/web"),
+        (
+            SEVERAL,
+            {"image": "a:2", "workload": "deployment/api", "container": "istio-proxy"},
+            "--set-image=istio-proxy=a:2 --target=deployment/api",
+        ),
+        (
+            SEVERAL,
+            {"more": "--crash 5s --until 1m"},
+            "--crash 5s --until 1m --target=deployment/web",
+        ),
+        (SEVERAL, {"more": "--scale 1 --target deploy/api"}, "--scale 1 --target deploy/api"),
+        (SEVERAL, {"workload": "job/batch", "image": "a:2", "isExampleImage": True}, ""),
+        (SEVERAL, {"after": SEVERAL, "neverReady": "50%"}, "--apply=after.yaml --fail-ready=50%"),
+        (
+            joined(deployment(2), edited(deployment(2), "metadata", namespace="shop")),
+            {"workload": "deployment/shop/web", "scale": "1"},
+            "--scale=1 --target=deployment/shop/web",
+        ),
+    ],
+)
+def test_the_chosen_workload_and_container_change(manifest, fields, options):
+    found = ask(manifest, **fields)
+    assert found.get("command") == f"kcm-lite simulate manifest.yaml {options}".strip(), found
+
+
+@pytest.mark.parametrize(
+    ("manifest", "fields", "problem"),
+    [
+        ("a: [", {}, "Your manifest: document 1, line 2: did not find expected node content"),
+        ("", {}, "Your manifest: no manifests or scenario found"),
+        (MANIFEST, {"scale": "-1"}, 'Number of pods: got "-1", want a whole number >= 0'),
+        (MANIFEST, {"more": "--scale=-1"}, '--scale: got "-1", want a whole number >= 0'),
+        (MANIFEST, {"image": "a --scale"}, 'New image: got "a --scale", want [NAME=]IMAGE'),
+        (MANIFEST, {"more": "--nodes '5"}, "More options: No closing quotation"),
+        (MANIFEST, {"more": "nowhere.yaml"}, "nowhere.yaml: No such file or directory"),
+        (
+            SEVERAL,
+            {"after": SEVERAL, "scale": "1"},
+            "Number of pods: found several workloads; "
+            "set “Workload” to one of deployment/web, deployment/api",
+        ),
+    ],
+)
+def test_a_mistake_names_the_forms_fields(manifest, fields, problem):
+    assert ask(manifest, **fields) == {"problems": [problem]}
+
+
+def test_the_commands_help_keeps_its_flags():
+    (text,) = ask(MANIFEST, more="--help")["problems"]
+    assert "[--set-image [NAME=]IMAGE]" in text
+
+
+def test_the_labels_are_those_of_the_page():
+    page = (ROOT / "tools/kcm_book/pages/paste.html").read_text(encoding="utf-8")
+    assert [label for label in paste_form.LABELS.values() if f">{label}" not in page] == []
