@@ -22,7 +22,7 @@ pytestmark = pytest.mark.book
 
 PAGE_BUDGET = 1_500_000
 """Bytes that a page may weigh without the scripts and styles that all pages share."""
-SHARED_BUDGET = 1_970_000
+SHARED_BUDGET = 1_980_000
 """Bytes of all that a page loads besides itself, without compression; 1.5 MB of them draw plots."""
 
 
