@@ -660,7 +660,7 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
         (
             [SECRET],
             ["--scale", "1"],
-            "--scale: the manifests contain no workload (Deployment, Repl",
+            "--scale: the manifests contain no workload (Deployment, Stat",
         ),
         ([pod()], ["--fail", "1%"], "--fail: the manifests contain no workload"),
         (
@@ -690,13 +690,13 @@ SIDE["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": 
             [job()],
             ["--fail-ready", "1%"],
             "--fail-ready: this option cannot be used with job/batch; supported kinds: Deployment, "
-            "ReplicaSet, Replication",
+            "StatefulSet, DaemonSet",
         ),
         (
             [job()],
             ["--ready", "5s"],
             "--ready: this option cannot be used with job/batch; supported kinds: Deployment, "
-            "ReplicaSet, Replication",
+            "StatefulSet, DaemonSet",
         ),
         (
             [job()],
