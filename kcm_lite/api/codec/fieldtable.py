@@ -250,7 +250,7 @@ def canonical(value: Any, kind: str) -> Any:
     if "." not in kind or not isinstance(value, Mapping):
         return value
     out = {}
-    for name, item, kept, nested in _serialized_fields(kind):
+    for name, item, kept, nested in serialized_fields(kind):
         found = value.get(name)
         if found is None:
             if item.always and item.releases.since <= CURRENT_RELEASE:
@@ -261,7 +261,7 @@ def canonical(value: Any, kind: str) -> Any:
 
 
 @cache
-def _serialized_fields(kind: str) -> tuple[tuple[str, Field, bool, bool], ...]:
+def serialized_fields(kind: str) -> tuple[tuple[str, Field, bool, bool], ...]:
     """Return (name, metadata, kept when empty, has nested fields) for each field."""
     return tuple(
         (name, item, item.pointer or item.always or item.is_struct, "." in item.kind)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from kcm_lite.api.codec.fieldcheck import ADDED, Reading, check_fields, type_checker
@@ -25,8 +25,11 @@ from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.golang import quote, to_json
 from kcm_lite.api.kinds.catalog import CURRENT_RELEASE
 from kcm_lite.api.kinds.releases import SERVED_RELEASE
-from kcm_lite.api.meta import Object
+from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.scheme import BY_TYPE, resource_of
+
+Encode = Callable[[Object], dict[str, Any]]
+"""A function with the same results as `wire_form`."""
 
 JSON_TYPES = {
     str: "string",
@@ -39,21 +42,36 @@ JSON_TYPES = {
 _PARSED_FROM_STRINGS = "[]byte", "quantity", "Time"
 
 
-def wire_form(obj: Object) -> dict[str, Any]:
-    """Return an object in wire format."""
-    found, name = encode(obj), type_of(obj.API_VERSION, obj.KIND)
+def _serialize(obj: Object, type_name: str) -> Any:
+    return canonical(encode(obj), type_name)
+
+
+def wire_form(obj: Object, serialize: Callable[[Object, str], Any] = _serialize) -> dict[str, Any]:
+    """Return an object in wire format.
+
+    Args:
+        serialize: Returns the fields of a built-in object, given its name in the field table.
+            The result is not changed, so it can be shared.
+    """
+    name = type_of(obj.API_VERSION, obj.KIND)
     if not name:
-        return found
+        return encode(obj)
     if isinstance(obj, Pod) and (address := obj.status.pod_ip):  # also reported in podIPs
-        found["status"].setdefault("podIPs", [{"ip": address}])
-    # Upstream stores protobuf, in which an empty list, such as a Role's rules, becomes null.
-    found = canonical(found, name)
-    for part in found, found.get("status", {}):
-        part |= {key: None for key, value in part.items() if value == []}
-    if obj.KIND == "StatefulSet":  # the only place where a nested object names its kind
-        for claim in found["spec"].get("volumeClaimTemplates", ()):
-            claim |= {"kind": "PersistentVolumeClaim", "apiVersion": "v1"}
+        extra = {"podIPs": [{"ip": address}], **obj.status.extra}
+        obj = replace(obj, status=replace(obj.status, extra=extra))
+    found = _with_null_lists(serialize(obj, name))
+    if "status" in found:
+        found["status"] = _with_null_lists(found["status"])
+    if obj.KIND == "StatefulSet" and (claims := found["spec"].get("volumeClaimTemplates")):
+        # This is the only place where a nested object names its kind.
+        named = [claim | {"kind": "PersistentVolumeClaim", "apiVersion": "v1"} for claim in claims]
+        found["spec"] = found["spec"] | {"volumeClaimTemplates": named}
     return {"kind": obj.KIND, "apiVersion": obj.API_VERSION, **found}
+
+
+def _with_null_lists(part: dict[str, Any]) -> dict[str, Any]:
+    """Upstream stores protobuf, in which an empty list, such as a Role's rules, becomes null."""
+    return {key: None if value == [] else value for key, value in part.items()}
 
 
 def with_empty_lists(document: Any, submitted: Any) -> Any:

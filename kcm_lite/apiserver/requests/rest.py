@@ -14,6 +14,7 @@ from typing import Any, Protocol
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.codec.serial import convert
 from kcm_lite.api.codec.wire import (
+    Encode,
     cannot_handle,
     check_body,
     check_type_meta,
@@ -224,9 +225,9 @@ def reply_to(kinds: Kinds, info: RequestInfo, request: Request, response: Respon
     return Reply(result, code, [*response.warnings])
 
 
-def document_of(obj: Object, info: RequestInfo) -> dict[str, Any]:
+def document_of(obj: Object, info: RequestInfo, encode: Encode = wire_form) -> dict[str, Any]:
     """Return an object as its client receives it."""
-    document = wire_form(obj)
+    document = encode(obj)
     document["apiVersion"] = obj.API_VERSION  # an old event can outlast its conversion webhook
     return from_storage_version(info.resource, info.api_version, document)
 
@@ -241,10 +242,12 @@ def list_metadata(page: ObjectList[Object]) -> dict[str, Any]:
     return meta
 
 
-def list_document(page: ObjectList[Object], info: RequestInfo) -> dict[str, Any]:
+def list_document(
+    page: ObjectList[Object], info: RequestInfo, encode: Encode = wire_form
+) -> dict[str, Any]:
     """Return a page as its client receives it."""
     resource, meta = info.resource, list_metadata(page)
-    items = [document_of(obj, info) for obj in page.items]
+    items = [document_of(obj, info, encode) for obj in page.items]
     if resource.schema:  # upstream encodes custom resources as plain maps
         meta = {"continue": "", **meta}
     else:

@@ -14,7 +14,7 @@ from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
 from typing import Any, NamedTuple, Self, cast
 
-from kcm_lite.api.codec.wire import wire_form
+from kcm_lite.api.codec.wirecache import WireCache
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import WatchClosed
@@ -99,6 +99,7 @@ class Sandbox(Cluster):
             warn("lag has no effect if you also pass latency; set the latency's watch instead")
         options.setdefault("controllers", ["garbage-collector"])
         options.setdefault("latency", Latency(watch=seconds_of(lag, "lag")))
+        self._wire_cache = WireCache()
         super().__init__(**options)
         if set(self.controllers) - {"garbage-collector-controller"}:
             self._has_rate_limit = False  # it has an effect on the controllers that were asked for
@@ -163,7 +164,7 @@ class Sandbox(Cluster):
 
         :meta private:
         """
-        return wire_form(obj)
+        return self._wire_cache.wire_form(obj)
 
     def _keep_message(self, identity: str, record: logging.LogRecord) -> None:
         self.log.append((self.now, identity, record.getMessage()))
@@ -268,7 +269,7 @@ class Connection:
             async with self._delaying_rejection():
                 exchange = Exchange(sandbox.server, parsed, body, self.identity)
             reply = await exchange.send(self._process.transport, sandbox._journal)
-            response = document_of(reply.found, exchange.info)
+            response = document_of(reply.found, exchange.info, sandbox.as_dictionary)
         except StatusError as error:
             sandbox.requests.append(self._log_entry(parsed, error.code))
             return status_of(error)
@@ -321,7 +322,8 @@ class Connection:
                         if event is end:
                             return
                         if event.type != "BOOKMARK" or has_bookmarks:
-                            yield {"type": event.type, "object": document_of(event.object, info)}
+                            document = document_of(event.object, info, self.sandbox.as_dictionary)
+                            yield {"type": event.type, "object": document}
             finally:
                 watch.stop()
                 if timer:

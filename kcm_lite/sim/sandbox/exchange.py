@@ -9,6 +9,7 @@ from contextlib import nullcontext, suppress
 from typing import Any
 
 from kcm_lite.api.codec.serial import decode
+from kcm_lite.api.codec.wire import Encode
 from kcm_lite.api.errors import AlreadyExists, BadRequest, NotFound
 from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.kinds.releases import SERVED_RELEASE, using
@@ -132,10 +133,10 @@ def find_resource(kinds: Kinds, parsed: ParsedRequest) -> rest.RequestInfo:
     raise NotFound(f"the server has no resource at {parsed.path}")
 
 
-def document_of(found: Any, info: rest.RequestInfo) -> Json:
+def document_of(found: Any, info: rest.RequestInfo, encode: Encode) -> Json:
     """Encode an object, a list or a Status."""
     if isinstance(found, ObjectList):
-        return rest.list_document(found, info)
+        return rest.list_document(found, info, encode)
     if isinstance(found, Object):
-        return rest.document_of(found, info)
+        return rest.document_of(found, info, encode)
     return dict(found)
