@@ -18,7 +18,7 @@ MIRRORED = {
     "disruption": "controllers/disruption client/cache",
     "endpoints": "controllers/endpoints controllers/endpointslice/* reconcile/servicepods"
     " reconcile/servicepods client/cache",
-    "job": "controllers/job/claims reconcile/refmanager",
+    "job": f"controllers/job/* {CLAIMING} client/cache",
     "replicaset": f"controllers/replicaset/sync {CLAIMING}",
     "statefulset": f"controllers/statefulset/* {CLAIMING} reconcile/slowstart client/cache",
 }

@@ -7,7 +7,7 @@ may be pods to collect. See: chapter *When a node dies*; upstream ``pkg/controll
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
@@ -16,8 +16,9 @@ from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.api.meta import Condition, DeleteOptions, object_key, replace
 from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.api.scheduling.taints import OUT_OF_SERVICE_TAINT
-from kcm_lite.client.cache import Tombstone, key_of
+from kcm_lite.client.cache import Indexer, Tombstone, key_of
 from kcm_lite.client.clientset import Client
+from kcm_lite.client.feed import Feed
 from kcm_lite.client.informer import Cache
 from kcm_lite.clock import Clock
 from kcm_lite.reconcile.decisions import record_decision
@@ -25,6 +26,7 @@ from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podstatus import DISRUPTION_TARGET, patch_pod_status, update_pod_condition
 from kcm_lite.reconcile.podutil import TERMINAL
 from kcm_lite.reconcile.ticks import Ticks
+from kcm_lite.reconcile.trackers import Projection, SortedValues
 from kcm_lite.trace import Trace
 
 AGENT = "pod-garbage-collector"
@@ -38,6 +40,32 @@ OUT_OF_SERVICE = OUT_OF_SERVICE_TAINT
 _ACTIVE_PHASES = ("Pending", "Running", "Unknown")
 
 
+def _index_all(pod: Pod) -> tuple[str, ...]:
+    return ("",)
+
+
+class TerminatedPods:
+    """Keeps the terminated pods sorted, because a long Job exceeds the threshold in every pass."""
+
+    def __init__(self, pods: Indexer[Pod]) -> None:
+        pods.add_indexer("all", _index_all)
+        self._changes = Projection(Feed(pods, "all", ""), self._entry)
+        self._sorted = SortedValues[Pod]()
+
+    @staticmethod
+    def _entry(pod: Pod, rank: int) -> tuple[object, Pod] | None:
+        return ((*by_eviction_and_creation(pod), rank), pod) if _is_terminated(pod) else None
+
+    def in_deletion_order(self) -> Sequence[Pod]:
+        """Catch up with the cache, and return its terminated pods."""
+        removed, added = self._changes.update()
+        for key, _ in removed:
+            self._sorted.remove(key)
+        for key, pod in added:
+            self._sorted.add(key, pod)
+        return self._sorted.values
+
+
 @dataclass(slots=True, eq=False)
 class PodGCController:
     """The controller's state, passed as the first argument to its functions.
@@ -46,6 +74,7 @@ class PodGCController:
         threshold: The number of terminated pods to keep. If 0 or less, all are kept.
         quarantine: For each node that is missing from the cache, the time when its quarantine ends.
         finished: The keys of terminated pods.
+        terminated: Those pods in order, once the cluster has had more pods than the threshold.
     """
 
     client: Client
@@ -57,13 +86,14 @@ class PodGCController:
     trace: Trace | None = None
     quarantine: dict[str, float] = field(default_factory=dict)
     finished: set[str] = field(default_factory=set)
+    terminated: TerminatedPods | None = None
 
 
 async def gc(gcc: PodGCController) -> None:
     """Run one garbage collection pass over all pods."""
     pods = gcc.pods.indexer.list()
     if gcc.threshold > 0:
-        await gc_terminated(gcc, pods)
+        await gc_terminated(gcc)
     await gc_terminating(gcc, pods)
     await gc_orphaned(gcc, pods)
     await gc_unscheduled_terminating(gcc, pods)
@@ -74,12 +104,16 @@ def _is_terminated(pod: Pod) -> bool:
     return pod.status.phase not in _ACTIVE_PHASES
 
 
-async def gc_terminated(gcc: PodGCController, pods: Iterable[Pod]) -> None:
+async def gc_terminated(gcc: PodGCController) -> None:
     """Delete terminated pods above the threshold: evicted pods first, then the oldest."""
-    ended = [pod for pod in pods if _is_terminated(pod)]
+    if len(gcc.pods.indexer) <= gcc.threshold:
+        return  # most clusters never need the sorted list
+    if gcc.terminated is None:
+        gcc.terminated = TerminatedPods(gcc.pods.indexer)
+    ended = gcc.terminated.in_deletion_order()
     if (surplus := len(ended) - gcc.threshold) > 0:
         why = f"{len(ended)} finished pods, threshold {gcc.threshold}"
-        await delete_all(gcc, sorted(ended, key=by_eviction_and_creation)[:surplus], why)
+        await delete_all(gcc, ended[:surplus], why)
 
 
 async def gc_terminating(gcc: PodGCController, pods: Iterable[Pod]) -> None:

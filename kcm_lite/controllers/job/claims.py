@@ -23,9 +23,9 @@ from kcm_lite.api.selectors import (
 from kcm_lite.client.cache import NAMESPACE_INDEX
 from kcm_lite.controllers.job.handlers import resolve_controller_ref
 from kcm_lite.controllers.job.pods import has_tracking_finalizer
+from kcm_lite.controllers.job.tracker import pods_to_examine
 from kcm_lite.controllers.job.tracking import REMOVE_FINALIZER
 from kcm_lite.controllers.job.types import JobController, OrphanKey, decide
-from kcm_lite.reconcile.podutil import filter_pods_by_owner
 from kcm_lite.reconcile.refmanager import (
     ControllerRefManager,
     claim_objects,
@@ -38,6 +38,8 @@ from kcm_lite.reconcile.trackers.mirrors import is_as_tested
 async def claim_pods(jc: JobController, job: Job) -> list[Pod]:
     """Adopt matching orphans, release pods that no longer match, and return the Job's pods.
 
+    The result can omit finished pods that the status already counts.
+
     Raises:
         ValueError: The selector is not valid.
         ClaimError: An adoption or release failed.
@@ -46,7 +48,7 @@ async def claim_pods(jc: JobController, job: Job) -> list[Pod]:
         selector = label_selector_as_selector(job.spec.selector)
     except SelectorError as error:
         raise ValueError(f"couldn't convert Job selector: {error}") from error
-    pods = filter_pods_by_owner(jc.pods.indexer, job, orphans=True)
+    pods = pods_to_examine(jc, job, selector)
     if is_as_tested("job") and _all_mine(job, selector, pods):
         return pods
 

@@ -189,11 +189,13 @@ async def sync_job(jc: JobController, key: str) -> None:
         jc.removals.delete(key)
         jc.consistency.clear(key)
         jc.backoff.pop(key, None)
+        jc._trackers.pop(key, None)
         forget(jc, key)
     elif job.spec.managed_by not in (None, JOB_CONTROLLER):
         decide(jc, key, "skip", key, f"spec.managedBy is {job.spec.managed_by}")
     elif is_job_finished(job):
         jc.backoff.pop(key, None)
+        jc._trackers.pop(key, None)
         forget(jc, key)
         jc.consistency.clear(key, job.metadata.uid)
         jc.finished.discard(job.metadata.uid)

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
+from typing import Any
 
 from kcm_lite.api.batch import Job, JobStatus, UncountedTerminatedPods
 from kcm_lite.api.core import Pod
@@ -143,6 +144,7 @@ class JobController:
     gates: JobGates = TODAY
     trace: Trace | None = None
     metrics: JobMetrics | None = None
+    _trackers: dict[str, Any] = field(default_factory=dict, init=False, repr=False)
 
 
 # %% book/kubernetes/11_job_in_depth.ipynb#3df90904

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import itertools
 from typing import Any
+from unittest import mock
 
 import pytest
 
+from kcm_lite import workload
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Event, Node, Pod, Toleration
 from kcm_lite.api.meta import DeleteOptions, replace
 from kcm_lite.clock import VirtualClock
+from kcm_lite.controllers import podgc
 from kcm_lite.controllers.nodelifecycle.evictor import RateLimitedTimedQueue
 from kcm_lite.controllers.tainteviction import min_toleration_time
 from kcm_lite.sim.cluster import Cluster
@@ -229,6 +232,16 @@ def test_finished_pods_go_when_there_are_too_many_the_oldest_first() -> None:
         cluster.run_for(2)
     cluster.run_until(25)
     assert [p.metadata.name for p in cluster.objects(Pod)] == ["p3", "p4"]
+
+
+def test_a_collection_does_not_sort_the_remaining_pods_again() -> None:
+    cluster = Cluster(settings={"terminated-pod-gc-threshold": 50}, job_duration=10)
+    cluster.apply(workload("Job", "work", completions=100, parallelism=2))
+    order = podgc.by_eviction_and_creation
+    with mock.patch.object(podgc, "by_eviction_and_creation", wraps=order) as sort_key:
+        cluster.run_for(1000)
+    assert len(cluster.objects(Pod)) == 50
+    assert sort_key.call_count <= 3 * 100
 
 
 def test_a_pod_that_hangs_on_a_dead_node_goes_when_the_node_is_marked_as_out_of_service() -> None:

@@ -13,11 +13,13 @@ from unittest import mock
 
 import pytest
 
+import kcm_lite
 from kcm_lite.api.core import Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.errors import StatusError
-from kcm_lite.api.meta import ObjectMeta, replace
+from kcm_lite.api.meta import Condition, ObjectMeta, replace
 from kcm_lite.api.services import EndpointSlice
 from kcm_lite.controllers.context import TODAY
+from kcm_lite.controllers.job import sync as job_sync
 from kcm_lite.controllers.statefulset.types import StatefulSetGates
 from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.notebook.live import SESSION
@@ -288,7 +290,25 @@ class JobHistory(History):
         self._patch_spec(self.ref, {"suspend": True}, {"suspend": False})
 
 
-HISTORIES = [DeploymentHistory, JobHistory, StatefulSetHistory, DaemonSetHistory]
+class ShortPodsJobHistory(JobHistory):
+    """A Job that collects finished pods, which the other changes then delete or relabel."""
+
+    def _manifests(self):
+        [job] = super()._manifests()
+        job["spec"] |= {"completions": 300, "backoffLimit": 1000}
+        job["spec"]["template"]["spec"]["containers"][0]["command"] = ["sleep", "3"]
+        if self.rng.random() < 0.5:
+            job["spec"]["completionMode"] = "Indexed"
+        return [job]
+
+
+HISTORIES = [
+    DeploymentHistory,
+    JobHistory,
+    ShortPodsJobHistory,
+    StatefulSetHistory,
+    DaemonSetHistory,
+]
 
 
 @contextmanager
@@ -346,9 +366,41 @@ def wait_for_volumes(cluster):
     cluster.apply([volume(f"more-{i}", storageClassName="manual") for i in range(5)])
 
 
+def short_pods_job(completions, **spec):
+    job = kcm_lite.workload("Job", "work", completions=completions, parallelism=5, **spec)
+    job["spec"]["template"]["spec"]["containers"][0]["command"] = ["sleep", "3"]
+    return job
+
+
+def release_a_counted_pod(cluster):
+    cluster.apply(short_pods_job(50))
+    cluster.run_for(20)
+    name = cluster.objects(Pod)[0].metadata.name
+    cluster.patch(f"pod/{name}", {"metadata": {"labels": None}})
+
+
+def match_a_failure_policy_after_counting(cluster):
+    rule = {"action": "FailJob", "onPodConditions": [{"type": "Corrupt"}]}
+    cluster.apply(short_pods_job(50, podFailurePolicy={"rules": [rule]}))
+    cluster.run_for(20)
+    pod = cluster.objects(Pod)[0]
+    corrupt = (Condition(type="Corrupt", status="True"),)
+    status = replace(pod.status, phase="Failed", conditions=corrupt)
+    cluster.server.update(replace(pod, status=status), subresource="status")
+
+
+RARE_CASES = [
+    surge_past_a_tainted_node,
+    set_the_clock_back,
+    wait_for_volumes,
+    release_a_counted_pod,
+    match_a_failure_policy_after_counting,
+]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("version", ["1.36", "1.37"])
-@pytest.mark.parametrize("case", [surge_past_a_tainted_node, set_the_clock_back, wait_for_volumes])
+@pytest.mark.parametrize("case", RARE_CASES)
 def test_trackers_do_not_change_the_trace_of_a_rare_case(case, version):
     traces = []
     for min_tracked in 0, math.inf:
@@ -386,6 +438,19 @@ def test_an_ordinary_rollout_does_not_need_the_plain_computation(kind, plain):
     images = [pod.spec.containers[0].image for pod in cluster.objects(Pod)]
     cluster.close()
     assert (images.count("web:2"), function.call_count) == (size, 0)
+
+
+def pods_examined_by_job(completions):
+    cluster = Cluster()
+    cluster.apply(short_pods_job(completions))
+    with mock.patch.object(job_sync, "new_sync_state", wraps=job_sync.new_sync_state) as function:
+        cluster.wait("job/work")
+    cluster.close()
+    return sum(len(call.args[2]) for call in function.call_args_list)
+
+
+def test_a_job_does_not_examine_its_counted_pods_again():
+    assert pods_examined_by_job(500) <= 12 * pods_examined_by_job(50)
 
 
 def test_an_edit_to_the_plain_computation_changes_a_large_cluster():
