@@ -6,7 +6,10 @@ read it. Records refer directly to the immutable API objects, so nothing is copi
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from functools import cache
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
@@ -122,6 +125,41 @@ class Refusal(Record, frozen=True, gc=False):
     _key: tuple[str, str, str, str] | None = None  # identifies a rejected manifest
 
 
+GroupKey = Callable[[Any], Hashable]
+
+_INDEXED_FIELDS: dict[type[Record], tuple[str, ...]] = {
+    ApiWrite: ("resource", "namespace", "name"),
+    Decision: ("key",),
+}
+"""The fields that `Trace.of` looks up in an index. It compares the others record by record."""
+
+_key_of_fields = cache(attrgetter)  # an index is found by the identity of its function
+
+
+class _Groups:
+    """The records of a growing list, grouped by a function."""
+
+    __slots__ = ("groups", "key", "last", "read")
+
+    def __init__(self, key: GroupKey) -> None:
+        self.key = key
+        self.groups = defaultdict[Hashable, list[Any]](list)
+        self.read = 0
+        self.last: Record | None = None
+
+    def of(self, records: Sequence[Record]) -> Mapping[Hashable, Sequence[Any]]:
+        """Add the records that are new since the last call, and return all groups."""
+        read, key = self.read, self.key
+        if not 0 < read <= len(records) or records[read - 1] is not self.last:
+            self.groups, read = defaultdict(list), 0  # the user may have removed some records
+        groups = self.groups
+        self.read = 0  # if Ctrl-C interrupts the loop, the next call starts over
+        for record in records[read:]:
+            groups[key(record)].append(record)
+        self.read, self.last = len(records), records[-1] if records else None
+        return groups
+
+
 class Trace:
     """The log of a run.
 
@@ -131,15 +169,43 @@ class Trace:
             operations, syncs, expectations and decisions). Writes and notes are still recorded.
     """
 
-    __slots__ = ("detail", "records", "write")
+    __slots__ = ("_by_type", "_indexes", "detail", "records", "write")
 
     def __init__(self, *, detail: bool = True) -> None:
         self.records: list[Record] = []
         self.detail = detail
         self.write = self.records.append
+        self._by_type = _Groups(type)
+        self._indexes: dict[tuple[type[Record], GroupKey], _Groups] = {}
 
     def of(self, kind: type[R], /, **equal: Any) -> Iterator[R]:
         """Yield the records of one type whose fields equal the given values, oldest first."""
-        for record in self.records:
-            if type(record) is kind and all(getattr(record, k) == v for k, v in equal.items()):
-                yield record
+        indexed = [name for name in _INDEXED_FIELDS.get(kind, ()) if type(equal.get(name)) is str]
+        values = tuple(map(equal.pop, indexed))
+        position = 0
+        while True:  # the caller can advance the cluster between two records
+            if indexed:
+                groups = self._grouped(kind, _key_of_fields(*indexed))
+                candidates = groups.get(values if len(values) > 1 else values[0], ())
+            else:
+                candidates = self._by_type.of(self.records).get(kind, ())
+            found, position = candidates[position:], len(candidates)
+            if not found:
+                return
+            for name, value in equal.items():
+                found = [record for record in found if getattr(record, name) == value]
+            yield from found
+
+    def _grouped(self, kind: type[R], key: GroupKey) -> Mapping[Any, Sequence[R]]:
+        """Return the records of one type by a key, reading only those that are new.
+
+        The trace keeps an index for each function, so pass one that is defined only once.
+        """
+        if (kind, key) not in self._indexes:
+            self._indexes[kind, key] = _Groups(key)
+        return self._indexes[kind, key].of(self._by_type.of(self.records).get(kind, ()))
+
+    def _discard_oldest(self, count: int) -> None:
+        """Free the memory of the oldest records, to which the indexes also refer."""
+        del self.records[:count]
+        self._by_type, self._indexes = _Groups(type), {}

@@ -236,9 +236,18 @@ def replay(table: Table, watcher: Watcher, version: int) -> None:
     """
     if version < table.forgotten:
         raise Expired(f"too old resource version: {version} ({table.forgotten})")
-    for event, old in table.history:
-        if int(event.resource_version) > version:
-            send_filtered(watcher, event, old)
+    for event, old in changes_after(table, version):
+        send_filtered(watcher, event, old)
+
+
+def changes_after(table: Table, version: int) -> list[tuple[WatchEvent, Object | None]]:
+    """Return the retained changes after ``version``, oldest first."""
+    missed = []
+    for event, old in reversed(table.history):  # most watches have missed only a few
+        if int(event.resource_version) <= version:
+            break
+        missed.append((event, old))
+    return missed[::-1]
 
 
 # %% book/kubernetes/05_api_server.ipynb#c934f372

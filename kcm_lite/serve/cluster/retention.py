@@ -110,7 +110,7 @@ class Compactor:
             self._size > MAX_HISTORY_BYTES or self._counted > self._max_records
         ):
             oldest = self._batches.popleft()
-            del self._records[: oldest.records]
+            self._cluster.trace._discard_oldest(oldest.records)
             self._counted -= oldest.records
             self._size -= oldest.size
             self._discarded += oldest.size

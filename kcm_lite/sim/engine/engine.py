@@ -50,6 +50,7 @@ from kcm_lite.sim.engine.admission import (
     enforce_pod_security,
     taint_joining_nodes,
 )
+from kcm_lite.sim.engine.children import Children
 from kcm_lite.sim.engine.operations import Operations
 from kcm_lite.sim.engine.options import EngineOptions
 from kcm_lite.sim.engine.quota import QuotaLoop, count_now
@@ -156,6 +157,7 @@ class Engine:
         self.release = LATEST if api is None else text_of(api.release)
         self.api = FeatureGates() if api is None else api
         self.server = new_server(self.clock, self.trace, self.seed, api)
+        self._children = Children(self.server.store)
         self.priority_classes = AssumedPriorityClasses(self.server)
         if options.profile.version > 1:
             enforce_pod_security(self.server.registry)

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from functools import cache, partial
 from typing import Any, TypeVar
 
 from kcm_lite.api.meta import Object, controller_of
-from kcm_lite.trace import ApiWrite, Note, Trace
+from kcm_lite.trace import ApiWrite, GroupKey, Note, Trace
 
 T = TypeVar("T")
 K = TypeVar("K")
@@ -14,19 +15,25 @@ K = TypeVar("K")
 
 def accepted_writes(trace: Trace, **equal: Any) -> Iterator[tuple[ApiWrite, Object]]:
     """Yield each accepted write with its object, which is the last state if it was deleted."""
-    # One filter at a time takes a fraction of the time of Trace.of.
-    writes = [record for record in trace.records if type(record) is ApiWrite]
-    for field, value in equal.items():
-        writes = [write for write in writes if getattr(write, field) == value]
-    for write in writes:
+    for write in trace.of(ApiWrite, **equal):
         obj = write.new if write.new is not None else write.old
         if write.code < 300 and obj is not None:
             yield write, obj
 
 
+def _has_data_of(kind: type, note: Note) -> bool:
+    return isinstance(note.data, kind)
+
+
+@cache
+def _key_for(kind: type) -> GroupKey:
+    return partial(_has_data_of, kind)  # a lambda would keep users from pickling the trace
+
+
 def noted(trace: Trace, kind: type[T]) -> list[T]:
     """Return the distinct values of a type that the notes carry as their data."""
-    values = (note.data for note in trace.of(Note) if isinstance(note.data, kind))
+    notes = trace._grouped(Note, _key_for(kind)).get(True, ())
+    values = (note.data for note in notes)
     return list({id(value): value for value in values}.values())
 
 

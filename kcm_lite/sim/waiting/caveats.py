@@ -64,10 +64,14 @@ def _rollout_caveats(cluster: Engine, obj: Any) -> Iterator[str]:
 def _missed_deadline(cluster: Engine, deployment: Deployment) -> float | None:
     """Return when the latest rollout or scaling first exceeded its progress deadline."""
     missed = None
-    for write in reversed(cluster.trace.records):
-        if type(write) is not ApiWrite or write.code >= 300 or type(write.new) is not Deployment:
+    meta = deployment.metadata
+    writes = cluster.trace.of(
+        ApiWrite, resource="deployments", namespace=meta.namespace, name=meta.name
+    )
+    for write in reversed([*writes]):
+        if write.code >= 300 or type(write.new) is not Deployment:
             continue
-        if write.new.metadata.uid != deployment.metadata.uid:
+        if write.new.metadata.uid != meta.uid:
             continue
         if (
             not isinstance(write.old, Deployment)

@@ -24,7 +24,6 @@ from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.notes import log_note
 from kcm_lite.sim.kubelet.containers import exit_of
 from kcm_lite.sim.manifests.workloadkinds import CONVERGING, LONG_RUNNING, WORKLOADS
-from kcm_lite.sim.report.history import owner_uid
 from kcm_lite.sim.report.status import CONDITIONS, has_finished, is_observed, reported_ready
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.waiting.counters import Status
@@ -186,15 +185,14 @@ def is_overdue(obj: Any) -> bool:
     return isinstance(obj, Deployment) and has_condition(obj, "Progressing", "False")
 
 
-def pods_of(cluster: Engine, obj: Any) -> list[Pod]:
-    """Return the pods of a workload."""
-    owners = {obj.metadata.uid}
+def pods_of(cluster: Engine, obj: Any, *, finished: bool = True) -> list[Pod]:
+    """Return the pods of a workload, optionally without those that have finished."""
+    owners = [obj.metadata.uid]
     if isinstance(obj, Deployment | CronJob):
         kind: type[Object] = ReplicaSet if isinstance(obj, Deployment) else Job
-        children = cluster.objects(kind, namespace=obj.metadata.namespace)
-        owners = {child.metadata.uid for child in children if owner_uid(child) in owners}
-    pods = cluster.server.store.tables[Pod].objects.values()
-    return [pod for pod in pods if isinstance(pod, Pod) and owner_uid(pod) in owners]
+        children = (child.metadata for child in cluster._children.of(kind, owners))
+        owners = [child.uid for child in children if child.namespace == obj.metadata.namespace]
+    return cluster._children.of(Pod, owners, finished=finished)
 
 
 def has_rolled_out(workload: Any, find_pods: Callable[[Any], list[Pod]]) -> bool:
@@ -208,7 +206,7 @@ def matches_pods(cluster: Engine, obj: Any) -> bool:
     """Compare a workload's status with its pods, whose changes leave its generation as it is."""
     if type(obj) not in CONVERGING or has_finished(obj):
         return True
-    return _agrees_with(obj, pods_of(cluster, obj))
+    return _agrees_with(obj, pods_of(cluster, obj, finished=False))
 
 
 def _agrees_with(workload: Any, pods: list[Pod]) -> bool:

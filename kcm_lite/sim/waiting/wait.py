@@ -82,7 +82,7 @@ def wait(
         None if timeout is None else checked(duration, seconds_of(timeout, "timeout"), "timeout")
     )
     waiter = _Waiter(cluster, target, obj, goal)
-    version = cluster.server.list(target[0].type, target[1]).resource_version
+    version = str(cluster.server.store.revision)
     unsubscribe = cluster.server.subscribe(
         target[0].type, waiter.on_event, namespace=target[1], resource_version=version
     )
