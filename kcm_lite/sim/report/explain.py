@@ -286,16 +286,14 @@ def _syncs(trace: Trace, queue: str, agents: tuple[str, ...], key: str) -> Reaso
     """Yield the trigger of each sync of a key, along with failures and requeues."""
     causes: dict[str, None] = {}
     planned: dict[str, float] = {}  # when each is due
-    deliveries: list[Delivery] = []
+    deliveries = _Deliveries(key)
     own, failed = [(agent, key) for agent in agents], False
     for record in trace.records:
         if isinstance(record, Delivery):
-            if deliveries and deliveries[-1].t != record.t:
-                deliveries.clear()
-            deliveries.append(record)
+            deliveries.add(record)
         elif isinstance(record, QueueOp) and record.queue == queue and record.key == key:
             if record.op == "add" or (record.op == "add_after" and not record.delay):
-                causes[_cause(deliveries, record.t, key)] = None
+                causes[deliveries.describe(record.t)] = None
             elif record.op == "add_after":
                 planned[f"a requeue scheduled {record.delay:g} s earlier"] = record.t + record.delay
             elif record.op == "add_rate_limited":
@@ -327,16 +325,35 @@ def _failure(error: str) -> str:
     return f"sync failed: {error}"
 
 
-def _cause(deliveries: list[Delivery], t: float, key: str) -> str:
-    """Describe the watch events that enqueued a key at time ``t``.
+class _Deliveries:
+    """Counts the watch events of the latest instant, which explain why a key is enqueued.
 
     Many events can arrive together, especially at startup, so prefer those whose key starts with
     the object's name.
     """
-    now = [d for d in deliveries if d.t == t and d.type != "BOOKMARK"]
-    related = [d for d in now if d.key == key or d.key.startswith(f"{key}-")]
-    kinds = Counter(f"{d.type} {d.resource}" for d in related or now)
-    return ", ".join(f"{n} x {what}" for what, n in kinds.items())
+
+    def __init__(self, key: str) -> None:
+        self._key = key
+        self._t = 0.0
+        self._all = Counter[str]()
+        self._related = Counter[str]()
+
+    def add(self, delivery: Delivery) -> None:
+        if delivery.t != self._t:
+            self._t = delivery.t
+            self._all.clear()
+            self._related.clear()
+        if delivery.type != "BOOKMARK":
+            what = f"{delivery.type} {delivery.resource}"
+            self._all[what] += 1
+            if delivery.key == self._key or delivery.key.startswith(f"{self._key}-"):
+                self._related[what] += 1
+
+    def describe(self, t: float) -> str:
+        """Describe the watch events that enqueued the key at time ``t``."""
+        if t != self._t:
+            return ""
+        return ", ".join(f"{n} x {what}" for what, n in (self._related or self._all).items())
 
 
 # ---- leases
