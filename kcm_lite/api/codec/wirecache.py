@@ -22,7 +22,7 @@ from kcm_lite.api.codec.serial import OPEN, encode_plan, format_micro_time, to_w
 from kcm_lite.api.codec.wire import wire_form
 from kcm_lite.api.kinds.catalog import CURRENT_RELEASE
 from kcm_lite.api.meta import Object
-from kcm_lite.api.objects.memo import MOST_KNOWN
+from kcm_lite.api.objects.memo import MOST_KNOWN, identity
 
 
 class _Step(NamedTuple):
@@ -71,12 +71,12 @@ class WireCache:
 
     def wire_form(self, obj: Object) -> dict[str, Any]:
         """Return an object in wire format. The result shares no map or list with any other."""
-        found = self._documents.get(id(obj))
+        found = self._documents.get(identity(obj))
         if found is None:
             if len(self._documents) + len(self._parts) >= MOST_KNOWN:
                 self._documents.clear()
                 self._parts.clear()
-            found = self._documents[id(obj)] = obj, wire_form(obj, self._struct)
+            found = self._documents[identity(obj)] = obj, wire_form(obj, self._struct)
         # For JSON data, this is a deep copy, and is many times as fast as `copy.deepcopy`.
         document: dict[str, Any] = msgspec.to_builtins(found[1])
         return document
@@ -101,7 +101,7 @@ class WireCache:
         return out
 
     def _part(self, value: object, type_name: str) -> Any:
-        found = self._parts.get(id(value))
+        found = self._parts.get(identity(value))
         if found is not None and found[1] == type_name:
             return found[2]
         encoded: Any
@@ -112,5 +112,5 @@ class WireCache:
             encoded = [self._part(item, type_name.removeprefix("[]")) for item in value]
         else:
             encoded = canonical(to_wire(value), type_name)
-        self._parts[id(value)] = value, type_name, encoded
+        self._parts[identity(value)] = value, type_name, encoded
         return encoded

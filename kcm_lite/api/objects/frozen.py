@@ -19,7 +19,7 @@ from typing import Any, NoReturn, TypeVar, Union
 import msgspec
 from msgspec.structs import force_setattr, replace
 
-from kcm_lite.api.objects.memo import CACHES, MOST_KNOWN
+from kcm_lite.api.objects.memo import CACHES, MOST_KNOWN, identity
 from kcm_lite.api.objects.rawfields import typed_fields
 from kcm_lite.api.services import Endpoints, EndpointSubset
 
@@ -120,12 +120,12 @@ def _part(struct: S, empty: FrozenDict, old: Any) -> S:
 
 def _shared_part(struct: S, empty: FrozenDict, old: Any) -> S:
     """Freeze a widely shared struct, reusing the cached result unless its maps have changed."""
-    found = _known.get(id(struct))
+    found = _known.get(identity(struct))
     if found is None or (found[0] is not found[1] and found[0] != found[1]):
         if len(_known) >= MOST_KNOWN:
             _known.clear()
         new = _part(struct, empty, old)
-        found = _known[id(struct)] = struct, new
+        found = _known[identity(struct)] = struct, new
     return found[1]  # type: ignore[return-value]
 
 

@@ -16,6 +16,9 @@ R = TypeVar("R")
 
 MOST_KNOWN = 16_384  # enough for one pod spec per node in a 5,000-node cluster
 
+identity: Callable[[Any], int] = object.__hash__
+"""Like `id`, but without its audit event, for which Python calls the hook of `util.offline`."""
+
 CACHES: list[dict[Any, Any]] = []
 """The caches that keep parts of objects alive, even after the objects have been deleted."""
 
@@ -46,7 +49,7 @@ def by_identity(function: Callable[P, R]) -> Callable[P, R]:
         nonlocal last
         found = last
         if found[0] is not obj:
-            found = last = known.get(id(obj)) or compute(id(obj), obj, ())
+            found = last = known.get(identity(obj)) or compute(identity(obj), obj, ())
         return found[2]
 
     def cached(obj: Any, *rest: Any, **named: Any) -> Any:
@@ -55,7 +58,7 @@ def by_identity(function: Callable[P, R]) -> Callable[P, R]:
             return function(obj, *rest, **named)
         found = last
         if found[0] is not obj or found[1] != rest:
-            key = id(obj), rest
+            key = identity(obj), rest
             found = last = known.get(key) or compute(key, obj, rest)
         return found[2]
 

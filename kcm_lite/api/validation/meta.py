@@ -18,7 +18,7 @@ from kcm_lite.api.meta import (
     ObjectMeta,
     OwnerReference,
 )
-from kcm_lite.api.objects.memo import CACHES, MOST_KNOWN
+from kcm_lite.api.objects.memo import CACHES, MOST_KNOWN, identity
 from kcm_lite.api.validation.content import (
     is_dns1123_label,
     is_dns1123_subdomain,
@@ -162,7 +162,7 @@ CACHES.append(_shared)
 def _validate_shared(meta: ObjectMeta) -> Causes:
     """Check the metadata that pods share with their template, caching the result if frozen."""
     parts = meta.labels, meta.annotations, meta.owner_references, meta.finalizers
-    key = (id(parts[0]), id(parts[1]), id(parts[2]), id(parts[3]))
+    key = (identity(parts[0]), identity(parts[1]), identity(parts[2]), identity(parts[3]))
     if (found := _shared.get(key)) is not None:
         return found[1]
     causes = validate_labels(meta.labels, "metadata.labels")

@@ -32,7 +32,7 @@ from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.engine.fieldowners import FIELD_OWNERS
 from kcm_lite.sim.faults.plans import Plan
 from kcm_lite.sim.faults.process import Process
-from kcm_lite.sim.sandbox.exchange import Exchange, document_of, find_resource
+from kcm_lite.sim.sandbox.exchange import Exchanges, document_of, find_resource
 from kcm_lite.sim.sandbox.journal import Journal
 from kcm_lite.sim.sandbox.programs import Program, Programs
 from kcm_lite.util.offline import go_offline
@@ -252,6 +252,7 @@ class Connection:
 
     def __init__(self, sandbox: Sandbox, process: Process, identity: str) -> None:
         self.sandbox, self.identity, self._process = sandbox, identity, process
+        self._exchanges = Exchanges(sandbox.server)
 
     @property
     def is_alive(self) -> bool:
@@ -267,7 +268,7 @@ class Connection:
         parsed = parse_url(method, path)
         try:
             async with self._delaying_rejection():
-                exchange = Exchange(sandbox.server, parsed, body, self.identity)
+                exchange = self._exchanges.prepare(parsed, body, self.identity)
             reply = await exchange.send(self._process.transport, sandbox._journal)
             response = document_of(reply.found, exchange.info, sandbox.as_dictionary)
         except StatusError as error:

@@ -10,6 +10,7 @@ from typing import Any
 
 from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.codec.wire import Encode
+from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import AlreadyExists, BadRequest, NotFound
 from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.kinds.releases import SERVED_RELEASE, using
@@ -21,7 +22,7 @@ from kcm_lite.apiserver.requests.url import ParsedRequest
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.client.transport import Transport
 from kcm_lite.sim.sandbox.journal import Journal
-from kcm_lite.sim.sandbox.requestbody import JsonBody, as_received
+from kcm_lite.sim.sandbox.requestbody import JsonBody, as_received, as_sent
 
 Json = dict[str, Any]
 
@@ -39,26 +40,57 @@ _PARAMETERS = {
 }
 """A real server ignores other parameters, but a sandbox rejects them, which reveals a typo."""
 
+MAX_POD_CREATIONS = 64
 
-class Exchange:
-    """A request that is ready to be sent.
 
-    Raises:
-        StatusError: The request is malformed, or the server has no such path or parameter.
+class Exchanges:
+    """Prepares the requests of one client, and reuses those that create identical pods.
+
+    The replicas then share one spec, as under the full manager, so the API server and the kubelets
+    examine it only once. Other kinds seldom repeat, and a CRD can change how they are read.
     """
 
-    def __init__(
-        self, server: APIServer, parsed: ParsedRequest, body: Json | None, agent: str
-    ) -> None:
-        _check_parameters(parsed)
+    def __init__(self, server: APIServer) -> None:
         self._server = server
-        self.info = info = find_resource(server.kinds, parsed)
+        self._pod_creations: dict[tuple[object, ...], Exchange] = {}
+
+    def prepare(self, parsed: ParsedRequest, body: Json | None, agent: str) -> Exchange:
+        """Return a request that is ready to be sent.
+
+        Raises:
+            StatusError: The request is malformed, or the server has no such path or parameter.
+        """
+        _check_parameters(parsed)
+        info = find_resource(self._server.kinds, parsed)
+        sent = as_sent(f"{parsed.method} {parsed.path}", body)
+        if parsed.method != "POST" or info.resource.type is not Pod or info.subresource:
+            return Exchange(self._server, parsed, info, sent, agent)
+        known, key = self._pod_creations, (agent, parsed.path, *parsed.query.items(), sent)
+        if key not in known:
+            if len(known) >= MAX_POD_CREATIONS:
+                known.clear()
+            known[key] = Exchange(self._server, parsed, info, sent, agent)
+        return known[key]
+
+
+class Exchange:
+    """A request that can be sent any number of times."""
+
+    def __init__(
+        self,
+        server: APIServer,
+        parsed: ParsedRequest,
+        info: rest.RequestInfo,
+        sent: bytes,
+        agent: str,
+    ) -> None:
+        self._server, self.info = server, info
         kind = info.resource.type
         request = Request(verb=rest.verb_of(parsed.method, info), type=kind, agent=agent)
         query = parsed.query
         is_apply = "force" in query  # there is no content type, and only apply has force
-        sent = as_received(f"{parsed.method} {parsed.path}", body, is_yaml=is_apply)
-        request, warnings = rest.parse(server.kinds, info, request, query, JsonBody(sent, is_apply))
+        body = as_received(f"{parsed.method} {parsed.path}", sent, is_yaml=is_apply)
+        request, warnings = rest.parse(server.kinds, info, request, query, JsonBody(body, is_apply))
         self._unknown_fields = warnings if request.verb in ("create", "update") else []
         if rest.is_review(request):  # a sandbox has no users, so it treats this as an object
             request = replace(request, body=decode(request.body, kind))

@@ -44,34 +44,40 @@ class JsonBody(NamedTuple):
         return []
 
 
-def as_received(request: str, body: object, *, is_yaml: bool) -> Any:
-    """Return a copy of the body as the API server would read it.
-
-    Args:
-        request: The method and the path, for messages.
-        is_yaml: Whether the server reads the body as YAML, in which ``NaN`` is a string.
+def as_sent(request: str, body: object) -> bytes:
+    """Return the body as a client would send it. ``request`` has the method and the path.
 
     Raises:
         TypeError: JSON has no type for a value or a key.
         ValueError: The body is too deep, contains itself, or has text that is not Unicode.
-        BadRequest: A number is not finite. A connection sends it, and the server rejects it.
     """
-
-    def reject(constant: str) -> NoReturn:
-        raise BadRequest(f"{request}: the body is not valid JSON, because it contains {constant}")
-
     problem: tuple[type[Exception], str]
     try:
-        sent = json.dumps(body, ensure_ascii=False).encode()
+        return json.dumps(body, ensure_ascii=False).encode()
     except RecursionError:
         problem = ValueError, TOO_DEEP
     except (TypeError, ValueError):
         if (found := next(_problems(body, "", ()), None)) is None:
             raise
         problem = found
-    else:
-        return json.loads(sent, parse_constant=str if is_yaml else reject)
     _fail(request, *problem)
+
+
+def as_received(request: str, sent: bytes, *, is_yaml: bool) -> Any:
+    """Return the body as the API server would read it.
+
+    Args:
+        request: The method and the path, for messages.
+        is_yaml: Whether the server reads the body as YAML, in which ``NaN`` is a string.
+
+    Raises:
+        BadRequest: A number is not finite. A connection sends it, and the server rejects it.
+    """
+
+    def reject(constant: str) -> NoReturn:
+        raise BadRequest(f"{request}: the body is not valid JSON, because it contains {constant}")
+
+    return json.loads(sent, parse_constant=str if is_yaml else reject)
 
 
 def _fail(request: str, error: type[Exception], problem: str) -> NoReturn:

@@ -217,3 +217,19 @@ def test_a_wrapper_around_the_transport_receives_the_object(sandbox, monkeypatch
     send(sandbox, "PATCH", APPLY, config_map("a"))
     assert names == ["a"]
     assert sandbox.requests[-1].code == 201
+
+
+def test_a_repeated_pod_creation_follows_its_own_body_and_options(sandbox):
+    pods = "/api/v1/namespaces/default/pods"
+    container = {"name": "app", "image": "app:1"}
+    body = {"metadata": {"generateName": "web-"}, "spec": {"containers": [container]}}
+
+    async def create(connection):
+        created = [await connection.request("POST", pods, body) for _ in range(2)]
+        await connection.request("POST", f"{pods}?dryRun=All", body)
+        container["image"] = "app:2"
+        return [*created, await connection.request("POST", pods, body)]
+
+    created = sandbox.call(create)
+    assert [pod["spec"]["containers"][0]["image"] for pod in created] == ["app:1", "app:1", "app:2"]
+    assert len({pod["metadata"]["name"] for pod in created}) == sandbox.created("pods") == 3
