@@ -10,7 +10,9 @@ run has set, or one whose absence has a meaning.
 from __future__ import annotations
 
 import math
+from bisect import bisect_left, bisect_right
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from typing import Any, NamedTuple
 
 from kcm_lite.api.codec.fieldcheck import type_at
@@ -145,17 +147,47 @@ def _is_declared(obj: Any, steps: list[Step], depth: int) -> bool:
     return True
 
 
-def contradicted_status(trace: Trace, versions: Sequence[Version], times: Sequence[float]) -> str:
+class ReadyPods:
+    """The ready pods of a run until ``end``, which are read once for all of its assertions."""
+
+    def __init__(self, trace: Trace, end: float) -> None:
+        self._trace, self._end = trace, end
+
+    @cached_property
+    def _history(self) -> PodHistory:
+        return PodHistory(self._trace, self._end, min_ready=False)
+
+    @cached_property
+    def _changes(self) -> list[float]:
+        """The times of the writes to pods that were ready."""
+        return [
+            write.t
+            for write, _ in accepted_writes(self._trace, resource="pods")
+            if isinstance(write.old, Pod) and is_pod_active(write.old) and is_ready(write.old)
+        ]
+
+    def have_changed(self, start: float, end: float) -> bool:
+        """Return whether a pod can have been lost in an interval, without the cost of counting."""
+        return bisect_left(self._changes, start) < bisect_right(self._changes, end)
+
+    def count(self, owner: str, t: float) -> int:
+        """Return how many ready pods the object with a UID had at a time."""
+        totals = self._history.totals({owner: 0.0})
+        return [available for since, _, _, available in totals if since <= t][-1]
+
+
+def contradicted_status(
+    pods: ReadyPods, versions: Sequence[Version], times: Sequence[float]
+) -> str:
     """Say if a workload's status had more ready pods than the workload, at each of some times."""
     text = ""
     for t in times:
         version = next((v for v in versions if v.start <= t < v.end), None)
         if version is None or not isinstance(version.obj, LONG_RUNNING):
             return ""
-        if version.end - t < USUAL_LAG or not _has_changed_a_ready_pod(trace, version.start, t):
+        if version.end - t < USUAL_LAG or not pods.have_changed(version.start, t):
             return ""
-        totals = PodHistory(trace, t, min_ready=False).totals({version.obj.metadata.uid: 0.0})
-        ready = [available for since, _, _, available in totals if since <= t][-1]
+        ready = pods.count(version.obj.metadata.uid, t)
         reported = reported_ready(version.obj)
         if ready >= reported:
             return ""
@@ -164,12 +196,3 @@ def contradicted_status(trace: Trace, versions: Sequence[Version], times: Sequen
             f"{ready}; to count the pods themselves, use pods"
         )
     return text
-
-
-def _has_changed_a_ready_pod(trace: Trace, start: float, end: float) -> bool:
-    """Return whether a pod can have been lost in an interval, without the cost of counting."""
-    for write, _ in accepted_writes(trace, resource="pods"):
-        old = write.old if start <= write.t <= end else None
-        if isinstance(old, Pod) and is_pod_active(old) and is_ready(old):
-            return True
-    return False

@@ -23,6 +23,7 @@ from kcm_lite.sim.input.check import nearest
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.manifests.workloadkinds import REPLICA_CONTROLLERS
 from kcm_lite.sim.report.history import accepted_writes
+from kcm_lite.sim.scenario.evidence.fields import ReadyPods
 from kcm_lite.sim.scenario.filters import Key, agents
 from kcm_lite.trace import ApiWrite, Refusal, SyncEnd
 from kcm_lite.util.spelling import misspelling_of
@@ -41,6 +42,7 @@ class Vocabulary:
     def __init__(self, cluster: Cluster, actions: Collection[str]) -> None:
         self.cluster = cluster
         self.actions = actions
+        self.ready_pods = ReadyPods(cluster.trace, cluster.now)
 
     @cached_property
     def objects(self) -> list[Object]:

@@ -91,7 +91,7 @@ def _object_doubts(
     elif expectation.compares:
         yield "path", unmeasured(expectation, versions, start, end)
     elif outcome.found == "complete":
-        yield "verdict", contradicted_status(trace, versions, (outcome.t, end))
+        yield "verdict", contradicted_status(vocabulary.ready_pods, versions, (outcome.t, end))
 
 
 def _count_doubts(
