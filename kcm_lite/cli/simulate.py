@@ -22,6 +22,7 @@ from kcm_lite.api.kinds.notices import collect
 from kcm_lite.cli.markdown import error_summary, summary
 from kcm_lite.cli.report import detect_style, report
 from kcm_lite.cli.terminal import escape_page, print_error, until_closed
+from kcm_lite.eventloop import collecting_rarely
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubectl import CommandError
@@ -55,6 +56,7 @@ def options_of(args: argparse.Namespace) -> Options:
     return Options(**part(Options), questions=WhatIf(**part(WhatIf)))
 
 
+@collecting_rarely()
 def main(args: argparse.Namespace) -> int:
     """Run the simulation, write the reports, and return the exit code."""
     try:

@@ -8,7 +8,6 @@ leading as pc_kcm-lite_0e6f..., with deployment-controller, job-controller, ...
 from __future__ import annotations
 
 import asyncio
-import gc
 import random
 import threading
 from collections.abc import Callable
@@ -24,7 +23,7 @@ from kcm_lite.client.log import logger
 from kcm_lite.clock import RealClock
 from kcm_lite.controllers.registry import agent_of
 from kcm_lite.controllers.setup.builtin import ALL_BUILDS
-from kcm_lite.eventloop import YOUNG
+from kcm_lite.eventloop import collecting_rarely
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.leading import Manager, start
 from kcm_lite.manager.process import ManagerRunner
@@ -125,12 +124,8 @@ def run_manager(
         SystemExit: A controller raised an unexpected exception, which was logged.
     """
     # Decoding allocates many objects and few cycles, so frequent collections only cost time.
-    young, *older = gc.get_threshold()
-    gc.set_threshold(young and max(young, YOUNG), *older)
-    try:
+    with collecting_rarely():
         return asyncio.run(_run(completed, say, token, seconds))
-    finally:
-        gc.set_threshold(young, *older)
 
 
 async def _run(

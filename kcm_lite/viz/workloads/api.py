@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
+from kcm_lite.eventloop import collecting_rarely
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.engine.lookup import is_custom, not_found
 from kcm_lite.sim.input.check import nearest
@@ -40,8 +41,8 @@ def plot(cluster: Cluster, ref: str, *, namespace: str = "") -> go.Figure:
     _check_cluster("plot", cluster)
     target, obj = _workload(cluster, ref, namespace, (*WORKLOADS, Pod))
     draw = attempts_figure if isinstance(obj, (*BATCH, Pod)) else counts_figure
-    figure = draw(cluster, obj, notes(cluster, target, obj))
-    return output.new_figure(figure)
+    with collecting_rarely():
+        return output.new_figure(draw(cluster, obj, notes(cluster, target, obj)))
 
 
 def to_pandas(cluster: Cluster, what: str, *, namespace: str = "") -> pd.DataFrame:
@@ -76,13 +77,15 @@ def to_pandas(cluster: Cluster, what: str, *, namespace: str = "") -> pd.DataFra
     from kcm_lite.viz.workloads.tables import TABLES, counts_table
 
     if not isinstance(what, str) or "/" in what:
-        return counts_table(cluster, _workload(cluster, what, namespace, WORKLOADS)[1])
+        with collecting_rarely():
+            return counts_table(cluster, _workload(cluster, what, namespace, WORKLOADS)[1])
     if what not in TABLES:
         raise ValueError(
             f'unknown table "{what}"{nearest(what, TABLES)}; '
             f'use {", ".join(TABLES)} or a workload, such as "deployment/web"'
         )
-    table = TABLES[what](cluster.trace)
+    with collecting_rarely():
+        table = TABLES[what](cluster.trace)
     return table[table["namespace"] == namespace].reset_index(drop=True) if namespace else table
 
 
