@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache, partial
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.trace import ApiWrite, GroupKey, Note, Trace
@@ -32,7 +32,7 @@ def _key_for(kind: type) -> GroupKey:
 
 def noted(trace: Trace, kind: type[T]) -> list[T]:
     """Return the distinct values of a type that the notes carry as their data."""
-    notes = trace._grouped(Note, _key_for(kind)).get(True, ())
+    notes = trace._grouped(Note, _key_for(cast(type, kind))).get(True, ())
     values = (note.data for note in notes)
     return list({id(value): value for value in values}.values())
 
