@@ -15,7 +15,7 @@ from tests.book.support import execute, printed
 BOOK = Path(__file__).parents[1] / "book"
 MEASURE = """
 import time, timeit
-print(min(timeit.repeat({function}.widget.update, timer=time.process_time, number=1, repeat=3)))
+print(min(timeit.repeat({function}.widget.update, timer=time.process_time, number=1, repeat=21)))
 """
 
 
