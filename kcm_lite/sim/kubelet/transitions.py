@@ -140,7 +140,10 @@ class TransitionQueue:
 
     def _run_due(self) -> None:
         agenda, held = self._agenda, self._held
-        now = self._clock.time() - self._delay + 1e-9
+        # After some months, a float's rounding error exceeds a nanosecond. A transition that then
+        # seemed to be in the future would set the same timer again and again.
+        time = self._clock.time()
+        now = time - self._delay + max(1e-9, 4 * math.ulp(time))
         while (due := agenda.first) <= now:
             _, number, second, rank, kind, state = agenda.take()
             if self._gap and kind in GRIDDED:
