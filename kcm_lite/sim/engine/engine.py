@@ -35,6 +35,7 @@ from kcm_lite.client.resourcemetrics import NO_METRICS
 from kcm_lite.client.transport import Transport
 from kcm_lite.clock import Clock, VirtualClock
 from kcm_lite.controllers.setup.builtin import ALL_BUILDS
+from kcm_lite.eventloop import SECOND
 from kcm_lite.manager.context import DiscoveryTransport, create_controller_context
 from kcm_lite.manager.featuregates import FeatureGates, text_of
 from kcm_lite.reconcile.loop import Idle
@@ -60,6 +61,7 @@ from kcm_lite.sim.faults.plans import Plan, read_plan
 from kcm_lite.sim.faults.process import ManagerProcess, Process
 from kcm_lite.sim.faults.wire import FaultyWire
 from kcm_lite.sim.input.chance import Chance
+from kcm_lite.sim.input.durations import LONGEST_SPAN
 from kcm_lite.sim.input.notes import log_note
 from kcm_lite.sim.kubectl import Rollout, Target
 from kcm_lite.sim.kubelet.kubelet import Kubelets
@@ -351,9 +353,15 @@ class Engine:
         Timers keep a cluster busy long after a rollout has finished, so use `wait` to time one.
         """
         until = seconds_of(until, "until")
-        if until != math.inf:  # the clock has its own limit for that
-            self._run_limits.check(until - self.now, "until")
-        return self.clock.settle(until=until)
+        if until == math.inf:  # the clock has its own limit for that
+            self._run_limits.check(self.clock._limit_ns / SECOND, "until")
+            return self.clock.settle()
+        # The time is only an upper bound, so a distant one is wrong only if the cluster stays busy.
+        seconds, latest = until - self.now, self.now + LONGEST_SPAN
+        self._run_limits.check(min(seconds, LONGEST_SPAN), "until")
+        if math.isclose(self.clock.settle(until=min(until, latest)), latest):
+            self._run_limits.check_length(seconds, "until")
+        return self.now
 
     def has_only_manager_timers(self) -> bool:
         """Return whether only the timers of the user's manager keep the cluster from being idle.

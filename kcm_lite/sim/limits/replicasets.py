@@ -48,6 +48,8 @@ def _fixed_hash(deployment: Deployment) -> str | None:
 
 
 def _check(reg: Registry, request: Request, rs: Object, old: Object | None) -> None:
+    if request.agent == "user":
+        return  # a dump of a cluster that is in this loop has any number of them
     owner = controller_of(rs)
     if owner is None or owner.kind != Deployment.KIND:
         return

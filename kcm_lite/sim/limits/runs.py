@@ -18,7 +18,7 @@ from kcm_lite.apiserver.registry import Plugin, Registry
 from kcm_lite.controllers.cronjob.schedule import format_schedule
 from kcm_lite.sim.input.durations import LONGEST_SPAN, TOO_LONG, UNITS
 from kcm_lite.sim.limits.error import LimitError
-from kcm_lite.sim.report.history import is_owned_by
+from kcm_lite.sim.report.history import is_owned_by, owner_uid
 
 MAX_RUNS = 20_000
 """The scheduled runs of all CronJobs in one simulation. They take about 1.2 GB."""
@@ -36,6 +36,7 @@ class RunLimits:
         self._controllers = controllers
         self._is_enforced = False
         self._past_runs = 0
+        self._last_jobs: dict[str, str] = {}  # their names, by the UID of the CronJob
 
     def enforce(self) -> None:
         """Start counting the runs of CronJobs."""
@@ -44,16 +45,24 @@ class RunLimits:
 
     def _count(self, reg: Registry, request: Request, job: Object, old: Object | None) -> None:
         # A manifest or a dump can also have Jobs that belong to a CronJob.
-        if request.agent != "user" and is_owned_by(job, CronJob):
+        if request.agent == "user" or not is_owned_by(job, CronJob):
+            return
+        # If a quota rejects the Job, the controller retries the same run under the same name.
+        if self._last_jobs.get(owner_uid(job)) != job.metadata.name:
+            self._last_jobs[owner_uid(job)] = job.metadata.name
             self._past_runs += 1
 
     def check(self, seconds: float, argument: str) -> None:
         """Raise a `LimitError` if the cluster cannot advance by ``seconds``."""
-        if seconds == -math.inf or seconds > LONGEST_SPAN:
-            raise LimitError.of(f"cannot advance by {seconds} s; pass {TOO_LONG}").at(argument)
+        self.check_length(seconds, argument)
         if (excess := self._first_excess(seconds)) is not None:
             remedy = f"advance by at most {_duration_below(excess)}"
             raise _too_many_runs(remedy if excess > 1 else "create a new cluster").at(argument)
+
+    def check_length(self, seconds: float, argument: str) -> None:
+        """Raise a `LimitError` if ``seconds`` is too long, even for a cluster without CronJobs."""
+        if seconds == -math.inf or seconds > LONGEST_SPAN:
+            raise LimitError.of(f"cannot advance by {seconds} s; pass {TOO_LONG}").at(argument)
 
     def check_scenario(self, until: float) -> None:
         """Raise a `LimitError` if the current CronJobs have too many runs until that time."""

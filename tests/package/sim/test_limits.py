@@ -104,6 +104,20 @@ def test_wait_names_a_fixed_hash_under_the_small_manager():
             sandbox.wait("deployment/web", timeout=10)
 
 
+def test_a_dump_of_a_cluster_that_loops_on_a_fixed_hash_is_stuck():
+    web = edited(with_hash(), "metadata", uid="web") | {"status": {"observedGeneration": 1}}
+    sets = []
+    for i in range(replicasets.MAX_UNSELECTED + 2):
+        spec = with_hash(f"hash{i}")["spec"]
+        raw = replica_set(0, f"web-{i}", selector=spec["selector"], template=spec["template"])
+        sets.append(edited(raw, "metadata", uid=f"set-{i}", labels=spec["selector"]["matchLabels"]))
+    owner = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web", "uid": "web"}
+    newest = edited(sets.pop(), "metadata", ownerReferences=[owner | {"controller": True}])
+    report = simulate([web, *sets, newest])
+    assert report.code == 0
+    assert report.verdict("Deployment/web")["state"] == "stuck"
+
+
 def test_a_hash_works_in_the_template_and_in_a_selector_that_it_matches():
     cluster = Cluster()
     cluster.apply(with_hash(in_selector=False))
@@ -287,6 +301,24 @@ def test_the_runs_of_several_calls_add_up(monkeypatch):
     assert cluster.created("jobs") == 3
 
 
+def test_the_retries_of_a_run_count_once(monkeypatch):
+    monkeypatch.setattr(runs, "MAX_RUNS", 3)
+    cluster = Cluster()
+    cluster.apply([quota(**{"count/jobs.batch": "0"}), cron_job(schedule="@hourly")])
+    cluster.run_for("30m")
+    for _ in range(3):
+        cluster.run_for("1h")
+    with pytest.raises(LimitError):
+        cluster.run_for("1h")
+
+
+def test_settle_without_a_time_counts_the_runs_too():
+    cluster = Cluster()
+    cluster.apply(cron_job(schedule="@every 1s"))
+    with pytest.raises(LimitError, match="20,000 scheduled runs"):
+        cluster.settle(until=float("inf"))
+
+
 def test_a_run_that_ends_when_the_cluster_settles_counts_only_its_actual_runs(monkeypatch):
     monkeypatch.setattr(runs, "MAX_RUNS", 5)
     scenario = Scenario(id="default", until=3600, settle=True)
@@ -373,6 +405,28 @@ def test_time_advances_by_ten_years_and_no_more(seconds):
             advance(seconds)
     cluster.run_for("3650d")
     cluster.run_until(2 * cluster.now)
+
+
+def test_pods_run_when_a_float_cannot_hold_the_time_in_nanoseconds():
+    cluster = Cluster(job_duration=1)
+    cluster.apply(cron_job(schedule="@monthly"))
+    cluster.run_for("3650d")
+    assert cluster.created("pods") == 119
+
+
+@pytest.mark.parametrize("until", [1e9, float("inf")])
+def test_settle_takes_any_upper_bound_if_the_cluster_becomes_idle(until):
+    cluster = Cluster()
+    cluster.apply(deployment())
+    assert 0 < cluster.settle(until=until) < 3600
+
+
+def test_settle_stops_after_ten_years_if_the_cluster_stays_busy():
+    cluster = Cluster(job_duration=1)
+    cluster.apply(cron_job(schedule="@yearly"))
+    assert cluster.settle(until="3650d") == 3650 * 86_400
+    with pytest.raises(LimitError, match="ten years"):
+        cluster.settle(until=1e12)
 
 
 # ---- control characters
