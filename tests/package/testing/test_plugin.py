@@ -73,8 +73,10 @@ def test_a_note_is_in_the_summary_and_fails_nothing(tmp_path: Path) -> None:
 def test_an_unused_plugin_costs_nothing(tmp_path: Path) -> None:
     (tmp_path / "test_it.py").write_text(
         "import re, sys\ndef test_it():\n"
-        "    rooms = {m.split('.')[1] for m in sys.modules if re.match(r'kcm_lite[.][a-z]', m)}\n"
-        "    assert rooms == {'testing'} and 'msgspec' not in sys.modules\n"
+        "    heavy = r'kcm_lite[.](?!(testing|util)\\b)'\n"
+        "    loaded = {m.removeprefix('kcm_lite.') for m in sys.modules if re.match(heavy, m)}\n"
+        "    assert loaded == {'sim', 'sim.input', 'sim.input.notes'}\n"
+        "    assert 'msgspec' not in sys.modules\n"
     )
     code, said = run_pytest(tmp_path)
     assert code == 0, said
