@@ -1,9 +1,9 @@
 """Give plain cells the package's names, and let their changes take effect in the package.
 
 Suppose that a plain cell defines ``create_pods``. Python first creates the function as usual, so it
-sees the notebook's variables. `package.bindings` has added a call below the definition, which then puts
-this function in place of the one from the cell ``slow-start``. The experiment applies wherever that
-cell's version would, so an early example still shows its failure.
+sees the notebook's variables. `package.bindings` has added a call below the definition, which
+then puts this function in place of the one from the cell ``slow-start``. The experiment applies
+wherever that cell's version would, so an early example still shows its failure.
 
 Suppose instead that it sets ``condition = table.waited > 100``. That has the name of one of the
 package's functions only by accident, so it stays the reader's variable. The book's examples need
