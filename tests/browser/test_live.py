@@ -133,6 +133,15 @@ def test_the_form_is_kept_only_for_its_tab(watched):
     assert "pasted" not in other.get_by_label("Your manifest").input_value()
 
 
+def test_a_form_without_its_script_sends_the_manifest_nowhere(watched):
+    page = watched.page
+    page.route("**/kcm_paste.js*", lambda route: route.abort())
+    page.goto(address := f"{watched.origin}book/guides/paste_your_deployment.html")
+    page.get_by_label("Your manifest").fill(MANIFEST)
+    page.get_by_role("button", name="Run it here").click()  # this waits for any navigation
+    assert page.url == address and page.get_by_label("Your manifest").input_value() == MANIFEST
+
+
 def test_a_long_run_can_be_stopped(page) -> None:
     page.get_by_label("Your manifest").fill(MANIFEST)
     run(page)
