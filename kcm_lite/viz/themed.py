@@ -14,11 +14,19 @@ from kcm_lite.viz.jupyter import THEME_STYLE, styled
 
 class _ThemedRenderer(PlotlyRenderer):  # type: ignore[misc]  # plotly has no types
     def to_mimebundle(self, fig_dict: dict[str, Any]) -> Any:
-        figure = go.Figure(fig_dict)
-        if figure.layout.template == pio.templates["plotly"]:  # any other is the reader's choice
+        figure = go.Figure(fig_dict, skip_invalid=True)  # the reader may have turned off validation
+        if not _has_own_colors(figure.layout):
             display(HTML(THEME_STYLE))
-            fig_dict = fig_dict | {"layout": styled(figure)["layout"]}
+            style = styled(figure)["layout"]
+            added = {"template": style["template"], "height": style["height"]}
+            fig_dict = fig_dict | {"layout": fig_dict.get("layout", {}) | added}
         return super().to_mimebundle(fig_dict)
+
+
+def _has_own_colors(layout: go.Layout) -> bool:
+    """The theme's text could be illegible on the reader's background, and vice versa."""
+    colors = layout.paper_bgcolor, layout.plot_bgcolor, layout.font.color
+    return any(colors) or layout.template != pio.templates["plotly"]
 
 
 def follow_theme() -> None:

@@ -38,3 +38,17 @@ def test_a_chosen_template_stays(shown):
     go.Figure(go.Bar(y=[1, 2]), {"template": "plotly_white"}).show()
     (bundle,) = shown
     assert background(bundle) == "white"
+
+
+@pytest.mark.parametrize("name", ["paper_bgcolor", "plot_bgcolor", "font_color"])
+def test_a_figure_with_its_own_colors_is_not_styled(shown, name):
+    go.Figure(go.Bar(y=[1, 2])).update_layout({name: "white"}).show()
+    (bundle,) = shown
+    assert background(bundle) == "white"
+
+
+def test_a_figure_that_is_shown_without_validation_keeps_what_python_does_not_know(shown):
+    figure = {"data": [{"type": "bar", "y": [1], "newer": 1}], "layout": {"newer": 2}}
+    pio.show(figure, validate=False)
+    content = shown[-1]["application/vnd.plotly.v1+json"]
+    assert content["data"] == figure["data"] and content["layout"]["newer"] == 2
