@@ -199,7 +199,7 @@ def _is_version_of(mine: Statement, theirs: Statement) -> bool:
     """The reader may have moved one of the book's definitions, or written it in advance."""
     functions = ast.FunctionDef | ast.AsyncFunctionDef
     if not (isinstance(mine.node, functions) and isinstance(theirs.node, functions)):
-        return is_same_code(mine.text, theirs.text)
+        return is_same_code(ast.unparse(mine.node), ast.unparse(theirs.node))  # without comments
     own, book = ([each.arg for each in node.args.args] for node in (mine.node, theirs.node))
     return type(mine.node) is type(theirs.node) and own == book
 

@@ -337,3 +337,9 @@ def test_a_helper_that_clashes_with_a_later_name_is_reported_in_its_cell(helper,
         assert [place in warning for warning in warnings] == [True] * bool(place)
     deleted = [cell for cell in cells if not cell.id.startswith("scale-")]
     assert not clashing_definitions(BOOK, deleted)
+
+
+@pytest.mark.parametrize(("value", "count"), [(300, 0), (60, 1)])
+def test_a_constant_with_the_books_value_is_no_clash_whatever_its_comment(value, count):
+    cells = answered(6, f"EXPECTATIONS_TIMEOUT = {value}\n\n\n{book_answer(6)}")
+    assert len(clashing_definitions(BOOK, cells)) == count
