@@ -23,6 +23,7 @@ from weakref import WeakKeyDictionary, WeakSet
 from kcm_lite.notebook.chapter.notices import Change, Notices
 from kcm_lite.notebook.live import source
 from kcm_lite.notebook.live.patching import MISSING, store
+from kcm_lite.notebook.guard.lines import module_of
 from kcm_lite.notebook.package import loading, toolkit, uses
 from kcm_lite.notebook.package.loading import Experiment, Package
 from kcm_lite.notebook.package.patches import Patch
@@ -203,7 +204,7 @@ class Workspace:
 
     def is_in_package(self, frame: FrameType) -> bool:
         """Return whether a frame runs the package's code, or an experiment in its place."""
-        module = frame.f_globals.get("__name__", "")
+        module = module_of(frame)
         if module == "__main__":
             return frame.f_code.co_qualname.partition(".")[0] in self.experiments
         return loading.has_module(module)

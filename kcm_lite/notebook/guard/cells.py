@@ -18,7 +18,7 @@ from types import FrameType
 
 from kcm_lite.eventloop import Loop
 from kcm_lite.notebook.guard import memory
-from kcm_lite.notebook.guard.lines import MAX_LINES, stack
+from kcm_lite.notebook.guard.lines import MAX_LINES, module_of, stack
 from kcm_lite.notebook.guard.watchdog import Endless, IsWatched, Watch, periodically, release
 
 
@@ -68,7 +68,7 @@ class _PackageWatch(Watch):
         for each in stack(frame):
             if self.is_watched(each):
                 return True
-            if each.f_globals.get("__name__", "").partition(".")[0] in ("__main__", "kcm_lite"):
+            if module_of(each).partition(".")[0] in ("__main__", "kcm_lite"):
                 break
         return False
 

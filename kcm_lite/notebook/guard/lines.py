@@ -33,9 +33,14 @@ class Line(NamedTuple):
         return f"{filename}, line {self.number}, in {self.code.co_qualname}\n  {source}".rstrip()
 
 
+def module_of(frame: FrameType) -> str:
+    """Return the name of a frame's module. Code that a library generates may have none."""
+    return str(frame.f_globals.get("__name__") or "")
+
+
 def is_readers(frame: FrameType) -> bool:
     """Return whether a frame belongs to a manager, and not to Python or the simulator."""
-    module = frame.f_globals.get("__name__", "")
+    module = module_of(frame)
     package = module.partition(".")[0]
     if package == "kcm_lite":
         return bool(module.startswith("kcm_lite.mini"))
@@ -59,7 +64,7 @@ def lines_of(frames: Iterable[FrameType]) -> list[Line]:
 
 def is_within(frame: FrameType | None, packages: Collection[str]) -> bool:
     """Return whether a frame, or one of its callers within the check, is from some packages."""
-    modules = (each.f_globals.get("__name__", "") for each in stack(frame))
+    modules = map(module_of, stack(frame))
     return any(module.partition(".")[0] in packages for module in modules)
 
 

@@ -83,6 +83,7 @@ def test_a_check_still_gives_its_own_verdict(page):
         f"{SLOW}async def slow(): analyze()\nawait concurrently([slow()])",
         f"{SLOW}def hook(_): analyze()\ni = Informer()\ni.handlers.append(lambda *_: hook(0))\n"
         "i.store('b/a', {'metadata': {'name': 'a', 'namespace': 'b', 'uid': 'c'}})",
+        f"exec({SLOW + 'analyze()'!r}, {{'__name__': None}})",
         "table = [[job_backoff(1)] * 10 for _ in range(2_000_000)]\ndel table",
         "from concurrent.futures import ThreadPoolExecutor as Pool\n"
         "Pool().submit(check_manager, run, new_config, chapter=1, show=False).result();",
@@ -92,6 +93,7 @@ def test_a_check_still_gives_its_own_verdict(page):
         "between calls",
         "in a task",
         "in a handler",
+        "in code without a module",
         "many calls",
         "a check in a thread",
     ],
