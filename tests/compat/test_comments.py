@@ -114,7 +114,7 @@ def test_a_comment_reaches_a_download_that_works(
         is_manager = cell.chapter in MANAGER_CHAPTERS
         download = download_manager() if is_manager else download_project()
         path.write_bytes(saved)
-        edited = capsys.readouterr().out.partition("Edited cells:")[2]
+        edited = capsys.readouterr().out.partition("Edited cells in the package:")[2]
         assert cell.target or f"cell {cell.id}> in" in edited, cell.filename
         with zipfile.ZipFile(download) as archive:
             names = [n for n in archive.namelist() if n.endswith(".py") and "my_manager/" in n]

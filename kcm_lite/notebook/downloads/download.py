@@ -197,8 +197,10 @@ def print_edits(workbook: Workbook, place: Place, offer_to_repeat: Offer) -> Non
     for cell in rearranged_cells(book, cells):
         change = "moved" if cell.id in exported else "removed"
         names.append(f"  {cell.filename} in {cell.module}.py ({change})")
-    heading = "Edited cells:" if names else "No cell is edited, so this is the book's code."
-    places.say(heading, *names)
+    if names:
+        places.say("Edited cells in the package:", *names)
+    else:  # the reader may still have edited an exercise, or set an answer aside
+        print("No cell is edited in the package, so this is the book's code.")
     if names and (note := pythons.note_for_download()):
         print(_fill(note))
     print_warnings(workbook, place, offer_to_repeat)

@@ -59,7 +59,9 @@ def test_a_folder_a_zip_file_and_a_download_give_the_same_wheel(export, monkeypa
     wheels = []
     for source in "work", "my-work.zip":
         status, output = export(source, "--name=acme-manager", "--version=1.2", "--output=a b")
-        assert status == 0 and f"Edited cells:\n  {EDITED}MINE> in pods.py\n" in output
+        assert (
+            status == 0 and f"Edited cells in the package:\n  {EDITED}MINE> in pods.py\n" in output
+        )
         (path,) = Path("a b").iterdir()
         assert output.splitlines()[0].endswith(source) and f"pip install '{path}'" in output
         wheels.append(path.read_bytes())

@@ -218,7 +218,7 @@ def test_an_edit_to_a_current_notebook_is_not_taken_for_an_old_one(opened):
     *_, cell_id = (cell.id for cell in page.cells if "max_delay = 60" in cell.source)
     page.run(page.edit(cell_id, "max_delay = 60", "max_delay = 30"))
     output = page.download("job")[0]
-    assert re.search(r"Edited cells: <chapter 4, cell with \w+> in job.py", output)
+    assert re.search(r"Edited cells in the package: <chapter 4, cell with \w+> in job.py", output)
     assert "Warning" not in output
 
     page = opened(1)

@@ -6,6 +6,7 @@ import process from "node:process";
 import { createInterface } from "node:readline";
 import { Repeats } from "../../../tools/kcm_book/web/chapter/repeats.mjs";
 import { Editions } from "../../../tools/kcm_book/web/work/editions.mjs";
+import { isAnswer, isEdit } from "../../../tools/kcm_book/web/work/layout.mjs";
 import { loadEdits, notesOf } from "../../../tools/kcm_book/web/work/load.mjs";
 import { Run } from "../../../tools/kcm_book/web/work/run.mjs";
 import { filesToSave } from "../../../tools/kcm_book/web/work/save.mjs";
@@ -78,6 +79,10 @@ const calls = {
   drafts: () => Object.fromEntries(work.drafts()),
   versions: (id) => work.store.versions(work.keyOf(id)).map(({ code }) => code),
   unsaved: () => work.countUnsaved(),
+  count: () => work.digests().size,
+  left_out: () => work.countLeftOut(),
+  is_edit: isEdit,
+  is_answer: isAnswer,
   mark_saved: () => work.markSaved(work.digests()),
   files: (only) => filesToSave(work, editions, only),
   notes: () => notesOf(work),

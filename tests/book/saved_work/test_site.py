@@ -69,7 +69,7 @@ def test_stored_and_loaded_drafts_get_the_current_paths(site, tmp_path):
     path = zipped(tmp_path / "my-work.zip", {"4_job.ipynb": chapter(4, "job-scratch", text=old)})
     assert len(site.load(path)["taken"]) == 1
     assert site.drafts()["job-scratch"]["code"].endswith(new)
-    assert site.load(path) == {"taken": [], "offered": [], "warnings": []}
+    assert site.load(path) == {"count": 1, "taken": [], "offered": [], "warnings": []}
 
 
 def test_an_edit_to_every_cell_travels(site, tmp_path):
@@ -229,7 +229,7 @@ def test_the_drafts_of_a_release_are_saved_under_its_stamp(site, tmp_path, editi
 @each_release
 def test_the_notebooks_of_a_release_load_and_are_saved_again(site, tmp_path, edition):
     old = released_notebooks(tmp_path / "old", release=edition.release)
-    assert site.load(*old.iterdir()) == {"taken": [], "offered": [], "warnings": []}
+    assert site.load(*old.iterdir()) == {"count": 0, "taken": [], "offered": [], "warnings": []}
     edited = chapter(3, *(cell["id"] for cell in chapter(3, folder=old)["cells"]), folder=old)
     assert len(site.load(written(tmp_path / "3.ipynb", edited))["taken"]) == len(edited["cells"])
     # Two releases have the same stamp, and the same package cells in this chapter.

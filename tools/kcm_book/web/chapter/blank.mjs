@@ -1,8 +1,9 @@
 // A function that the reader can write. The next cell has the book's version, which stays hidden
 // until they ask for it or pass the check.
 import { element } from "../work/elements.mjs";
+import { isAnswer } from "../work/layout.mjs";
 import { ChapterCell } from "./cell.mjs";
-import { isEdited } from "./drafts.mjs";
+import { draftOf, isEdited } from "./drafts.mjs";
 import { work } from "./page.mjs";
 
 export class BlankCell extends ChapterCell {
@@ -45,7 +46,8 @@ export class BlankCell extends ChapterCell {
     const isMine = isEdited(this.id);
     this.#bookButton.textContent = `${isMine ? "Use" : "Show"} the book's version`;
     this.#bookButton.disabled = !isMine && !this.#book.matches(".kcm-concealed");
-    this.#book.classList.toggle("kcm-overridden", isMine);
+    const draft = draftOf(this.id);
+    this.#book.classList.toggle("kcm-overridden", Boolean(draft && isMine && isAnswer(draft)));
     super.showDraftState();
   }
 

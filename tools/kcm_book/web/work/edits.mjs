@@ -1,5 +1,6 @@
 // The panel's list of edits and notes, each with its own way back.
 import { announceReplacement, button, cellLink, element, listing } from "./elements.mjs";
+import { isEdit } from "./layout.mjs";
 import { listVersions } from "./versions.mjs";
 
 /** @import { Work } from "./work.mjs" */
@@ -7,6 +8,12 @@ import { listVersions } from "./versions.mjs";
 const DROPPED = "If one of these edits changes your package, its chapter and the later ones stop, and your download is the "
   + "earlier edition of the book. Copy what you still need into a current cell, and set the edit aside. Its text stays here.";
 const NOTES = "The site does not run these cells, but saving writes them back into your notebooks.";
+
+/** @param {import("./store.mjs").Draft | undefined} draft */
+function stateOf(draft) {
+  if (!draft || draft.reset) return " · not in use";
+  return isEdit(draft) ? "" : " · layout only, not counted";
+}
 
 export class EditList {
   #work;
@@ -43,7 +50,7 @@ export class EditList {
   #row(key, title, setAside, bringBack) {
     const { store } = this.#work;
     const draft = store.read(key);
-    const state = element("span", "kcm-quiet", draft && !draft.reset ? "" : " · not in use");
+    const state = element("span", "kcm-quiet", stateOf(draft));
     const actions = element("div", "kcm-actions");
     const row = element("li", "", element("div", "", title, state), actions);
 

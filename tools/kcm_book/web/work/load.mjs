@@ -3,6 +3,7 @@
 // For example, a notebook of 0.5 has an answer, a changed lab and a new Markdown cell. The answer
 // becomes a draft with the edition of 0.5, which the next run merges. The site cannot edit the other
 // two, so they become notes, which saving writes back. Its unedited cells change nothing.
+import { isEdit } from "./layout.mjs";
 import { bodyOf, cellOf, fromRawCell, headerOf, isSameText, sourceOf, withSource } from "./notebooks.mjs";
 
 /**
@@ -49,7 +50,8 @@ async function editOf(work, editions, { cell, body, isUnused, release, chapter, 
   if (book?.cell_type === "code" && cell.cell_type === "code" && (headerOf(book) || work.entryOf(id))) {
     // A draft can start with blank lines, and that of a plain cell even with a directive.
     const code = source.startsWith(headerOf(book)) ? source.slice(headerOf(book).length) : body;
-    return { key: work.keyOf(id), id, draft: { code, base: bodyOf(book), edition: edition.id, reset: isUnused } };
+    const draft = { code, base: bodyOf(book), edition: edition.id, reset: isUnused };
+    return isEdit(draft) ? { key: work.keyOf(id), id, draft } : undefined;
   }
   const note = { chapter, below, position, cell: withSource(cell, "") };
   return { key: work.noteKeyOf(`${chapter}/${id}`), id, draft: { code: source, base: book && sourceOf(book), note } };
@@ -99,5 +101,6 @@ export async function loadEdits(work, editions, { error, cells, warnings: fromPy
   const { changed, older } = work.load(new Map(all.map(({ key, draft }) => [key, draft])));
   const replaced = differing.filter(({ key }) => changed.has(key)).map(({ id, draft }) => work.titleOf(id, draft));
   if (replaced.length) warnings.push(`This has replaced your text in ${replaced.join(", ")}. Earlier versions has what was there.`);
-  return { taken: all.filter(({ key }) => changed.has(key)), offered: all.filter(({ key }) => older.has(key)), warnings };
+  const taken = all.filter(({ key }) => changed.has(key));
+  return { count: all.length, taken, offered: all.filter(({ key }) => older.has(key)), warnings };
 }

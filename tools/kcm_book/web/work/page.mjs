@@ -29,7 +29,7 @@ function notify(lines) {
 /** @param {MouseEvent} event @param {string} url */
 async function downloadWithEdits(event, url) {
   const edited = cells.filter(({ draft }) => draft && !draft.reset);
-  const hasEdits = work?.book.chapter ? work.digests().size : edited.length;
+  const hasEdits = edited.length || (work?.book.chapter && work.digests().size);
   if (!hasEdits) return;
   event.preventDefault();
   try {

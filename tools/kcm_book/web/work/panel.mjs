@@ -122,22 +122,22 @@ export class Panel {
     this.#isLoadIncomplete = true;
     this.open("Edits");
     return this.#transfer("Loading …", "Nothing was loaded.", async ({ loadWork }) => {
-      const { taken, offered, warnings } = await loadWork(work, files, (text) => this.#show({ lines: [text], warnings: [] }));
+      const { count, taken, offered, warnings } = await loadWork(work, files, (text) => this.#show({ lines: [text], warnings: [] }));
       this.#isLoadIncomplete = false;
       if (taken.length) announceReplacement();
       else document.dispatchEvent(new Event("kcm-drafts")); // fewer of them may be unsaved
-      return this.#reportLoad(taken, offered, warnings);
+      return this.#reportLoad(count, taken, offered, warnings);
     });
   }
 
-  /** @param {Edit[]} taken @param {Edit[]} offered @param {string[]} warnings @returns {Report} */
-  #reportLoad(taken, offered, warnings) {
+  /** @param {number} count The file's edits. @param {Edit[]} taken @param {Edit[]} offered @param {string[]} warnings @returns {Report} */
+  #reportLoad(count, taken, offered, warnings) {
     const { work } = this.#context;
-    const lines = describeLoad(work, taken);
+    const lines = describeLoad(work, taken, count - taken.length - offered.length);
     if (!offered.length) return { lines, warnings };
     const offers = offerOlder(work, offered, (chosen) => {
       this.#report.focus(); // the button disappears
-      this.#show(this.#reportLoad([...taken, ...chosen], offered.filter((edit) => !chosen.includes(edit)), warnings));
+      this.#show(this.#reportLoad(count, [...taken, ...chosen], offered.filter((edit) => !chosen.includes(edit)), warnings));
     });
     return { lines, warnings, offers };
   }

@@ -1,5 +1,6 @@
 // The panel's list of blanks, exercises, rules and features, each with its verdict.
 import { cellLink, element } from "./elements.mjs";
+import { isEdit } from "./layout.mjs";
 
 /** @import { Context } from "./panel.mjs" */
 
@@ -9,7 +10,7 @@ import { cellLink, element } from "./elements.mjs";
  * @param {import("./verdicts.mjs").Verdict | undefined} verdict
  */
 function statusOf(work, check, verdict) {
-  const drafts = work.subjectsOf(check).flatMap(({ id }) => work.store.read(work.keyOf(id)) ?? []);
+  const drafts = work.subjectsOf(check).flatMap(({ id }) => work.store.read(work.keyOf(id)) ?? []).filter(isEdit);
   if (check.kind === "blank" && drafts[0]?.reset) return element("span", "kcm-untouched", "the book's version");
   const isUntouched = drafts.every(({ reset }) => reset);
   // The reader may have written a feature in another cell.

@@ -6,13 +6,14 @@ import { announceReplacement, button, counted, element, listing } from "./elemen
  * @typedef {import("./load.mjs").Edit & { chapter: number }} Edit
  */
 
-/** @param {Work} work @param {Edit[]} taken */
-export function describeLoad(work, taken) {
+/** @param {Work} work @param {Edit[]} taken @param {number} known How many of the file's edits this browser already had. */
+export function describeLoad(work, taken, known) {
   if (!taken.length) return ["Loaded no new edits, so nothing has changed."];
-  const lines = [`Loaded ${counted(taken.length, "edit")}. None of that code has run.`];
+  const others = known ? ` This browser already had the other ${counted(known, "edit")}.` : "";
+  const lines = [`Loaded ${counted(taken.length, "edit")}.${others} None of that code has run.`];
   for (const [i, title] of work.book.titles.entries()) {
     const edits = taken.filter(({ chapter }) => chapter === i + 1);
-    const names = edits.filter(({ draft }) => !draft.note).map(({ id, draft }) => work.nameOf(id, draft));
+    const names = edits.filter(({ draft }) => !draft.note).map(({ id, draft }) => work.nameOf(id, draft) + (draft.reset ? " (not in use)" : ""));
     if (names.length < edits.length) names.push(`${counted(edits.length - names.length, "cell")} for Jupyter only`);
     if (edits.length) lines.push(`${title}: ${names.join("; ")}`);
   }

@@ -4,6 +4,7 @@
 // only where the notebook has the text from which it started. For example, chapter 3 has a draft
 // from 0.4 that no run has merged. That chapter is then saved as the notebook of 0.4. If it also has
 // a draft of a cell that 0.4 lacks, that text goes into a raw cell, from which loading restores it.
+import { isEdit } from "./layout.mjs";
 import { UNUSED_ANSWERS, asRawCell, bodyOf, cellOf, encode, headerOf, isSameText, sourceOf, targetOf, withSource } from "./notebooks.mjs";
 
 /**
@@ -87,6 +88,16 @@ async function chooseEdition(editions, chapter, placed) {
   return best;
 }
 
+/**
+ * Returns a cell in the reader's layout. That is no edit, so it is no reason to save an earlier edition.
+ * @param {Cell} cell
+ * @param {Draft | undefined} draft
+ */
+function withLayout(cell, draft) {
+  if (!draft || draft.reset || isEdit(draft) || !isSameText(bodyOf(cell), draft.base ?? "")) return cell;
+  return withSource(cell, headerOf(cell) + draft.code);
+}
+
 /** @param {Cell[]} cells @param {Draft[]} notes @returns {Cell[]} */
 function withNotes(cells, notes) {
   /** @type {Map<string, Cell[]>} Each of the book's cells, followed by the notes below it. */
@@ -143,7 +154,7 @@ export async function filesToSave(work, editions, only) {
 export async function notebookFiles(work, editions, only) {
   /** @type {Placed[]} */
   const placed = [];
-  const drafts = [...work.drafts()].filter(([id, draft]) => work.travels(id, draft));
+  const drafts = [...work.edits()].filter(([id, draft]) => work.travels(id, draft));
   for (const [id, draft] of drafts) {
     const found = await place(work, editions, drafts, id, draft);
     const hasMovedHere = only && work.entryOf(id)?.number === only && found.chapter !== only;
@@ -160,18 +171,20 @@ export async function notebookFiles(work, editions, only) {
     const edition = await chooseEdition(editions, chapter, own);
     if (edition !== editions.current) warnings.push(`${name} is an earlier edition of the book, because you made its edits there. It still runs and loads.`);
     const notebook = /** @type {Notebook} */ ((await editions.notebooks(edition)).get(chapter));
-    const cells = [...notebook.cells];
+    const cells = notebook.cells.map((cell) => withLayout(cell, work.store.read(work.keyOf(cell.id))));
     for (const { id, draft } of own) {
       const cell = cellOf(notebook, id);
       if (cell && fits(notebook, id, draft) && !(draft.reset && only)) {
         const source = headerOf(cell) + draft.code;
-        cells[cells.indexOf(cell)] = withSource(cell, source);
+        cells[notebook.cells.indexOf(cell)] = withSource(cell, source);
         if (draft.reset) files[`${UNUSED_ANSWERS}/${targetOf(cell)}.txt`] = source.trim();
         continue;
       }
       cells.push(asRawCell(id, draft));
-      const reason = draft.reset ? "you have chosen the book's version" : "it is from another edition";
-      warnings.push(`Your edit to ${work.nameOf(id, draft)} is only text at the end of ${name}, because ${reason}. Jupyter does not use it, but loading it here restores it.`);
+      const subject = work.nameOf(id, draft);
+      warnings.push(draft.reset
+        ? `${name} uses the book's version of ${subject}, as you have chosen. Your answer is only text at its end, which loading it here keeps set aside.`
+        : `Your edit to ${subject} is only text at the end of ${name}, because it is from another edition. Jupyter does not use it, but loading it here restores it.`);
     }
     const notes = [...work.notes().values()].filter(({ note, reset }) => note?.chapter === chapter && !reset);
     const embeddings = only ? await editions.embeddings() : [];

@@ -2,6 +2,7 @@
 import { changedDefinitions } from "./definitions.mjs";
 import { digest } from "./digest.mjs";
 import { Displaced } from "./displaced.mjs";
+import { isEdit } from "./layout.mjs";
 import { digestOf, Seen } from "./seen.mjs";
 import { hasOwnText } from "./store.mjs";
 
@@ -153,6 +154,11 @@ export class Work {
     return this.#all(this.keyOf(""));
   }
 
+  /** Returns the drafts that count, because they change more than the layout. */
+  edits() {
+    return new Map([...this.drafts()].filter(([, draft]) => isEdit(draft)));
+  }
+
   draftsInUse() {
     return new Map([...this.drafts()].filter(([, draft]) => !draft.reset));
   }
@@ -173,9 +179,9 @@ export class Work {
     return !draft.reset || this.entryOf(id)?.kind === "blank";
   }
 
-  /** Returns the digest of everything that a saved file would have, by key. */
+  /** Returns the digest of each edit that a saved file would have, by key. */
   digests() {
-    const drafts = [...this.drafts()].filter(([id, draft]) => this.travels(id, draft));
+    const drafts = [...this.edits()].filter(([id, draft]) => this.travels(id, draft));
     const notes = [...this.notes()].filter(([, note]) => !note.reset);
     const keys = [...drafts.map(([id]) => this.keyOf(id)), ...notes.map(([name]) => this.noteKeyOf(name))];
     return new Map(keys.map((key) => [key, digestOf(this.store.read(key))]));
@@ -183,7 +189,7 @@ export class Work {
 
   /** Returns the number of edits that are set aside, and that a saved file does not have. */
   countLeftOut() {
-    return this.drafts().size + this.notes().size - this.digests().size;
+    return this.edits().size + this.notes().size - this.digests().size;
   }
 
   countUnsaved() {
