@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
+from functools import cache
 from random import Random
 from typing import Any, NamedTuple, TypeVar, cast
 
@@ -203,7 +204,7 @@ def _decode_manifest(raw: Mapping[str, Any], namespace: str, release: str) -> Lo
         raise BadInput([Problem("kind", problem)])
     raw = from_old_version(raw)
     version = raw["apiVersion"]
-    gates = FeatureGates(parse_release(release))
+    gates = _default_gates(release)
     if (version, kind) not in BY_KIND:
         with feature_gates(gates.enabled):
             problems = refused(raw, release)
@@ -224,6 +225,12 @@ def _decode_manifest(raw: Mapping[str, Any], namespace: str, release: str) -> Lo
         if causes := would_be_refused(obj):
             raise BadInput([Problem(c.field, c.message + value_hint(gates, c)) for c in causes])
     return obj
+
+
+@cache
+def _default_gates(release: str) -> FeatureGates:
+    """Creating the gates validates all of them, which costs a third as much as a manifest."""
+    return FeatureGates(parse_release(release))
 
 
 def _as_inert(raw: Mapping[str, Any], namespace: str) -> Inert:
