@@ -37,13 +37,13 @@ class BuildWithoutOutputs(build_py):
 
     def run(self) -> None:
         """Copy the files, and then rewrite the copies of the notebooks."""
-        chapters = Path(self.build_lib, "kcm_lite/chapters")
-        shutil.rmtree(chapters, ignore_errors=True)  # the wheel would pack an earlier build's files
+        package = Path(self.build_lib, "kcm_lite")
+        shutil.rmtree(package, ignore_errors=True)  # the wheel would pack an earlier build's files
         super().run()
         file_without_outputs = runpy.run_path("kcm_lite/workbook/outputs.py")[
             "file_without_outputs"
         ]
-        for path in chapters.glob("*.ipynb"):
+        for path in package.glob("chapters/*.ipynb"):
             path.write_bytes(file_without_outputs(path.read_bytes()))
 
 

@@ -16,7 +16,7 @@ SOURCES += ["kcm_lite/__init__.py", "kcm_lite/workbook/outputs.py", "kcm_lite/wo
 
 def test_only_the_chapters_and_their_images_are_packed(tmp_path):
     packed = tmp_path / "build/lib/kcm_lite/chapters"
-    for folder in ("book", "examples", "kcm_lite/workbook/data", "kcm_lite/workbook", packed):
+    for folder in ("book", "examples", "kcm_lite/workbook/data", packed):
         (tmp_path / folder).mkdir(parents=True)
     for name in SOURCES:
         shutil.copy(ROOT / name, tmp_path / name)
@@ -26,5 +26,7 @@ def test_only_the_chapters_and_their_images_are_packed(tmp_path):
         (tmp_path / f"book/{name}.png").touch()
     for name in ("book/grades.json", "book/solutions.py", packed / "from_an_earlier_build.txt"):
         (tmp_path / name).touch()
+    (moved_module := packed.parent / "moved.py").touch()
     subprocess.run([sys.executable, "setup.py", "-q", "build_py"], cwd=tmp_path, check=True)
     assert {path.name for path in packed.iterdir()} == {"10_cleanup.ipynb", "10_cleanup.png"}
+    assert not moved_module.exists()
