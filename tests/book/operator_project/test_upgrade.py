@@ -1,5 +1,8 @@
 """The operator takes over from each released one, as the changelog describes."""
 
+import re
+import shutil
+
 import pytest
 import yaml
 
@@ -21,15 +24,41 @@ RECORD = "/api/v1/namespaces/my-operator/configmaps/default.blog"
 MERGE = {"Content-Type": "application/merge-patch+json"}
 
 
+def write_operator(release, folder):
+    (folder / "my_manager").mkdir(parents=True)
+    for name, content in wheel.package_files(edition(release).cells).items():
+        (folder / name).write_bytes(content)
+    for module, text in toolkit.sources(toolkit.folder_of(edition(release))).items():
+        (folder / f"my_manager/{module}.py").write_text(text, encoding="utf-8")
+
+
+def test_the_files_that_fix_prune_work_in_the_release_that_needs_them(tmp_path, monkeypatch):
+    monkeypatch.setattr(library, "build", bytes)
+    new, old = unpack(project.build(read_cells(), tmp_path), tmp_path), tmp_path / "old"
+    write_operator("7af2e49b", old)
+    changelog = (guides.BOOK.parent / "CHANGELOG.md").read_text(encoding="utf-8")
+    steps = changelog.partition("### Replace owners.py")[2].partition("###")[0]
+    for name in re.findall(r"`(\w+\.py)`", steps):
+        shutil.copy(new / "my_manager" / name, old / "my_manager")
+    assert "keep is an iterator" in (old / "my_manager/owners.py").read_text()
+
+    with control_plane(tmp_path) as api:
+        kubeconfig = install(api, new)
+        command = "my_manager.operator", "--kubeconfig", kubeconfig, "--leader-elect=false"
+        example = yaml.safe_load((new / "example.yaml").read_text())
+        api.request("POST", WEBSITE.removesuffix("/blog"), example)
+        with running(old, kubeconfig, *command):
+            api.wait_for(WEBSITE, lambda response: "RollingOut" in response.text)
+            api.wait_for(RECORD, lambda response: response.status == 200)
+            api.request("DELETE", WEBSITE)
+            api.wait_for(RECORD, lambda response: response.status == 404)
+
+
 @pytest.mark.parametrize("release", tried_operators())
 def test_no_pod_restarts_and_every_object_is_ours(release, tmp_path, monkeypatch):
     monkeypatch.setattr(library, "build", bytes)
     new, old = unpack(project.build(read_cells(), tmp_path), tmp_path), tmp_path / "old"
-    (old / "my_manager").mkdir(parents=True)
-    for name, content in wheel.package_files(edition(release).cells).items():
-        (old / name).write_bytes(content)
-    for module, text in toolkit.sources(toolkit.folder_of(edition(release))).items():
-        (old / f"my_manager/{module}.py").write_text(text, encoding="utf-8")
+    write_operator(release, old)
     with control_plane(tmp_path) as api:
         kubeconfig = install(api, new)
         command = "my_manager.operator", "--kubeconfig", kubeconfig, "--leader-elect=false"
