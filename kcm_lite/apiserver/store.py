@@ -18,6 +18,7 @@ from kcm_lite.api.meta import Object, ObjectMeta, replace
 from kcm_lite.api.objects.frozen import frozen
 from kcm_lite.api.request import INITIAL_EVENTS_END, WatchEvent
 from kcm_lite.api.scheme import BY_TYPE, RESOURCES, Resource
+from kcm_lite.apiserver.history import changes_after
 
 # %% book/kubernetes/05_api_server.ipynb#f05920c4
 # A callback that receives watch events one at a time, in resource version order.
@@ -236,18 +237,8 @@ def replay(table: Table, watcher: Watcher, version: int) -> None:
     """
     if version < table.forgotten:
         raise Expired(f"too old resource version: {version} ({table.forgotten})")
-    for event, old in changes_after(table, version):
+    for event, old in changes_after(table.history, version):
         send_filtered(watcher, event, old)
-
-
-def changes_after(table: Table, version: int) -> list[tuple[WatchEvent, Object | None]]:
-    """Return the retained changes after ``version``, oldest first."""
-    missed = []
-    for event, old in reversed(table.history):  # most watches have missed only a few
-        if int(event.resource_version) <= version:
-            break
-        missed.append((event, old))
-    return missed[::-1]
 
 
 # %% book/kubernetes/05_api_server.ipynb#c934f372

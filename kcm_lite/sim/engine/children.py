@@ -12,7 +12,8 @@ from typing import Any
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, object_key
-from kcm_lite.apiserver.store import Store, Table, changes_after
+from kcm_lite.apiserver.history import changes_after
+from kcm_lite.apiserver.store import Store, Table
 from kcm_lite.client.cache import Index
 from kcm_lite.reconcile.podutil import is_pod_terminal
 from kcm_lite.sim.report.history import owner_uid
@@ -36,7 +37,7 @@ class _OwnerIndex:
         self.ranks = {key: next(self._next_rank) for key in table.objects}
 
     def catch_up(self, revision: int) -> None:
-        for event, _ in changes_after(self.table, self.revision):
+        for event, _ in changes_after(self.table.history, self.revision):
             key = object_key(event.object)
             if event.type == "DELETED":
                 self.index.remove(key)

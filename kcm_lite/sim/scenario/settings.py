@@ -8,6 +8,7 @@ from kcm_lite.manager.featuregates import FeatureGates
 from kcm_lite.manager.start import gates_for
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import START
+from kcm_lite.sim.nodes.heartbeats import INTERVAL
 from kcm_lite.sim.scenario.parse import Scenario, release
 
 
@@ -39,6 +40,6 @@ def cluster_arguments(scenario: Scenario) -> dict[str, Any]:
         "faults": scenario.faults,
         "node": scenario.node,
         "load": scenario.load,
-        "heartbeat": scenario.heartbeat,
+        "heartbeat": scenario.heartbeat or INTERVAL,  # a scenario without nodes can have 0
         "settings": scenario.settings,
     }

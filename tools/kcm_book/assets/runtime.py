@@ -72,7 +72,8 @@ REQUIRED = "KCM_LITE_REQUIRE_LIVE_CELLS"
 RARE_IN_PACKAGE = re.compile(
     r"""kcm_lite/(
         cli/ | remote/ | serve/ | whatif/ | apiserver/auth/(?!__init__|rbac|users)
-        | controllers/(bootstrap|certificates|nodeipam|volume|cronjob|disruption|endpoint)
+        | controllers/(bootstrap|certificates|nodeipam|volume|disruption|endpoint)
+        | controllers/cronjob/(?!__init__|schedule)
         | notebook/calls/(?!__init__|show) | notebook/exercises/full/
         | sim/diagnosis/ | sim/snapshots/(comparison|pendingpods|pods)
         | testing/(fixtures|isolation|server|plugin)
