@@ -38,12 +38,18 @@ def styled(figure: go.Figure) -> dict[str, Any]:
 
     The style goes into the template, so the figure's own settings take precedence.
     """
-    content: dict[str, Any] = json.loads(figure.to_json())
+    return add_style(json.loads(figure.to_json()))
+
+
+def add_style(content: dict[str, Any]) -> dict[str, Any]:
+    """Change a figure's JSON as `styled` describes, and return it."""
+    title = content["layout"].get("title")
+    has_title = title.get("text") if isinstance(title, dict) else title
     template = content["layout"].setdefault("template", {})
     layout = template.setdefault("layout", {})
     axis = {"gridcolor": _GRID, "zerolinecolor": _GRID, "linecolor": _GRID, "automargin": True}
     for key, values in {
-        "margin": {"l": 64, "r": 16, "t": 56 if figure.layout.title.text else 24, "b": 48},
+        "margin": {"l": 64, "r": 16, "t": 56 if has_title else 24, "b": 48},
         "font": {"color": _TEXT},
         "xaxis": axis,
         "yaxis": axis,

@@ -4,29 +4,31 @@ from __future__ import annotations
 
 from typing import Any
 
-import plotly.graph_objects as go
 import plotly.io as pio
 from IPython.display import HTML, display
 from plotly.io.base_renderers import PlotlyRenderer
 
-from kcm_lite.viz.jupyter import THEME_STYLE, styled
+from kcm_lite.viz.jupyter import THEME_STYLE, add_style
 
 
 class _ThemedRenderer(PlotlyRenderer):  # type: ignore[misc]  # plotly has no types
     def to_mimebundle(self, fig_dict: dict[str, Any]) -> Any:
-        figure = go.Figure(fig_dict, skip_invalid=True)  # the reader may have turned off validation
-        if not _has_own_colors(figure.layout):
+        # Creating a `Figure` would validate its template, which takes a tenth of a slider's move.
+        default = pio.templates["plotly"].to_plotly_json()
+        layout = fig_dict.get("layout", {})
+        if layout.get("template", default) == default and not _has_own_colors(layout):
             display(HTML(THEME_STYLE))
-            style = styled(figure)["layout"]
-            added = {"template": style["template"], "height": style["height"]}
-            fig_dict = fig_dict | {"layout": fig_dict.get("layout", {}) | added}
+            fig_dict = add_style(
+                {"data": []} | fig_dict | {"layout": layout | {"template": default}}
+            )
         return super().to_mimebundle(fig_dict)
 
 
-def _has_own_colors(layout: go.Layout) -> bool:
+def _has_own_colors(layout: dict[str, Any]) -> bool:
     """The theme's text could be illegible on the reader's background, and vice versa."""
-    colors = layout.paper_bgcolor, layout.plot_bgcolor, layout.font.color
-    return any(colors) or layout.template != pio.templates["plotly"]
+    return (
+        "paper_bgcolor" in layout or "plot_bgcolor" in layout or "color" in layout.get("font", {})
+    )
 
 
 def follow_theme() -> None:
