@@ -31,6 +31,7 @@ from kcm_lite.notebook.guard.lines import (
     is_readers,
     is_within,
     lines_of,
+    module_of,
     running_frames,
     running_lines,
 )
@@ -41,6 +42,8 @@ LOOKS = 300
 """The manager is stuck if this many looks in a row find the same state."""
 FINALIZERS = "warnings", "_py_warnings"
 """Python ignores an exception while it warns that a coroutine was never awaited."""
+LOCKING = "logging", "threading"
+"""An exception at the wrong line of these leaves a lock held, which blocks every other thread."""
 
 TURN = threading.RLock()
 """A check replaces settings of the whole process, so checks in several threads take turns."""
@@ -106,7 +109,7 @@ class Watch:
         state = self._progress(frame), len(sys.modules)  # a first import can take seconds
         self.repeats = self.repeats + 1 if state == self._state else 0
         self._state = state
-        if is_within(frame, FINALIZERS):
+        if is_within(frame, FINALIZERS) or (frame and module_of(frame) in LOCKING):
             return
         if frames[0] in self._interrupted:  # a bare `except` has caught the exception
             raise self._interrupted[frames[0]]

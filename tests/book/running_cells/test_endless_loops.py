@@ -1,7 +1,11 @@
 """In Jupyter, an endless loop in the package is stopped, and slow or large healthy code is not."""
 
+import logging
+import sys
+
 import pytest
 
+from kcm_lite.notebook.guard.watchdog import LOOKS, Endless, Watch
 from kcm_lite.workbook.cells import read_cells
 from tests.book.running_cells.front_end import Editor
 
@@ -107,3 +111,12 @@ def test_a_pause_in_the_debugger_is_no_loop(page):
     debugger = f"{SLOW}import bdb\nclass Busy(bdb.Bdb):\n    def user_line(self, frame):\n"
     debugger += "        analyze(); self.set_continue()\nBusy().runcall(job_backoff, 1)"
     assert page.evaluate(f"{debugger};") == ""
+
+
+def test_a_loop_is_not_interrupted_where_logging_may_hold_its_lock():
+    watch, logger = Watch(lambda frame: "stuck"), logging.Logger("looping")
+    logger.addFilter(lambda record: watch.look(sys._getframe(1)))
+    for _ in range(LOOKS + 2):
+        logger.error("again")
+    with pytest.raises(Endless):
+        watch.look(sys._getframe())
