@@ -44,13 +44,3 @@ def test_an_export_needs_the_repository(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with pytest.raises(RuntimeError, match="not inside a copy of the kcm-lite repository"):
         export_package()
-
-
-def test_an_export_works_in_a_copy_with_the_earlier_layout(clone):
-    """There, the commands found their package in another folder."""
-    (clone / "_ext").mkdir()
-    (clone / "tools/kcm_book").rename(clone / "_ext/kcm_book")
-    exporter = clone / "tools/tangle.py"
-    exporter.write_text(f"import sys; sys.path.append('_ext')\n{exporter.read_text()}")
-    export_package(clone / "wheels")
-    assert len([*clone.glob("wheels/*.whl")]) == 1

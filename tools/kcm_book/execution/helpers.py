@@ -19,7 +19,6 @@ from kcm_lite.workbook.modules import defined_names
 CHECKERS = "kcm_lite/notebook/exercises/mini/"
 STORIES = "kcm_lite/notebook/stories.py"
 """Only ``both_managers`` imports the manager there, and a page that calls it depends on all."""
-"""No helper uses the names there."""
 
 
 class Helpers:
@@ -98,7 +97,7 @@ def _names(statement: ast.stmt) -> set[str]:
         match node:
             case ast.Name(name) | ast.alias(name) | ast.Attribute(ast.Name(), name):
                 names.add(name)
-    return names
+    return names - {"__name__"}  # each module has its own, and one leads to the whole command
 
 
 @cache
