@@ -38,6 +38,7 @@ QUARANTINE = 40.0
 
 OUT_OF_SERVICE = OUT_OF_SERVICE_TAINT
 _ACTIVE_PHASES = ("Pending", "Running", "Unknown")
+_TERMINATING = "/terminating"  # no node can have this name
 
 
 def _index_all(pod: Pod) -> tuple[str, ...]:
@@ -91,12 +92,30 @@ class PodGCController:
 
 async def gc(gcc: PodGCController) -> None:
     """Run one garbage collection pass over all pods."""
-    pods = gcc.pods.indexer.list()
+    pods = gcc.pods.indexer.list() if _may_have_stranded_pods(gcc) else []
     if gcc.threshold > 0:
         await gc_terminated(gcc)
     await gc_terminating(gcc, pods)
     await gc_orphaned(gcc, pods)
     await gc_unscheduled_terminating(gcc, pods)
+
+
+def _may_have_stranded_pods(gcc: PodGCController) -> bool:
+    """Whether any pod may be terminating or orphaned.
+
+    A long Job needs a pass every 20 seconds, so an index saves examining its thousands of pods.
+    """
+    if gcc.terminated is None:
+        return True  # a small cluster is cheaper to examine than to index
+    pods, nodes = gcc.pods.indexer, gcc.nodes.indexer.items
+    pods.add_indexer(AGENT, _index_by_node)
+    if pods.by_index(AGENT, _TERMINATING):
+        return True
+    return any(name and name not in nodes for name in pods.indices[AGENT].groups)
+
+
+def _index_by_node(pod: Pod) -> tuple[str, ...]:
+    return (_TERMINATING if pod.metadata.deletion_timestamp else pod.spec.node_name,)
 
 
 def _is_terminated(pod: Pod) -> bool:

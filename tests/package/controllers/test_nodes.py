@@ -244,6 +244,26 @@ def test_a_collection_does_not_sort_the_remaining_pods_again() -> None:
     assert sort_key.call_count <= 3 * 100
 
 
+def test_skipping_the_pods_of_a_long_job_changes_no_write() -> None:
+    def writes_and_full_passes() -> tuple[list[tuple[object, ...]], int]:
+        cluster = Cluster(settings={"terminated-pod-gc-threshold": 20}, job_duration=10)
+        cluster.apply(workload("Job", "work", completions=300, parallelism=3))
+        cluster.inject(NodeDeath(node=1, at=200))
+        with mock.patch.object(podgc, "gc_orphaned", wraps=podgc.gc_orphaned) as examined:
+            cluster.run_for(600)
+            cluster.delete("node/node-1")
+            cluster.wait("job/work", timeout=3000)
+        assert "node-1" not in {pod.spec.node_name for pod in cluster.objects(Pod)}
+        writes = [(w.t, w.verb, w.name, w.code) for w in cluster.trace.of(ApiWrite)]
+        return writes, sum(bool(call.args[1]) for call in examined.call_args_list)
+
+    writes, passes = writes_and_full_passes()
+    with mock.patch.object(podgc, "_may_have_stranded_pods", return_value=True):
+        plain_writes, all_passes = writes_and_full_passes()
+    assert writes == plain_writes
+    assert passes < all_passes / 2
+
+
 def test_a_pod_that_hangs_on_a_dead_node_goes_when_the_node_is_marked_as_out_of_service() -> None:
     cluster = cluster_of(replica_set(3))
     cluster.inject(NodeDeath(node=1, at=10))
