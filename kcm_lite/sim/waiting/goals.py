@@ -14,9 +14,10 @@ from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
-from kcm_lite.api.objects.conditions import has_condition, is_ready
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.scheme import Resource
+from kcm_lite.controllers.deployment.status import TIMED_OUT
 from kcm_lite.reconcile.podutil import is_pod_active
 from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.engine.lookup import kind_with_article
@@ -182,7 +183,8 @@ def is_canary(obj: Any) -> bool:
 
 def is_overdue(obj: Any) -> bool:
     """Return whether an object is a Deployment that has exceeded its progress deadline."""
-    return isinstance(obj, Deployment) and has_condition(obj, "Progressing", "False")
+    # Progressing is also False if a ReplicaSet's creation has failed, but that is retried.
+    return isinstance(obj, Deployment) and any(c.reason == TIMED_OUT for c in obj.status.conditions)
 
 
 def pods_of(cluster: Engine, obj: Any, *, finished: bool = True) -> list[Pod]:
