@@ -1,6 +1,8 @@
 """What is special about a sandbox's requests. ``tests/fidelity/apiserver`` has the rest."""
 
 import asyncio
+import gc
+import weakref
 from contextlib import closing
 
 import pytest
@@ -233,3 +235,16 @@ def test_a_repeated_pod_creation_follows_its_own_body_and_options(sandbox):
     created = sandbox.call(create)
     assert [pod["spec"]["containers"][0]["image"] for pod in created] == ["app:1", "app:1", "app:2"]
     assert len({pod["metadata"]["name"] for pod in created}) == sandbox.created("pods") == 3
+
+
+def test_a_sandbox_that_is_closed_during_a_request_is_freed():
+    async def main(connection):
+        await connection.request("GET", MAPS)
+
+    with Sandbox().start(main) as sandbox:
+        sandbox.run_for(0.001)
+        assert not sandbox.requests
+    reference = weakref.ref(sandbox)
+    del sandbox
+    gc.collect()
+    assert reference() is None
