@@ -21,9 +21,9 @@ from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
 
 from kcm_lite.notebook.chapter.notices import Change, Notices
+from kcm_lite.notebook.guard.lines import module_of
 from kcm_lite.notebook.live import source
 from kcm_lite.notebook.live.patching import MISSING, store
-from kcm_lite.notebook.guard.lines import module_of
 from kcm_lite.notebook.package import loading, toolkit, uses
 from kcm_lite.notebook.package.loading import Experiment, Package
 from kcm_lite.notebook.package.patches import Patch
