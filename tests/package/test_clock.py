@@ -10,6 +10,7 @@ import os
 import shutil
 import subprocess
 import sys
+import threading
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import closing, suppress
 from datetime import UTC, datetime, timedelta, timezone
@@ -1202,6 +1203,32 @@ def test_a_run_looks_for_cycles_less_often_and_puts_the_threshold_back(
         with pytest.raises(ZeroDivisionError):
             clock.run_for(3)
         assert (seen, gc.get_threshold()) == ([inside], (outside, *before[1:]))
+    finally:
+        gc.set_threshold(*before)
+
+
+def test_overlapping_runs_in_two_threads_put_the_threshold_back() -> None:
+    before = gc.get_threshold()
+    has_started, may_end = threading.Event(), threading.Event()
+
+    def outlast_the_first_run() -> None:
+        has_started.set()
+        may_end.wait()
+
+    def start_the_second_run() -> None:
+        thread.start()
+        has_started.wait()
+
+    first, second = VirtualClock(), VirtualClock()
+    first.call_later(1, start_the_second_run)
+    second.call_later(1, outlast_the_first_run)
+    thread = threading.Thread(target=second.run_for, args=[2], daemon=True)
+    gc.set_threshold(700, *before[1:])
+    try:
+        first.run_for(2)
+        may_end.set()
+        thread.join()
+        assert gc.get_threshold() == (700, *before[1:])
     finally:
         gc.set_threshold(*before)
 
