@@ -108,9 +108,9 @@ def verdict(result: CheckResult, rules: Sequence[Rule], run: object) -> None:
         print(fill(f"Several of these failures involve {' and '.join(suspects)}, so start there."))
     if NOT_RUN in statuses:
         print(f"\n{statuses.count(NOT_RUN)} rules have not run, because they would fail likewise.")
-    print(f'\nTo check only this rule, pass rule="{first.name}".')
+    print("\n" + fill(f'To check only this rule, call check_manager with rule="{first.name}".'))
     if first.sandbox:
-        print("The result's `sandbox` is the cluster in which it has failed.")
+        print("Its result's `sandbox` is the cluster in which the rule has failed.")
 
 
 def _edited_names(run: object) -> set[str]:

@@ -162,6 +162,7 @@ def test_the_command_checks_saved_notebooks(tmp_path, monkeypatch, capsys, body,
     output = "".join(capsys.readouterr())
     assert message in output
     if status < 2:
+        assert ("call check_manager with" in output) == (status == 1)
         assert "You wrote 1 of 6 blanks: create_pods." in output
         assert "  count_pods (chapter 4)\n" in output
         assert output.endswith("Written: 1 of 6 blanks. Other edited cells: 0.\n")
