@@ -10,6 +10,7 @@ drops data.
 
 from __future__ import annotations
 
+import asyncio
 import os
 import random
 import socket
@@ -19,9 +20,11 @@ from contextlib import contextmanager
 from functools import cached_property
 from operator import attrgetter
 from typing import Any
+from weakref import WeakSet
 
 import aiohttp
 import msgspec
+from aiohttp.connector import Connection
 from yarl import URL
 
 import kcm_lite
@@ -72,6 +75,30 @@ def new_socket(address: tuple[Any, ...]) -> socket.socket:
         if (option := getattr(socket, name, None)) is not None:  # platform-dependent
             sock.setsockopt(socket.IPPROTO_TCP, option, value)
     return sock
+
+
+class _Connector(aiohttp.TCPConnector):
+    """A pool that also closes the connections that it has dropped.
+
+    The pool drops the connection of a stopped watch or a canceled request, and starts its TLS
+    shutdown. If the event loop ended before the server's answer, the socket would stay open.
+    """
+
+    def __init__(self, limit: int) -> None:
+        super().__init__(limit=limit, keepalive_timeout=90.0, socket_factory=new_socket)
+        self._encrypted: WeakSet[asyncio.Transport] = WeakSet()
+
+    async def connect(self, *args: Any, **kwargs: Any) -> Connection:
+        connection = await super().connect(*args, **kwargs)
+        transport = connection.transport
+        if transport is not None and transport.get_extra_info("sslcontext"):
+            self._encrypted.add(transport)
+        return connection
+
+    async def close(self, **kwargs: Any) -> None:
+        await super().close(**kwargs)
+        for transport in self._encrypted:
+            transport.abort()
 
 
 @contextmanager
@@ -276,12 +303,9 @@ class HttpTransport:
     def _session(self, connections: int) -> aiohttp.ClientSession:
         """Return the session with the given connection limit, where 0 means unlimited."""
         if connections not in self._sessions:
-            connector = aiohttp.TCPConnector(
-                limit=connections, keepalive_timeout=90.0, socket_factory=new_socket
-            )
             omitted = ["Accept-Encoding"] if self.access.disable_compression else []
             self._sessions[connections] = aiohttp.ClientSession(
-                connector=connector, read_bufsize=2**20, skip_auto_headers=omitted
+                connector=_Connector(connections), read_bufsize=2**20, skip_auto_headers=omitted
             )
         return self._sessions[connections]
 

@@ -1,6 +1,7 @@
 """TLS verification: the certificates that we issue, and the servers that we accept."""
 
 import asyncio
+import socket
 import ssl
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
@@ -16,7 +17,7 @@ from kcm_lite.client.kubeconfig import Access
 from kcm_lite.manager.pki import self_signed
 from kcm_lite.remote.credentials import Identity, ssl_context
 from kcm_lite.remote.requests import Call
-from kcm_lite.remote.transport import HttpTransport
+from kcm_lite.remote.transport import ONE_CALL, HttpTransport, new_socket
 
 PEM = serialization.Encoding.PEM
 
@@ -148,3 +149,39 @@ def test_a_service_account_sends_its_token_and_no_client_certificate(tmp_path):
     assert seen["account"] == {(False, "Bearer of-the-account", None)}
     assert seen["manager"] == seen["token"] == {(True, None, "admin")}
     assert len(connections) == 2
+
+
+@pytest.mark.parametrize("has_answered", [True, False], ids=["watch", "canceled request"])
+def test_closing_leaves_no_connection_in_its_tls_shutdown(tmp_path, monkeypatch, has_answered):
+    chain, key = self_signed("localhost", ["127.0.0.1"], datetime.now(UTC), elliptic=True)
+    (tmp_path / "pair.pem").write_bytes(chain + key)
+    serving = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    serving.load_cert_chain(tmp_path / "pair.pem")
+    sockets = []
+
+    def recorded_socket(address):
+        sockets.append(new_socket(address))
+        return sockets[-1]
+
+    def accept_and_stall(listener):
+        connection = serving.wrap_socket(listener.accept()[0], server_side=True)
+        connection.recv(4096)
+        if has_answered:
+            connection.sendall(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
+        return connection
+
+    async def main(listener):
+        access = Access(f"https://127.0.0.1:{listener.getsockname()[1]}", authority=chain)
+        async with HttpTransport(access) as transport:
+            request = asyncio.create_task(transport.open(Call("GET", "/", {}), "", ONE_CALL))
+            connection = await asyncio.to_thread(accept_and_stall, listener)
+            if has_answered:
+                (await request).close()
+            else:
+                request.cancel()
+                await asyncio.wait([request])
+        return connection
+
+    monkeypatch.setattr("kcm_lite.remote.transport.new_socket", recorded_socket)
+    with socket.create_server(("127.0.0.1", 0)) as listener, asyncio.run(main(listener)):
+        assert [each.fileno() for each in sockets] == [-1]
