@@ -64,11 +64,11 @@ def stateful_sets(count: int, replicas: int) -> list[Manifest]:
 
 
 def cron_jobs(count: int) -> list[Manifest]:
-    return [
-        job | {"kind": "CronJob", "spec": {"schedule": "* * * * *", "jobTemplate": {"spec": spec}}}
-        for job in jobs(count, 1)
-        for spec in [job["spec"]]
-    ]
+    def every_minute(job: Manifest) -> Manifest:
+        spec = {"schedule": "* * * * *", "jobTemplate": {"spec": job["spec"]}}
+        return job | {"kind": "CronJob", "spec": spec}
+
+    return [every_minute(job) for job in jobs(count, 1)]
 
 
 def ref_of(manifest: Manifest) -> str:

@@ -58,7 +58,7 @@ def _notebooks_in(folder: Path) -> Iterator[Path]:
 
 
 def _migrate(path: Path) -> tuple[Path | None, list[tuple[int, str]]]:
-    """Rewrite an outdated notebook. Return the copy of its original, and what it still lacks."""
+    """Rewrite an outdated notebook. Return its backup, and the imports that remain broken."""
     if re.fullmatch(r"\.bak\d*", path.suffix):
         raise transfer.WorkError(f"{path} is the copy of an original, so it was not changed")
     if path.suffix == ".zip":

@@ -23,7 +23,7 @@ from typing import Any
 from kcm_lite.api.errors import StatusError
 from kcm_lite.notebook import places
 from kcm_lite.notebook.guard.lines import MAX_LINES
-from kcm_lite.notebook.guard.watchdog import TURN, Endless, watchdog
+from kcm_lite.notebook.guard.watchdog import TURN, Endless, release, watchdog
 from kcm_lite.notebook.live import SESSION
 from kcm_lite.notebook.plots import Plot
 from kcm_lite.util.edits import EDITED_MODULES
@@ -133,7 +133,7 @@ def _run(checker: Checker, function: Answer, is_watched: bool) -> Feedback:
             with watchdog() if is_watched else nullcontext():
                 feedback = _feedback_of(checker, function)
         except Endless as error:
-            error.release()
+            release(error)
             quoted = "\n".join(map(str, error.lines[-MAX_LINES:]))
             feedback = Feedback(False, f"your code {error}.", traceback=quoted)
         if feedback.traceback:

@@ -66,7 +66,7 @@ def naming(finder: Finder) -> Iterator[None]:
 
 
 def named(text: str, finder: Finder | None = None) -> str:
-    """Return a text with the place of each cell instead of its ID."""
+    """Replace each cell ID in a message with the cell's section and definition."""
     finder = finder or _finder
 
     def place(match: re.Match[str]) -> str:

@@ -111,6 +111,7 @@ def test_a_stopped_widget_shows_no_result(chapter, widget, tmp_path):
     deadline = time.monotonic() + TIMEOUT / 1000
     while not started.exists() and time.monotonic() < deadline:
         chapter.tab.wait_for_timeout(100)
+    assert started.exists()
     chapter.tab.get_by_role("button", name="Interrupt the kernel").click()
     expect_only(output, "The run was stopped")
     chapter.end_backoff_with(RETURN)

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from kcm_lite.notebook.guard.lines import raising_lines
-from kcm_lite.notebook.guard.watchdog import Endless, watchdog
+from kcm_lite.notebook.guard.watchdog import Endless, release, watchdog
 from kcm_lite.workbook.cells import CellError
 
 T = TypeVar("T")
@@ -28,7 +28,7 @@ def attempt(function: Callable[[], T]) -> T:
     except (Exception, SystemExit) as error:
         problem = f"{type(error).__name__}: {error}"
         if isinstance(error, Endless):
-            error.release()
+            release(error)
             problem = f"the code {error}."
         places = [f"{each.code.co_filename}, line {each.number}" for each in raising_lines(error)]
         raise Failure(": ".join([*places[-1:], problem])) from None

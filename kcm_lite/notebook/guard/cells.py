@@ -64,7 +64,7 @@ class _PackageWatch(Watch):
         return super()._is_filling_memory()
 
     def _is_in_package(self, frame: FrameType | None) -> bool:
-        """A library, such as `logging`, works for whoever has called it."""
+        """Attribute the frames of a library, such as `logging`, to its caller."""
         for each in stack(frame):
             if self.is_watched(each):
                 return True

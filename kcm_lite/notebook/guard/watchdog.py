@@ -60,17 +60,13 @@ class Endless(SystemExit):
         super().__init__(problem)
         self.lines = lines
 
-    def release(self) -> None:
-        """Free the loop's variables, which a failed sandbox would keep through this exception."""
-        release(self)
-
 
 class OutOfMemory(Endless):
     """The manager would fill the memory."""
 
 
 def release(error: BaseException) -> None:
-    """Free the variables of the calls that an exception has ended."""
+    """Free a stopped loop's variables, which a sandbox or IPython keeps through the exception."""
     with warnings.catch_warnings(action="ignore"):  # they can be a million coroutines
         traceback.clear_frames(error.__traceback__)
         gc.collect()

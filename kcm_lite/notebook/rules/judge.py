@@ -13,6 +13,7 @@ from kcm_lite.notebook.guard.watchdog import (
     TURN,
     Endless,
     OutOfMemory,
+    release,
     watchdog,
     without_real_sleep,
 )
@@ -140,7 +141,7 @@ def _is_final(error: BaseException) -> bool:
 def _end(start: Start, error: BaseException) -> None:
     start.close()
     if isinstance(error, Endless):
-        error.release()
+        release(error)
 
 
 def _keep_open(start: Start) -> Story | None:

@@ -27,10 +27,9 @@ def changes_schedules(step: Step) -> bool:
         return True
     if any(isinstance(obj, CronJob) for obj in objects_of(step)):
         return True
+    if "kind" not in step.args:
+        return False
     try:
-        return "kind" in step.args and resource_named(step.args["kind"]).type in _KINDS
+        return resource_named(step.args["kind"]).type in (CronJob, Namespace)
     except Unknown:  # a custom resource
         return False
-
-
-_KINDS = (CronJob, Namespace)

@@ -32,6 +32,19 @@ def write_operator(release, folder):
         (folder / f"my_manager/{module}.py").write_text(text, encoding="utf-8")
 
 
+def install_with_example(api, folder):
+    """Install a project's manifests and its example Website, and return its kubeconfig."""
+    kubeconfig = install(api, folder)
+    example = yaml.safe_load((folder / "example.yaml").read_text())
+    api.request("POST", WEBSITE.removesuffix("/blog"), example)
+    return kubeconfig
+
+
+def running_operator(folder, kubeconfig):
+    command = "my_manager.operator", "--kubeconfig", kubeconfig, "--leader-elect=false"
+    return running(folder, kubeconfig, *command)
+
+
 def test_the_files_that_fix_prune_work_in_the_release_that_needs_them(tmp_path, monkeypatch):
     monkeypatch.setattr(library, "build", bytes)
     new, old = unpack(project.build(read_cells(), tmp_path), tmp_path), tmp_path / "old"
@@ -43,11 +56,8 @@ def test_the_files_that_fix_prune_work_in_the_release_that_needs_them(tmp_path, 
     assert "keep is an iterator" in (old / "my_manager/owners.py").read_text()
 
     with control_plane(tmp_path) as api:
-        kubeconfig = install(api, new)
-        command = "my_manager.operator", "--kubeconfig", kubeconfig, "--leader-elect=false"
-        example = yaml.safe_load((new / "example.yaml").read_text())
-        api.request("POST", WEBSITE.removesuffix("/blog"), example)
-        with running(old, kubeconfig, *command):
+        kubeconfig = install_with_example(api, new)
+        with running_operator(old, kubeconfig):
             api.wait_for(WEBSITE, lambda response: "RollingOut" in response.text)
             api.wait_for(RECORD, lambda response: response.status == 200)
             api.request("DELETE", WEBSITE)
@@ -60,11 +70,8 @@ def test_no_pod_restarts_and_every_object_is_ours(release, tmp_path, monkeypatch
     new, old = unpack(project.build(read_cells(), tmp_path), tmp_path), tmp_path / "old"
     write_operator(release, old)
     with control_plane(tmp_path) as api:
-        kubeconfig = install(api, new)
-        command = "my_manager.operator", "--kubeconfig", kubeconfig, "--leader-elect=false"
-        example = yaml.safe_load((new / "example.yaml").read_text())
-        api.request("POST", WEBSITE.removesuffix("/blog"), example)
-        with running(old, kubeconfig, *command):
+        kubeconfig = install_with_example(api, new)
+        with running_operator(old, kubeconfig):
             api.wait_for(RECORD, lambda response: response.status == 200)
         before = api.request("GET", DEPLOYMENT).json()["spec"]
         metadata = {"name": "theirs", "annotations": {"my-operator/fingerprint": "1"}}
@@ -74,7 +81,7 @@ def test_no_pod_restarts_and_every_object_is_ours(release, tmp_path, monkeypatch
         assert "labels" not in api.request("GET", stranger).json()["metadata"]
 
         api.request("PATCH", f"{WEBSITE}/status", {"status": {"conditions": None}}, MERGE)
-        with running(new, kubeconfig, *command):
+        with running_operator(new, kubeconfig):
             api.wait_for(WEBSITE, lambda response: "RollingOut" in response.text)
             api.wait_for(RECORD, lambda response: "Website default/blog" in response.text)
             assert api.request("GET", DEPLOYMENT).json()["spec"] == before
