@@ -3,7 +3,7 @@
 # make lab       open the notebooks in JupyterLab (NOTEBOOKS=../my-notebooks opens your copies)
 #                (PORT=8889 chooses another port, for both)
 # make pdf       build the first part from its saved outputs, in _build/documents; so does make epub
-# make check     test the manager in a reader's saved notebooks (NOTEBOOKS=folder); it runs their code
+# make check     test the manager in a reader's notebooks (NOTEBOOKS=folder); it runs their code
 # make test      run the quick tests, and report those that have become slow
 # make test-all  run the slow ones too, which have the marker pytest.mark.slow
 #                (SLOWEST=20 prints the 20 slowest tests, for both)

@@ -1,60 +1,57 @@
 """List the packages to install. All other metadata is in pyproject.toml.
 
-``examples/`` is installed as ``kcm_lite/examples/``, and the notebooks of the book's first part as
-``kcm_lite/chapters/``, so that a downloaded chapter can load the earlier ones. pyproject.toml
-cannot combine these mappings with package discovery, and a symlink would not survive a ZIP
-download.
+``examples/`` is installed as ``kcm_lite/examples/``, and the images of the book's first part as
+``kcm_lite/chapters/``, so that a loaded chapter can show them. pyproject.toml cannot combine these
+mappings with package discovery, and a symlink would not survive a ZIP download.
+
+Readers keep their own files in both folders, so only the files in a committed list are installed.
 """
 
-import json
-import runpy
 import shutil
 from pathlib import Path
 
 from setuptools import find_namespace_packages, setup
+from setuptools.command.bdist_wheel import bdist_wheel
 from setuptools.command.build_py import build_py
 
+LISTS = {
+    "kcm_lite.chapters": Path("kcm_lite/workbook/data/images.txt"),
+    "kcm_lite.examples": Path("kcm_lite/sim/manifests/examples.txt"),
+}
 
-class BuildWithoutOutputs(build_py):
-    """Leaves out the notebooks' saved outputs, because the package reads only their source."""
+
+class BuildListedFiles(build_py):
+    """Takes only the listed files from ``book/`` and ``examples/``."""
 
     def find_data_files(self, package: str, src_dir: str) -> list[str]:
-        """Take only the chapters and their images from ``book/``, which can have private files."""
-        if package != "kcm_lite.chapters":
+        """Return the listed files that this clone still has."""
+        if package not in LISTS:
             return super().find_data_files(package, src_dir)
-        names = json.loads(Path("kcm_lite/workbook/data/chapters.json").read_bytes())
-        # The list still has a deleted chapter until make export has run.
-        notebooks = [path for path in sorted(Path(src_dir).glob("*.ipynb")) if path.stem in names]
-        files_for = runpy.run_path("kcm_lite/workbook/images.py")["files_for"]
-        images = files_for(map(Path.read_bytes, notebooks), Path(src_dir))
-        return [*map(str, notebooks), *(str(Path(src_dir, path)) for path in images)]
+        names = LISTS[package].read_text(encoding="utf-8").splitlines()
+        return [str(Path(src_dir, name)) for name in names if Path(src_dir, name).exists()]
 
     def find_package_modules(self, package: str, package_dir: str) -> list[tuple[str, str, str]]:
-        """Leave out the scripts in ``book/``."""
-        if package == "kcm_lite.chapters":
-            return []
-        return super().find_package_modules(package, package_dir)
+        """Leave out the scripts in those folders. The listed ones are copied as data."""
+        return [] if package in LISTS else super().find_package_modules(package, package_dir)
 
     def run(self) -> None:
-        """Copy the files, and then rewrite the copies of the notebooks."""
-        package = Path(self.build_lib, "kcm_lite")
-        shutil.rmtree(package, ignore_errors=True)  # the wheel would pack an earlier build's files
+        """Remove an earlier build's files, which the wheel would pack."""
+        shutil.rmtree(Path(self.build_lib, "kcm_lite"), ignore_errors=True)
         super().run()
-        file_without_outputs = runpy.run_path("kcm_lite/workbook/outputs.py")[
-            "file_without_outputs"
-        ]
-        for path in package.glob("chapters/*.ipynb"):
-            path.write_bytes(file_without_outputs(path.read_bytes()))
+
+
+class BuildCleanWheel(bdist_wheel):
+    """Starts from an empty folder."""
+
+    def run(self) -> None:
+        """Remove the files that an interrupted build has left in ``build/bdist.*``."""
+        shutil.rmtree(self.bdist_dir, ignore_errors=True)
+        super().run()
 
 
 setup(
-    cmdclass={"build_py": BuildWithoutOutputs},
-    packages=[
-        *find_namespace_packages(include=["kcm_lite", "kcm_lite.*"]),
-        "kcm_lite.chapters",
-        "kcm_lite.examples",
-        *(f"kcm_lite.examples.{name}" for name in find_namespace_packages("examples")),
-    ],
+    cmdclass={"build_py": BuildListedFiles, "bdist_wheel": BuildCleanWheel},
+    packages=[*find_namespace_packages(include=["kcm_lite", "kcm_lite.*"]), *LISTS],
     package_dir={
         "kcm_lite": "kcm_lite",
         "kcm_lite.chapters": "book",

@@ -8,22 +8,23 @@ import sys
 
 from kcm_lite.cli.terminal import print_error
 from kcm_lite.notebook import places
-from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.downloads import download
 from kcm_lite.notebook.guard.watchdog import watchdog
 from kcm_lite.notebook.package import loading, toolkit
 from kcm_lite.notebook.rules.check import check_manager
 from kcm_lite.workbook.cells import MANAGER_CHAPTERS, NOTEBOOKS
 from kcm_lite.workbook.edits import edited_cells
 from kcm_lite.workbook.modules import answer_in
+from kcm_lite.workbook.transfer import WorkError
 from kcm_lite.workbook.workbook import Workbook
 
 
 def load(folder: Folder) -> Workbook:
     """Load the manager without the operator, whose mistakes are not the subject."""
-    print(*folder.describe(MANAGER_CHAPTERS), "", sep="\n")
-    blanks.folder = folder.path
-    workbook = folder.as_saved(MANAGER_CHAPTERS).only(MANAGER_CHAPTERS)
+    print(*folder.describe(MANAGER_CHAPTERS), sep="\n")
+    workbook = download.workbook_in(folder, MANAGER_CHAPTERS).only(MANAGER_CHAPTERS)
+    print()
     for warning in workbook.warnings:
         places.say(f"Warning: {warning}")
     cells = workbook.exported(len(workbook.cells) - 1)
@@ -46,6 +47,10 @@ def authorship(workbook: Workbook) -> str:
 def main(args: argparse.Namespace) -> int:
     """Return 0 if the six chapters pass, 1 if a rule fails, and 2 if there is nothing to check."""
     folder = Folder(args.folder.expanduser().resolve())
+    try:
+        folder.check_subfolders(MANAGER_CHAPTERS)
+    except WorkError as error:
+        return print_error(str(error))
     if not any(map(folder.has, MANAGER_CHAPTERS)):
         remedy = f"pass the folder that has {NOTEBOOKS[0]}.ipynb, or use kcm-lite check-notebooks"
         problem = "has no chapter" if folder.path.is_dir() else "is not a folder"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import os
 import shlex
 from functools import partial
 from pathlib import Path
@@ -10,7 +11,6 @@ from tempfile import TemporaryDirectory
 
 from kcm_lite.cli.terminal import print_error, print_line
 from kcm_lite.notebook import places
-from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import distribution, download, source_project, wheel
 from kcm_lite.notebook.downloads.distribution import Distribution
@@ -49,11 +49,12 @@ def main(args: argparse.Namespace) -> int:
 def _open(notebooks: Path | None, temporary: Path) -> Folder:
     """Return the folder that has the chapters, and say where they come from."""
     start = notebooks or Path()
-    folders = (Folder(path.resolve()) for path in (start, start / "book") if path.is_dir())
+    folders = (Folder(path.resolve()) for path in (start, start / "book") if os.path.isdir(path))
     if folder := next((each for each in folders if any(map(each.has, MANAGER_CHAPTERS))), None):
+        folder.check_subfolders(MANAGER_CHAPTERS)
         lines = folder.describe(MANAGER_CHAPTERS)
     elif notebooks:
-        work = transfer.read_work(notebooks)
+        work = transfer.read_work(notebooks, needed=MANAGER_CHAPTERS)
         work.write(temporary)
         folder = Folder(temporary)
         _, *details = folder.describe(MANAGER_CHAPTERS)
@@ -78,7 +79,6 @@ def _checked_package(folder: Folder, chosen: Distribution) -> dict[str, bytes]:
 
 def _package_files(folder: Folder, chosen: Distribution) -> dict[str, bytes]:
     """Check the reader's package, list their edits, and return its files."""
-    blanks.folder = folder.path
     workbook = download.workbook_in(folder, MANAGER_CHAPTERS)
     workbook = download.checked(workbook, MANAGER_CHAPTERS)
     files = wheel.checked_files(workbook.cells, chosen, download.warn, workbook.book)

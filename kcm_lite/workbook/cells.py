@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -28,6 +29,7 @@ NO_STAMP = "1"
 """The notebooks of the first release have no stamp, and later ones count them as format 1."""
 
 FOLDER = Path(__file__).parents[1] / "chapters"
+"""A wheel has only the chapters' images there."""
 if not FOLDER.is_dir():  # in a checkout or an editable install, the book is next to the package
     FOLDER = FOLDER.parents[1] / "book"
 
@@ -62,6 +64,8 @@ class Cell:
     tags: tuple[str, ...] = ()
     debugger_file: str = ""
     """The file in which Jupyter's debugger has put the cell's text, if it has."""
+    shape: str = ""
+    """Without its notebook, one of the book's plain cells has this digest instead of a text."""
 
     @property
     def module(self) -> str:
@@ -108,7 +112,7 @@ def _code_in(content: bytes, chapter: int) -> list[Cell]:
 
 def find_notebook(folder: Path, chapter: int) -> Path | None:
     """Return the file with a chapter's name, or else the only renamed copy of that chapter."""
-    if (path := folder / f"{NOTEBOOKS[chapter - 1]}.ipynb").exists():
+    if os.path.lexists(path := folder / f"{NOTEBOOKS[chapter - 1]}.ipynb"):  # or a broken link
         return path
     copies = [path for path in renamed_notebooks(folder) if is_chapter(path, chapter)]
     return copies[0] if len(copies) == 1 else None
@@ -125,7 +129,7 @@ def renamed_notebooks(folder: Path) -> list[Path]:
 
 
 def book_notebook(chapter: int) -> Path:
-    """Return the book's file for a chapter. In a clone, the reader may have moved it away."""
+    """Return a checkout's file for a chapter, for the tools. A reader can have edited it."""
     return find_notebook(FOLDER, chapter) or FOLDER / f"{NOTEBOOKS[chapter - 1]}.ipynb"
 
 
@@ -180,7 +184,9 @@ def reporting_damage(path: Path) -> Iterator[None]:
         problem = f"cannot be read ({error.strerror})"
     except ValueError as error:
         problem = f"is not a valid notebook ({error})"
-    if not path.exists():
+    if os.path.islink(path) and not os.path.exists(path):
+        problem = f"is a link to {os.readlink(path)}, which {problem}"
+    elif not os.path.lexists(path):
         raise CellError(f"{path} is missing. Restore that file.") from None
     raise CellError(
         f"{path} {problem}. Repair that file, or move it to another folder to go on without your "

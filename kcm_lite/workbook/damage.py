@@ -1,4 +1,4 @@
-"""Decide whether a notebook that cannot be read is a renamed chapter.
+"""Decide whether a notebook or a folder that cannot be read has one of the chapters.
 
 For example, a folder lacks chapter 4, and has a damaged ``mine.ipynb``. If the book's chapter stood
 in, the reader's edits would silently be gone. But an unrelated file must not stop them either, so
@@ -7,7 +7,9 @@ we use what is left of the file, its name, and what it was before.
 
 from __future__ import annotations
 
+import os
 import re
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -16,6 +18,7 @@ from kcm_lite.workbook.cells import (
     LAST_KNOWN,
     NOTEBOOKS,
     UNREADABLE,
+    Cell,
     chapter_in,
     find_notebook,
     renamed_notebooks,
@@ -30,6 +33,21 @@ def unreadable_notebooks(folder: Path) -> list[Path]:
 def find_unreadable(folder: Path, chapter: int) -> Path | None:
     """Return a damaged notebook that could be a chapter."""
     return next((path for path in unreadable_notebooks(folder) if _could_be(path, chapter)), None)
+
+
+def is_emptied(cells: Sequence[Cell]) -> bool:
+    """Return whether a chapter's file has lost its first cell and all exported ones."""
+    return not any(cell.module or "open_chapter" in cell.source for cell in cells)
+
+
+def unreadable_folders(paths: Iterable[Path]) -> list[Path]:
+    """Return those of some paths that could hide a notebook, unlike a hidden or system folder."""
+    return [
+        path
+        for path in sorted(paths)
+        if not path.name.startswith(".") and path.name != "lost+found"
+        if os.path.isdir(path) and not os.access(path, os.R_OK | os.X_OK)
+    ]
 
 
 def _could_be(path: Path, chapter: int) -> bool:

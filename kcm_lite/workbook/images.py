@@ -2,8 +2,6 @@
 
 In a folder or an archive, they keep their paths. A notebook that is downloaded alone has them
 embedded, which reading it undoes, so that they are never an edit.
-
-``setup.py`` runs this file before any dependency is installed.
 """
 
 import base64
@@ -17,6 +15,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote, unquote
 
+LIST = Path(__file__).with_name("data") / "images.txt"
+"""The images of the first part, which a wheel gets. ``make export`` writes this list."""
 MEDIA_TYPES = {
     ".svg": "image/svg+xml",
     ".png": "image/png",

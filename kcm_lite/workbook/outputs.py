@@ -1,7 +1,4 @@
-"""Remove a notebook's saved outputs, which are most of its size, for a wheel or a download.
-
-``setup.py`` runs this file before any dependency is installed.
-"""
+"""Remove a notebook's saved outputs, which are most of its size, for a download."""
 
 import json
 from typing import Any

@@ -12,12 +12,22 @@ cell after an edit. Anything else is an assumption, which `Page.run` returns for
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import count
 
 from kcm_lite.workbook.cells import Cell, CellError
 from kcm_lite.workbook.modules import names_in
 from kcm_lite.workbook.recognition import Notebook
+from kcm_lite.workbook.shapes import shape
+
+
+@dataclass(frozen=True)
+class Edit:
+    """A cell that has run with another text than the saved one, and the ID of the cell above it."""
+
+    id: str
+    source: str
+    below: str
 
 
 class Page:
@@ -27,11 +37,13 @@ class Page:
         saved: The notebook, as it was last saved.
         cells: Its cells, with the text that ran since. Each change makes a new list.
         position: The ID of the cell that ran last, among those that have a place.
+        plain: The new plain cells that ran since, which only the reader's saved work needs.
     """
 
     def __init__(self, chapter: int, saved: Notebook) -> None:
         self.chapter, self.saved, self.cells = chapter, saved, list(saved.cells)
         self.position = ""
+        self.plain: dict[str, Edit] = {}
         self._has_real_ids = self._has_assumed = False
         self._handles: dict[str, str] = {}
         # A cell keeps such an ID if it goes into a saved file, which the reader can load again.
@@ -46,13 +58,19 @@ class Page:
         # A handle may belong to a copy.
         if self._has_assumed or _ids(saved.cells) != _ids(before.cells):
             self._handles, self._has_assumed = {}, False
-        self._change_cells(list(saved.cells))
+        self.plain = {}
+        self.revert()
         return True
+
+    def revert(self) -> None:
+        """Give up the edits that have run since the last save."""
+        self._change_cells(list(self.saved.cells))
 
     def delete(self, ids: Collection[str]) -> list[Cell]:
         """Drop deleted cells that were never saved, and return the exported ones that remain."""
         ids = [self._id_of(each) for each in ids]
         gone = set(ids).difference(_ids(self.saved.cells))
+        self.plain = {key: edit for key, edit in self.plain.items() if key not in gone}
         self._change_cells([cell for cell in self.cells if cell.id not in gone])
         return [cell for cell in self.cells if cell.id in ids and cell.module]
 
@@ -100,7 +118,7 @@ class Page:
         """Return the IDs of the cells that a request can be, going by its ID or its exact text."""
         if client_id and self._has_real_ids:
             return [client_id] if client_id in _ids(self.cells) else []
-        same = [cell.id for cell in self.saved.cells if is_same_text(cell.source, source)]
+        same = [cell.id for cell in self.saved.cells if has_text(cell, source)]
         if (known := self._handles.get(client_id, "")) in _ids(self.cells):
             # VS Code hands out the same handles in another order when it reopens a notebook.
             is_doubtful = same and known not in same and known in _ids(self.saved.cells)
@@ -111,7 +129,9 @@ class Page:
         is_real = client_id and self._has_real_ids
         cell = Cell(self.chapter, client_id if is_real else next(self._new_ids), source)
         if not cell.module:
+            self._keep_plain(client_id or source, cell)
             return cell, self._place_of(cell)
+        self.plain.pop(client_id, None)  # the reader has added a directive to it
         original = self._original_of(cell)
         if original and not self._is_other_cell(client_id, original.id):
             return self._replace(original.id, source), f"runs in place of {original.filename}"
@@ -120,6 +140,16 @@ class Page:
         if client_id and not is_real:
             self._handles[client_id] = cell.id
         return cell, self._place_of(cell)
+
+    def _keep_plain(self, key: str, cell: Cell) -> None:
+        """Put a new plain cell below the cell that ran before it, which can be such a one too."""
+        if key in self.plain:
+            self.plain[key] = replace(self.plain[key], source=cell.source)
+            return
+        below = self.position
+        for earlier in self.plain.values():
+            below = earlier.id if earlier.below == below else below
+        self.plain[key] = Edit(cell.id, cell.source, below)
 
     def _original_of(self, cell: Cell) -> Cell | None:
         """Return the cell that defines the same names, or else the one that defines any of them."""
@@ -154,6 +184,13 @@ class Page:
     def _index(self, cell_id: str) -> int:
         """Return the index of a cell. The top of the page is -1."""
         return _ids(self.cells).index(cell_id) if cell_id else -1
+
+
+def has_text(saved: Cell, source: str) -> bool:
+    """Return whether a text is that of a saved cell, or of the cell for which that stands in."""
+    if is_same_text(saved.source, source):
+        return True
+    return bool(saved.shape) and saved.shape == shape(source)
 
 
 def is_same_text(one: str, other: str) -> bool:

@@ -13,7 +13,7 @@ import os
 import re
 import zipfile
 import zlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path, PurePosixPath
 from typing import IO
@@ -28,6 +28,7 @@ from kcm_lite.workbook.cells import (
     source_of,
     stamp_of,
 )
+from kcm_lite.workbook.damage import unreadable_folders
 from kcm_lite.workbook.moves import migrated
 from kcm_lite.workbook.recognition import Reading, editions_of, recognize, shape_of
 from kcm_lite.workbook.shapes import is_same_code
@@ -108,19 +109,20 @@ def decode(content: bytes) -> Json | None:
         return None
 
 
-def read_work(*paths: Path) -> SavedWork:
+def read_work(*paths: Path, needed: Collection[int] = ()) -> SavedWork:
     """Return the chapters in some ZIP files, folders or notebooks, with current module paths.
 
     Raises:
         WorkError: It is damaged or too large, is from a later release, has no chapter, or has two
-            versions of one.
+            versions of one. Or it lacks a ``needed`` chapter, and has an unreadable folder.
     """
     files: list[tuple[PurePosixPath, bytes]] = []
     for path in paths:
         try:
             found = _read_files(path)
         except OSError as error:
-            raise WorkError(f"{path} cannot be read ({error.strerror}). Check the path.") from None
+            problem = f"{error.filename or path} cannot be read ({error.strerror})"
+            raise WorkError(f"{problem}. Check the path.") from None
         for name, content in found:
             is_clear = len(paths) == 1 or str(name) == path.name
             files.append((name if is_clear else path.name / name, content))
@@ -158,6 +160,11 @@ def read_work(*paths: Path) -> SavedWork:
             )
         names[chapter] = name
         work.notebooks[chapter] = notebook
+    for path in filter(Path.is_dir, paths):
+        inner = (Path(parent, name) for parent, folders, _ in _walk(path) for name in folders)
+        unreadable = unreadable_folders([path, *inner])
+        check_folders(unreadable, set(needed).difference(work.notebooks))
+        work.skipped += [f"Skipped {each}, which cannot be read." for each in unreadable]
     if not work.notebooks:
         subject = "This selection" if len(paths) > 1 else paths[0].name or paths[0]
         raise WorkError(
@@ -165,6 +172,16 @@ def read_work(*paths: Path) -> SavedWork:
             f"Save my work, a project from 0.7 or later, or a notebook such as {file_name(1)}."
         )
     return work
+
+
+def check_folders(unreadable: Sequence[Path], missing: Collection[int]) -> None:
+    """Raise a `WorkError` if some chapters may be missing because a folder cannot be read."""
+    if unreadable and missing:
+        names = ", ".join(map(file_name, sorted(missing)))
+        raise WorkError(
+            f"{unreadable[0]} cannot be read (Permission denied), and may have {names}. Make that "
+            "folder readable, or move it elsewhere."
+        )
 
 
 def _shapes(notebook: Json) -> list[str]:
@@ -223,9 +240,14 @@ def open_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo) -> IO[bytes]:
     return archive.open(entry)
 
 
-def _names_in(folder: Path) -> Iterator[PurePosixPath]:
+def _walk(folder: Path) -> Iterator[tuple[str, list[str], list[str]]]:
     for parent, folders, files in os.walk(folder):
         folders[:] = [name for name in folders if not _is_ignored(name)]
+        yield parent, folders, files
+
+
+def _names_in(folder: Path) -> Iterator[PurePosixPath]:
+    for parent, _, files in _walk(folder):
         for file in files:
             name = PurePosixPath(Path(parent, file).relative_to(folder).as_posix())
             if _is_work(name):

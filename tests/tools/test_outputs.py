@@ -1,12 +1,10 @@
 """The outputs and images that ``make export`` saves in notebooks."""
 
 import base64
-import io
 import json
 import re
 import subprocess
 import uuid
-import zipfile
 
 import nbformat
 import pandas as pd
@@ -19,10 +17,8 @@ from nbformat.v4 import new_code_cell, new_notebook, new_output
 from kcm_book.export import figure_images, fresh_outputs, outputs, verdicts
 from kcm_book.page_lists import HOUSE_PAGES, OTHERS, WITH_OUTPUTS
 from kcm_lite.notebook import answers
-from kcm_lite.notebook.downloads import library
 from kcm_lite.viz.explorer import Control, Explorer
 from kcm_lite.viz.show import Lookup
-from kcm_lite.workbook.cells import NOTEBOOKS
 
 
 def bar(height):
@@ -256,16 +252,6 @@ def test_a_saved_notebook_is_small_and_shows_its_figures(name):
         if is_widget or "[Plot]" in str(cell.get("outputs")):
             assert images, f"{cell.id} has no image; run make export"
         assert all(base64.b64decode(image).startswith(b"\x89PNG") for image in images)
-
-
-@pytest.mark.slow
-def test_the_wheel_has_the_chapters_without_their_outputs():
-    with zipfile.ZipFile(io.BytesIO(library.build())) as wheel:
-        for name in NOTEBOOKS:
-            expected = json.loads((outputs.ROOT / f"book/{name}.ipynb").read_bytes())
-            for cell in expected["cells"]:
-                cell.get("outputs", []).clear()
-            assert json.loads(wheel.read(f"kcm_lite/chapters/{name}.ipynb")) == expected
 
 
 @pytest.mark.slow

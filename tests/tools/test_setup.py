@@ -1,32 +1,41 @@
-"""What the package takes from ``book/``. ``.ci/check-installs`` tests the whole wheel."""
+"""What pip's wheel takes from a clone. ``.ci/check-installs`` tests the whole wheel."""
 
 import shutil
 import subprocess
 import sys
+import sysconfig
+import zipfile
 
 import pytest
 
-from tests.support.tools import ROOT, text, write_notebook
+from tests.support.tools import ROOT
 
 pytestmark = pytest.mark.slow
 
-SOURCES = ["setup.py", "pyproject.toml", "README.md", "LICENSE", "NOTICE"]
-SOURCES += ["kcm_lite/__init__.py", "kcm_lite/workbook/outputs.py", "kcm_lite/workbook/images.py"]
+SOURCES = ["setup.py", "pyproject.toml", "README.md", "LICENSE", "NOTICE", "kcm_lite/__init__.py"]
+LISTS = {
+    "kcm_lite/workbook/data/images.txt": "images/job.svg\nimages/deleted.svg\n",
+    "kcm_lite/sim/manifests/examples.txt": "web.yaml\nfleet/controller.py\n",
+}
+LISTED = ["book/images/job.svg", "examples/web.yaml", "examples/fleet/controller.py"]
+PRIVATE = ["book/4_job.ipynb", "book/grades.json", "book/solutions.py", "book/images/token.png"]
+PRIVATE += ["examples/mine.py", "examples/fleet/secret.yaml"]
+LEFTOVERS = [
+    "build/lib/kcm_lite/moved.py",
+    f"build/bdist.{sysconfig.get_platform()}/wheel/kcm_lite/interrupted.py",
+]
 
 
-def test_only_the_chapters_and_their_images_are_packed(tmp_path):
-    packed = tmp_path / "build/lib/kcm_lite/chapters"
-    for folder in ("book", "examples", "kcm_lite/workbook/data", packed):
-        (tmp_path / folder).mkdir(parents=True)
+def test_the_wheel_has_no_private_file_and_nothing_from_an_earlier_build(tmp_path):
+    for name in [*SOURCES, *LISTS, *LISTED, *PRIVATE, *LEFTOVERS]:
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(LISTS.get(name, ""))
     for name in SOURCES:
         shutil.copy(ROOT / name, tmp_path / name)
-    (tmp_path / "kcm_lite/workbook/data/chapters.json").write_text('["10_cleanup", "11_deleted"]')
-    for name in ("10_cleanup", "2027_exam_solutions"):
-        write_notebook(tmp_path / f"book/{name}.ipynb", [text("image", f"![A plot]({name}.png)")])
-        (tmp_path / f"book/{name}.png").touch()
-    for name in ("book/grades.json", "book/solutions.py", packed / "from_an_earlier_build.txt"):
-        (tmp_path / name).touch()
-    (moved_module := packed.parent / "moved.py").touch()
-    subprocess.run([sys.executable, "setup.py", "-q", "build_py"], cwd=tmp_path, check=True)
-    assert {path.name for path in packed.iterdir()} == {"10_cleanup.ipynb", "10_cleanup.png"}
-    assert not moved_module.exists()
+    build = "from setuptools.build_meta import build_wheel; build_wheel('dist')"
+    subprocess.run([sys.executable, "-c", build], cwd=tmp_path, check=True, capture_output=True)
+    (path,) = tmp_path.glob("dist/*.whl")
+    with zipfile.ZipFile(path) as wheel:
+        names = {name for name in wheel.namelist() if name.startswith("kcm_lite/")}
+    listed = {f"kcm_lite/{name.replace('book', 'chapters')}" for name in LISTED}
+    assert names == {"kcm_lite/__init__.py", *LISTS, *listed}

@@ -16,8 +16,6 @@ from kcm_lite.workbook.edits import header
 from kcm_lite.workbook.modules import answer_in
 from kcm_lite.workbook.transfer import UNUSED_ANSWERS, is_unused
 
-folder = Path()
-"""The folder of the notebooks, which has `UNUSED_ANSWERS`. Opening a chapter sets it."""
 RUN_AGAIN = "To see the controls, choose Run All Cells in the Run menu."
 WITHOUT_KERNEL = f"""<style>
 .jp-OutputArea-output.jupyter-widgets:not(:has(*)) {{ font-size: 0 }}
@@ -69,17 +67,18 @@ def check_answers(cells: Sequence[Cell], files: Path) -> Iterator[str]:
                 yield f"your {blank.target} fails the check in {blank.filename}."
 
 
-def without_unused_answers(cells: Sequence[Cell]) -> list[Cell]:
+def without_unused_answers(cells: Sequence[Cell], folder: Path) -> list[Cell]:
     """Empty the blanks whose answers the reader has set aside. A changed answer counts again."""
-    return [replace(c, source=header(c)) if c.target and _is_set_aside(c) else c for c in cells]
+    return [replace(c, source=header(c)) if _is_set_aside(c, folder) else c for c in cells]
 
 
-def show_in_jupyter(blank: Cell, book_version: Cell) -> None:
+def show_in_jupyter(blank: Cell, book_version: Cell, folder: Path) -> None:
     """Show the feedback, and a button that switches between the two versions."""
     import ipywidgets
     from IPython.display import HTML, display
 
     button, text = ipywidgets.Button(layout={"width": "16rem"}), ipywidgets.HTML()
+    path = _path(blank, folder)
     code = f"<pre style='line-height: 1.3'>{escape(book_version.source)}</pre>"
 
     def show(is_book: bool) -> None:
@@ -91,15 +90,15 @@ def show_in_jupyter(blank: Cell, book_version: Cell) -> None:
 
     def switch(_: object) -> None:
         if text.value:
-            _path(blank).unlink(missing_ok=True)
+            path.unlink(missing_ok=True)
         elif answer_in(blank):
-            _path(blank).parent.mkdir(exist_ok=True)
-            write_file(_path(blank), blank.source.strip())
+            path.parent.mkdir(exist_ok=True)
+            write_file(path, blank.source.strip())
         show(not text.value)
 
-    if not _is_set_aside(blank):
+    if not _is_set_aside(blank, folder):
         report(blank)
-    show(_is_set_aside(blank))
+    show(_is_set_aside(blank, folder))
     button.on_click(switch)
     box = ipywidgets.Box([button, text], layout={"flex_flow": "column"})
     # A saved notebook that Jupyter does not trust shows the plain text.
@@ -107,9 +106,12 @@ def show_in_jupyter(blank: Cell, book_version: Cell) -> None:
     display(HTML(WITHOUT_KERNEL))
 
 
-def _path(blank: Cell) -> Path:
+def _path(blank: Cell, folder: Path) -> Path:
     return folder / UNUSED_ANSWERS / f"{blank.target}.txt"
 
 
-def _is_set_aside(blank: Cell) -> bool:
-    return _path(blank).exists() and is_unused(blank.source, _path(blank).read_bytes())
+def _is_set_aside(cell: Cell, folder: Path) -> bool:
+    if not cell.target:
+        return False
+    path = _path(cell, folder)
+    return path.exists() and is_unused(cell.source, path.read_bytes())

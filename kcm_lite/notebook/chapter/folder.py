@@ -1,7 +1,13 @@
-"""Find and read the folder in which the reader keeps their notebooks."""
+"""Find and read the folder in which the reader keeps their notebooks.
+
+Chapters, checks and downloads all get the reader's package from `Folder._work`. Each chapter is its
+saved file plus the cells that have run since. If the folder lacks that file, the chapter comes from
+the book's edition, and never from a clone's notebook, which someone may have edited.
+"""
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
@@ -16,7 +22,6 @@ from kcm_lite.workbook.cells import (
     NOTEBOOKS,
     Cell,
     CellError,
-    book_notebook,
     chapters_up_to,
     find_notebook,
     headings_of,
@@ -25,8 +30,14 @@ from kcm_lite.workbook.cells import (
     source_of,
     unknown_chapters,
 )
-from kcm_lite.workbook.damage import find_unreadable, unreadable_notebooks
+from kcm_lite.workbook.damage import (
+    find_unreadable,
+    is_emptied,
+    unreadable_folders,
+    unreadable_notebooks,
+)
 from kcm_lite.workbook.editions import Edition
+from kcm_lite.workbook.outlines import outline
 from kcm_lite.workbook.page import Page
 from kcm_lite.workbook.recognition import (
     Notebook,
@@ -35,6 +46,7 @@ from kcm_lite.workbook.recognition import (
     missing_lines,
     read_notebook,
 )
+from kcm_lite.workbook.transfer import check_folders, file_name
 from kcm_lite.workbook.workbook import Workbook, check_directives
 
 REMEDY = (
@@ -67,13 +79,30 @@ class Folder:
         return bool(self.find(chapter) or find_unreadable(self.path, chapter))
 
     def file_of(self, chapter: int) -> Path:
-        """Return the file that counts for a chapter, which is the book's if the folder has none."""
-        return self.find(chapter) or find_unreadable(self.path, chapter) or book_notebook(chapter)
+        """Return the file that counts for a chapter, or else where the folder would have it."""
+        found = self.find(chapter) or find_unreadable(self.path, chapter)
+        return found or self.path / file_name(chapter)
 
     def read(self, chapter: int) -> Notebook:
-        """Return a chapter as it is saved now."""
+        """Return a chapter as it is saved now, or the book's if the folder lacks it.
+
+        Raises:
+            CellError: Its file cannot be read, is damaged or has been emptied.
+        """
         path = self.file_of(chapter)
-        return read_notebook(path, chapter) if path.exists() else _stand_in(chapter)
+        if not os.path.lexists(path):
+            return self._stand_in(chapter)
+        notebook = read_notebook(path, chapter)
+        if is_emptied(notebook.cells):
+            raise CellError(
+                f"{path} has none of the chapter's cells. Restore them, or move that file to "
+                "another folder to go on with the book's chapter. Then try again."
+            )
+        return notebook
+
+    def as_run(self, notebook: Notebook, page: Page | None) -> unsaved.AsRun:
+        """Add the edits that have run to a saved chapter."""
+        return unsaved.as_run(self.path, notebook, page)
 
     def place_of(self, cell: Cell) -> str:
         """Return a cell's notebook and section, because Jupyter does not show its ID."""
@@ -94,7 +123,7 @@ class Folder:
         )
         saved = [Cell(chapter, each["id"], source_of(each)) for each in entries]
         heading = ""
-        for cells in unsaved.as_run(self.path, notebook, page).cells, saved:
+        for cells in unsaved.as_run(self.path, notebook, page, with_plain=True).cells, saved:
             for cell in cells:
                 heading = headings.get(cell.id, heading)  # a new cell is not in the file yet
                 if cell.id == cell_id:
@@ -104,7 +133,7 @@ class Folder:
 
     def for_run(self, page: Page, position: str) -> Workbook:
         """Return the workbook on which a cell of the open chapter runs."""
-        work, edition_of = self._work(page, chapters_up_to(page.chapter)[:-1], with_unsaved=True)
+        work, edition_of = self._work(page, chapters_up_to(page.chapter)[:-1])
         is_download = any(cell.id == position and "download" in cell.tags for cell in page.cells)
         return merging.for_run(work, edition_of[page.chapter], page.chapter, is_download)
 
@@ -112,25 +141,23 @@ class Folder:
         self, page: Page | None, chapters: Sequence[int], own_edition: bool = False
     ) -> Workbook:
         """Return the workbook for a download of some chapters, with the edits that have run."""
-        work, _ = self._work(page, chapters, with_unsaved=True)
+        work, _ = self._work(page, chapters)
         return merging.for_download(work, chapters, own_edition)
 
-    def as_saved(self, chapters: Sequence[int]) -> Workbook:
-        """Return what a download of some chapters would have if no kernel were running."""
-        work, _ = self._work(None, chapters, with_unsaved=False)
-        return merging.for_download(work, chapters)
-
-    def unsaved_cells(self, page: Page | None, chapters: Sequence[int]) -> list[Cell]:
+    def unsaved_cells(
+        self, page: Page | None, chapters: Sequence[int], with_plain: bool = False
+    ) -> list[Cell]:
         """Return the cells of some chapters that have run with another text than the saved one."""
         found = []
         for chapter in chapters:
             notebook = self._read(chapter, is_needed=False)
-            edits = unsaved.edits_in(unsaved.as_run(self.path, notebook, page).cells, notebook)
+            as_run = unsaved.as_run(self.path, notebook, page, with_plain)
+            edits = unsaved.edits_in(as_run.cells, notebook)
             found += [Cell(chapter, edit.id, edit.source) for edit in edits]
         return found
 
     def _work(
-        self, page: Page | None, chapters: Sequence[int], with_unsaved: bool
+        self, page: Page | None, chapters: Sequence[int]
     ) -> tuple[merging.Work, dict[int, Edition]]:
         """Read the cells of all chapters. The open page has just followed its own file.
 
@@ -142,12 +169,10 @@ class Folder:
         cells: dict[int, list[Cell]] = {}
         for n in CHAPTERS:
             saved[n] = page.saved if page and page.chapter == n else self._read(n, n in needed)
-            as_run = unsaved.AsRun(saved[n].cells)
-            if with_unsaved:
-                as_run = unsaved.as_run(self.path, saved[n], page)
+            as_run = self.as_run(saved[n], page)
             if as_run.affects_package and n in needed:
                 raise CellError(f"{as_run.problem} Then run this cell again.")
-            cells[n] = blanks.without_unused_answers(as_run.cells)
+            cells[n] = blanks.without_unused_answers(as_run.cells, self.path)
         current = editions.current()
 
         def cells_of(edition: Edition) -> list[Cell]:
@@ -175,7 +200,19 @@ class Folder:
         except CellError:
             if is_needed:
                 raise
-            return _stand_in(chapter)
+            return self._stand_in(chapter)
+
+    def _stand_in(self, chapter: int) -> Notebook:
+        """Return the book's chapter. Its plain cells have no text, but a kernel recognizes them."""
+        current = editions.current()
+        exported = {cell.id: cell for cell in current.cells}
+        cells = tuple(
+            exported.get(each.id) or Cell(chapter, each.id, "", tuple(each.tags), shape=each.shape)
+            for each in outline(current, chapter)
+            if each.cell_type == "code"
+        )
+        reading = Reading(chapter, {"cells": []}, [], [current], [])
+        return Notebook(self.path / file_name(chapter), 0, current.stamp, cells, reading)
 
     def is_guess(self, chapter: int) -> bool:
         """Return whether the open notebook could be another file than the one that counts."""
@@ -193,6 +230,14 @@ class Folder:
         used, paths = self.find(chapter), notebooks_in(self.path)
         return [path for path in paths if path != used and is_chapter(path, chapter)]
 
+    def check_subfolders(self, chapters: Sequence[int]) -> None:
+        """Raise a `WorkError` if a chapter is missing, and could be in an unreadable subfolder.
+
+        Only commands call this, because a chapter must also run in a folder that others use.
+        """
+        missing = [chapter for chapter in chapters if not self.has(chapter)]
+        check_folders(unreadable_folders([self.path, *self.path.glob("*")]), missing)
+
     def describe(self, chapters: Sequence[int]) -> list[str]:
         """Return lines that say where some chapters come from."""
         found = {chapter: self.find(chapter) for chapter in chapters}
@@ -209,20 +254,10 @@ class Folder:
                 f"  {path.name} is a chapter that the installed kcm-lite lacks, so your package "
                 "does not have its code. Install kcm-lite from that copy of the book."
             )
-        missing = [
-            f"  {NOTEBOOKS[chapter - 1]}.ipynb" for chapter in found if not self.has(chapter)
-        ]
+        missing = [f"  {file_name(chapter)}" for chapter in found if not self.has(chapter)]
         if missing:
             lines.append("These chapters are the book's. To use yours, put them in that folder:")
         return lines + missing
-
-
-def _stand_in(chapter: int) -> Notebook:
-    """Return a chapter's exported cells without a file, as in a clone that has lost the book's."""
-    current = editions.current()
-    cells = tuple(cell for cell in current.cells if cell.chapter == chapter)
-    reading = Reading(chapter, {"cells": []}, [], [current], [])
-    return Notebook(book_notebook(chapter), 0, current.stamp, cells, reading)
 
 
 @lru_cache(maxsize=10)

@@ -26,7 +26,8 @@ from kcm_lite.workbook.cells import Cell
 from kcm_lite.workbook.modules import answer_in, split_blank
 
 WITHOUT_PACKAGE = re.compile(
-    r"^(open_chapter|(\w+ *= *)?(download_work|load_work))\(", re.MULTILINE
+    r"^(open_chapter|(\w+ *= *)?(download_work|load_work)|(from .*; *)?drop_unsaved_edits)\(",
+    re.MULTILINE,
 )
 """Matches a cell that has to run even if the reader's package does not load."""
 

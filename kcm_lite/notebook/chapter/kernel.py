@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite.notebook import places
-from kcm_lite.notebook.chapter import blanks, pasting, unsaved
+from kcm_lite.notebook.chapter import blanks, offpage, pasting, unsaved
 from kcm_lite.notebook.chapter.folder import Folder, locate
 from kcm_lite.notebook.chapter.hooks import Hooks, Place, Request
 from kcm_lite.notebook.chapter.notices import Notices
@@ -42,6 +42,7 @@ from kcm_lite.workbook.cells import (
     SCRATCH,
     Cell,
     CellError,
+    chapters_up_to,
     find_notebook,
     last_needed,
 )
@@ -84,9 +85,14 @@ class Chapter:
         self.follow_file()
         self._record_edits()
         self._report_copies()
+        self.announce_unsaved()
         self.page.position = self.page.cells[0].id if self.page.cells else ""
         self.place = Place(self.page.position)
         self._load(self.place)
+
+    def announce_unsaved(self) -> None:
+        """Name the edits that this chapter uses, although no saved notebook has them."""
+        offpage.announce_unsaved(self.folder, self.page, chapters_up_to(self.page.chapter))
 
     def go_to(self, place: Place) -> None:
         """Load the package as it stands at a cell, for a widget that the cell has made."""
@@ -108,6 +114,9 @@ class Chapter:
         elif path != self._file:
             print(f"Warning: cannot find this notebook, so saving has no effect. {self._remedy()}")
         self._file = path
+        if unsaved.is_dropped(self.folder.path, self.page):
+            print("You have dropped this notebook's unsaved edits. To use one again, run it.")
+            self.drop_edits()
         before, furthest = self.page.cells, self._furthest()
         if self.page.follow(self.folder.read(self.page.chapter)) and furthest:
             # That cell may be gone, or may have had a temporary ID.
@@ -117,6 +126,11 @@ class Chapter:
             for cell in self.page.cells:
                 if cell.id in ids or any(is_same_text(cell.source, old.source) for old in gone):
                     self._reached.add(cell.id)
+
+    def drop_edits(self) -> None:
+        """Go back to the saved cells."""
+        self.page.revert()
+        self._record_edits()
 
     def enter(self, request: Request) -> None:
         """Prepare for a plain cell, or apply an exported cell completely or not at all."""
@@ -181,10 +195,14 @@ class Chapter:
     def _record_edits(self) -> None:
         """Pass the edits that have run on to the kernels of the other chapters."""
         edits = unsaved.edits_in(self.page.cells, self.page.saved)
+        plain = list(self.page.plain.values())
         obstacle = ""
-        if edits and self.folder.is_guess(self.page.chapter):
-            edits = []
-            obstacle = "the kernel cannot tell which copy of this chapter you have open"
+        if (edits or plain) and self.folder.is_guess(self.page.chapter):
+            if edits:
+                obstacle = "the kernel cannot tell which copy of this chapter you have open"
+            edits = plain = []
+        with suppress(OSError):  # download_work says that it can lack what is not saved
+            unsaved.record(self.folder.path, self.page, plain, unsaved.PLAIN)
         try:
             unsaved.record(self.folder.path, self.page, edits)
         except OSError as error:
@@ -323,7 +341,7 @@ class Chapter:
         if is_static():  # the site highlights the changes instead
             return
         if cell.target:
-            blanks.show_in_jupyter(cell, cells[last_needed(cells, index)])
+            blanks.show_in_jupyter(cell, cells[last_needed(cells, index)], self.folder.path)
         elif BOOK_VERSION not in cell.tags:  # that would give the answer away
             _print_changes(cells[: index + 1])
         with suppress(SyntaxError, CellError):  # a later cell is broken, and says so when it runs
@@ -343,7 +361,7 @@ class Chapter:
         path = self.folder.find(cell.chapter)
         is_open = cell.chapter == self.page.chapter
         notebook = self.page.saved if is_open else self.folder.read(cell.chapter)
-        cells = unsaved.as_run(self.folder.path, notebook, self.page).cells
+        cells = self.folder.as_run(notebook, self.page).cells
         has_cell = any((each.id, each.source) == (cell.id, cell.source) for each in cells)
         return bool(path) and has_cell
 
@@ -379,14 +397,29 @@ def open_chapter(number: int) -> None:
     page.notice(hooks.metadata().get("cellId", ""))
     workspace = opened.workspace if opened else Workspace(shell.user_ns, Notices())
     workspace.forget_packages()
-    blanks.folder = folder.path
+    history = () if hooks.chapter else shell.history_manager.input_hist_raw
     hooks.chapter = opened = Chapter(folder, page, workspace, shell)
     places.use(opened.find_cell)
     if find_spec("plotly") and not is_static():  # the site styles its figures itself
         from kcm_lite.viz.themed import follow_theme
 
         follow_theme()
+    offpage.announce_early_runs(page, history)
     opened.start()
+
+
+def drop_unsaved_edits() -> None:
+    """Stop using the edits that have run, but are not saved, in all chapters of this folder.
+
+    Use it after you have discarded an edit, or have reloaded its notebook. No file and no open
+    notebook changes, so an edit that is still on its page counts again when you run or save it.
+    """
+    if opened:
+        opened.follow_file()
+        offpage.drop_unsaved(opened.folder, opened.page)
+        opened.drop_edits()
+    else:
+        offpage.drop_unsaved(Folder(Path.cwd()), None)
 
 
 def _is_ended_by(experiment: loading.Experiment, cell: Cell) -> bool:

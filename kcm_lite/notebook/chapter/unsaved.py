@@ -9,37 +9,39 @@ A record's name has four parts, and it counts only while all of them match:
 1. The chapter.
 2. The file's inode, which follows a renamed notebook, but not a copy.
 3. A digest of the save to which the edits apply, so any later save wins.
-4. The kernel's process. A kernel that is killed cannot remove its record.
+4. The kernel, which holds a lock with that name. A kernel that is killed cannot remove its record.
+
+The reader's new plain cells have a separate record, which only ``download_work`` reads.
 """
 
 from __future__ import annotations
 
 import hashlib
 import os
+import stat
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
+from uuid import uuid4
 
 import msgspec
 
+from kcm_lite.notebook.chapter import locks
 from kcm_lite.util.files import write_file
 from kcm_lite.workbook.cells import Cell
-from kcm_lite.workbook.page import Page, is_same_text
+from kcm_lite.workbook.page import Edit, Page, has_text, is_same_text
 from kcm_lite.workbook.recognition import Notebook
 
 RECORDS = ".unsaved-edits"
 SAVED_ONLY = "KCM_LITE_SAVED_ONLY"
 """The book's build sets this variable, so that an author's open notebooks cannot affect it."""
-
-
-class Edit(msgspec.Struct):
-    """A cell that has run with another text than the saved one, and the ID of the cell above it."""
-
-    id: str
-    source: str
-    below: str
+PLAIN = "plain-"
+"""The name of a record of plain cells starts with this."""
+DROPPED = b"[]"
+"""A kernel removes a record that has no edits, so only `drop` writes this one."""
+KERNEL = uuid4().hex
 
 
 @dataclass(frozen=True)
@@ -59,8 +61,14 @@ class AsRun:
     affects_package: bool = False
 
 
-def record(folder: Path, page: Page, edits: Sequence[Edit]) -> None:
-    """Replace this kernel's record of a chapter, and remove the records of stopped kernels.
+def record(folder: Path, page: Page, edits: Sequence[Edit], kind: str = "") -> None:
+    """Replace this kernel's record of a chapter, and remove the files of stopped kernels.
+
+    Args:
+        folder: The folder of the reader's notebooks.
+        page: The open chapter.
+        edits: What to record.
+        kind: `PLAIN`, if those are the reader's new plain cells.
 
     Raises:
         OSError: The record cannot be written.
@@ -68,31 +76,51 @@ def record(folder: Path, page: Page, edits: Sequence[Edit]) -> None:
     records = folder / RECORDS
     if os.environ.get(SAVED_ONLY) or not (edits or records.is_dir()):
         return
-    kernel = _kernel_with(os.getpid())
-    path = records / f"{_prefix(page.chapter, page.saved.path)}.{_digest(page.saved)}.{kernel}"
+    path = _own_record(folder, page, kind)
     try:
         if edits:
-            _write(path, msgspec.json.encode(edits))
+            _write(path, msgspec.json.encode(edits), page.saved.path)
     finally:
-        for other in records.glob("[0-9]*.*.*.*"):
-            is_own = other.match(f"{page.chapter}.*.{kernel}")
+        for other in records.glob("[!.]*.*"):
+            is_own = other.match(f"{kind}{page.chapter}.*.{KERNEL}")
             is_outdated = is_own and not (edits and other == path)
             if is_outdated or not _is_running(other):
                 other.unlink(missing_ok=True)
 
 
-def as_run(folder: Path, notebook: Notebook, page: Page | None) -> AsRun:
+def drop(folder: Path, chapter: int, notebook: Path) -> None:
+    """Empty all kernels' records of a file. Each of them learns of that from `is_dropped`.
+
+    Raises:
+        OSError: A record cannot be written.
+    """
+    for path in _records_of(folder, chapter, notebook):
+        write_file(path, DROPPED)
+
+
+def is_dropped(folder: Path, page: Page) -> bool:
+    """Return whether the reader has dropped the edits that this kernel has last recorded."""
+    with suppress(OSError):
+        return _own_record(folder, page).read_bytes() == DROPPED
+    return False
+
+
+def as_run(folder: Path, notebook: Notebook, page: Page | None, with_plain: bool = False) -> AsRun:
     """Add the edits that have run to a saved chapter.
 
     Args:
         folder: The folder of the reader's notebooks.
         notebook: The file that is in use for the chapter.
         page: The chapter that this kernel has open. No other kernel counts for that one.
+        with_plain: Whether to add the reader's new plain cells too.
     """
     chapter = notebook.reading.chapter
     if page and page.chapter == chapter:
-        return AsRun(page.cells if page.saved == notebook else notebook.cells)
-    paths = [p for p in _records_of(folder, chapter, notebook.path) if _digest(notebook) in p.name]
+        if page.saved != notebook:
+            return AsRun(notebook.cells)
+        return AsRun(_with_edits(chapter, page.cells, page.plain.values() if with_plain else ()))
+    paths = _records_of(folder, chapter, notebook.path, with_plain)
+    paths = [path for path in paths if _digest(notebook) in path.name]
     name = notebook.path.name
     problem = ""
     affects_package = False
@@ -116,51 +144,54 @@ def as_run(folder: Path, notebook: Notebook, page: Page | None) -> AsRun:
     agreed = [edits[0] for edits in versions.values() if len(edits) == 1]
     left_out = [edit for edits in disputed.values() for edit in edits]
     affects_package |= any(Cell(chapter, edit.id, edit.source).module for edit in left_out)
-    return AsRun(_with_edits(notebook, agreed), left_out, problem, affects_package)
+    return AsRun(_with_edits(chapter, notebook.cells, agreed), left_out, problem, affects_package)
 
 
-def recorded_edits(folder: Path, chapter: int, notebook: Path) -> Iterator[Edit]:
+def recorded_edits(folder: Path, chapter: int, notebook: Path, with_plain: bool) -> Iterator[Edit]:
     """Yield the edits to any save of a file, for when that file can no longer be read."""
-    for path in _records_of(folder, chapter, notebook):
+    for path in _records_of(folder, chapter, notebook, with_plain):
         with suppress(OSError, msgspec.DecodeError):
             yield from _read(path)
 
 
 def edits_in(cells: Sequence[Cell], saved: Notebook) -> list[Edit]:
     """Return the cells that differ from the saved ones, in their order."""
-    texts = {cell.id: cell.source for cell in saved.cells}
+    originals = {cell.id: cell for cell in saved.cells}
     edits = []
     below = ""
     for cell in cells:
-        if cell.id not in texts or not is_same_text(cell.source, texts[cell.id]):
+        if cell.id not in originals or not has_text(originals[cell.id], cell.source):
             edits.append(Edit(cell.id, cell.source, below))
         below = cell.id
     return edits
 
 
-def _with_edits(notebook: Notebook, edits: Iterable[Edit]) -> list[Cell]:
-    cells = list(notebook.cells)
+def _with_edits(chapter: int, original: Iterable[Cell], edits: Iterable[Edit]) -> list[Cell]:
+    cells = list(original)
     for edit in edits:
         positions = {"": -1} | {cell.id: index for index, cell in enumerate(cells)}
         if edit.id in positions:
             cells[positions[edit.id]] = replace(cells[positions[edit.id]], source=edit.source)
         else:
             above = positions.get(edit.below, len(cells))  # that cell can be a disputed one
-            cells.insert(above + 1, Cell(notebook.reading.chapter, edit.id, edit.source))
+            cells.insert(above + 1, Cell(chapter, edit.id, edit.source))
     return cells
 
 
-def _write(path: Path, content: bytes) -> None:
-    if path.exists() and path.read_bytes() == content:
-        return
+def _write(path: Path, content: bytes, notebook: Path) -> None:
+    """Only those who can read the notebook can read its record."""
     path.parent.mkdir(exist_ok=True)
+    locks.hold(_lock_of(path))
+    mode = stat.S_IMODE(notebook.stat().st_mode) if notebook.exists() else 0o600
     try:
-        write_file(path.with_name(".gitignore"), "*\n")
-        write_file(path, content)
+        if not path.exists() or path.read_bytes() != content:
+            write_file(path.with_name(".gitignore"), "*\n")
+            write_file(path, content, mode)
     except OSError:
         # A full disk has room for an empty file, which stops the runs that would lack the edit.
         path.write_bytes(b"")
         raise
+    path.chmod(mode)
 
 
 def _read(path: Path) -> list[Edit]:
@@ -170,15 +201,23 @@ def _read(path: Path) -> list[Edit]:
         return []
 
 
-def _records_of(folder: Path, chapter: int, notebook: Path) -> list[Path]:
+def _own_record(folder: Path, page: Page, kind: str = "") -> Path:
+    prefix = _prefix(page.chapter, page.saved.path)
+    return folder / RECORDS / f"{kind}{prefix}.{_digest(page.saved)}.{KERNEL}"
+
+
+def _records_of(folder: Path, chapter: int, notebook: Path, with_plain: bool = False) -> list[Path]:
     if os.environ.get(SAVED_ONLY):
         return []
-    paths = (folder / RECORDS).glob(f"{_prefix(chapter, notebook)}.*.*")
-    return sorted(filter(_is_running, paths))
+    pattern = f"{_prefix(chapter, notebook)}.*.*"
+    paths = sorted((folder / RECORDS).glob(pattern))
+    if with_plain:  # they come last, because one can be below a new exported cell
+        paths += sorted((folder / RECORDS).glob(PLAIN + pattern))
+    return list(filter(_is_running, paths))
 
 
 def _prefix(chapter: int, notebook: Path) -> str:
-    return f"{chapter}.{notebook.stat().st_ino if notebook.exists() else 0}"
+    return f"{chapter}.{notebook.stat().st_ino if os.path.exists(notebook) else 0}"
 
 
 def _digest(notebook: Notebook) -> str:
@@ -187,18 +226,8 @@ def _digest(notebook: Notebook) -> str:
 
 
 def _is_running(record: Path) -> bool:
-    kernel = record.suffix.removeprefix(".")
-    pid = kernel.partition("_")[0]
-    return pid.isdecimal() and _kernel_with(int(pid)) == kernel
+    return locks.is_held(_lock_of(record))
 
 
-def _kernel_with(pid: int) -> str:
-    """Return a name that no later process with this PID has, or nothing if the process is gone."""
-    import psutil  # every Jupyter kernel has it, but the site does not
-
-    with suppress(psutil.Error):
-        process = psutil.Process(pid)
-        if process.status() != psutil.STATUS_ZOMBIE:
-            # Unlike create_time(), the start time in the hash does not change with the clock.
-            return f"{pid}_{hash(process):x}"
-    return ""
+def _lock_of(record: Path) -> Path:
+    return record.with_name(f"kernel{record.suffix}")

@@ -13,7 +13,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from kcm_lite.notebook import places
-from kcm_lite.notebook.chapter import blanks, kernel
+from kcm_lite.notebook.chapter import blanks, kernel, offpage
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import distribution, library, project, saving, wheel, work_file
 from kcm_lite.notebook.package import imports, loading, toolkit
@@ -59,7 +59,7 @@ class DownloadLink:
 def download_work(directory: str | os.PathLike[str] = "dist") -> Path:
     """Put the notebooks of the first part into ``my-work.zip``, and show a link to it.
 
-    It has what you have saved, and the edits that have run since. None of that code runs, so this
+    It has what you have saved, and the cells that have run since. None of that code runs, so this
     also works if it is broken. To continue elsewhere, give the file to `load_work`, or choose
     *Load* on the site. An earlier file that has other work is kept as ``my-work-N.zip``.
 
@@ -301,9 +301,11 @@ def _workbook_in_jupyter(chapters: Sequence[int], own_edition: bool) -> Workbook
 
 
 def workbook_in(folder: Folder, chapters: Sequence[int], own_edition: bool = False) -> Workbook:
-    """Return a folder's saved notebooks plus the cells that have run since, and list the latter."""
+    """Return the package for a download or a check, and list the edits that are not saved."""
     workbook = folder.for_download(_open_page(), chapters, own_edition)
-    _print_unsaved_cells(folder, chapters)
+    if cells := folder.unsaved_cells(_open_page(), chapters):
+        _print_unsaved_cells(folder, cells)
+        print(offpage.HOW_TO_DROP)
     if _is_in_clone(folder) and workbook.edition == editions.current():
         workbook.book = _committed_cells()
     return workbook
@@ -320,23 +322,22 @@ def _save_work_in_jupyter(path: Path) -> None:
             f"{folder.path} has no chapter; call this in the folder that has your notebooks"
         )
     print(*folder.describe(CHAPTERS), sep="\n")
-    files = _notebooks_in_jupyter()
+    files = saving.notebook_files(folder, _open_page(), warn, with_plain=True)
     room = transfer.MAX_BYTES - sum(map(len, files.values()))
     files |= work_file.replaced_notebooks(folder.path, room, warn)
     path.parent.mkdir(parents=True, exist_ok=True)
     if earlier := work_file.write(path, work_file.zipped(files)):
         print(f"The earlier {path.name} may have work that this one lacks, so it is now {earlier}.")
-    _print_unsaved_cells(folder, CHAPTERS)
+    if cells := folder.unsaved_cells(_open_page(), CHAPTERS, with_plain=True):
+        _print_unsaved_cells(folder, cells)
     print("Any other change is missing unless you chose File > Save All before you ran this cell.")
 
 
-def _print_unsaved_cells(folder: Folder, chapters: Sequence[int]) -> None:
-    if cells := folder.unsaved_cells(_open_page(), chapters):
-        places.say(
-            "These edits have run, so they are included, although they are not saved:",
-            *(f"  {cell.filename} in {folder.file_of(cell.chapter).name}" for cell in cells),
-            "Shutting down a notebook's kernel drops them, but closing its tab does not.",
-        )
+def _print_unsaved_cells(folder: Folder, cells: Sequence[Cell]) -> None:
+    places.say(
+        "These edits have run, so they are included, although they are not saved:",
+        *(f"  {cell.filename} in {folder.file_of(cell.chapter).name}" for cell in cells),
+    )
 
 
 def _open_page() -> Page | None:

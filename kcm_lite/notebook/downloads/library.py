@@ -1,4 +1,8 @@
-"""A wheel of kcm-lite itself, which a reader's downloads need because it is not on PyPI."""
+"""A wheel of kcm-lite itself, which a reader's downloads need because it is not on PyPI.
+
+Readers pass it on, so it has no notebook: in a clone, those are theirs. A chapter that is opened
+elsewhere gets the earlier chapters' code from ``workbook/data/``.
+"""
 
 from __future__ import annotations
 
@@ -10,9 +14,7 @@ import kcm_lite
 from kcm_lite.notebook.downloads import archives, wheel
 from kcm_lite.sim.manifests import examples
 from kcm_lite.workbook import images
-from kcm_lite.workbook.cells import CHAPTERS, FOLDER, book_notebook
-from kcm_lite.workbook.outputs import file_without_outputs
-from kcm_lite.workbook.saves import saved_content
+from kcm_lite.workbook.cells import FOLDER
 
 PACKAGE = Path(kcm_lite.__file__).parent
 NAME = archives.wheel_name(PACKAGE.name, kcm_lite.__version__)
@@ -44,15 +46,9 @@ def build() -> bytes:
         return PREBUILT.read_bytes()
     from importlib.metadata import distribution
 
-    files = _read(PACKAGE, "", _sources(PACKAGE))
-    files |= _read(examples.FOLDER, "examples/", _sources(examples.FOLDER))
-    chapters = {
-        f"{PACKAGE.name}/chapters/{path.name}": saved_content(path)
-        for path in filter(Path.exists, map(book_notebook, CHAPTERS))
-    }
-    files |= {name: file_without_outputs(content) for name, content in chapters.items()}
-    for path, content in images.files_for(chapters.values(), FOLDER).items():
-        files[f"{PACKAGE.name}/chapters/{path}"] = content
+    files = _read(PACKAGE, "", _sources())
+    files |= _read(examples.FOLDER, "examples/", _listed(examples.FOLDER, examples.LIST))
+    files |= _read(FOLDER, "chapters/", _listed(FOLDER, images.LIST))
     installed = distribution("kcm-lite")
     header = (installed.read_text("METADATA") or installed.read_text("PKG-INFO") or "").split("\n")
     metadata = ["Metadata-Version: 2.4", f"Version: {kcm_lite.__version__}"]
@@ -72,13 +68,20 @@ def _wheel(files: Files, info: Files) -> bytes:
     return archives.zipped(content, compress=True)
 
 
-def _sources(folder: Path) -> list[Path]:
+def _sources() -> list[Path]:
+    """An installed package also has the listed files, in two folders that a checkout lacks."""
     return [
         path
-        for path in folder.rglob("*")
+        for path in PACKAGE.rglob("*")
         if path.suffix in SUFFIXES
-        and not any(part.startswith(".") for part in path.relative_to(folder).parts)
+        and not any(part.startswith(".") for part in path.relative_to(PACKAGE).parts)
+        and path.relative_to(PACKAGE).parts[0] not in ("examples", "chapters")
     ]
+
+
+def _listed(folder: Path, listing: Path) -> list[Path]:
+    paths = (folder / name for name in listing.read_text(encoding="utf-8").splitlines())
+    return [path for path in paths if path.exists()]
 
 
 def _read(folder: Path, prefix: str, paths: Iterable[Path]) -> dict[str, bytes]:

@@ -15,7 +15,7 @@ from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.workbook import images, transfer
 from kcm_lite.workbook.cells import CHAPTERS, FOLDER, Cell, CellError, Json, unknown_chapters
 from kcm_lite.workbook.outputs import file_without_outputs, without_outputs
-from kcm_lite.workbook.page import Page
+from kcm_lite.workbook.page import Edit, Page
 from kcm_lite.workbook.recognition import Notebook
 from kcm_lite.workbook.saves import saved_content
 from kcm_lite.workbook.transfer import UNUSED_ANSWERS
@@ -26,20 +26,23 @@ Files = dict[str, bytes]
 Warn = Callable[[str], None]
 
 
-def notebook_files(folder: Folder, page: Page | None, warn: Warn) -> Files:
+def notebook_files(
+    folder: Folder, page: Page | None, warn: Warn, with_plain: bool = False
+) -> Files:
     """Return the chapters without outputs, their images and the unused answers, by their paths.
 
     Args:
-        folder: The reader's notebooks. The book supplies those that it lacks.
+        folder: The reader's notebooks.
         page: The open chapter, whose cells may have run since it was saved.
         warn: Receives a warning for each thing that the chapters lack.
+        with_plain: Whether to include the new plain cells that have run, but are not saved.
     """
     files: Files = {}
     for chapter in CHAPTERS:
         try:
-            files |= _files_of(folder.read(chapter), folder, page, warn)
+            files |= _files_of(folder.read(chapter), folder, page, warn, with_plain)
         except CellError:
-            files |= _files_of_unreadable(chapter, folder, page, warn)
+            files |= _files_of_unreadable(chapter, folder, page, warn, with_plain)
     for path in unknown_chapters(folder.path):
         files[path.name] = file_without_outputs(saved_content(path))
     files |= images.files_for(files.values(), folder.path, FOLDER)
@@ -48,20 +51,27 @@ def notebook_files(folder: Folder, page: Page | None, warn: Warn) -> Files:
     return files
 
 
-def _files_of(notebook: Notebook, folder: Folder, page: Page | None, warn: Warn) -> Files:
-    if not notebook.reading.original["cells"] and not notebook.path.exists():
-        return {}  # a clone can lack even the book's file
+def _files_of(
+    notebook: Notebook, folder: Folder, page: Page | None, warn: Warn, with_plain: bool
+) -> Files:
     chapter = notebook.reading.chapter
-    as_run = unsaved.as_run(folder.path, notebook, page)
+    as_run = unsaved.as_run(folder.path, notebook, page, with_plain)
     texts = _texts(chapter, as_run.left_out)
     if as_run.problem:
         copies = f" Each version is in its folder {LEFT_OUT}." if texts else ""
         warn(f"the file lacks an edit to chapter {chapter}.{copies} {as_run.problem}")
-    content = transfer.encode(_with_cells(notebook, as_run.cells))
-    return {transfer.file_name(chapter): content, **texts}
+    if notebook.reading.cells:
+        content = _with_cells(notebook, as_run.cells)
+    elif unsaved.edits_in(as_run.cells, notebook):
+        content = _without_file(notebook, as_run.cells)
+    else:
+        return texts  # the chapter is the book's
+    return {transfer.file_name(chapter): transfer.encode(content), **texts}
 
 
-def _files_of_unreadable(chapter: int, folder: Folder, page: Page | None, warn: Warn) -> Files:
+def _files_of_unreadable(
+    chapter: int, folder: Folder, page: Page | None, warn: Warn, with_plain: bool
+) -> Files:
     """A damaged notebook under its own name would make loading reject the other chapters too."""
     path = folder.file_of(chapter)
     files: Files = {}
@@ -70,10 +80,10 @@ def _files_of_unreadable(chapter: int, folder: Folder, page: Page | None, warn: 
             files[f"{LEFT_OUT}/{path.name}.damaged"] = content
     if page and page.chapter == chapter:
         outcome = f"has chapter {chapter} as this kernel last ran it"
-        chapter_files = _files_of(page.saved, folder, page, warn)
+        chapter_files = _files_of(page.saved, folder, page, warn, with_plain)
     else:
         outcome = f"lacks chapter {chapter}"
-        files |= _texts(chapter, unsaved.recorded_edits(folder.path, chapter, path))
+        files |= _texts(chapter, unsaved.recorded_edits(folder.path, chapter, path, with_plain))
         chapter_files = {}
     remains = f" What remains of it is in the file's folder {LEFT_OUT}." if files else ""
     warn(
@@ -83,13 +93,24 @@ def _files_of_unreadable(chapter: int, folder: Folder, page: Page | None, warn: 
     return files | chapter_files
 
 
-def _texts(chapter: int, edits: Iterable[unsaved.Edit]) -> Files:
+def _texts(chapter: int, edits: Iterable[Edit]) -> Files:
     files = {}
     for number, edit in enumerate(edits, 1):
         cell = re.sub(r"[^\w-]", "_", edit.id)
         name = f"{LEFT_OUT}/chapter-{chapter}-{cell}-{number}.txt"
         files[name] = edit.source.encode(errors="backslashreplace")
     return files
+
+
+def _without_file(stand_in: Notebook, cells: Sequence[Cell]) -> Json:
+    """Return a notebook of code alone, for a kernel that cannot find its chapter's file."""
+    entries = [
+        {"cell_type": "code", "id": c.id, "source": c.source, "metadata": {"tags": c.tags}}
+        for c in cells
+        if c.source
+    ]
+    content = {"cells": entries, "metadata": {"kcm_lite": {"edition": stand_in.stamp}}}
+    return without_outputs(content | {"nbformat": 4, "nbformat_minor": 5})
 
 
 def _with_cells(notebook: Notebook, cells: Sequence[Cell]) -> Json:

@@ -9,7 +9,7 @@ from pathlib import Path
 from types import ModuleType
 
 from kcm_lite.notebook import places
-from kcm_lite.notebook.chapter import blanks, kernel
+from kcm_lite.notebook.chapter import kernel
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import delivery, download
 from kcm_lite.notebook.package import loading, toolkit
@@ -17,11 +17,11 @@ from kcm_lite.workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, CellError
 
 
 def load_package(folder: str | os.PathLike[str] | None = None) -> ModuleType:
-    """Make ``my_manager`` importable in any notebook or script, with the edits that you have saved.
+    """Make ``my_manager`` importable in any notebook or script, with your edits.
 
-    It has the exported cells of the whole first part. Call it again after you save another edit,
-    and repeat your imports. It prints the warnings that a download would, such as for an edit that
-    a later cell replaces.
+    It has the exported cells of the whole first part, as you have last saved or run them. Call it
+    again after another edit, and repeat your imports. It prints the warnings that a download would,
+    such as for an edit that a later cell replaces.
 
     Args:
         folder: The folder of your notebooks. By default, it is the working directory if that has a
@@ -41,24 +41,30 @@ def load_package(folder: str | os.PathLike[str] | None = None) -> ModuleType:
             "restart the kernel"
         )
     notebooks = Folder(Path(folder or "").expanduser().resolve())
-    if not any(map(notebooks.has, CHAPTERS)):
+    if not _has_chapter(notebooks):
         if folder is not None:
             raise FileNotFoundError(
                 f"folder: {notebooks.path} has no chapter; pass the folder that has your "
                 f"{NOTEBOOKS[0]}.ipynb"
             )
-        print(f"{notebooks.path} has no chapter, so my_manager comes from {FOLDER}.")
-        notebooks = Folder(FOLDER)
-    if len(sources := notebooks.describe(CHAPTERS)) > 1:  # a chapter is missing or has a copy
+        clone = Folder(FOLDER.resolve())
+        origin = f"comes from {FOLDER}" if _has_chapter(clone) else "is the book's code"
+        print(f"{notebooks.path} has no chapter, so my_manager {origin}.")
+        notebooks = clone
+    sources = notebooks.describe(CHAPTERS)
+    if len(sources) > 1 and _has_chapter(notebooks):  # a chapter is missing or has a copy
         print(*sources, sep="\n")
-    blanks.folder = notebooks.path
     places.use(notebooks.find_cell)
     with places.naming(notebooks.find_cell):  # a script has no shell
         return _load(notebooks)
 
 
+def _has_chapter(notebooks: Folder) -> bool:
+    return any(map(notebooks.has, CHAPTERS))
+
+
 def _load(notebooks: Folder) -> ModuleType:
-    workbook = notebooks.as_saved(CHAPTERS)
+    workbook = download.workbook_in(notebooks, CHAPTERS)
     cells, files = workbook.exported(len(workbook.cells) - 1), toolkit.folder_of(workbook.edition)
     toolkit.check_module_names(cells, files)
     for warning in workbook.warnings:

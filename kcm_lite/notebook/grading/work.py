@@ -6,31 +6,31 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from kcm_lite.notebook.chapter import blanks
+from kcm_lite.notebook.chapter import unsaved
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.grading.attempt import Failure, attempt
 from kcm_lite.notebook.package import loading, toolkit
 from kcm_lite.workbook.cells import CHAPTERS, MANAGER_CHAPTERS, Cell, CellError
 from kcm_lite.workbook.directives import LOOKS_LIKE_DIRECTIVE
 from kcm_lite.workbook.edits import edited_cells
+from kcm_lite.workbook.page import Page
 from kcm_lite.workbook.recognition import Notebook
 from kcm_lite.workbook.workbook import Workbook
 
 
 class StudentFolder(Folder):
-    """A missing or damaged chapter is unedited, even if the teacher's own copy has answers."""
+    """Only saved files are graded. A missing or damaged chapter counts as unedited."""
 
-    def read(self, chapter: int) -> Notebook:
-        if not self.find(chapter):
-            raise CellError(f"Chapter {chapter} is missing.")
-        return super().read(chapter)
+    def as_run(self, notebook: Notebook, page: Page | None) -> unsaved.AsRun:
+        return unsaved.AsRun(notebook.cells)
 
     def _read(self, chapter: int, is_needed: bool) -> Notebook:
         return super()._read(chapter, is_needed=False)
 
     def cells(self) -> list[Cell]:
         """Return the cells as they are saved. A merge of editions keeps only exported ones."""
-        return [cell for chapter in CHAPTERS for cell in self._read(chapter, False).cells]
+        cells = (cell for chapter in CHAPTERS for cell in self._read(chapter, False).cells)
+        return [cell for cell in cells if not cell.shape]
 
     def notes(self) -> Iterator[str]:
         """Name the files that are not graded."""
@@ -51,11 +51,10 @@ class StudentFolder(Folder):
 
     def workbook(self) -> Workbook:
         """Return the cells of all chapters, or raise a `Failure`."""
-        blanks.folder = self.path
         try:
-            return attempt(lambda: self.as_saved(CHAPTERS))
+            return attempt(lambda: self.for_download(None, CHAPTERS))
         except Failure as failure:
-            workbook = attempt(lambda: self.as_saved(MANAGER_CHAPTERS))
+            workbook = attempt(lambda: self.for_download(None, MANAGER_CHAPTERS))
             workbook.warnings.append(f"The operator is not graded. {failure}")
             return workbook
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from typing import Any
 
+from kcm_lite.notebook.chapter import kernel
 from kcm_lite.notebook.rules import show as display
 from kcm_lite.notebook.rules.result import (
     NOT_RUN,
@@ -59,6 +60,8 @@ def check_manager(
     is_whole = len(selection) > 1
     if is_whole and not with_features:
         selection = selection[: len(catalog.CHAPTERS)]
+    if show and kernel.opened:
+        kernel.opened.announce_unsaved()
     display.announce_experiments()
     judge = Judge(run, new_config)
     rules: dict[str, RuleResult] = {}

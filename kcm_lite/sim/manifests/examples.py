@@ -10,6 +10,8 @@ FOLDER = Path(kcm_lite.__file__).with_name("examples")
 if not FOLDER.is_dir():  # in a checkout or an editable install, they are next to the package
     FOLDER = FOLDER.parent.with_name("examples")
 PREFIX = "example:"
+LIST = Path(__file__).with_suffix(".txt")
+"""The files of `FOLDER` that a wheel gets. In a clone, that folder can also have private files."""
 
 
 def names() -> list[str]:

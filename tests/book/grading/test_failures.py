@@ -11,7 +11,6 @@ from kcm_lite.cli import main
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import check_manager
-from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.guard import watchdog
 from kcm_lite.notebook.package import loading
 from kcm_lite.notebook.rules import catalog, story, traffic
@@ -148,7 +147,6 @@ def test_a_wrong_argument_is_explained(arguments, message):
 def test_the_command_checks_saved_notebooks(tmp_path, monkeypatch, capsys, body, status, message):
     first_rules = [(group, group.rules[:1]) for group in catalog.CHAPTERS[:2]]
     monkeypatch.setattr(catalog, "select", lambda *_: first_rules)
-    monkeypatch.setattr(blanks, "folder", tmp_path)
     assert main(["check-manager", str(tmp_path)]) == 2
     assert "has no chapter" in capsys.readouterr().err
     assert main(["check-manager", str(tmp_path / "absent")]) == 2

@@ -11,7 +11,6 @@ import pytest
 
 from kcm_lite.cli import main
 from kcm_lite.cli.checknotebooks import as_csv
-from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.grading import submissions
 from kcm_lite.notebook.grading.catalog import EXERCISES
 from kcm_lite.notebook.grading.grade import Grade, count
@@ -181,7 +180,6 @@ def test_a_broken_answer_fails_alone(tmp_path, monkeypatch):
     for group in catalog.CHAPTERS + catalog.FEATURES:
         monkeypatch.setattr(group, "rules", group.rules[:1])
     monkeypatch.setattr(watchdog, "LOOKS", 50)
-    monkeypatch.setattr(blanks, "folder", tmp_path)
     edits = [
         ("your-queue-add", "#| answer", "# Mine\n#| answer"),
         ("your-slow-start", "batch = 1", "while True: batch = 1"),

@@ -18,7 +18,6 @@ from packaging.version import Version
 import kcm_lite
 from kcm_lite import cli
 from kcm_lite.notebook import download_manager
-from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.downloads import distribution, library
 from kcm_lite.workbook.transfer import file_name
 from tests.book.saved_work.support import chapter, written, zipped
@@ -37,7 +36,6 @@ def export(tmp_path, monkeypatch, capsys):
         return status, "".join(capsys.readouterr())
 
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(blanks, "folder", blanks.folder)
     monkeypatch.setattr(library, "build", bytes)
     return run
 

@@ -1,9 +1,11 @@
 """An edit that has run in one chapter's kernel reaches the other chapters and the downloads."""
 
+import json
 import os
 import shutil
 import signal
 import subprocess
+import sys
 import zipfile
 
 import nbformat
@@ -11,16 +13,20 @@ import psutil
 import pytest
 
 from kcm_book.execution.as_reader import execute, printed
+from kcm_lite import cli
 from kcm_lite.notebook import download_project, download_work
-from kcm_lite.notebook.chapter import blanks, kernel
-from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.chapter import kernel
 from kcm_lite.notebook.downloads import library
+from kcm_lite.notebook.grading.work import StudentFolder
 from kcm_lite.workbook import transfer
-from kcm_lite.workbook.cells import CHAPTERS, read_cells
+from kcm_lite.workbook.cells import code_of, read_cells
 from tests.book.running_cells.front_end import KINDS, Editor, started_kernel
 from tests.book.running_cells.support import BOOK
 
 pytestmark = pytest.mark.slow
+
+DROP = "from kcm_lite.notebook import drop_unsaved_edits; drop_unsaved_edits()"
+IN_USE = "Unsaved edits in use: <chapter 1, cell with batch, extra>"
 
 
 @pytest.fixture(scope="module")
@@ -72,7 +78,7 @@ def test_runs_and_downloads_have_an_edit_and_a_new_cell(kernels, tmp_path, kind)
     saving, files = tabs.saved_work()
     for text in output, saving:
         assert "not saved: <chapter 1, cell with batch, extra> in 1_startup.ipynb" in text
-        assert "Shutting down a notebook's kernel drops them" in text
+    assert "undo it and run its cell" in output and DROP in output
     first = files["my-work/1_startup.ipynb"]
     assert first.index("return 7") < first.index("FIRST = 1")
     assert "SECOND =" in files["my-work/2_options_to_config.ipynb"]
@@ -115,11 +121,116 @@ def test_an_edit_ends_with_its_kernel_even_if_that_is_killed(tabs):
     assert [path.name for path in tabs.folder.glob(".unsaved-edits/*")] == [".gitignore"]
 
 
-def test_a_record_does_not_count_for_another_process_with_its_pid(tabs):
+def test_a_record_does_not_count_without_its_kernels_lock(tabs):
     tabs.change(7)
     (record,) = tabs.folder.glob(".unsaved-edits/1.*")
-    record.rename(record.with_name(f"{record.stem}.{os.getpid()}_{record.name.split('_')[1]}"))
+    record.rename(record.with_suffix(".other"))
+    record.with_name("kernel.other").touch()
     assert tabs.second.run("sum") == "20\n"
+
+
+def test_a_kernel_records_its_edit_again_after_the_records_are_removed(tabs):
+    tabs.change(7)
+    shutil.rmtree(tabs.folder / ".unsaved-edits")
+    assert tabs.first.run("late") == "late 7\n"
+    assert tabs.second.run("sum") == "70\n"
+
+
+def test_an_edit_stays_when_its_kernel_copies_the_folder(tabs, tmp_path_factory):
+    tabs.change(7)
+    backup = tmp_path_factory.mktemp("other") / "backup"
+    assert tabs.first.evaluate(f"import shutil\n_ = shutil.copytree('.', {str(backup)!r})") == ""
+    assert tabs.second.run("sum") == "70\n"
+
+
+@pytest.mark.parametrize("mode", [0o600, 0o640, 0o666, 0o444])
+def test_a_record_has_the_permissions_of_its_notebook(tabs, mode):
+    tabs.change(5)
+    tabs.first.path.chmod(mode)
+    tabs.change(7)
+    tabs.first.run(tabs.first.add("token = 'secret'"))
+    records = list(tabs.folder.glob(".unsaved-edits/*1.*.*"))
+    assert [path.stat().st_mode & 0o777 for path in records] == [mode, mode]
+
+
+def test_the_first_cell_names_only_the_unsaved_edits_that_its_chapter_uses(tabs):
+    tabs.first.run(tabs.first.edit("early", "early", "earlier"))
+    tabs.first.run(tabs.first.add("mine = 1"))
+    assert tabs.second.run("setup-2") == ""
+    tabs.second.run(tabs.second.edit("total", "10", "30"))
+    assert tabs.first.run("setup-1") == ""
+    tabs.change(7)
+    names, *remedy = tabs.second.run("setup-2").splitlines()
+    assert names == f"{IN_USE}, <chapter 2, cell with total>"
+    assert "undo it and run its cell" in remedy[0] and remedy[1].strip() == DROP
+    tabs.first.save()
+    tabs.second.save()
+    assert tabs.second.run("setup-2") == ""
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("tab", ["first", "second"])
+def test_discarded_edits_are_named_and_any_chapter_can_drop_them(kernels, tmp_path, kind, tab):
+    tabs = Tabs(kernels, tmp_path, kind)
+    saved = list(tabs.first.cells)
+    tabs.first.run(tabs.first.add("#| export mini.pods\ndef extra():\n    return 100"))
+    tabs.first.cells = saved  # as after Reload Notebook from Disk
+    assert tabs.first.run("setup-1").startswith("Unsaved edits in use: <chapter 1, cell with")
+    assert "Dropped these edits" in getattr(tabs, tab).evaluate(DROP)
+    assert tabs.second.evaluate("print(extra())") == "0\n"
+    outputs = tabs.first.run_all()
+    assert ("You have dropped" in outputs[0]) == (tab == "second") and outputs[-1] == "late 2\n"
+    assert tabs.second.run("setup-2") == ""
+    tabs.change(7)
+    assert tabs.second.run("sum") == "70\n"
+
+
+def test_dropping_ends_a_disagreement_even_in_a_kernel_that_it_has_stopped(tabs):
+    tabs.change(7)
+    tabs.change(8, tabs.again)
+    tabs.second.connect(tabs.folder)
+    assert "different edits" in tabs.second.run("setup-2")
+    tabs.second.evaluate(DROP)
+    assert tabs.second.run_all()[-1] == "20\n"
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_only_saved_work_has_the_new_plain_cells_that_have_run(kernels, tmp_path, kind):
+    tabs = Tabs(kernels, tmp_path, kind)
+    tabs.first.run("early")
+    for text in "one = 1", "two = one + 1":
+        tabs.first.run(tabs.first.add(text))
+    tabs.second.run(tabs.second.add("three = 3"))
+    output, files = tabs.saved_work()
+    assert "not saved: <chapter 1, cell with one> in 1_startup.ipynb" in output
+    cells = code_of(json.loads(files["my-work/1_startup.ipynb"]))
+    assert [cell.source for cell in cells[2:5]] == [BOOK[2].source, "one = 1", "two = one + 1"]
+    assert "three = 3" in files["my-work/2_options_to_config.ipynb"]
+    assert "not saved" not in tabs.second.download("pods")[0]
+    assert "NameError" in tabs.second.evaluate("one")
+    tabs.first.save()
+    assert tabs.saved_work()[1]["my-work/1_startup.ipynb"].count("one = 1") == 1
+
+
+def test_saved_work_has_a_plain_cells_last_text_and_no_deleted_cell(tabs):
+    tabs.first.run(revised := tabs.first.add("mine = 1"))
+    tabs.first.run(deleted := tabs.first.add("token = 'secret'"))
+    tabs.first.delete(deleted)
+    tabs.first.run(tabs.first.rewrite(revised, "mine = 2"))
+    text = tabs.saved_work()[1]["my-work/1_startup.ipynb"]
+    assert "mine = 2" in text and "mine = 1" not in text and "secret" not in text
+
+
+def test_the_first_cell_names_an_edit_that_ran_before_it(tmp_path):
+    with started_kernel() as new:
+        editor = Editor(new, "JupyterLab", tmp_path, BOOK, 1)
+        editor.run(editor.edit("naive", "return 1", "return 5"))
+        editor.run(editor.edit("naive", "return 5", "return 1"))  # this one is undone
+        editor.run(editor.edit("better", "return 2", "return 7"))
+        (warning,) = editor.run("setup-1").splitlines()
+        assert "lacks your edit to <chapter 1, cell with batch, extra>" in warning
+        assert editor.run_all()[-1] == "late 7\n"
+        assert "lacks" not in editor.run("setup-1")
 
 
 def test_a_kernel_ignores_its_own_chapter_and_a_copy(tabs):
@@ -237,13 +348,13 @@ def test_a_damaged_copy_does_not_give_way_to_the_original(tabs):
     assert "mine.ipynb is not a valid notebook" in tabs.first.run("late")
 
 
-def test_only_saved_files_count_for_a_package_a_grade_and_the_build(tabs, monkeypatch):
+def test_load_package_lists_an_edit_but_a_grade_and_the_build_read_saved_files(tabs):
     tabs.change(7)
-    monkeypatch.setattr(blanks, "folder", tabs.folder)
-    assert not any("return 7" in c.source for c in Folder(tabs.folder).as_saved(CHAPTERS).cells)
+    assert not any("return 7" in c.source for c in StudentFolder(tabs.folder).workbook().cells)
     tabs.again.connect(tabs.folder)
     load = "from kcm_lite.notebook import load_package\nprint(load_package().job.total())"
-    assert tabs.again.kernel.quietly(load).endswith("20\n")
+    output = tabs.again.kernel.quietly(load)
+    assert "not saved:\n  <chapter 1, cell with batch, extra>" in output and output.endswith("70\n")
     cells = [nbformat.v4.new_code_cell(cell.source) for cell in BOOK if cell.chapter == 2]
     built = execute(nbformat.v4.new_notebook(cells=cells), cwd=tabs.folder)
     assert printed(built.cells[-1]) == "20\n"
@@ -256,11 +367,36 @@ def test_records_stay_out_of_any_repository(tabs):
     assert "1_startup.ipynb" in status and "unsaved" not in status
 
 
-def test_a_project_has_the_edit_in_its_package_and_its_notebooks(kernels, tmp_path, monkeypatch):
-    job = Editor(kernels[0], "JupyterLab", tmp_path, read_cells(), 4)
+def edited_job(kernel, folder, value):
+    job = Editor(kernel, "JupyterLab", folder, read_cells(), 4)
     job.run(job.cells[0].id)
     (cell,) = (cell for cell in job.cells if "\nBACKOFF_BASE = 10" in cell.source)
-    job.run(job.edit(cell.id, "BACKOFF_BASE = 10", "BACKOFF_BASE = 71"))
+    job.run(job.edit(cell.id, "BACKOFF_BASE = 10", f"BACKOFF_BASE = {value}"))
+    return job
+
+
+def test_both_checks_of_the_manager_use_an_edit_and_name_it(kernels, tmp_path, capsys):
+    job = edited_job(kernels[0], tmp_path, 0)
+    check = "check_manager(run, new_config, rule='job.backs_off')"
+    output = job.evaluate(f"from kcm_lite.notebook import check_manager\n_ = {check}")
+    assert output.startswith("Unsaved edits in use: <chapter 4, cell with BACKOFF_BASE>\n")
+    assert cli.main(["check-manager", str(tmp_path)]) == 1
+    output = capsys.readouterr().out
+    assert "not saved:\n  <chapter 4, cell with BACKOFF_BASE> in 4_job.ipynb" in output
+    assert "Other edited cells: 1." in output
+
+
+def test_an_export_has_the_edit_without_the_libraries_of_a_kernel(kernels, tmp_path):
+    edited_job(kernels[0], tmp_path, 71)
+    script = "import sys; sys.modules |= dict.fromkeys(['psutil', 'IPython', 'plotly'])\n"
+    script += "from kcm_lite import cli; sys.exit(cli.main(['export']))"
+    subprocess.run([sys.executable, "-c", script], cwd=tmp_path, check=True)
+    (wheel,) = tmp_path.glob("dist/*.whl")
+    assert "BACKOFF_BASE = 71" in zipfile.Path(wheel, "my_manager/job.py").read_text()
+
+
+def test_a_project_has_the_edit_in_its_package_and_its_notebooks(kernels, tmp_path, monkeypatch):
+    edited_job(kernels[0], tmp_path, 71)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(kernel, "opened", None)
     monkeypatch.setattr(library, "build", bytes)

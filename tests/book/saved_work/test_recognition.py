@@ -10,7 +10,7 @@ import pytest
 from kcm_book.export import stamp
 from kcm_lite.cli.checkmanager import authorship, load
 from kcm_lite.notebook import download_manager, load_package, load_work
-from kcm_lite.notebook.chapter import blanks, kernel
+from kcm_lite.notebook.chapter import kernel
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.grading import work
 from kcm_lite.workbook import editions
@@ -46,7 +46,6 @@ def path(tmp_path, monkeypatch):
     (tmp_path / "notebooks").mkdir()
     monkeypatch.chdir(tmp_path / "notebooks")
     monkeypatch.setattr(kernel, "opened", None)
-    monkeypatch.setattr(blanks, "folder", tmp_path / "notebooks")
     return written(tmp_path / "notebooks/4_job.ipynb", answered())
 
 

@@ -2,7 +2,7 @@
 
 The stamp changes once for each release; see ``kcm_lite/workbook/editions.py``.
 This step also adds the IDs of their plain cells to ``examples.json``, and writes the outlines
-by which the cells of a reader's notebook are recognized.
+by which the cells of a reader's notebook are recognized, and the list of their images.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from pathlib import Path
 
 import kcm_lite
 from kcm_book.releases import archive
-from kcm_lite.workbook import editions, outlines
+from kcm_lite.workbook import editions, images, outlines
 from kcm_lite.workbook.cells import (
     CHAPTERS,
     FOLDER,
@@ -27,6 +27,7 @@ from kcm_lite.workbook.cells import (
     find_notebook,
     parse_notebook,
     reporting_damage,
+    source_of,
     stamp_of,
     tags_of,
 )
@@ -181,6 +182,21 @@ def outdated_outlines(folder: Path, adopt: bool = False) -> dict[Path, str]:
     return {path: text for path, text in files.items() if path.read_text("utf-8") != text}
 
 
+def outdated_images(folder: Path, adopt: bool = False) -> dict[Path, str]:
+    """Return the new list of the images that the book's cells show, if it needs one."""
+    notebooks = read_chapters(folder)
+    omitted = {} if adopt else readers_cells(notebooks)
+    paths = {
+        path
+        for notebook in notebooks.values()
+        for cell in notebook["cells"]
+        if cell["cell_type"] == "markdown" and cell.get("id") not in omitted
+        for path in images.paths_in(source_of(cell))
+    }
+    text = "".join(f"{path}\n" for path in sorted(filter(images.can_travel, paths)))
+    return {} if images.LIST.read_text(encoding="utf-8") == text else {images.LIST: text}
+
+
 def unrecorded_release(version: str) -> str:
     """Return a warning for a change to the exported cells, unless this version is recorded."""
     if version in (archive.FOLDER / "versions.txt").read_text(encoding="utf-8").split():
@@ -195,7 +211,7 @@ def unrecorded_release(version: str) -> str:
 def run(check: bool, adopt: bool = False) -> int:
     """Write or check the files, and return the exit status."""
     files = outdated_files(FOLDER, editions.CURRENT, adopt)
-    files |= outdated_outlines(FOLDER, adopt)
+    files |= outdated_outlines(FOLDER, adopt) | outdated_images(FOLDER, adopt)
     for path, text in files.items():
         if check:
             print(f"{path} has an outdated edition; run make export", file=sys.stderr)

@@ -1,0 +1,138 @@
+"""A chapter that a folder lacks is the book's, and one that cannot be read stops the commands."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+import zipfile
+from pathlib import Path
+
+import nbformat
+import pytest
+
+from kcm_lite import cli
+from kcm_lite.notebook import download_work
+from kcm_lite.notebook.chapter import kernel
+from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.workbook import cells, transfer
+from kcm_lite.workbook.cells import MANAGER_CHAPTERS, read_cells
+from kcm_lite.workbook.transfer import file_name
+from tests.book.running_cells.front_end import KINDS, Editor, started_kernel
+from tests.book.saved_work.support import chapter, encoded, written
+
+pytestmark = pytest.mark.slow
+
+COMMANDS = ["export", "check-manager"]
+
+
+@pytest.fixture
+def work(tmp_path, monkeypatch):
+    """A folder with all chapters of the manager, except chapter 4."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(kernel, "opened", None)
+    Path("work").mkdir()
+    for number in set(MANAGER_CHAPTERS) - {4}:
+        written(Path("work", file_name(number)), chapter(number))
+    return Path("work")
+
+
+def as_user(*words):
+    """Run a command for which permissions count, even as root."""
+    limited = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"]
+    command = [*(limited if os.geteuid() == 0 else ()), sys.executable, "-m", "kcm_lite", *words]
+    result = subprocess.run(command, capture_output=True, text=True)
+    return result.returncode, result.stderr
+
+
+def locked(folder, *chapters):
+    folder.mkdir(parents=True)
+    for number in chapters:
+        written(folder / file_name(number), chapter(number))
+    folder.chmod(0)
+
+
+def test_a_missing_chapter_never_has_the_edits_of_the_installed_clone(work, monkeypatch, capsys):
+    Path("clone").mkdir()
+    edited = encoded(chapter(4)).replace(b"BACKOFF_BASE = 10", b"BACKOFF_BASE = 71")
+    written(Path("clone", file_name(4)), edited)
+    monkeypatch.setattr(cells, "FOLDER", Path("clone").resolve())
+    assert cli.main(["export", "work"]) == 0
+    assert "so this is the book's code" in capsys.readouterr().out
+    (wheel,) = Path("dist").iterdir()
+    assert "BACKOFF_BASE = 10" in zipfile.Path(wheel, "my_manager/job.py").read_text()
+    monkeypatch.chdir(work)
+    assert 4 not in transfer.read_work(download_work()).notebooks
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_kernel_without_its_file_keeps_examples_in_place_and_saves_its_edits(tmp_path, kind):
+    with started_kernel() as started:
+        job = Editor(started, kind, tmp_path, read_cells(), 4)
+        (backoff,) = (cell for cell in job.cells if "\nBACKOFF_BASE = 10" in cell.source)
+        above = job.cells[: job.index(backoff.id)]
+        example = next(c for c in above[1:] if not c.module and not c.tags and "print(" in c.source)
+        expected = {
+            cell.id: job.run(cell.id) for cell in above if not cell.tags or cell is above[0]
+        }
+        for path in tmp_path.glob("*.ipynb"):
+            path.unlink()
+        job.connect(tmp_path)
+        assert "cannot find this notebook" in job.run(above[0].id)
+        for cell_id in list(expected)[1:]:
+            assert "not in the saved" not in job.run(cell_id)
+        job.run(job.edit(backoff.id, "BACKOFF_BASE = 10", "BACKOFF_BASE = 71"))
+        assert job.run(example.id) == expected[example.id]
+        output = job.evaluate("from kcm_lite.notebook import *\ndownload_work()")
+    assert output.count("<chapter ") == 1
+    work = transfer.read_work(tmp_path / "dist/my-work.zip")
+    assert [(each.chapter, each.edited) for each in work.readings()] == [(4, [backoff.id])]
+    nbformat.validate(work.notebooks[4])
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize("target", ["gone.ipynb", "4_job.ipynb"])
+def test_a_broken_link_is_named(work, capsys, command, target):
+    (work / file_name(4)).symlink_to(target)
+    assert cli.main([command, "work"]) == 2
+    assert f"4_job.ipynb is a link to {target}, which cannot be read" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize("remaining", [[], [nbformat.v4.new_code_cell()]])
+def test_an_emptied_chapter_is_named(work, capsys, command, remaining):
+    (work / file_name(4)).write_text(json.dumps(chapter(4) | {"cells": remaining}))
+    assert cli.main([command, "work"]) == 2
+    assert "4_job.ipynb has none of the chapter's cells" in capsys.readouterr().err
+
+
+def test_a_working_link_and_a_chapter_without_its_text_count(work):
+    notebook = chapter(4, "job-scratch")
+    notebook["cells"] = [cell for cell in notebook["cells"] if cell["cell_type"] == "code"]
+    (work / file_name(4)).symlink_to(written(Path("elsewhere.ipynb"), notebook).resolve())
+    assert Folder(work.resolve()).read(4).reading.edited == ["job-scratch"]
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_an_unreadable_subfolder_is_named_if_a_chapter_is_missing(work, command):
+    locked(work / "private", 4)
+    status, error = as_user(command, "work")
+    assert status == 2 and "private cannot be read (Permission denied), and may have 4_job" in error
+
+
+def test_that_also_holds_if_all_chapters_are_in_subfolders(work):
+    shutil.copytree(work, "all/part")
+    locked(Path("all/part/private"), 4)
+    status, error = as_user("export", "all")
+    assert status == 2 and "all/part/private cannot be read" in error
+
+
+@pytest.mark.parametrize("folder", ["all", "all/work"])
+@pytest.mark.parametrize("names", [[".cache", "lost+found"], ["private"]])
+def test_other_unreadable_folders_stop_nothing(work, folder, names):
+    if names == ["private"]:
+        written(work / file_name(4), chapter(4))
+    shutil.copytree(work, "all/work")
+    for name in names:
+        locked(Path("all/work", name))
+    assert as_user("export", folder) == (0, "")
