@@ -128,6 +128,27 @@ def test_an_edit_that_has_run_in_a_closed_tab_is_downloaded_from_another(noteboo
     assert "No cell is edited" in notebook.run(new)
 
 
+def test_an_edit_that_a_reload_has_discarded_is_named_until_it_is_dropped(notebook):
+    tab, setup = notebook.tab, next(iter(notebook.sources))
+    notebook.run("slow-start", *EDIT)
+    tab.evaluate("jupyterapp.shell.currentWidget.context.revert()")
+    assert dict(tab.evaluate(CELLS)) == notebook.sources
+    *_, names, _, command = notebook.run(setup).splitlines()
+    assert names == f"Unsaved edits in use: {PLACE}"
+    assert PLACE in notebook.run(tab.evaluate(ADD, [setup, command.strip()]))
+    assert "Unsaved" not in notebook.run(setup)
+
+
+def test_saved_work_has_a_new_plain_cell_that_is_not_saved(notebook):
+    tab = notebook.tab
+    notebook.run(tab.evaluate(ADD, [notebook.example, "my_idea = 71"]))
+    notebook.run(list(notebook.sources)[-1])
+    with tab.expect_download() as download:
+        tab.get_by_role("link", name="Download my-work.zip").click()
+    text = zipfile.Path(download.value.path(), "my-work/3_replicaset.ipynb").read_text()
+    assert "my_idea = 71" in text
+
+
 def test_a_saved_blank_asks_for_a_run_of_all_cells_instead_of_showing_an_error(notebook):
     notebook.run("your-slow-start")
     notebook.tab.evaluate(TRUST)  # as Run All would

@@ -9,7 +9,7 @@ import pytest
 
 from kcm_lite.notebook import download_work, load_work
 from kcm_lite.workbook import pythons, transfer
-from kcm_lite.workbook.cells import CHAPTERS, CellError, read_cells, stamp_of
+from kcm_lite.workbook.cells import CellError, read_cells, stamp_of
 from kcm_lite.workbook.edits import lost_edits, with_drafts
 from kcm_lite.workbook.modules import assemble
 from kcm_lite.workbook.recognition import recognize
@@ -37,10 +37,10 @@ def contents(folder):
     return {path.relative_to(folder).as_posix(): path.read_bytes() for path in files}
 
 
-def test_saving_has_nine_valid_notebooks_without_outputs_even_with_broken_code(folder):
+def test_saving_has_the_folders_valid_notebooks_without_outputs_even_with_broken_code(folder):
     written(folder / "4_job.ipynb", chapter(4, "your-three-writes", text="(("))
     work = transfer.read_work(download_work())
-    assert list(work.notebooks) == list(CHAPTERS)
+    assert list(work.notebooks) == [4]
     assert text_of(work.notebooks[4], "your-three-writes").endswith("((")
     for notebook in work.notebooks.values():
         nbformat.validate(notebook)

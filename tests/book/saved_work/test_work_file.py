@@ -103,7 +103,7 @@ def test_an_edit_that_has_become_the_current_edition_is_kept(folder, monkeypatch
         ]
 
     monkeypatch.setattr(recognition, "outline", after_export)
-    assert not transfer.read_work(download_work()).readings()[3].edited
+    assert not transfer.read_work(download_work()).readings()[0].edited
     written(folder / "4_job.ipynb", chapter(4))
     download_work()
     assert downloads() == ["my-work-1.zip", "my-work.zip"]
