@@ -15,7 +15,7 @@ from itertools import groupby, pairwise, takewhile
 
 from kcm_lite.workbook import editions
 from kcm_lite.workbook.cells import BOOK_VERSION, Cell, CellError
-from kcm_lite.workbook.ordering import defined_name, outline, reading_order, run_at_load
+from kcm_lite.workbook.ordering import defined_name, reading_order, run_at_load
 
 LINE_LENGTH = 88
 """The first part has shorter lines than the rest of the project, so that they fit on a tablet."""
@@ -262,18 +262,20 @@ class Module:
         body = [s for s in self.body if s.name != "__doc__"]
         relative = [s for s in self.all_imports if getattr(s.node, "level", 0)]
         names = frozenset(name for s in body + relative for name in defined_names(s.node))
-        own = frozenset(index for index, statement in enumerate(body) if _is_own(statement))
-        order = reading_order(tuple(map(self.text_of, body)), names, own)
+        book, model = self._unedited(), None
+        if [s.text for s in book.body] != [self.text_of(s) for s in self.body]:
+            model = tuple(s.name for s in book._in_reading_order())
+        order = reading_order(tuple(map(self.text_of, body)), names, model)
         return [body[index] for index in order]
 
-
-def _is_own(statement: Statement) -> bool:
-    """Return whether the reader has written any of a statement, except inside its functions."""
-    book = [cell for cell in editions.current().cells if cell.module == statement.cell.module]
-    if any(cell.source == statement.cell.source for cell in book):
-        return False
-    namesakes = (each for cell in book for each in parse(cell) if each.name == statement.name)
-    return all(outline(each.text) != outline(statement.text) for each in namesakes)
+    def _unedited(self) -> Module:
+        """Return the book's module, as far as the last of this one's cells."""
+        ids = {(s.cell.module, s.cell.id) for s in self.body}
+        modules = {module for module, _ in ids}
+        cells = [c for c in editions.current().cells if c.module in modules and not c.target]
+        while cells and (cells[-1].module, cells[-1].id) not in ids:
+            cells.pop()
+        return next(iter(assemble(cells).values()), Module())
 
 
 def assemble(cells: Iterable[Cell]) -> dict[str, Module]:

@@ -4,13 +4,12 @@ The lessons might define ``sync``, then ``LIMIT``, and then a ``helper`` that a 
 ``sync`` calls. The file has ``LIMIT``, ``helper`` and ``sync``: the constants come first, then the
 classes, and each definition follows those that it mentions.
 
-A reader's module must still do the same when it is imported, so only the book's statements move,
-and nothing moves past one that the reader has written. An edit inside a function does not count,
-because importing the module does not run it.
+A reader's module follows the order of the book's file instead, so that a small edit makes a small
+difference. A statement that they add stays beside its neighbor in the cell.
 
-Nor does anything move past a statement of the book that may run the package's code or change its
-objects, such as ``SUPPORTED.add("suspend")``. Between two barriers, statements also keep their
-order if one binds a name that the other binds or evaluates.
+The module must still do the same when it is imported. So nothing moves past a statement that may
+run the package's code or change its objects, such as ``SUPPORTED.add("suspend")``. Between two such
+barriers, statements also keep their order if one binds a name that the other binds or evaluates.
 """
 
 from __future__ import annotations
@@ -19,6 +18,7 @@ import ast
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
+from itertools import groupby
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 REFLECTION = frozenset({"globals", "locals", "vars", "dir", "eval", "exec", "sys", "inspect"})
@@ -60,40 +60,35 @@ def run_at_load(node: ast.AST) -> Iterator[ast.AST]:
             yield from run_at_load(child)
 
 
-@lru_cache(maxsize=2000)
-def outline(text: str) -> tuple[str, list[str]]:
-    """Return what a statement's place can affect: its code outside functions, and its comments."""
-    tree = ast.parse(text)
-    for node in ast.walk(tree):
-        if isinstance(node, Function):
-            node.body = []
-    return ast.dump(tree), [line for line in text.split("\n") if line.startswith("#")]
-
-
 @lru_cache(maxsize=500)
 def reading_order(
-    texts: tuple[str, ...], package_names: frozenset[str], own: frozenset[int]
+    texts: tuple[str, ...], package_names: frozenset[str], model: tuple[str, ...] | None
 ) -> tuple[int, ...]:
     """Return the positions of a module's statements, in the order in which to write them.
 
     Args:
         texts: The statements in the order in which they run, without the imports.
         package_names: The names that the module defines, or imports from its own package.
-        own: The positions of the reader's own statements.
+        model: For an edited module, the names in the order of the book's file.
     """
     facts = [_facts_of(text) for text in texts]
     order: list[int] = []
     movable: list[int] = []
     plain_classes: set[str] = set()  # inheriting from these runs no code
+    objects: set[str] = set()  # even an operator on these can run the package's code
     for position, statement in enumerate(facts):
-        if position in own or not _is_movable(statement, package_names, plain_classes):
-            order += [*_reordered(movable, facts), position]
+        if statement.evaluates & objects or not _is_movable(
+            statement, package_names, plain_classes
+        ):
+            order += [*_reordered(movable, facts, model), position]
             movable = []
+            if statement.is_assignment:
+                objects.add(statement.name)
             continue
         movable.append(position)
         if isinstance(statement.node, ast.ClassDef) and "__init_subclass__" not in texts[position]:
             plain_classes.add(statement.name)
-    return (*order, *_reordered(movable, facts))
+    return (*order, *_reordered(movable, facts, model))
 
 
 def _is_movable(statement: _Facts, package_names: frozenset[str], plain: Collection[str]) -> bool:
@@ -103,10 +98,18 @@ def _is_movable(statement: _Facts, package_names: frozenset[str], plain: Collect
     return bool(statement.name)
 
 
-def _reordered(positions: Sequence[int], facts: Sequence[_Facts]) -> list[int]:
-    waiting = _preferred_order(positions, facts)
+def _reordered(
+    positions: Sequence[int], facts: Sequence[_Facts], model: Sequence[str] | None
+) -> list[int]:
+    if model is None:
+        waiting = _preferred_order(positions, facts)
+    else:
+        waiting = _order_like(model, positions, facts)
+    added = {each for each in positions if model is not None and facts[each].name not in model}
 
     def is_next(position: int) -> bool:
+        if position in added and position != min(added.intersection(waiting)):
+            return False  # their decorators may register them somewhere
         earlier = (facts[other] for other in waiting if other < position)
         return not any(_must_keep_order(other, facts[position]) for other in earlier)
 
@@ -115,6 +118,25 @@ def _reordered(positions: Sequence[int], facts: Sequence[_Facts]) -> list[int]:
         order.append(next(filter(is_next, waiting)))
         waiting.remove(order[-1])
     return order
+
+
+def _order_like(
+    model: Sequence[str], positions: Sequence[int], facts: Sequence[_Facts]
+) -> list[int]:
+    """New statements precede the book's next one, unless they continue a list of constants."""
+    ranks: dict[int, int] = {}
+    for is_new, group in groupby(positions, lambda position: facts[position].name not in model):
+        members = list(group)
+        if not is_new:
+            ranks |= {position: model.index(facts[position].name) for position in members}
+            continue
+        above, first, below = members[0] - 1, members[0], members[-1] + 1
+        if above in ranks and facts[above].is_assignment and facts[first].is_assignment:
+            rank = ranks[above]
+        else:
+            rank = model.index(facts[below].name) if below in positions else len(model)
+        ranks |= dict.fromkeys(members, rank)
+    return sorted(positions, key=lambda position: ranks[position])
 
 
 def _preferred_order(positions: Sequence[int], facts: Sequence[_Facts]) -> list[int]:

@@ -14,9 +14,12 @@ from kcm_lite.workbook.modules import assemble
 MANAGER = assemble(cell for cell in read_cells() if cell.chapter <= SHIPPED_CHAPTERS)
 
 
+def cells_of(*sources):
+    return [Cell(1, f"cell-{n}", f"#| export mini.m\n{text}") for n, text in enumerate(sources)]
+
+
 def module_of(*sources):
-    cells = [Cell(1, f"cell-{n}", f"#| export mini.m\n{text}") for n, text in enumerate(sources)]
-    return assemble(cells)["m"]
+    return assemble(cells_of(*sources))["m"]
 
 
 @pytest.fixture
@@ -24,10 +27,8 @@ def book_module(monkeypatch):
     """Like `module_of`, but for an author, whose cells are the current edition."""
 
     def build(*sources):
-        module = module_of(*sources)
-        cells = [statement.cell for statement in module.statements]
-        monkeypatch.setattr(editions, "current", lambda: Edition("", cells))
-        return module
+        monkeypatch.setattr(editions, "current", lambda: Edition("", cells_of(*sources)))
+        return module_of(*sources)
 
     return build
 
@@ -114,6 +115,66 @@ def test_the_order_does_not_change_what_a_module_does_at_import(book_module, see
     for _ in range(100):
         text = START + "\n".join(rng.choices(STATEMENTS, k=rng.randint(2, 10)))
         assert imported(book_module(text).source()) == imported(text), text
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_an_edited_module_also_does_the_same_at_import(book_module, seed):
+    rng = random.Random(seed)
+    for _ in range(100):
+        book_module(START + "\n".join(rng.choices(STATEMENTS, k=8)))
+        text = START + "\n".join(rng.choices(STATEMENTS, k=rng.randint(2, 10)))
+        assert imported(module_of(text).source()) == imported(text), text
+
+
+def test_an_operator_on_a_readers_object_can_call_the_definitions_above_it(book_module):
+    book_module("def double(n): return 2 * n\nLIMIT = 1")
+    text = "class Twice:\n    def __neg__(self): return double(3)\nTWICE = Twice()\n"
+    names = {}
+    exec(module_of(f"{text}def double(n): return 2 * n\nLIMIT = -TWICE").source(), names)
+    assert names["LIMIT"] == 6
+
+
+def test_added_definitions_keep_their_order_when_their_neighbors_move(book_module):
+    book = "def caller(): return step()\n", "def step(): pass\n"
+    book_module(*book)
+    edited = (f"@register\ndef added_{n}(): pass\n{text}" for n, text in enumerate(book))
+    source = module_of(*edited).source()
+    assert source.index("added_0") < source.index("added_1")
+
+
+HELPER = "def jitter(delay):\n    return delay\n\n\n"
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("BACKOFF_BASE = 10", "BACKOFF_BASE = 3"),
+        ("BACKOFF_BASE = 10", "# Shorter, for tests.\nBACKOFF_BASE = 10"),
+        ("# the longest delay", "# the longest delay\nJITTER = BACKOFF_BASE / 10"),
+        ("job_backoff(failures: int)", "job_backoff(failures: int, cap: int = BACKOFF_CAP)"),
+        ("return min(delay, BACKOFF_CAP)", "return delay"),
+        ("return min(delay, BACKOFF_CAP)", "return min(delay, BACKOFF_CAP, retry_at([]))"),
+        ("finished_at(pod) + job_backoff(failures)", "finished_at(pod)"),
+        ("def job_backoff", f"{HELPER}def job_backoff"),
+        ("def job_backoff", "@functools.cache\ndef job_backoff"),
+    ],
+)
+def test_a_small_edit_changes_only_its_own_lines(old, new):
+    book = [cell for cell in read_cells() if cell.module == "job"]
+    cells = [replace(cell, source=cell.source.replace(old, new)) for cell in book]
+    before, after = (assemble(each)["job"].source() for each in (book, cells))
+    assert after == before.replace(old, new) != before
+
+
+@pytest.mark.parametrize("name", MANAGER)
+def test_a_helper_above_any_definition_moves_nothing_else(name):
+    book = [cell for cell in read_cells() if cell.module == name]
+    before = assemble(book)[name].source()
+    for statement in MANAGER[name].body:
+        if hasattr(statement.node, "name"):
+            edited = statement.cell.source.replace(statement.text, HELPER + statement.text)
+            cells = [replace(c, source=edited) if c == statement.cell else c for c in book]
+            assert assemble(cells)[name].source().replace(HELPER, "", 1) == before
 
 
 def pods_with(*sources):
