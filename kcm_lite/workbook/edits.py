@@ -9,6 +9,7 @@ from dataclasses import replace
 from difflib import SequenceMatcher
 from textwrap import dedent
 
+from kcm_lite.workbook import early_imports
 from kcm_lite.workbook.cells import Cell
 from kcm_lite.workbook.merge import merge
 from kcm_lite.workbook.modules import (
@@ -264,4 +265,7 @@ def _log_calls(cells: Sequence[Cell], names: Collection[str]) -> set[str]:
 def unused_definitions(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:
     """Return the warnings about code that the package does not use as the reader expects."""
     finders = reverted_definitions, misplaced_definitions, clashing_definitions
-    return [warning for find in finders for warning in find(book, cells)]
+    warnings = [warning for find in finders for warning in find(book, cells)]
+    for module in assemble(cells).values():
+        warnings += early_imports.warnings_for(module)
+    return warnings

@@ -6,9 +6,9 @@ import ast
 from collections.abc import Sequence
 
 from kcm_lite.notebook.package.imports import own_modules, reached
-from kcm_lite.workbook import editions
+from kcm_lite.workbook import early_imports, editions
 from kcm_lite.workbook.cells import Cell, CellError
-from kcm_lite.workbook.modules import Module, Statement, parse
+from kcm_lite.workbook.modules import Import, Module, Statement, parse
 
 
 def reject_use_of_replaced(statement: Statement, name: str | None, module: Module) -> None:
@@ -45,6 +45,14 @@ def reject_circular_import(
     """Raise a `CellError` if an error comes from a cycle that the reader has closed."""
     if "partially initialized" in str(error):
         reject_added_cycle(cells, modules)
+
+
+def reject_early_import(error: Exception, cell: Cell, node: Import, module: Module) -> None:
+    """Raise a `CellError` if a library's import has failed before the reader's preparations."""
+    if any(own_modules(node)):
+        return
+    if explanation := early_imports.explain_failure(module, cell, node):
+        raise CellError(f"{explanation}\n{type(error).__name__}: {error}") from None
 
 
 def reject_added_cycle(cells: Sequence[Cell], modules: dict[str, Module]) -> None:
