@@ -37,6 +37,11 @@ MAX_POINTS = 200
 MIME = "application/vnd.kcm-explorer.v1+json"
 FAILED = "Fix the error above, then move a control."
 STOPPED = "The run was stopped. Move a control to run it again."
+# The delay keeps a quick run from flickering.
+RUNNING = """<b role="status" class="kcm-running">Running with the new settings…</b><style>
+.widget-box:has(> .widget-html .kcm-running) > :is(.widget-output, .widget-html:has(pre))
+{ opacity: 0.2; transition: opacity 0.2s 0.3s }</style>"""
+"""The HTML below a widget's previous result, which it dims."""
 _PACKAGE = Path(__file__).parents[1]
 
 
@@ -218,6 +223,7 @@ class Explorer:
                 return
             is_updating = True
             try:
+                caption.value = RUNNING + jupyter.THEME_STYLE
                 self._update_inputs(dict(zip(self._controls, inputs, strict=True)), change.owner)
                 draw()
             except BaseException as error:

@@ -118,6 +118,19 @@ def test_a_stopped_widget_shows_no_result(chapter, widget, tmp_path):
     expect(chapter.move_slider(widget, "ArrowRight")).to_contain_text(WIDGETS[widget])
 
 
+def test_a_slow_widget_says_so_and_dims_its_old_plot(chapter, widget, tmp_path):
+    finish = tmp_path / "finish"
+    wait = f"    while not os.path.exists({str(finish)!r}): time.sleep(0.1)"
+    chapter.end_backoff_with(f"    import os, time\n{wait}\n{RETURN}")
+    output = chapter.move_slider(widget)
+    expect(output.get_by_role("status")).to_have_text("Running with the new settings…")
+    expect(output.locator(".widget-output")).to_have_css("opacity", "0.2")
+    finish.touch()
+    expect(output.get_by_role("status")).to_have_count(0)
+    expect(output.locator(".widget-output")).to_have_css("opacity", "1")
+    expect(output).to_contain_text(WIDGETS[widget])
+
+
 def test_an_endless_loop_under_a_slider_is_stopped(chapter, widget):
     chapter.end_backoff_with("    while True: delay += 1")
     output = chapter.move_slider(widget)

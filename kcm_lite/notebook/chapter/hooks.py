@@ -19,6 +19,7 @@ from kcm_lite.notebook.chapter import interacts
 from kcm_lite.notebook.chapter.callbacks import Callbacks
 from kcm_lite.notebook.chapter.workspace import NO_CELL, Workspace
 from kcm_lite.notebook.guard.cells import Stopped, stopping_endless_loops
+from kcm_lite.notebook.live.interrupts import shorten_tracebacks
 from kcm_lite.notebook.live.kernel import call_of
 from kcm_lite.notebook.package import bindings, uses
 from kcm_lite.viz.explorer import STOPPED
@@ -89,6 +90,7 @@ class Hooks(ast.NodeTransformer):
         shell.ast_transformers.append(hooks := cls(shell))
         shell.events.register("pre_run_cell", hooks._before_cell)
         shell.events.register("post_run_cell", hooks._after_cell)
+        shorten_tracebacks(shell)
         return hooks
 
     def metadata(self) -> dict[str, Any]:

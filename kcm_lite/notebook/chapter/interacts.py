@@ -1,4 +1,4 @@
-"""Make a widget of ipywidgets' ``interact`` report a failed run, as `explore` does."""
+"""Make a widget of ipywidgets' ``interact`` report a slow or failed run, as `explore` does."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from kcm_lite.notebook.guard.cells import Stopped
-from kcm_lite.viz.explorer import STOPPED
+from kcm_lite.viz.explorer import RUNNING, STOPPED
 
 
 @contextmanager
@@ -22,7 +22,7 @@ def reporting(callbacks: Iterable[object], load_error: BaseException | None) -> 
     owners = (getattr(callback, "__self__", None) for callback in callbacks)
     functions = {owner: owner.f for owner in owners if isinstance(owner, interactive)}
     for owner, function in functions.items():
-        owner.f = partial(_run, function, load_error)
+        owner.f = partial(_run, owner, function, load_error)
     try:
         yield
     finally:
@@ -30,13 +30,23 @@ def reporting(callbacks: Iterable[object], load_error: BaseException | None) -> 
             owner.f = function
 
 
-def _run(function: Callable[..., Any], load_error: BaseException | None, /, **values: Any) -> Any:
+def _run(
+    owner: Any, function: Callable[..., Any], load_error: BaseException | None, /, **values: Any
+) -> Any:
     __tracebackhide__ = True
+    from ipywidgets import HTML
+
     if load_error:
         raise load_error
+    status = HTML(RUNNING)
     try:
+        owner.children += (status,)
         return function(**values)
     except Stopped:  # it has its own message
         raise
     except KeyboardInterrupt:
         raise Stopped(STOPPED) from None
+    finally:
+        owner.children = [child for child in owner.children if child is not status]
+        for widget in status, status.layout, status.style:
+            widget.close()

@@ -10,11 +10,12 @@ from collections.abc import Collection, Iterable, Iterator
 from types import CodeType, FrameType
 from typing import Any, NamedTuple
 
+from kcm_lite.eventloop import spin
+
 MAX_LINES = 5
 """How many of the reader's calls a message quotes."""
 DEBUGGERS = "bdb", "pdb", "pydevd", "_pydevd_bundle"
 _CALLERS = {
-    "kcm_lite.eventloop",
     "kcm_lite.notebook.answers",
     "kcm_lite.notebook.grading.attempt",
     "kcm_lite.notebook.rules.judge",
@@ -70,7 +71,7 @@ def is_within(frame: FrameType | None, packages: Collection[str]) -> bool:
 
 def stack(frame: FrameType | None) -> Iterator[FrameType]:
     """Yield a frame and its callers, as far as the check or the step of the simulation."""
-    while frame and frame.f_globals.get("__name__") not in _CALLERS:
+    while frame and frame.f_code is not spin.__code__ and module_of(frame) not in _CALLERS:
         yield frame
         frame = frame.f_back
 

@@ -6,8 +6,8 @@ therefore looks at the simulation every 10 ms. It raises `Endless` in the manage
 nothing has moved for three seconds, or if the memory is filling up. A busy machine cannot trigger
 it, because it counts the looks.
 
-A browser, Windows and a second thread have no such timer, so there the iterations of the manager's
-loops trigger the looks instead. That needs Python 3.12.
+A browser, Windows, WSL 1 and a second thread have no such timer, so there the iterations of the
+manager's loops trigger the looks instead. That needs Python 3.12.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ import time
 import traceback
 import warnings
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager, suppress
 from types import FrameType
 
 from kcm_lite.notebook.guard import memory
@@ -42,8 +42,8 @@ LOOKS = 300
 """The manager is stuck if this many looks in a row find the same state."""
 FINALIZERS = "warnings", "_py_warnings"
 """Python ignores an exception while it warns that a coroutine was never awaited."""
-LOCKING = "logging", "threading"
-"""An exception at the wrong line of these leaves a lock held, which blocks every other thread."""
+UNINTERRUPTIBLE = "logging", "threading", "kcm_lite.eventloop"
+"""An exception at the wrong line of these leaves a lock held, or a task that never runs."""
 
 TURN = threading.RLock()
 """A check replaces settings of the whole process, so checks in several threads take turns."""
@@ -105,7 +105,7 @@ class Watch:
         state = self._progress(frame), len(sys.modules)  # a first import can take seconds
         self.repeats = self.repeats + 1 if state == self._state else 0
         self._state = state
-        if is_within(frame, FINALIZERS) or (frame and module_of(frame) in LOCKING):
+        if is_within(frame, FINALIZERS) or (frame and module_of(frame) in UNINTERRUPTIBLE):
             return
         if frames[0] in self._interrupted:  # a bare `except` has caught the exception
             raise self._interrupted[frames[0]]
@@ -133,26 +133,45 @@ def watchdog(progress: Progress = current_call) -> Iterator[None]:
         yield
 
 
-def periodically(look: Look, is_watched: IsWatched) -> AbstractContextManager[None]:
+@contextmanager
+def periodically(look: Look, is_watched: IsWatched) -> Iterator[None]:
     """Look at the running frame every `INTERVAL` in a block, at least while it is a watched one."""
-    has_timer = sys.platform not in ("emscripten", "win32")
-    if has_timer and threading.current_thread() is threading.main_thread():
-        return _by_cpu_time(look)
-    if hasattr(sys, "monitoring"):
-        return _by_iterations(look, is_watched)
-    return nullcontext()
+    is_main_thread = threading.current_thread() is threading.main_thread()
+    has_timer = is_main_thread and sys.platform not in ("emscripten", "win32")
+    with ExitStack() as stack:
+        if has_timer:
+            try:
+                stack.enter_context(_by_cpu_time(look))
+            except OSError:
+                has_timer = False
+        if not has_timer and hasattr(sys, "monitoring"):
+            stack.enter_context(_by_iterations(look, is_watched))
+        yield
 
 
 @contextmanager
 def _by_cpu_time(look: Look) -> Iterator[None]:
-    handler = signal.signal(signal.SIGVTALRM, lambda _, frame: look(frame))
-    timer = signal.setitimer(signal.ITIMER_VIRTUAL, INTERVAL, INTERVAL)
+    def on_signal(_number: int, frame: FrameType | None) -> None:
+        _silence_wakeup_socket()  # the block itself can add a signal handler
+        look(frame)
+
+    _silence_wakeup_socket()
+    handler = signal.signal(signal.SIGVTALRM, on_signal)
     try:
-        yield
+        timer = signal.setitimer(signal.ITIMER_VIRTUAL, INTERVAL, INTERVAL)
+        try:
+            yield
+        finally:
+            signal.setitimer(signal.ITIMER_VIRTUAL, *timer)
     finally:
-        signal.setitimer(signal.ITIMER_VIRTUAL, *timer)
         # By default, a last signal that is on its way to another thread would kill the process.
         signal.signal(signal.SIGVTALRM, handler if callable(handler) else signal.SIG_IGN)
+
+
+def _silence_wakeup_socket() -> None:
+    """After ``add_signal_handler``, each signal goes to a socket that a busy loop does not read."""
+    with suppress(OSError, ValueError):  # its owner has closed it
+        signal.set_wakeup_fd(signal.set_wakeup_fd(-1), warn_on_full_buffer=False)
 
 
 @contextmanager

@@ -7,6 +7,7 @@ import sys
 from typing import Any
 
 from kcm_lite.notebook.live import NOT_APPLIED, SESSION
+from kcm_lite.notebook.live.interrupts import shorten_tracebacks
 from kcm_lite.viz.jupyter import current_shell
 
 # Also matches a misplaced or misspelled directive, which the session then rejects.
@@ -88,3 +89,4 @@ def enable_live_cells() -> None:
         shell.events.register("pre_run_cell", transformer.before_cell)
         shell.events.register("post_run_cell", transformer.after_cell)
         shell.events.register("post_run_cell", explain_old_paths)
+        shorten_tracebacks(shell)

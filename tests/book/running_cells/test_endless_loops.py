@@ -1,6 +1,8 @@
 """In Jupyter, an endless loop in the package is stopped, and slow or large healthy code is not."""
 
 import logging
+import re
+import signal
 import sys
 
 import pytest
@@ -67,6 +69,112 @@ def test_the_kernel_survives_a_loop_that_a_plain_cell_reaches(page, call):
     page.run(page.edit("job-backoff", RETURN, "while True: delay += 1"))
     assert ENDLESS in page.evaluate(call)
     assert page.evaluate("print(1 + 1)") == "2\n"
+
+
+WAIT = "end, seen = controller.client.now() + 1, []\n    while controller.client.now() < end:"
+REPLICA_SETS = """
+sandbox = Sandbox().start(run, new_config("--leader-elect=false"))
+for number in range(8):
+    sandbox.apply(workload("ReplicaSet", f"web-{number}", replicas=2))
+sandbox.run_for(10)
+"""
+
+
+@pytest.fixture
+def replica_sets(kernel, tmp_path):
+    """Runs eight ReplicaSets with another first line of the batches in ``create_pods``."""
+    editor = Editor(kernel, "JupyterLab", tmp_path, BOOK, 3)
+    editor.run(editor.cells[0].id)
+    editor.run([cell.id for cell in editor.cells if cell.module][-1])
+    assert kernel.quietly(STRICTER) == ""
+
+    def run(line):
+        editor.run(editor.edit("slow-start", "    batch = 1\n", f"    batch = 1\n    {line}\n"))
+        return editor.evaluate(REPLICA_SETS)
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("line", "problem"),
+    [
+        ("batch = 0", ENDLESS),
+        (f"{WAIT} pass", ENDLESS),
+        (f"{WAIT} await asyncio.sleep(0)", ENDLESS),
+        (f"{WAIT} await asyncio.create_task(concurrently([]))", ENDLESS),
+        (f"{WAIT} seen.append([0] * 1000)", "is filling the memory"),
+        (f"{WAIT} seen.append([0] * 1000); await asyncio.sleep(0)", "is filling the memory"),
+    ],
+)
+def test_a_loop_that_calls_the_event_loop_is_stopped(replica_sets, line, problem):
+    output = replica_sets(line)
+    assert problem in output and "in create_pods" in output
+
+
+def test_a_worker_that_syncs_many_objects_without_waiting_finishes(page):
+    """Together, the syncs use several times the limit at one virtual time."""
+    busy = "    end = time.process_time() + 0.05\n    while time.process_time() < end: pass"
+    sync = f"import time\n\nasync def slow_sync(controller, key):\n{busy}"
+    page.run(page.add(f"#| export mini.job\n{sync}", below="job-backoff"))
+    code = """
+async def sync_all(connection):
+    controller = Controller(None, {"Job": Informer()}, "Job", slow_sync)
+    for number in range(30):
+        controller.cache[f"default/{number}"] = {}
+        controller.queue.add(f"default/{number}")
+    task = asyncio.create_task(worker(controller))
+    await asyncio.sleep(1)
+    task.cancel()
+Sandbox().call(sync_all)
+"""
+    assert page.evaluate(code) == ""
+
+
+def test_a_slow_helper_is_told_the_limit_and_the_remedy(page):
+    page.run(page.add(f"#| export mini.job{SLOW}".replace("50_000", "1"), below="job-backoff"))
+    output = page.evaluate("analyze()")
+    assert "the limit of 0.3 seconds of CPU time" in output
+    assert "Move slow code into a plain cell" in output
+
+
+@pytest.mark.skipif(not hasattr(signal, "setitimer"), reason="needs Unix signals")
+def test_a_slow_cell_is_quiet_after_a_signal_handler_is_added(page):
+    add = "import asyncio, signal\nloop, got = asyncio.get_running_loop(), asyncio.Event()\n"
+    add += "loop.add_signal_handler(signal.SIGUSR1, got.set)\n"
+    # Shorter intervals fill the loop's socket sooner.
+    page.kernel.quietly("watchdog.INTERVAL = 0.001")
+    try:
+        assert page.evaluate(f"{add}{SLOW}analyze(); analyze()") == ""
+        assert page.evaluate("signal.raise_signal(signal.SIGUSR1)\nawait got.wait();") == ""
+    finally:
+        page.kernel.quietly("watchdog.INTERVAL = 0.01; loop.remove_signal_handler(signal.SIGUSR1)")
+
+
+def test_cells_run_without_a_timer_for_cpu_time(page):
+    broken = 'patch("signal.setitimer", side_effect=OSError(22, "Invalid argument"), create=True)'
+    page.kernel.quietly(f"from unittest.mock import patch\n(broken := {broken}).start()")
+    try:
+        assert page.evaluate("print(start_job('true').now)") == "0.0\n"
+        assert "Passed" in page.evaluate("check_manager(run, new_config, chapter=1)")
+    finally:
+        page.kernel.quietly("broken.stop()")
+
+
+@pytest.mark.parametrize(
+    "call", ["keep_failing()", "from ipywidgets import interact\ninteract(lambda: keep_failing());"]
+)
+def test_an_interrupt_shows_only_the_readers_frames(page, call):
+    """The signal arrives while the simulator is running."""
+    stop = "__import__('asyncio').get_running_loop().call_soon(signal.raise_signal, signal.SIGINT)"
+    page.edit("job-backoff", "from .objects", "import signal\nfrom .objects")
+    page.run(page.edit("job-backoff", RETURN, f"{stop}\n    {RETURN}"))
+    output = page.evaluate(call)
+    assert "KeyboardInterrupt" in output and "sandbox.run_for(300)" in output
+    assert not re.search(r"^File ", output, re.MULTILINE), output
+
+
+def test_another_error_keeps_the_frames_of_libraries(page):
+    assert "kcm_lite" in page.evaluate("Sandbox().start(None)")
 
 
 def test_a_loop_while_the_package_loads_is_stopped(page):

@@ -56,6 +56,11 @@ def test_a_widget_shows_only_the_message_and_recovers(move, body, message):
     assert "result 7" in move("return 7")
 
 
+def test_a_widget_says_that_it_is_running_before_it_has_the_result(move):
+    sent = move("return 7")
+    assert sent.index("Running with the new settings") < sent.index("result 7")
+
+
 def test_a_traceback_has_only_the_readers_calls(move):
     sent = move("return 1 / 0")
     assert "ZeroDivisionError" in sent and "batch" in sent and "kcm_lite/" not in sent
