@@ -156,3 +156,8 @@ def test_the_files_have_the_readers_lines_and_leave_out_broken_drafts():
     (line,) = files["pods"]["mine"]
     assert files["pods"]["text"].split("\n")[line - 1] == "    batch = 2"
     assert files["workqueue"]["links"]["WorkQueue.add"] == {"cell": "your-queue-add", "chapter": 1}
+
+
+def test_a_variable_that_the_reader_has_added_above_is_known():
+    drafts = {"job-works": TEXTS["job-works"] + "\nskipped = []"}
+    assert set(marked("skipped, sandbox", cell="job-scratch", drafts=drafts)) == {"sandbox"}

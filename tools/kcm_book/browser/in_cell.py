@@ -8,16 +8,19 @@ import inspect
 import io
 import json
 import linecache
+import logging
 import pprint
 import re
 import sys
 import tokenize
 import traceback
-from collections.abc import Awaitable, Callable, Sequence
-from contextlib import redirect_stderr, redirect_stdout
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from types import ModuleType
 from typing import Any
 
+from kcm_book.browser.additions import Step, statements_of
+from kcm_book.browser.effects import Effects
 from kcm_lite.notebook import answers, live, plots
 from kcm_lite.notebook.calls import show as calls
 from kcm_lite.viz.workloads import output as workloads
@@ -47,6 +50,7 @@ class Output(io.TextIOBase):
     """Sends output to the page, but never so much that the Stop button stops responding."""
 
     def __init__(self, send: Callable[[str], None]) -> None:
+        self.is_muted = False
         self._send = send
         self._written = 0
         self._tail = ""
@@ -54,10 +58,13 @@ class Output(io.TextIOBase):
 
     def emit(self, **item: object) -> None:
         """Send one item of output."""
-        self._send(json.dumps(item))
+        if not self.is_muted:
+            self._send(json.dumps(item))
 
     def write(self, text: str) -> int:
         """Send text immediately, so that it is visible even if the cell never finishes."""
+        if self.is_muted:
+            return len(text)
         room = max(0, HEAD - self._written)
         self._tail = (self._tail + text[room:])[-TAIL:]
         if text[:room]:
@@ -69,6 +76,8 @@ class Output(io.TextIOBase):
 
     def plot(self, figure: dict[str, Any], caption: str, **more: object) -> None:
         """Send a plotly figure."""
+        if self.is_muted:
+            return
         self._plots += 1
         if self._plots <= MAX_PLOTS:
             self.send_tail()
@@ -194,12 +203,16 @@ async def execute(
         tree.body.pop()
         parts["eval"] = ast.Expression(last.value)
     for mode, part in parts.items():
-        compiled = compile(part, filename, mode, ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
-        value = eval(compiled, namespace)
-        if compiled.co_flags & inspect.CO_COROUTINE:
-            value = await value
-        if value is not None:
+        if (value := await _evaluate(part, filename, mode, namespace)) is not None:
             display(value)
+
+
+async def _evaluate(
+    code: ast.Module | ast.Expression, filename: str, mode: str, namespace: dict[str, Any]
+) -> object:
+    compiled = compile(code, filename, mode, ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
+    value = eval(compiled, namespace)
+    return await value if compiled.co_flags & inspect.CO_COROUTINE else value
 
 
 def display(*values: object) -> None:
@@ -220,15 +233,56 @@ def _is_quiet(code: str) -> bool:
     return words[-1:] == [";"]
 
 
-def define(code: ast.Module, origin: Cell, example: Cell, namespace: dict[str, Any]) -> None:
+async def repeat(
+    step: Step, code: ast.Module, origin: Cell, example: Cell, namespace: dict[str, Any]
+) -> None:
     """Run a statement of the cell ``origin``, which a later example needs."""
+    if step.outdated:
+        for name in step.outdated:
+            namespace.pop(name, None)
+        return
     register(origin.source, origin.filename)
     try:
-        exec(compile(code, origin.filename, "exec", dont_inherit=True), namespace)
-    except ModuleNotFoundError:
+        with _without_output():
+            await _evaluate(code, origin.filename, "exec", namespace)
+    except Exception as error:
         # A lab imports pandas as pd. A cell with its own pd must succeed or fail by itself.
-        if _names_in(ast.parse(example.source)).isdisjoint(_names_in(code)):
+        is_own = not _names_in(ast.parse(example.source)).isdisjoint(_names_in(code))
+        if not step.is_guess and not (is_own and isinstance(error, ModuleNotFoundError)):
             raise
+
+
+@contextmanager
+def _without_output() -> Iterator[None]:
+    """A statement's output belongs below its own cell."""
+    assert _STREAM.output
+    _STREAM.output.is_muted = True
+    try:
+        yield
+    finally:
+        _STREAM.output.is_muted = False
+
+
+@contextmanager
+def replacing_log_handlers() -> Iterator[None]:
+    """Let the handlers that a block adds replace those of the same type from earlier runs.
+
+    Loggers outlast a run, so each repeat of ``log.addHandler(...)`` would add a copy of every line.
+    """
+
+    def loggers() -> list[logging.Logger]:
+        named = logging.root.manager.loggerDict.values()
+        return [logging.root, *(each for each in named if isinstance(each, logging.Logger))]
+
+    before = {handler for logger in loggers() for handler in logger.handlers}
+    try:
+        yield
+    finally:
+        for logger in loggers():
+            new = {type(each).__name__ for each in logger.handlers if each not in before}
+            for handler in before.intersection(logger.handlers):
+                if type(handler).__name__ in new:
+                    logger.removeHandler(handler)
 
 
 def _names_in(tree: ast.Module) -> set[str]:
@@ -238,10 +292,11 @@ def _names_in(tree: ast.Module) -> set[str]:
 
 def explain_variable(name: str, above: Sequence[Cell]) -> str:
     """Say why a name is missing, if it is a variable of one of the examples above."""
-    if any(f"\n{name} = " in f"\n{cell.source}" for cell in above):
+    if any(name in Effects(node).binds for cell in above for node in statements_of(cell)):
         return (
-            "\nIn this page, cells share their imports, functions and upper-case constants, but "
-            f"no other variables. Create `{name}` in this cell.\n"
+            "\nIn this page, a cell gets the definitions above it, and the lines that you have "
+            "added there, but the book's experiments do not run again. "
+            f"Create `{name}` in this cell, together with the lines that need it.\n"
         )
     return ""
 

@@ -1,7 +1,8 @@
 """Run a cell of the second part in the browser; `kcm_live_worker.mjs` imports this module.
 
-As in the first part, an example gets the definitions of the earlier examples on its page. The
-reader's edits to the exported cells above it are applied to ``kcm_lite`` itself.
+As in the first part, an example gets the definitions of the earlier examples on its page, and
+the reader's additions to them. Their edits to the exported cells above it are applied to
+``kcm_lite`` itself.
 """
 
 from __future__ import annotations
@@ -13,12 +14,11 @@ from dataclasses import replace
 from functools import cache
 from typing import Any
 
-from kcm_book.browser import in_cell
+from kcm_book.browser import additions, in_cell
 from kcm_lite.notebook import live
 from kcm_lite.notebook.live.source import parse
 from kcm_lite.workbook.cells import Cell
 from kcm_lite.workbook.directives import EXPORT
-from kcm_lite.workbook.examples import prerequisites
 
 ABOVE_EDIT = "This example is above {}, so it runs without your edit to that cell."
 
@@ -58,7 +58,7 @@ async def run(request: str, send: Callable[[str], None]) -> bool:
                 output.emit(notice=message)
         if not EXPORT.match(cell.source):
             tree = ast.parse(cell.source, in_cell.CELL)
-            _run_prerequisites(book, cells, position, namespace)
+            await _run_prerequisites(book, cells, position, namespace)
             await in_cell.execute(cell.source, in_cell.CELL, namespace, tree)
 
     def explain(error: BaseException) -> str:
@@ -104,7 +104,7 @@ def as_example(cell: Cell) -> Cell:
     return replace(cell, source="\n".join(imports))
 
 
-def _run_prerequisites(
+async def _run_prerequisites(
     book: Sequence[Cell], cells: Sequence[Cell], position: int, namespace: dict[str, Any]
 ) -> None:
     # An edit only adds names to the package, and `run_cell` has already bound those.
@@ -113,5 +113,7 @@ def _run_prerequisites(
         for original, mine in zip(book, cells, strict=True)
     ]
     visible = visible_from(examples, position)
-    for index, node in prerequisites(visible_from(book, position), visible, len(visible) - 1):
-        in_cell.define(ast.Module([node], []), visible[index], visible[-1], namespace)
+    with in_cell.replacing_log_handlers():
+        for step in additions.steps_before(visible_from(book, position), visible, len(visible) - 1):
+            code = ast.Module([step.node], [])
+            await in_cell.repeat(step, code, visible[step.position], visible[-1], namespace)

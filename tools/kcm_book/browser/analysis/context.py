@@ -5,14 +5,14 @@ from __future__ import annotations
 import ast
 import importlib
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
+from kcm_book.browser.additions import offered
 from kcm_book.browser.analysis.repair import statements_in
 from kcm_book.browser.analysis.scopes import Binding, Function, Scope
 from kcm_lite.notebook.package import toolkit
 from kcm_lite.workbook.cells import OPERATOR_CHAPTERS, Cell, chapters_up_to, last_needed
-from kcm_lite.workbook.examples import is_shared
 from kcm_lite.workbook.modules import parse
 
 
@@ -62,7 +62,7 @@ class Context:
         return ast.Constant(found.most_common(1)[0][0] if found else name.title().replace("_", ""))
 
 
-def in_first_part(cells: Sequence[Cell], position: int) -> Context:
+def in_first_part(book: Sequence[Cell], cells: Sequence[Cell], position: int) -> Context:
     """Return the context of one of the reader's cells, without that cell's own names."""
     cell = cells[position]
     chapters = chapters_up_to(cell.chapter)
@@ -74,16 +74,18 @@ def in_first_part(cells: Sequence[Cell], position: int) -> Context:
                 module.add(_exported(other), other)
     for module in context.modules.values():
         context.examples.names.update(module.names)
-    for other in cells[:position]:
+    for original, other in zip(book, cells[:position], strict=False):
         if other.chapter == cell.chapter and not other.module:
-            shared = [node for node in statements_in(other.source) if is_shared(node)]
-            context.examples.add(shared, other)
+            context.examples.add(offered(original, other, statements_in(other.source)), other)
     context.scope = context.modules[cell.module] if cell.module else context.examples
     return context
 
 
-def in_second_part(header: str, visible: Sequence[Cell]) -> Context:
-    """Return the context of a cell whose header exports it to kcm_lite, or else of an example."""
+def in_second_part(header: str, visible: Iterable[tuple[Cell, Cell]]) -> Context:
+    """Return the context of a cell whose header exports it to kcm_lite, or else of an example.
+
+    ``visible`` has the book's and the reader's version of each cell whose names it can use.
+    """
     context = Context()
     if header:
         path = f"kcm_lite.{header.split()[-1]}"
@@ -91,8 +93,8 @@ def in_second_part(header: str, visible: Sequence[Cell]) -> Context:
             binding = Binding(name, ast.Pass(), context.scope, None, imported=f"{path}.{name}")
             context.scope.names[name] = binding
         return context
-    for cell in visible:
-        context.scope.add([node for node in statements_in(cell.source) if is_shared(node)], None)
+    for original, cell in visible:
+        context.scope.add(offered(original, cell, statements_in(cell.source)), None)
     return context
 
 

@@ -53,7 +53,7 @@ def _answer(asked: dict[str, Any]) -> object:
             return listing.files(book()[: last_needed(book(), position) + 1], asked["drafts"])
         cells = with_drafts(book(), asked["drafts"] | {asked["cell"]: asked["code"]})
         cell = cells[position]
-        context = in_first_part(cells, position)
+        context = in_first_part(book(), cells, position)
     code = asked["code"]
     if asked["asks"] == "problems":
         return [asdict(problem) for problem in problems.find(code, cell, context)]
@@ -64,12 +64,13 @@ def _answer(asked: dict[str, Any]) -> object:
     return _complete(before, _scope_at(before, code, cell, context), context)
 
 
-def _visible_cells(request: str | None) -> list[Cell]:
+def _visible_cells(request: str | None) -> list[tuple[Cell, Cell]]:
     """Return the cells whose names an example can use. On an author's page, there are none."""
     if not request:
         return []
-    _, cells, position = in_lesson.read(request)
-    return in_lesson.visible_from(cells, position)[:-1]
+    originals, cells, position = in_lesson.read(request)
+    versions = (in_lesson.visible_from(each, position)[:-1] for each in (originals, cells))
+    return list(zip(*versions, strict=False))
 
 
 def _scope_at(before: str, code: str, cell: Cell, context: Context) -> Scope:
