@@ -18,6 +18,10 @@ from kcm_lite.notebook.answers import (
     explain_error,
     unwrapped,
 )
+from kcm_lite.notebook.package import loading, uses
+from kcm_lite.workbook import editions
+from kcm_lite.workbook.edits import Originals
+from kcm_lite.workbook.modules import assemble
 
 CASES = 300
 DIFFERS = "differs"
@@ -89,7 +93,23 @@ def _check(
     lines = [diagnosis, f"Case: {text}"]
     lines += [f"{label}: {_describe(case.expected, show)}", f"Actual: {_describe(actual, show)}"]
     traceback = explain_error(actual).traceback if isinstance(actual, Exception) else ""
-    return Feedback(False, "\n".join(lines), traceback=traceback)
+    return Feedback(False, "\n".join([*lines, *_edits_used_by(function)]), traceback=traceback)
+
+
+def _edits_used_by(function: Answer) -> list[str]:
+    """Name the package's edited definitions that an answer uses, because it may be correct."""
+    function = unwrapped(function)
+    namespace = loading.current | getattr(function, "__globals__", {})
+    names = uses.reachable(uses.names_used_by(function), namespace)
+    cells = next(filter(None, map(loading.cells_of, loading.current.values())), ())
+    originals = Originals(editions.current().cells)
+    return [
+        f"Your function uses {each.name} from {each.cell.filename}, which differs from the "
+        "book's version. The expected results are for the book's version."
+        for module in assemble(cells).values()
+        for each in module.body
+        if each.name in names and not each.cell.target and originals.is_edited(each)
+    ]
 
 
 def _diagnose(case: Case, actual: Any) -> str:
