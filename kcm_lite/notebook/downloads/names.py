@@ -62,7 +62,15 @@ def completed(
     cell = next((cell for cell in cells if cell.id == CHOOSING_CELL), None)
     if cell is None:
         return names
-    for argument, node in _arguments_in(cell.source).items():
+    arguments = _arguments_in(cell.source)
+    unknown = [name for name in names if names[name] is None and name not in arguments]
+    if None in arguments and unknown:
+        warn(
+            f"{cell.filename} computes its arguments or is not plain Python, so this download "
+            f"cannot read the {' or '.join(unknown)} there. Write the names as strings in that "
+            'cell, as in name="shop-operator", or pass them to this download too.'
+        )
+    for argument, node in arguments.items():
         if argument not in CONSTANTS or given.get(argument) is not None:
             continue
         match node:
@@ -83,19 +91,36 @@ def completed(
 
 
 def _arguments_in(source: str) -> dict[str | None, ast.expr]:
-    """Return the keyword arguments of a cell's download, with the cell's variables filled in."""
+    """Return the keyword arguments of a cell's download, with the cell's variables filled in.
+
+    The key None stands for arguments whose names are unknown.
+    """
     try:
-        tree = ast.parse(source)
-    except SyntaxError:  # the cell has never made a download
-        return {}
-    variables, arguments = {}, {}
-    for node in ast.walk(tree):
+        nodes = list(ast.walk(ast.parse(source)))
+    except SyntaxError:  # it may still run in Jupyter, as with %time
+        return {None: ast.Constant(None)}
+    variables, keywords = {}, []
+    for node in nodes:
         match node:
             case ast.Assign([ast.Name(name)], value):
                 variables[name] = value
-            case ast.Call(ast.Name("download_project"), _, keywords):
-                arguments = {keyword.arg: keyword.value for keyword in keywords}
-    return {key: variables.get(ast.unparse(value), value) for key, value in arguments.items()}
+            case ast.Call(ast.Name("download_project") | ast.Attribute(attr="download_project")):
+                keywords = node.keywords
+    mentions = [node.id for node in nodes if isinstance(node, ast.Name)]
+    pairs = []
+    for keyword in keywords:
+        text = ast.unparse(keyword.value)
+        match variables.get(text, keyword.value):
+            case _ if keyword.arg or mentions.count(text) > 2:  # a third line can change a dict
+                pairs.append((keyword.arg, keyword.value))
+            case ast.Dict(keys, values):
+                names = [str(key.value) if isinstance(key, ast.Constant) else None for key in keys]
+                pairs += zip(names, values, strict=True)
+            case ast.Call(ast.Name("dict"), [], entries):
+                pairs += [(entry.arg, entry.value) for entry in entries]
+            case value:
+                pairs.append((None, value))
+    return {key: variables.get(ast.unparse(value), value) for key, value in pairs}
 
 
 def renamed(cells: Sequence[Cell], names: Mapping[str, str | None]) -> list[Cell]:
