@@ -173,7 +173,7 @@ def test_a_load_offers_the_unsaved_text_that_it_replaces_and_a_repeat_has_no_und
     reader.load_work(older)
     expect(undo).to_be_visible()
     assert "Nothing was loaded" in reader.load_work(written(tmp_path / "empty.zip", b""))
-    expect(undo).to_be_hidden()
+    expect(undo).to_be_visible()
     assert "no new edits" in reader.load_work(older)
     expect(undo).to_be_hidden()
     reader.page.reload()

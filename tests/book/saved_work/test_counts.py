@@ -67,6 +67,26 @@ def test_the_panel_and_saving_and_loading_have_one_count(site, tmp_path):
     assert report["count"] == 3 and len(report["taken"]) == 2
 
 
+@pytest.mark.parametrize(
+    ("saves_before", "saves_after", "unsaved"),
+    [(True, False, 0), (False, False, 1), (True, True, 1)],
+)
+def test_an_undone_load_restores_the_count(site, tmp_path, saves_before, saves_after, unsaved):
+    site.write("new-pod", draft("new-pod", "\n# Theirs"))
+    path = site.save(tmp_path / "work.zip")
+    site.clear()
+    site.write("new-pod", draft("new-pod"))
+    if saves_before:
+        site.mark_saved()
+    site.load(path)
+    if saves_after:  # the newest file then lacks the first text
+        site.mark_saved()
+    site.reload()
+    site.undo_load()
+    assert site.drafts()["new-pod"]["code"] == draft("new-pod")["code"]
+    assert site.unsaved() == unsaved
+
+
 def test_another_layout_of_an_earlier_edition_does_not_hold_back_a_chapter(site):
     base = released_source("slow-start")
     site.write("slow-start", {"code": f"{base}\n", "base": base})

@@ -33,8 +33,8 @@ export class Panel {
   #tabs;
   #tab = "Progress";
   #isScheduled = false;
-  /** While a load runs, or if it has failed, the button would undo the load before it. */
-  #isLoadIncomplete = false;
+  /** While a load runs, the button would undo the load before it. */
+  #runningLoads = 0;
   /** @type {Element | null} */
   #returnTo = null;
   #root = element("aside", "kcm-panel d-print-none");
@@ -117,17 +117,18 @@ export class Panel {
   }
 
   /** @param {import("./python.mjs").Chosen[]} files */
-  load(files) {
+  async load(files) {
     const { work } = this.#context;
-    this.#isLoadIncomplete = true;
+    this.#runningLoads++;
     this.open("Edits");
-    return this.#transfer("Loading …", "Nothing was loaded.", async ({ loadWork }) => {
+    await this.#transfer("Loading …", "Nothing was loaded.", async ({ loadWork }) => {
       const { count, taken, offered, warnings } = await loadWork(work, files, (text) => this.#show({ lines: [text], warnings: [] }));
-      this.#isLoadIncomplete = false;
       if (taken.length) announceReplacement();
       else document.dispatchEvent(new Event("kcm-drafts")); // fewer of them may be unsaved
       return this.#reportLoad(count, taken, offered, warnings);
     });
+    this.#runningLoads--;
+    this.#schedule();
   }
 
   /** @param {number} count The file's edits. @param {Edit[]} taken @param {Edit[]} offered @param {string[]} warnings @returns {Report} */
@@ -209,7 +210,7 @@ export class Panel {
     this.#unsaved.classList.toggle("kcm-unsaved", unsaved > 0);
     if (this.#displaced.contains(document.activeElement)) this.#root.focus({ preventScroll: true }); // its buttons are replaced
     this.#displaced.replaceChildren(...offerDisplaced(work));
-    this.#undo.hidden = this.#isLoadIncomplete || !work.canUndoLoad;
+    this.#undo.hidden = this.#runningLoads > 0 || !work.canUndoLoad;
     for (const tab of this.#tabs) tab.setAttribute("aria-pressed", String(tab.textContent === this.#tab));
     this.#files.hidden = this.#tab !== "Files";
     this.#list.hidden = this.#tab === "Files";

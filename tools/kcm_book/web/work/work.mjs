@@ -14,6 +14,7 @@ import { hasOwnText } from "./store.mjs";
  * @property {string} key
  * @property {number} loaded The digest of the loaded text.
  * @property {Draft} [draft] The one before it.
+ * @property {number} [saved] The digest that counted as saved before the load.
  * @property {number} [firstSeen] The loaded draft's digest, if it was new to this browser.
  * @typedef {object} Book What part_one.py puts into each page.
  * @property {string[]} pages
@@ -196,8 +197,17 @@ export class Work {
     return this.#unsavedKeys().length + this.displaced.list().length;
   }
 
+  /** @returns {Record<string, number | undefined>} The digest of each cell's text in a file. */
+  get #saved() {
+    return this.store.get(`kcm-saved:${this.folder}`) ?? {};
+  }
+
+  set #saved(digests) {
+    this.store.set(`kcm-saved:${this.folder}`, digests);
+  }
+
   #unsavedKeys() {
-    const saved = this.store.get(`kcm-saved:${this.folder}`) ?? {};
+    const saved = this.#saved;
     return [...this.digests()].filter(([key, value]) => saved[key] !== value).map(([key]) => key);
   }
 
@@ -208,7 +218,13 @@ export class Work {
 
   /** @param {Iterable<[string, number]>} digests All that the reader's newest file has. */
   markSaved(digests) {
-    this.store.set(`kcm-saved:${this.folder}`, Object.fromEntries(digests));
+    this.#saved = Object.fromEntries(digests);
+    if (!this.canUndoLoad) return;
+    // This file lacks the texts from before the last load, so they are unsaved if they return.
+    /** @type {Change[]} */
+    const changes = this.store.get(`kcm-before-load:${this.folder}`);
+    for (const change of [...changes, ...this.#lastLoad]) delete change.saved;
+    this.store.set(`kcm-before-load:${this.folder}`, changes);
   }
 
   /**
@@ -235,12 +251,13 @@ export class Work {
       key,
       loaded: digest(draft.code),
       draft: this.store.read(key),
+      saved: this.#saved[key],
       firstSeen: this.seen.has(key, draft) ? undefined : digestOf(draft),
     }));
     this.#replaceAll(changes);
     const digests = new Map([...loaded].map(([key, draft]) => [key, digestOf(draft)]));
     this.seen.add(digests);
-    this.markSaved([...Object.entries(this.store.get(`kcm-saved:${this.folder}`) ?? {}), ...digests]);
+    this.#saved = { ...this.#saved, ...Object.fromEntries(digests) };
     this.#lastLoad.push(...before);
     if (changes.size) this.store.set(`kcm-before-load:${this.folder}`, this.#lastLoad);
     const { arrival } = this;
@@ -268,6 +285,7 @@ export class Work {
     const edited = before.filter(({ key, loaded }) => this.store.read(key) && digest(this.store.read(key)?.code) !== loaded);
     const undone = before.filter((entry) => !edited.includes(entry));
     this.#replaceAll(new Map(undone.map(({ key, draft }) => [key, draft])));
+    this.#saved = { ...this.#saved, ...Object.fromEntries(undone.map(({ key, saved }) => [key, saved])) };
     this.store.set(`kcm-before-load:${this.folder}`, undefined);
     // The reader can change their mind, and load that file again.
     for (const { key, firstSeen } of undone) if (firstSeen) this.seen.forget(key, firstSeen);
