@@ -516,11 +516,12 @@ def test_an_edit_does_not_overwrite_a_pass_that_the_storage_has_no_room_for(site
     [
         ("job-scratch", "NameError: name 'typo' is not defined", []),
         ("job-scratch", "NameError: name 'is_ready' is not defined", ["deletion-rank"]),
-        ("job-scratch", "AssertionError", ["deletion-rank"]),
+        ("job-scratch", "AssertionError", []),
+        ("job-backoff", "TypeError: the argument is wrong", []),
         ("job-scratch", "ModuleNotFoundError: No module named 'pandas'", []),
         ("job-scratch", "to_pandas needs Jupyter, so open this notebook on Binder", []),
         ("deletion-rank", "ModuleNotFoundError: No module named 'pandas'", ["deletion-rank"]),
-        ("your-queue-add", "KeyError: 'a'", ["your-queue-add", "deletion-rank"]),
+        ("your-queue-add", "KeyError: 'a'", ["your-queue-add"]),
     ],
 )
 def test_only_a_possible_cause_of_an_error_is_offered(site, origin, message, suspects):
@@ -547,6 +548,26 @@ def test_an_error_that_names_an_edited_cell_offers_no_other(site, origin, messag
         site.write(cell_id, draft(cell_id))
     error = {"traceback": f"{CELLS[origin].filename}, line 3: {message}\n"}
     assert site.run("manage-replicas", error) == suspects
+
+
+@pytest.mark.parametrize("is_edited", [True, False])
+def test_an_invalid_name_offers_no_unrelated_edit(site, is_edited):
+    site.write("job-backoff", draft("job-backoff"))
+    if is_edited:
+        site.write("operator-download", draft("operator-download"))
+    error = error_in("operator-download", "ValueError: name: got 'Shop Operator'")
+    error["traceback"] += f"\nThis run used your edits to {CELLS['job-backoff'].filename}.\n"
+    assert site.run("operator-download", error) == []
+
+
+@pytest.mark.parametrize(
+    ("origin", "suspects"),
+    [("job-backoff", ["job-backoff"]), ("job-works", ["new-pod", "job-backoff"])],
+)
+def test_if_the_books_example_fails_outside_the_edits_each_can_be_the_cause(site, origin, suspects):
+    for cell_id in "new-pod", "job-backoff":
+        site.write(cell_id, draft(cell_id))
+    assert sorted(site.run("job-backs-off", error_in(origin, "KeyError: 'a'"))) == sorted(suspects)
 
 
 def test_an_edit_that_does_not_fit_the_edition_is_offered_even_if_it_is_below(site):

@@ -6,8 +6,6 @@ import { isExported } from "./work.mjs";
  * @import { Work } from "./work.mjs"
  */
 
-/** The errors whose cause is in the line that raises them. */
-const TYPOS = ["SyntaxError", "IndentationError", "TabError", "NameError", "UnboundLocalError"];
 /** Matches the errors about a library or a file that the browser lacks, which no edit elsewhere has caused. */
 const UNAVAILABLE = /^ModuleNotFoundError: (?!.*my_manager)|needs Jupyter, so|could not be downloaded/m;
 
@@ -19,7 +17,7 @@ export class Run {
   groups = {};
   /** @type {boolean | undefined} */
   passed;
-  /** @type {{ name: string, cell?: string, missing?: string, diagnosed: string[], isUnavailable: boolean } | undefined} */
+  /** @type {{ name: string, cell?: string, missing?: string, cells: string[], isDiagnosis: boolean, isUnavailable: boolean } | undefined} */
   error;
   /** @type {Set<string>} The earlier examples whose definitions it ran. */
   #uses = new Set();
@@ -53,7 +51,8 @@ export class Run {
       name: traceback.match(/^(?:[\w.]+\.)?([A-Z]\w+)(?::|$)/m)?.[1] ?? "error",
       cell: named.at(isDiagnosis ? 0 : -1),
       missing: traceback.match(/'(\w+)' is not defined/)?.[1],
-      diagnosed: isDiagnosis ? named : [],
+      cells: named,
+      isDiagnosis,
       isUnavailable: UNAVAILABLE.test(traceback),
     };
   }
@@ -100,13 +99,16 @@ export class Run {
       if (!entry) return named.includes(id); // the book has dropped it
       return this.#uses.has(id) || (work.positionOf(id) < work.positionOf(cell) && isExported(entry));
     });
-    const { name = "", cell: origin = "", diagnosed = [] } = this.error ?? {};
-    if (this.error?.isUnavailable) return earlier.filter((id) => id === origin);
-    const isCauseKnown = diagnosed.some((id) => this.drafts.has(id)) || (TYPOS.includes(name) && this.drafts.has(origin));
-    const likely = earlier.filter((id) => id === origin || diagnosed.includes(id) || this.#hasRemovedName(id) || !(isCauseKnown || this.#hasPassed(id)));
-    // If one of the book's own examples fails, a check has missed something.
+    const unchecked = earlier.filter((id) => !this.#hasPassed(id));
+    // If one of the book's own examples fails, an edit is the cause, and a check may have missed it.
     const shouldWork = !this.drafts.has(cell) && ["example", "widget"].includes(work.entryOf(cell)?.kind ?? "");
-    return likely.length || !shouldWork ? likely : earlier;
+    const possible = unchecked.length || !shouldWork ? unchecked : earlier;
+    if (!this.error) return possible;
+    const { cell: origin, cells, isDiagnosis, isUnavailable } = this.error;
+    if (isUnavailable) return earlier.filter((id) => id === origin);
+    const involved = earlier.filter((id) => cells.includes(id) || this.#hasRemovedName(id));
+    if (involved.length || cells.some((id) => this.drafts.has(id))) return involved;
+    return shouldWork || (isDiagnosis && cells.length) ? possible : [];
   }
 
   /** @param {string} id */
