@@ -193,6 +193,24 @@ def test_a_file_that_a_proxy_has_replaced_or_cut_short_is_named(visit, site, is_
     assert f"{WASM}: received {len(body)} bytes" in visit.status.inner_text()
 
 
+@pytest.mark.parametrize(
+    "name", chosen(["kcm_live_worker.mjs*", "pyodide.mjs*", *DOWNLOADS], usual=["contents.json"])
+)
+def test_a_run_without_a_connection_says_so(visit, name):
+    visit.page.context.route(f"**/{name}", lambda route: route.abort("internetdisconnected"))
+    visit.open()
+    visit.cell.run("6 * 7")
+    assert "Check your connection" in visit.status.inner_text()
+
+
+def test_a_page_in_place_of_the_library_stops_only_the_download(visit):
+    visit.page.context.route("**/library.whl", lambda route: route.fulfill(body="<p>Log in</p>"))
+    visit.open()
+    visit.cell.run("from kcm_lite.notebook import download_manager\ndownload_manager()")
+    assert "library.whl: not a complete ZIP file" in visit.status.inner_text()
+    assert visit.cell.run("6 * 7") == "42\n" and visit.files.count(WASM) == 1
+
+
 def test_a_page_from_the_file_system_loads_nothing(visit, site):
     visit.page.goto((site / CHAPTER).as_uri())
     visit.cell.run("6 * 7")

@@ -23,7 +23,8 @@ class Finder:
                 self._unpack(archive)
             except Exception as error:
                 # Not an ImportError, which the package would take for a missing optional module.
-                raise OSError(f"{name} could not be downloaded. Run the cell again.") from error
+                remedy = "Check your connection, and run the cell again."
+                raise OSError(f"{name} could not be downloaded. {remedy}") from error
             self._archives = {n: a for n, a in self._archives.items() if a != archive}
             # importlib.invalidate_caches() would import importlib.metadata, which is slow.
             for folder, finder in list(sys.path_importer_cache.items()):

@@ -55,10 +55,11 @@
       else if ("ready" in data) showProgress(undefined);
       else if ("error" in data) fail(data.error);
       else if ("answer" in data) answer(id, data.answer);
+      else if ("problem" in data) settle(id, "reject", new Error(data.problem));
       else settle(id, "resolve", data.result);
       if (("ready" in data || "result" in data) && isIdle()) document.dispatchEvent(new Event("kcm-idle"));
     };
-    worker.onerror = () => fail("Python could not be loaded.");
+    worker.onerror = () => fail("Python could not be loaded. Check your connection, and try again.");
   }
 
   // Python failed to load or crashed, so it cannot be reused. Only a run tries again and reports it.

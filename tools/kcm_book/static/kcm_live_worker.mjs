@@ -2,7 +2,7 @@
 
 const files = new URL("live/", import.meta.url).href;
 // The scripts have the same version as this one.
-const importScript = (name) => import(`${files}${name}${new URL(import.meta.url).search}`);
+const importScript = (name) => import(`${files}${name}${new URL(import.meta.url).search}`).catch(failedDownload(name));
 const FOLDER = "/packages";
 const CHOSEN = "/chosen";
 const RUNTIME = ["pyodide.asm.wasm", "python_stdlib.zip"];
@@ -14,14 +14,30 @@ const ARCHIVES = {
   manifest: ["packages.zip", "more_packages.zip"],
 };
 
+class DownloadError extends Error {
+  constructor(file, problem) {
+    super(`A file could not be downloaded. Check your connection, and try again. (${String(file).split("/").pop()}: ${problem})`);
+  }
+}
+
+const failedDownload = (file) => (error) => {
+  throw error instanceof DownloadError ? error : new DownloadError(file, error.message);
+};
+
 function checked(answer) {
-  if (!answer.ok) throw new Error(`${answer.url}: ${answer.status}`);
+  if (!answer.ok) throw new DownloadError(answer.url, answer.status);
   return answer;
 }
 
 // Revalidate, so that the sources and the compiled modules come from the same build.
-const download = async (name) => checked(await fetch(`${files}${name}`, { cache: "no-cache" }));
-const archive = async (name) => (await download(name)).arrayBuffer();
+const download = (name, read) => fetch(`${files}${name}`, { cache: "no-cache" }).then(checked).then(read).catch(failedDownload(name));
+
+// A proxy can answer with its own page, or cut the file short. A ZIP file ends with a record of 22 bytes.
+async function archive(name) {
+  const content = await download(name, (answer) => answer.arrayBuffer());
+  if (new TextDecoder().decode(content.slice(-22, -18)) !== "PK\x05\x06") throw new DownloadError(name, "not a complete ZIP file");
+  return content;
+}
 
 // An import cannot wait for a promise.
 function archiveNow(name) {
@@ -53,11 +69,11 @@ function reportDownloads(sizes) {
       reported = percent;
     }
     // A proxy can answer with its own page, or cut the file short.
-    if (size !== expected) throw new Error(`${answer.url}: received ${size} bytes instead of ${expected}`);
+    if (size !== expected) throw new DownloadError(answer.url, `received ${size} bytes instead of ${expected}`);
   }
   const plainFetch = fetch;
   self.fetch = (url, options) => {
-    const answer = plainFetch(url, { ...options, cache: "no-cache" });
+    const answer = plainFetch(url, { ...options, cache: "no-cache" }).catch(failedDownload(url));
     // Pyodide only logs it if it cannot get one of its files, and then never finishes loading.
     const name = String(url).split("/").pop();
     if (name in sizes) answer.then((found) => count(checked(found), sizes[name])).catch(fail);
@@ -91,7 +107,7 @@ async function startPyodide() {
 }
 
 async function start(names) {
-  const { sizes, modules } = await (await download("contents.json")).json();
+  const { sizes, modules } = await download("contents.json", (answer) => answer.json());
   reportDownloads(Object.fromEntries([...RUNTIME, ...names].filter((name) => name in sizes).map((name) => [name, sizes[name]])));
   const [python, ...contents] = await Promise.all([startPyodide(), ...names.map(archive)]);
   python.setStdin({ stdin: () => null }); // input() raises EOFError
@@ -155,7 +171,20 @@ async function warmUp(python, { does: kind, request }) {
   }
 }
 
-const fail = (error) => postMessage({ error: `Python failed and will restart on the next run: ${error.message}` });
+function fail(error) {
+  const cause = error instanceof DownloadError ? "" : "Python failed and will restart on the next run: ";
+  postMessage({ error: cause + error.message });
+}
+
+// Python stays loaded after a failed download, so that the other cells still run without a connection.
+async function run(python, message) {
+  try {
+    return { result: await does[message.does](python, message) };
+  } catch (error) {
+    if (error instanceof DownloadError) return { problem: error.message };
+    throw error;
+  }
+}
 
 // If the interpreter crashes in a cell, for example from a stack overflow, the run never settles.
 addEventListener("unhandledrejection", ({ reason }) => reason?.pyodide_fatal_error && fail(reason));
@@ -189,7 +218,7 @@ onmessage = ({ data }) => {
       if (!("id" in data)) return;
       if (data.question) return postMessage({ id: data.id, answer: answer(python, data.question) });
       postMessage({ id: data.id, started: true });
-      postMessage({ id: data.id, result: await does[data.does](python, data) });
+      postMessage({ id: data.id, ...await run(python, data) });
     } catch (error) {
       fail(error);
     }
