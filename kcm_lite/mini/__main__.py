@@ -3,6 +3,7 @@
 
 import asyncio
 import logging
+import re
 import signal
 import sys
 from collections.abc import Awaitable, Callable
@@ -11,7 +12,14 @@ from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 
 from . import log
-from .client import APIError, Client, Connection, UnknownKindError
+from .client import (
+    CLUSTER_SCOPED,
+    APIError,
+    Client,
+    Connection,
+    UnknownKindError,
+    plural_of,
+)
 from .leaderelection import LEASE, Elector, step_down
 from .manager import run
 from .options import Config, ConfigError, new_config
@@ -72,6 +80,15 @@ async def open_connection(config: Config, cleanup: AsyncExitStack) -> Connection
     return connection
 
 
+def suggest_namespace(record: logging.LogRecord) -> bool:
+    """Add the remedy to a log message about a forbidden list of all namespaces."""
+    forbidden = r'cannot list resource "(.+?)" .* at the cluster scope'
+    match = re.search(forbidden, record.getMessage())
+    if match and match[1] not in map(plural_of, CLUSTER_SCOPED):
+        record.msg += "; if you have a Role in one namespace, add --namespace=NAME"
+    return True
+
+
 def step_down_at_exit(elector: Elector, cleanup: AsyncExitStack) -> None:
     """When `cleanup` ends, wait for any calls in threads, and then free the Lease."""
     # `asyncio.to_thread` gets a pool of ours, because we must be able to wait for it.
@@ -86,6 +103,10 @@ async def connect_and_run(config: Config, run: Run = run) -> None:
         connection = await open_connection(config, cleanup)
         if config.lease == LEASE:  # we may be taking kube-controller-manager's place
             log.info("Note that this manager has no garbage collector")
+
+        if config.has_namespace_flag and not config.namespace:
+            log.addFilter(suggest_namespace)
+            cleanup.callback(log.removeFilter, suggest_namespace)
 
         if config.leader_elect:
             # This elector has the same identity as the one in `run`.

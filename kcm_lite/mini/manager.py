@@ -10,6 +10,7 @@ from .controller import worker
 from .informer import Informer, InformerConnection, Informers, run_informer
 from .leaderelection import Elector, acquire, renew
 from .options import Config
+from .scope import NamespacedConnection, require_namespaced, skip_other_namespaces
 
 
 async def start_informers(
@@ -26,6 +27,10 @@ async def start_informers(
 
 async def run_controllers(connection: Connection, config: Config) -> None:
     """Run the controllers until this task is cancelled."""
+    if config.namespace:
+        log.info("Managing only the namespace %s", config.namespace)
+        connection = NamespacedConnection(connection, config.namespace)
+
     informers: Informers = defaultdict(Informer)
     controllers = []
     for build, count in config.controllers:
@@ -35,6 +40,11 @@ async def run_controllers(connection: Connection, config: Config) -> None:
 
     for kind in informers:
         path_of(kind)  # raises an error for an unknown kind
+
+    if isinstance(connection, NamespacedConnection):
+        for controller, _ in controllers:
+            await require_namespaced(connection, controller.kind)
+            skip_other_namespaces(controller, connection.namespace)
 
     async with asyncio.TaskGroup() as tasks:
         await start_informers(tasks, connection, informers)

@@ -22,6 +22,7 @@ CONTROLLERS: dict[str, Builder] = {
 }
 
 VALID_NAME = re.compile(r"[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?")
+VALID_NAMESPACE = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
 
 
 def new_parser(
@@ -45,6 +46,16 @@ def new_parser(
         metavar="VALUE",
         help=f"the controllers to run (default: {names})",
     )
+
+    if defaults.get("--namespace") is not False:
+        namespace = defaults.get("--namespace") or "all"
+        parser.add_argument(
+            "--namespace",
+            dest="--namespace",
+            action="append",
+            metavar="NAME",
+            help=f"the namespace to manage, but not the Lease's (default: {namespace})",
+        )
 
     def flag(name: str, default: Any, meaning: str, **more: Any) -> None:
         default = defaults.get(name, default)
@@ -80,6 +91,11 @@ def parse_flags(
     defaults = defaults or {}
     options = vars(new_parser(known, lease, defaults).parse_args(flags))
 
+    if options.get("--namespace"):  # `problems` rejects a list of several
+        options["--namespace"] = ",".join(options["--namespace"])
+    elif "--namespace" in options:
+        options["--namespace"] = defaults.get("--namespace")
+
     # argparse would append to a default, so we apply this one ourselves.
     if options["--controllers"]:
         options["--controllers"] = ",".join(options["--controllers"])
@@ -102,6 +118,10 @@ def problems(options: dict[str, Any], known: Mapping[str, Builder]) -> Iterator[
         if names_the_lease and not VALID_NAME.fullmatch(value):
             yield f"{flag}: got {value!r}; use lower-case letters, digits and hyphens"
 
+    namespace = options.get("--namespace")
+    if namespace is not None and not VALID_NAMESPACE.fullmatch(namespace):
+        yield f"--namespace: got {namespace!r}; name one namespace, or omit the flag"
+
     # The numbers are the rate, the burst, and each controller's workers.
     for flag, value in options.items():
         if isinstance(value, int | float) and not 0 < value <= 10_000:
@@ -119,6 +139,8 @@ class Config:
     burst: int
     lease: Object = field(default_factory=lambda: LEASE)
     log_level: str = "info"
+    namespace: str | None = None  # None stands for all of them
+    has_namespace_flag: bool = True
 
 
 class ConfigError(Exception):
@@ -150,6 +172,8 @@ def new_config(
         qps=options["--kube-api-qps"],
         burst=options["--kube-api-burst"],
         log_level=options["--log-level"],
+        namespace=options.get("--namespace"),
+        has_namespace_flag="--namespace" in options,
         lease={
             "namespace": options["--leader-elect-resource-namespace"],
             "name": options["--leader-elect-resource-name"],

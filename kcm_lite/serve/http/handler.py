@@ -25,6 +25,7 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.request import ObjectList, WatchEvent
 from kcm_lite.apiserver.auth.rbac import Denied
+from kcm_lite.apiserver.requests import discovery
 from kcm_lite.apiserver.requests.rest import (
     NOT_ALLOWED,
     NOT_FOUND,
@@ -46,7 +47,7 @@ from kcm_lite.client.metrics import Registry
 from kcm_lite.manager.pki import self_signed, server_tls_context
 from kcm_lite.serve.cluster.live import Live
 from kcm_lite.serve.cluster.notices import Notices
-from kcm_lite.serve.http import discovery, openapi
+from kcm_lite.serve.http import openapi
 from kcm_lite.serve.http.access import authorized_user
 from kcm_lite.serve.http.calls import Call, dispatch
 from kcm_lite.serve.http.codecs import (

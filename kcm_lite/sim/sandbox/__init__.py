@@ -19,7 +19,7 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import WatchClosed
 from kcm_lite.apiserver.plugins.chain import enable
-from kcm_lite.apiserver.requests import rest
+from kcm_lite.apiserver.requests import discovery, rest
 from kcm_lite.apiserver.requests.external import STRICT_EVENTS
 from kcm_lite.apiserver.requests.status import status_of
 from kcm_lite.apiserver.requests.url import ParsedRequest, boolean, parse_url
@@ -266,6 +266,12 @@ class Connection:
             observer(self)
         sandbox = self.sandbox
         parsed = parse_url(method, path)
+        is_discovery = method == "GET" and not parsed.plural
+        kinds = sandbox.server.kinds
+        if is_discovery and (resources := discovery.resource_list(kinds, parsed.api_version)):
+            await self._process.clock.sleep(sandbox.transport.latency.call)
+            sandbox.requests.append(self._log_entry(parsed, 200))
+            return resources
         try:
             async with self._delaying_rejection():
                 exchange = self._exchanges.prepare(parsed, body, self.identity)

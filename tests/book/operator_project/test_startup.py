@@ -107,6 +107,12 @@ def check(reader, operator, monitoring, monkeypatch):
     return check
 
 
+def test_it_cannot_be_limited_to_a_namespace(reader, capsys):
+    with pytest.raises(SystemExit):
+        reader.operator_config("--namespace=shop")
+    assert "unrecognized arguments: --namespace=shop" in capsys.readouterr().err
+
+
 def test_it_lists_each_kind_under_its_own_name_before_it_runs(check):
     connection = check({"items": []})
     assert connection.requests == [

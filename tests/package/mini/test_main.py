@@ -7,6 +7,7 @@ import re
 import signal
 import sys
 import threading
+from functools import partial
 from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
@@ -15,7 +16,8 @@ import pytest
 from kcm_lite.mini import connection as connection_module
 from kcm_lite.mini import leaderelection, log
 from kcm_lite.mini.__main__ import main
-from kcm_lite.mini.client import UnknownKindError
+from kcm_lite.mini.client import APIError, UnknownKindError, log_failure
+from kcm_lite.mini.options import new_config
 
 NOT_FOUND = {"status": "Failure", "reason": "NotFound"}
 OWN_LEASE = "--leader-elect-resource-name=mine"
@@ -142,6 +144,22 @@ def test_an_exiting_manager_renews_the_lease_only_as_its_holder(connection, monk
     written = [body["spec"] for body in requests if body]
     renewal = {"holderIdentity": "me", "renewTime": "1970-01-01T00:00:00.000000Z"}
     assert written[:1] == ([renewal] if holder == "me" else [])
+
+
+@pytest.mark.parametrize(
+    ("resource", "default", "is_suggested"),
+    [("pods", None, True), ("nodes", None, False), ("pods", "shop", False), ("pods", False, False)],
+)
+def test_a_forbidden_list_suggests_a_namespace_if_that_can_help(
+    connection, caplog, resource, default, is_suggested
+):
+    async def run(connection, config):
+        log_failure("Watching", APIError({"message": message}))
+
+    message = f'User "a" cannot list resource "{resource}" in API group "" at the cluster scope'
+    main(partial(new_config, defaults={"--namespace": default}), run)
+    remedy = "; if you have a Role in one namespace, add --namespace=NAME" if is_suggested else ""
+    assert caplog.messages[1:] == [f"Watching failed: {message}{remedy}"]
 
 
 def test_ctrl_c_exits_with_status_130(connection):

@@ -25,6 +25,7 @@ def operator_config(*flags: str) -> Config:
     """Return the operator's config for some flags."""
     known = {name: supervised(build) for name, build in OPERATOR_CONTROLLERS.items()}
     defaults = {f"--concurrent-{name}-syncs": 10 for name in known} | OPERATOR_DEFAULTS
+    defaults["--namespace"] = False  # it has no such flag, because its children can be anywhere
     return new_config(*flags, known=known, lease=OPERATOR_LEASE, defaults=defaults)
 
 
