@@ -3,38 +3,30 @@
 
 import asyncio
 import logging
-import re
 import signal
 import sys
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 
 from . import log
-from .client import (
-    CLUSTER_SCOPED,
-    APIError,
-    Client,
-    Connection,
-    UnknownKindError,
-    plural_of,
-)
+from .client import USER_AGENT, APIError, Client, Connection, UnknownKindError
 from .leaderelection import LEASE, Elector, step_down
 from .manager import run
 from .options import Config, ConfigError, new_config
-
-Run = Callable[[Connection, Config], Awaitable[None]]
+from .rivals import Run, run_until_rival
 
 
 def check_lease(config: Config) -> None:
     """Reject the cluster's own Lease, because taking it stops its other controllers."""
-    if config.leader_elect and config.lease["name"] == "kube-controller-manager":
+    clusters_own = {"namespace": "kube-system", "name": "kube-controller-manager"}
+    if config.leader_elect and config.lease == clusters_own:
         raise ConfigError(
             "the Lease kube-controller-manager is for the cluster's own manager.\n"
             "Put -replicaset,-deployment,-job at the front of that manager's\n"
             "--controllers, and keep its entries (or * if it has none).\n"
-            "Then add --leader-elect-resource-name=my-manager to this command."
+            f"Then add --leader-elect-resource-name={USER_AGENT} to this command."
         )
 
 
@@ -82,10 +74,9 @@ async def open_connection(config: Config, cleanup: AsyncExitStack) -> Connection
 
 def suggest_namespace(record: logging.LogRecord) -> bool:
     """Add the remedy to a log message about a forbidden list of all namespaces."""
-    forbidden = r'cannot list resource "(.+?)" .* at the cluster scope'
-    match = re.search(forbidden, record.getMessage())
-    if match and match[1] not in map(plural_of, CLUSTER_SCOPED):
-        record.msg += "; if you have a Role in one namespace, add --namespace=NAME"
+    text = record.getMessage()
+    if text.startswith("Watching") and "at the cluster scope" in text:
+        record.msg += "; to use a Role for a namespaced kind, add --namespace=NAME"
     return True
 
 
@@ -104,7 +95,7 @@ async def connect_and_run(config: Config, run: Run = run) -> None:
         if config.lease == LEASE:  # we may be taking kube-controller-manager's place
             log.info("Note that this manager has no garbage collector")
 
-        if config.has_namespace_flag and not config.namespace:
+        if config.namespace == "*":
             log.addFilter(suggest_namespace)
             cleanup.callback(log.removeFilter, suggest_namespace)
 
@@ -112,7 +103,7 @@ async def connect_and_run(config: Config, run: Run = run) -> None:
             # This elector has the same identity as the one in `run`.
             step_down_at_exit(Elector(Client(connection), config.lease), cleanup)
 
-        await run(connection, config)
+        await run_until_rival(run, connection, config)
 
 
 async def run_until_terminated(config: Config, run: Run = run) -> None:
@@ -133,7 +124,7 @@ async def run_until_terminated(config: Config, run: Run = run) -> None:
 
 
 def main(configure: Callable[..., Config] = new_config, run: Run = run) -> int:
-    """Return the exit status: 2 for bad settings, or 1 after losing the Lease."""
+    """Return the exit status: 2 for bad settings, or 1 for a lost Lease or a rival."""
     logging.basicConfig(level="INFO", format="%(asctime)s %(levelname)s %(message)s")
     try:
         asyncio.run(run_until_terminated(configure(*sys.argv[1:]), run))

@@ -68,6 +68,9 @@ NAMESPACED = {
     "Job",
 }
 
+# The package's name with hyphens, unless it is part of another, as kcm_lite.mini is
+USER_AGENT = "my-manager" if "." in __package__ else __package__.replace("_", "-")
+
 
 class APIError(Exception):
     """The API server rejected a request. A `reason` is a word such as `NotFound`."""

@@ -1,6 +1,7 @@
 # Generated from the book's first part by tools/tangle.py; edit it there.
 """The connection to a real API server, from a kubeconfig file or from a pod."""
 
+import asyncio
 import base64
 import json
 import os
@@ -21,6 +22,7 @@ import aiohttp
 import yaml
 
 from . import log
+from .client import USER_AGENT
 from .login import Login
 from .objects import Object
 
@@ -29,6 +31,8 @@ MAX_SHARED_LENGTH = 100  # longer strings rarely repeat
 WRONG_STRUCTURE = "it is invalid YAML or has the wrong structure"
 
 SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
+
+MAX_CONCURRENT_REQUESTS = 100
 
 
 def content_type(method: str, path: str) -> str:
@@ -261,6 +265,21 @@ def new_tls_context(settings: Object, folder: Path) -> ssl.SSLContext:
     return tls
 
 
+def request_limiter() -> aiohttp.ClientMiddlewareType:
+    """Return a middleware that limits concurrent requests, except those for Leases."""
+    slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
+
+    async def limit(
+        request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
+    ) -> aiohttp.ClientResponse:
+        if "/apis/coordination.k8s.io/" in request.url.path:
+            return await send(request)
+        async with slots:  # until the headers arrive, so a watch does not keep a slot
+            return await send(request)
+
+    return limit
+
+
 def needs_login(settings: Object) -> bool:
     """Return whether a login program is our only source of credentials."""
     others = ("token", "tokenFile", "client-certificate", "client-certificate-data")
@@ -323,10 +342,10 @@ def connect(path: Path | None) -> HTTPConnection:
         raise ValueError(f"invalid or encrypted certificate or key: {error}") from None
 
     session = aiohttp.ClientSession(
-        connector=aiohttp.TCPConnector(ssl=tls),
+        connector=aiohttp.TCPConnector(ssl=tls, limit=0),  # see `request_limiter`
         proxy=proxy,
-        headers={"User-Agent": "my-manager"},  # managedFields records this name
-        middlewares=[authenticator(settings, folder)],
+        headers={"User-Agent": USER_AGENT},  # managedFields records this name
+        middlewares=[request_limiter(), authenticator(settings, folder)],
         read_bufsize=4 * 2**20,  # a watch event is one line, and objects can be large
     )
     return HTTPConnection(session, server.rstrip("/"))

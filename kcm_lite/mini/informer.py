@@ -29,6 +29,7 @@ class Informer:
         self.handlers: list[Handler] = []
         self.synced = asyncio.Event()
         self.labels: dict[str, str] = {}  # cache only the objects that have these
+        self.namespace = ""  # cache only this one, unless it is empty
 
     def store(self, key: str, new: Object | None) -> None:
         """Add or replace an object, or remove it if `new` is None."""
@@ -53,6 +54,12 @@ class Informer:
 Informers = defaultdict[str, Informer]  # by kind
 
 
+def in_namespace(path: str, namespace: str) -> str:
+    """Limit the path of a list or a watch to a namespace, unless that is empty."""
+    root, _, plural = path.rpartition("/")
+    return f"{root}/namespaces/{namespace}/{plural}" if namespace else path
+
+
 def with_query(path: str, changes: dict[str, str]) -> str:
     """Return the path with some query parameters added or replaced."""
     base, _, query = path.partition("?")
@@ -63,10 +70,11 @@ def with_query(path: str, changes: dict[str, str]) -> str:
 class InformerConnection:
     """Adds a label selector, bookmarks and backoff to the requests of one informer."""
 
-    def __init__(self, inner: Connection, labels: dict[str, str]) -> None:
+    def __init__(self, inner: Connection, labels: dict[str, str], namespace: str = ""):
         self.inner = inner
         self.identity = inner.identity
         self.now = inner.now
+        self.namespace = namespace
         selector = ",".join(f"{name}={value}" for name, value in labels.items())
         self.query = {"labelSelector": selector} if labels else {}
         self.bookmark = ""  # its resourceVersion, if it was the last event
@@ -98,6 +106,7 @@ class InformerConnection:
         self.has_listed = True
         self.listed_at = asyncio.get_running_loop().time()
         self.bookmark = ""  # the list brings a newer resourceVersion
+        path = in_namespace(path, self.namespace)
         return await self.inner.request(method, with_query(path, self.query), body)
 
     async def stream(self, path: str) -> AsyncIterator[Object]:
@@ -106,6 +115,7 @@ class InformerConnection:
         if self.bookmark:  # it is newer than the last event that the informer has seen
             query["resourceVersion"] = self.bookmark
 
+        path = in_namespace(path, self.namespace)
         async for event in self.inner.stream(with_query(path, query)):
             if event.get("type") == "BOOKMARK":
                 self.bookmark = event["object"]["metadata"]["resourceVersion"]

@@ -83,6 +83,16 @@ async def acquire(elector: Elector) -> None:
         await asyncio.sleep(RETRY_PERIOD)
 
 
+async def is_still_leader(elector: Elector) -> bool:
+    """Renew the Lease, unless another manager holds it. Retry if a request fails."""
+    while True:
+        try:
+            return await elector.try_acquire()
+        except Exception as error:
+            log_failure("Renewing the Lease", error)
+        await asyncio.sleep(RETRY_PERIOD)
+
+
 async def renew(elector: Elector) -> None:
     """Keep renewing the Lease, and return when it is lost.
 
@@ -94,7 +104,9 @@ async def renew(elector: Elector) -> None:
         while True:
             await asyncio.sleep(RETRY_PERIOD)
             async with asyncio.timeout(RENEW_DEADLINE):
-                await acquire(elector)
+                if not await is_still_leader(elector):
+                    log.error("Lost the Lease")
+                    return
     except TimeoutError:
         log.error("Lost the Lease")
 

@@ -5,12 +5,53 @@ import asyncio
 from collections import defaultdict
 
 from . import log
-from .client import Client, Connection, RateLimitedClient, path_of
-from .controller import worker
+from .client import (
+    APIError,
+    Client,
+    Connection,
+    RateLimitedClient,
+    log_failure,
+    path_of,
+)
+from .controller import Controller, worker
 from .informer import Informer, InformerConnection, Informers, run_informer
 from .leaderelection import Elector, acquire, renew
-from .options import Config
-from .scope import NamespacedConnection, require_namespaced, skip_other_namespaces
+from .options import Config, ConfigError
+
+
+async def is_namespaced(client: Client, kind: str) -> bool:
+    """Look up a kind in discovery. Like an informer, retry until that succeeds."""
+    root, _, plural = path_of(kind).rpartition("/")
+    while True:
+        try:
+            for resource in (await client.send("GET", root))["resources"]:
+                if resource["name"] == plural:
+                    return bool(resource["namespaced"])
+            log.warning("Waiting for the kind %s, because %s lacks it", kind, root)
+        except (APIError, OSError) as error:
+            log_failure(f"Looking up the kind {kind}", error)
+        await asyncio.sleep(5)
+
+
+async def limit_to_namespace(controller: Controller, namespace: str) -> None:
+    """Make a controller cache and sync the objects of only one namespace."""
+    client = Client(controller.client.connection)  # without a rate limit
+    if not await is_namespaced(client, controller.kind):
+        problem = f"--namespace: the kind {controller.kind} is cluster-scoped"
+        raise ConfigError(f"{problem}; omit the flag, or do not run its controller")
+
+    for kind, informer in controller.informers.items():
+        if await is_namespaced(client, kind):
+            informer.namespace = namespace
+
+    # A cluster-scoped child can enqueue an owner in another namespace. That owner is
+    # not in the cache, so a sync would assume that it was deleted.
+    async def sync_if_ours(controller: Controller, key: str) -> None:
+        if "/" not in key or key.startswith(f"{namespace}/"):
+            await sync(controller, key)
+
+    sync = controller.sync
+    controller.sync = sync_if_ours
 
 
 async def start_informers(
@@ -18,7 +59,8 @@ async def start_informers(
 ) -> None:
     """Start the informers, and wait until their caches have synced."""
     for kind, informer in informers.items():
-        client = Client(InformerConnection(connection, informer.labels))
+        wrapper = InformerConnection(connection, informer.labels, informer.namespace)
+        client = Client(wrapper)
         tasks.create_task(run_informer(client, kind, informer))
 
     for informer in informers.values():
@@ -27,10 +69,6 @@ async def start_informers(
 
 async def run_controllers(connection: Connection, config: Config) -> None:
     """Run the controllers until this task is cancelled."""
-    if config.namespace:
-        log.info("Managing only the namespace %s", config.namespace)
-        connection = NamespacedConnection(connection, config.namespace)
-
     informers: Informers = defaultdict(Informer)
     controllers = []
     for build, count in config.controllers:
@@ -41,10 +79,10 @@ async def run_controllers(connection: Connection, config: Config) -> None:
     for kind in informers:
         path_of(kind)  # raises an error for an unknown kind
 
-    if isinstance(connection, NamespacedConnection):
+    if config.namespace and config.namespace != "*":
+        log.info("Managing only the namespace %s", config.namespace)
         for controller, _ in controllers:
-            await require_namespaced(connection, controller.kind)
-            skip_other_namespaces(controller, connection.namespace)
+            await limit_to_namespace(controller, config.namespace)
 
     async with asyncio.TaskGroup() as tasks:
         await start_informers(tasks, connection, informers)

@@ -22,7 +22,6 @@ CONTROLLERS: dict[str, Builder] = {
 }
 
 VALID_NAME = re.compile(r"[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?")
-VALID_NAMESPACE = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
 
 
 def new_parser(
@@ -47,16 +46,6 @@ def new_parser(
         help=f"the controllers to run (default: {names})",
     )
 
-    if defaults.get("--namespace") is not False:
-        namespace = defaults.get("--namespace") or "all"
-        parser.add_argument(
-            "--namespace",
-            dest="--namespace",
-            action="append",
-            metavar="NAME",
-            help=f"the namespace to manage, but not the Lease's (default: {namespace})",
-        )
-
     def flag(name: str, default: Any, meaning: str, **more: Any) -> None:
         default = defaults.get(name, default)
         parser.add_argument(
@@ -69,6 +58,8 @@ def new_parser(
             **more,
         )
 
+    if defaults.get("--namespace") is not False:
+        flag("--namespace", "*", "the one namespace to manage, or * for all")
     flag("--leader-elect", "true", "wait for the Lease", nargs="?", const="true")
     flag("--leader-elect-resource-name", lease["name"], "the name of the Lease")
     flag("--leader-elect-resource-namespace", lease["namespace"], "its namespace")
@@ -90,11 +81,6 @@ def parse_flags(
     """Return the options: the value of every flag, or else its default."""
     defaults = defaults or {}
     options = vars(new_parser(known, lease, defaults).parse_args(flags))
-
-    if options.get("--namespace"):  # `problems` rejects a list of several
-        options["--namespace"] = ",".join(options["--namespace"])
-    elif "--namespace" in options:
-        options["--namespace"] = defaults.get("--namespace")
 
     # argparse would append to a default, so we apply this one ourselves.
     if options["--controllers"]:
@@ -118,8 +104,8 @@ def problems(options: dict[str, Any], known: Mapping[str, Builder]) -> Iterator[
         if names_the_lease and not VALID_NAME.fullmatch(value):
             yield f"{flag}: got {value!r}; use lower-case letters, digits and hyphens"
 
-    namespace = options.get("--namespace")
-    if namespace is not None and not VALID_NAMESPACE.fullmatch(namespace):
+    namespace = options.get("--namespace", "*")
+    if namespace != "*" and not VALID_NAME.fullmatch(namespace):
         yield f"--namespace: got {namespace!r}; name one namespace, or omit the flag"
 
     # The numbers are the rate, the burst, and each controller's workers.
@@ -139,8 +125,8 @@ class Config:
     burst: int
     lease: Object = field(default_factory=lambda: LEASE)
     log_level: str = "info"
-    namespace: str | None = None  # None stands for all of them
-    has_namespace_flag: bool = True
+    namespace: str | None = "*"  # None if the program does not have that flag
+    names: tuple[str, ...] = field(default=(), compare=False)  # as in --controllers
 
 
 class ConfigError(Exception):
@@ -173,7 +159,7 @@ def new_config(
         burst=options["--kube-api-burst"],
         log_level=options["--log-level"],
         namespace=options.get("--namespace"),
-        has_namespace_flag="--namespace" in options,
+        names=tuple(selected),
         lease={
             "namespace": options["--leader-elect-resource-namespace"],
             "name": options["--leader-elect-resource-name"],

@@ -37,7 +37,7 @@ class WorkQueue:
 
 def retry_delay(failures: int) -> float:
     """Return the backoff in seconds: the base, doubling up to the cap."""
-    doublings = min(failures - 1, 20)  # without a limit, the power would overflow
+    doublings = min(failures - 1, 100)  # without a limit, the power would overflow
     return min(RETRY_BASE * 2.0**doublings, RETRY_CAP)
 
 

@@ -202,9 +202,9 @@ def test_a_server_that_is_not_an_api_server_is_explained(
 
 
 @contextmanager
-def running(folder, *flags):
+def running(folder, *flags, package="my_manager"):
     """Run a renamed copy of the package, and yield its process and a way to read its log."""
-    shutil.copytree(ROOT / "kcm_lite/mini", folder / "my_manager")
+    shutil.copytree(ROOT / "kcm_lite/mini", folder / package)
     log = folder / "log"
 
     def wait_for(text):
@@ -217,7 +217,7 @@ def running(folder, *flags):
     def restore_sigint():  # a shell ignores it in background commands
         signal.signal(signal.SIGINT, signal.SIG_DFL)
 
-    command = [sys.executable, "-m", "my_manager", *flags]
+    command = [sys.executable, "-m", package, *flags]
     with (
         log.open("w") as file,
         subprocess.Popen(command, cwd=folder, stderr=file, preexec_fn=restore_sigint) as process,
@@ -244,6 +244,20 @@ def test_a_copy_rolls_a_deployment_out_and_back(cluster, tmp_path):
         process.send_signal(signal.SIGINT)
         assert process.wait(30) == 130
         assert "Traceback" not in wait_for("")
+
+
+def test_a_renamed_copy_writes_under_its_own_name_and_is_not_its_own_rival(cluster, tmp_path):
+    cluster("kubectl create namespace renamed")
+    flags = f"--kubeconfig={cluster.folder / 'kubeconfig'}", "--leader-elect=false"
+    flags += ("--namespace=renamed",)
+    with running(tmp_path, *flags, package="deployment_controller") as (process, wait_for):
+        wait_for("Caches have synced")
+        cluster("kubectl -n renamed apply -f -", stdin=json.dumps(deployment(1)))
+        cluster("kubectl -n renamed rollout status deploy/web --timeout=60s")
+        query = "-o jsonpath={.metadata.managedFields[*].manager}"
+        assert "deployment-controller" in cluster(f"kubectl -n renamed get deploy/web {query}")
+        process.terminate()
+        assert process.wait(30) == 0
 
 
 def test_it_stands_by_while_another_manager_holds_its_lease(cluster, tmp_path):

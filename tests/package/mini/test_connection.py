@@ -315,6 +315,31 @@ def test_a_request_names_its_sender_and_only_a_write_has_a_body(against):
     assert response == {"agent": "my-manager", "body": '{"a":[1,2]}', "type": "application/json"}
 
 
+def test_a_lease_request_does_not_wait_behind_other_requests(against):
+    async def handler(request):
+        if "/pods/" in request.path:
+            received.append(request.path)
+            if len(received) == 100:
+                is_full.set()
+            await may_answer.wait()
+        return web.json_response({})
+
+    async def test(client):
+        requests = asyncio.gather(*(get(client) for _ in range(120)))
+        try:
+            async with asyncio.timeout(30):
+                await is_full.wait()
+                await client.get("Lease", "default/mine")
+            return len(received)
+        finally:
+            may_answer.set()
+            await requests
+
+    received, is_full, may_answer = [], asyncio.Event(), asyncio.Event()
+    assert against(handler, test) == 100
+    assert len(received) == 120
+
+
 def test_each_connection_has_its_own_identity_which_starts_with_the_host_name():
     first, second = (HTTPConnection(None, "").identity for _ in range(2))
     assert first != second and first.startswith(f"{socket.gethostname()}_")

@@ -88,16 +88,33 @@ def test_each_renewal_restarts_the_wait(sandbox):
     assert 11 + 15 < won < 11 + 15 + 4.5
 
 
-@pytest.mark.parametrize("cause", ["errors", "another holder"])
-def test_a_leader_gives_up_after_ten_seconds_of_failed_renewals(sandbox, cause):
+def test_a_leader_gives_up_after_ten_seconds_of_failed_renewals(sandbox):
     times = start_elector(sandbox)
     sandbox.run_for(1)
-    if cause == "errors":
-        sandbox.inject({"fault": "callError", "error": "internal"})
-    else:
-        sandbox.patch(LEASE, {"spec": {"holderIdentity": "other"}}, namespace=NAMESPACE)
+    sandbox.inject({"fault": "callError", "error": "internal"})
     sandbox.run_for(60)
     assert [round(time) for time in times] == [0, 2 + 10]
+
+
+def test_a_leader_stops_as_soon_as_it_sees_another_holder(sandbox):
+    times = start_elector(sandbox)
+    sandbox.run_for(1)
+    sandbox.patch(LEASE, {"spec": {"holderIdentity": "other"}}, namespace=NAMESPACE)
+    sandbox.run_for(60)
+    assert [round(time) for time in times] == [0, 2]
+    assert sandbox.log[-1][2] == "Lost the Lease"
+
+
+@pytest.mark.parametrize("change", ["label", "deletion"])
+def test_a_leader_continues_after_a_change_that_names_no_other_holder(sandbox, change):
+    times = start_elector(sandbox)
+    sandbox.run_for(1)
+    if change == "label":
+        sandbox.patch(LEASE, {"metadata": {"labels": {"a": "b"}}}, namespace=NAMESPACE)
+    else:
+        sandbox.delete(LEASE, namespace=NAMESPACE)
+    sandbox.run_for(60)
+    assert (len(times), lease(sandbox)["holderIdentity"]) == (1, "manager-1")
 
 
 @pytest.mark.parametrize(("holder", "afterward"), [("user", ""), ("other", "other")])

@@ -7,6 +7,7 @@ import re
 import signal
 import sys
 import threading
+from collections import defaultdict
 from functools import partial
 from types import SimpleNamespace
 from unittest.mock import AsyncMock
@@ -17,7 +18,9 @@ from kcm_lite.mini import connection as connection_module
 from kcm_lite.mini import leaderelection, log
 from kcm_lite.mini.__main__ import main
 from kcm_lite.mini.client import APIError, UnknownKindError, log_failure
+from kcm_lite.mini.informer import Informer
 from kcm_lite.mini.options import new_config
+from kcm_lite.notebook import workload
 
 NOT_FOUND = {"status": "Failure", "reason": "NotFound"}
 OWN_LEASE = "--leader-elect-resource-name=mine"
@@ -56,7 +59,8 @@ def test_it_connects_runs_and_exits_with_status_1_after_losing_the_lease(connect
         [],
         ["--kubeconfig=config"],
         ["--leader-elect-resource-name=kube-controller-manager"],
-        ["--leader-elect-resource-namespace=default"],
+        ["--leader-elect-resource-namespace=kube-system"],
+        ["--namespace=mine"],
     ],
 )
 def test_the_clusters_own_lease_is_rejected_before_connecting(connection, capsys, flags):
@@ -69,6 +73,13 @@ def test_the_clusters_own_lease_is_rejected_before_connecting(connection, capsys
         r"\(or \* if it has none\)\. Then add --leader-elect-resource-name=my-manager",
         message,
     )
+
+
+def test_a_lease_with_that_name_in_another_namespace_is_accepted(connection):
+    sys.argv[1:] = ["--leader-elect-resource-namespace=mine"]
+    run = AsyncMock()
+    assert main(run=run) == 1
+    run.assert_awaited_once()
 
 
 def test_a_reader_can_choose_another_default_lease(connection, monkeypatch):
@@ -146,20 +157,32 @@ def test_an_exiting_manager_renews_the_lease_only_as_its_holder(connection, monk
     assert written[:1] == ([renewal] if holder == "me" else [])
 
 
-@pytest.mark.parametrize(
-    ("resource", "default", "is_suggested"),
-    [("pods", None, True), ("nodes", None, False), ("pods", "shop", False), ("pods", False, False)],
-)
-def test_a_forbidden_list_suggests_a_namespace_if_that_can_help(
-    connection, caplog, resource, default, is_suggested
-):
+@pytest.mark.parametrize("default", ["*", "shop", False])
+def test_a_forbidden_list_suggests_a_namespace_if_there_is_such_a_flag(connection, caplog, default):
     async def run(connection, config):
-        log_failure("Watching", APIError({"message": message}))
+        log_failure("Watching Pods", APIError({"message": message}))
 
-    message = f'User "a" cannot list resource "{resource}" in API group "" at the cluster scope'
+    message = 'User "a" cannot list resource "pods" in API group "" at the cluster scope'
     main(partial(new_config, defaults={"--namespace": default}), run)
-    remedy = "; if you have a Role in one namespace, add --namespace=NAME" if is_suggested else ""
-    assert caplog.messages[1:] == [f"Watching failed: {message}{remedy}"]
+    remedy = "; to use a Role for a namespaced kind, add --namespace=NAME" if default == "*" else ""
+    assert caplog.messages[1:] == [f"Watching Pods failed: {message}{remedy}"]
+
+
+def test_it_exits_with_status_1_beside_a_manager_that_writes_the_same_status(connection, caplog):
+    async def run(connection, config):
+        informers = defaultdict(Informer)
+        for build, _ in config.controllers:
+            build(None, informers)
+        for version in 1, 2:
+            entry = {"manager": "k3s", "subresource": "status", "time": str(version)}
+            job = workload("Job", "report") | {"status": {"active": version}}
+            job["metadata"] |= {"uid": "a", "resourceVersion": version, "managedFields": [entry]}
+            informers["Job"].store("report", job)
+        await asyncio.sleep(60)
+
+    assert main(run=run) == 1
+    assert caplog.messages[1].startswith("Stopping, because k3s also writes the status of Job")
+    assert connection.request.await_args.args[1].endswith("/leases/mine")  # to release it
 
 
 def test_ctrl_c_exits_with_status_130(connection):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite.mini.client import API_VERSIONS, list_all
+from kcm_lite.mini.client import API_VERSIONS
 from kcm_lite.mini.controller import Controller
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import ConfigError, new_config
@@ -67,17 +67,16 @@ def test_the_flag_does_not_move_the_lease():
     assert new_config("--namespace=shop").lease == new_config().lease
 
 
-def test_a_sync_lists_one_namespace_but_can_read_and_write_in_others(sandbox, start):
+def test_a_sync_can_read_and_write_in_other_namespaces(sandbox, start):
     async def sync(controller, key):
         client = controller.client
         await client.create("Secret", {"metadata": {"namespace": "default", "name": "copy"}})
-        await client.get("Secret", "default/copy")
-        listed.extend((await list_all(client, "Secret"))[0])
+        read.append(await client.get("Secret", "default/copy"))
 
-    listed = []
+    read = []
     apply_in(sandbox, "shop", manifest("v1", "Secret", "own"))
     start(lambda client, informers: Controller(client, informers, "Secret", sync))
-    assert listed == ["shop/own"]
+    assert [secret["metadata"]["namespace"] for secret in read] == ["default"]
 
 
 @pytest.mark.parametrize(("kind", "version"), [("Namespace", "v1"), ("ClusterRole", RBAC)])
@@ -116,9 +115,10 @@ def test_it_waits_for_a_crd(sandbox, start):
 
     synced = []
     start(lambda client, informers: Controller(client, informers, "Gizmo", sync))
+    assert sandbox.log[-1][2].startswith("Looking up the kind Gizmo failed: ")
     sandbox.apply(definition("Other", "Cluster"))
     sandbox.run_for(10)
-    message = "Looking up the kind Gizmo failed: /apis/example.com/v1 has no gizmos"
+    message = "Waiting for the kind Gizmo, because /apis/example.com/v1 lacks it"
     assert sandbox.log[-1][2] == message
 
     sandbox.apply(definition("Gizmo", "Namespaced"))
@@ -127,16 +127,16 @@ def test_it_waits_for_a_crd(sandbox, start):
     assert synced == ["shop/a"]
 
 
-@pytest.mark.parametrize("values", [[""], ["Shop"], ["a/b"], ["a.b"], ["a,b"], ["a", "b"]])
-def test_anything_but_one_namespace_is_rejected(values):
-    with pytest.raises(ConfigError, match=f"got '{','.join(values)}'; name one namespace"):
-        new_config(*(f"--namespace={value}" for value in values))
+@pytest.mark.parametrize("value", ["", "Shop", "a/b", "a,b"])
+def test_anything_but_one_namespace_is_rejected(value):
+    with pytest.raises(ConfigError, match=f"--namespace: got '{value}'; name one namespace"):
+        new_config(f"--namespace={value}")
 
 
 def test_a_caller_can_give_the_flag_a_default():
     defaults = {"--namespace": "shop"}
     assert new_config(defaults=defaults).namespace == "shop"
-    assert new_config("--namespace=other", defaults=defaults).namespace == "other"
+    assert new_config("--namespace=*", defaults=defaults) == new_config()
 
 
 def test_a_caller_can_remove_the_flag(capsys):

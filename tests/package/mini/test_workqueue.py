@@ -124,6 +124,12 @@ def test_a_lower_cap_can_notice_the_end_of_an_outage_later(monkeypatch):
     assert recovery(cap=5) < recovery(cap=2) <= 10 + 2
 
 
+@pytest.mark.parametrize("base", [0.0001, 1e-9, 5])
+def test_any_base_reaches_the_cap_and_never_overflows(monkeypatch, base):
+    monkeypatch.setattr(workqueue, "RETRY_BASE", base)
+    assert workqueue.retry_delay(50) == workqueue.retry_delay(10**6) == workqueue.RETRY_CAP
+
+
 def test_the_first_minute_is_the_busiest_but_need_not_have_most_retries():
     retries = accumulate(map(workqueue.retry_delay, range(1, 41)))
     minutes = Counter(seconds // 60 for seconds in retries)
