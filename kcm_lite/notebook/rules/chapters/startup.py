@@ -315,7 +315,7 @@ def stops_without_the_lease(start: Start) -> None:
             story.expect("the time at which the old leader has exited", time, at_most(takeover))
 
 
-@rule("Leader election", "renew", "acquire")
+@rule("Leader election", "renew", "is_still_leader")
 def survives_a_failed_renewal(start: Start) -> None:
     """A leader keeps its Lease if a single renewal fails.
 
