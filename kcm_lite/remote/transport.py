@@ -17,7 +17,7 @@ import socket
 import ssl
 from collections.abc import Iterator
 from contextlib import contextmanager
-from functools import cached_property
+from functools import cached_property, partial
 from operator import attrgetter
 from typing import Any
 from weakref import WeakSet
@@ -44,7 +44,7 @@ from kcm_lite.remote.metrics import HttpMetrics
 from kcm_lite.remote.proxy import proxy_for
 from kcm_lite.remote.requests import Call, call_of, path_of, selection
 from kcm_lite.remote.statuses import error_of
-from kcm_lite.remote.watch import HttpWatch
+from kcm_lite.remote.watch import HttpWatch, Observer
 
 CONNECTIONS = 32
 """The connection pool size; a larger pool does not pay off. Each watch has its own connection."""
@@ -210,7 +210,13 @@ class HttpTransport:
             query |= {"sendInitialEvents": "true", "resourceVersionMatch": "NotOlderThan"}
         call = Call("GET", path_of(type, namespace), query, accept=accept_header(type))
         timeout = aiohttp.ClientTimeout(total=seconds + 30.0, sock_connect=10.0)
-        return HttpWatch(type, lambda: self.open(call, client, timeout), broken, self._decode)
+        begin = partial(self.open, call, client, timeout)
+        observe = self._observer(type, client, from_scratch=send_initial_events)
+        return HttpWatch(type, begin, broken, self._decode, observe)
+
+    def _observer(self, kind: type[Object], agent: str, *, from_scratch: bool) -> Observer | None:
+        """Return the function that receives the objects of a list or a watch in wire format."""
+        return None
 
     def _decode(self, raw: dict[str, Any], kind: type[Object]) -> Object:
         return decode_object(raw, kind)
@@ -333,6 +339,7 @@ class HttpTransport:
         single = bool(request.limit or request.continue_token or request.resource_version)
         items: list[Object] = []
         token = ""
+        observe = self._observer(kind, request.agent, from_scratch=True)
         while True:
             query = call.query | ({"limit": str(size)} if size and not single else {})
             query |= {"continue": token} if token else {}
@@ -346,7 +353,10 @@ class HttpTransport:
             # Do not mistake another kind of response for an empty list.
             if not isinstance(meta := raw.get("metadata"), dict):
                 raise unexpected_response(msgspec.json.encode(raw))
-            items += [self._decode({**item, **head}, kind) for item in raw.get("items") or ()]
+            for item in raw.get("items") or ():
+                if observe:
+                    observe("ADDED", item)
+                items.append(self._decode({**item, **head}, kind))
             token = meta.get("continue", "")
             if single or not token:
                 version, remaining = meta.get("resourceVersion", ""), meta.get("remainingItemCount")

@@ -26,6 +26,8 @@ class _Event(msgspec.Struct):
 
 _READ = msgspec.json.Decoder(_Event)
 
+Observer = Callable[[str, dict[str, Any]], None]
+
 
 class HttpWatch:
     """An open watch; implements the client's ``Watch``.
@@ -35,6 +37,7 @@ class HttpWatch:
         begin: Sends the request and returns the streaming response.
         broken: Translates HTTP client exceptions into the errors that a ``Watch`` may raise.
         decode: Converts an object from wire format.
+        observe: Receives the type and the object of each event, before it is decoded.
     """
 
     def __init__(
@@ -43,8 +46,10 @@ class HttpWatch:
         begin: Callable[[], Awaitable[aiohttp.ClientResponse]],
         broken: Callable[[], AbstractContextManager[None]],
         decode: Callable[[dict[str, Any], type[Object]], Object] = decode_object,
+        observe: Observer | None = None,
     ) -> None:
         self.kind, self._begin, self._broken, self._decode = kind, begin, broken, decode
+        self._observe = observe
         self._response: aiohttp.ClientResponse | None = None
         self._rest = b""
         self._error: Exception | None = None
@@ -69,6 +74,8 @@ class HttpWatch:
                 if raw.type == "ERROR":
                     self._error = error_of(raw.object.get("code") or 500, raw.object)
                     break
+                if self._observe:
+                    self._observe(raw.type, raw.object)
                 obj = self._decode(raw.object, self.kind)
                 events.append(WatchEvent(raw.type, obj, obj.metadata.resource_version))
         return events

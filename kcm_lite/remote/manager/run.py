@@ -32,6 +32,7 @@ from kcm_lite.manager.start import new_context
 from kcm_lite.manager.startupreport import effective_flags, log_omissions
 from kcm_lite.manager.validation import InvalidOptions, Problem
 from kcm_lite.remote.manager.delegation import delegate
+from kcm_lite.remote.manager.rivals import Rivals
 from kcm_lite.remote.manager.standby import find_conflict, own_identity, read_lease
 from kcm_lite.remote.manager.transport import ManagerTransport
 from kcm_lite.remote.manager.version import follow_server
@@ -106,7 +107,7 @@ def run_manager(
     token: str = "",
     seconds: float | None = None,
 ) -> tuple[int, str]:
-    """Run the controller manager until it receives a signal or loses its Lease.
+    """Run the controller manager until it receives a signal, loses its Lease or finds a rival.
 
     Args:
         completed: The controller manager's config, including the server address.
@@ -143,6 +144,7 @@ async def _run(
             loop.call_soon(lambda: say(f"{role}, with {', '.join(built)}"))
         built.append(name)
         runner.on_built(name)
+        rivals.on_built(name)
 
     async with (
         ManagerTransport(access, accounts_of(completed)) as transport,
@@ -159,6 +161,7 @@ async def _run(
         trial = new_context(completed, transport, clock, rng=rng)
         effective = effective_flags(trial)
         with ManagerRunner(config, token, Pause(loop), await delegate(config, stack)) as runner:
+            transport.rivals = rivals = Rivals(runner.stop)
             manager = Manager(
                 completed,
                 transport,
@@ -193,7 +196,7 @@ async def _run(
             status = await runner.shut_down(manager, clock, timeout)
             if conflict:
                 raise _server_problem(completed, conflict)
-            return status
+            return (1, rivals.problem) if rivals.problem else status
 
 
 def _server_problem(completed: CompletedConfig, text: str) -> InvalidOptions:

@@ -9,8 +9,10 @@ from typing import Any
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.client.log import READS, WRITES, log_failure, logger, was_logged
+from kcm_lite.remote.manager.rivals import Rivals
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.transport import HttpTransport
+from kcm_lite.remote.watch import Observer
 
 ROUTINE_CODES = (404, 409, 410, 429)
 """The responses that controllers and clients expect, and handle by moving on or retrying."""
@@ -21,6 +23,8 @@ REPORT_SECONDS = 1.0
 
 class ManagerTransport(HttpTransport):
     """Drops ``managedFields``, and logs requests, even failed ones that a controller ignores."""
+
+    rivals: Rivals | None = None
 
     async def ask(self, call: Call, agent: str = "") -> Any:
         """Send a request and log its outcome."""
@@ -36,6 +40,12 @@ class ManagerTransport(HttpTransport):
             raise
         logger.log(level, "%s: %s %s", source, call.method, call.path)
         return response
+
+    def _observer(self, kind: type[Object], agent: str, *, from_scratch: bool) -> Observer | None:
+        # A controller's own list can be ahead of the watch, so it would look like a change.
+        if self.rivals and agent == "shared-informers":
+            return self.rivals.observer(kind, from_scratch)
+        return None
 
     def _decode(self, raw: dict[str, Any], kind: type[Object]) -> Object:
         """Drop ``managedFields``, as upstream's informers do, because no controller reads them.
