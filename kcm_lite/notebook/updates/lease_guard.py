@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import ast
 import textwrap
-from collections.abc import Sequence
 from dataclasses import replace
 
 from kcm_lite.workbook.cells import Cell
@@ -16,8 +15,9 @@ from kcm_lite.workbook.workbook import Workbook
 
 FUNCTION = "connect_and_run"
 """Every edition has this function, whose first parameter is the config."""
-GUARD = """\
-if {config}.leader_elect and {config}.lease["name"] == "kube-controller-manager":
+IS_CLUSTERS = '({0}["namespace"], {0}["name"]) == ("kube-system", "kube-controller-manager")'
+GUARD = f"""\
+if {{config}}.leader_elect and {IS_CLUSTERS.format("{config}.lease")}:
     raise ConfigError(
         "the Lease kube-controller-manager is for the cluster's own manager.\\n"
         "Put -replicaset,-deployment,-job at the front of that manager's\\n"
@@ -25,25 +25,41 @@ if {config}.leader_elect and {config}.lease["name"] == "kube-controller-manager"
         "Then add --leader-elect-resource-name=my-manager to this command."
     )
 """
+GUARD_WITHOUT_FLAGS = f"""\
+from .leaderelection import LEASE
+
+if {{config}}.leader_elect and {IS_CLUSTERS.format("LEASE")}:
+    raise ConfigError(
+        "the Lease kube-controller-manager is for the cluster's own manager,\\n"
+        "and this edition of the book has no flag to choose another. Repeat\\n"
+        "your edits in the current chapters, and download your manager again."
+    )
+"""
+"""For the first edition, in which a reader can only have edited the constant."""
+ANY_NAMESPACE = 'config.lease["name"] == "kube-controller-manager"'
+"""One edition has its own check, but that also rejects this name in the reader's namespace."""
 
 
 def guarded(workbook: Workbook) -> Workbook:
-    """Return the workbook with the check, if its edition lacks it."""
+    """Return the workbook with a check that rejects only the cluster's Lease."""
     book = "\n".join(cell.source for cell in workbook.book if cell.module)
-    # The first edition cannot choose another Lease.
-    if "def check_lease(" in book or "--leader-elect-resource-name" not in book:
-        return workbook
-    return replace(workbook, cells=_guarded(workbook.cells), book=_guarded(workbook.book))
+
+    def repaired(cell: Cell) -> Cell:
+        if cell.module != "__main__":
+            return cell
+        if "def check_lease(" in book:
+            source = cell.source.replace(ANY_NAMESPACE, IS_CLUSTERS.format("config.lease"))
+        elif "--leader-elect-resource-name" in book:
+            source = _with_guard(cell.source, GUARD)
+        else:
+            source = _with_guard(cell.source, GUARD_WITHOUT_FLAGS)
+        return replace(cell, source=source)
+
+    cells, book_cells = list(map(repaired, workbook.cells)), list(map(repaired, workbook.book))
+    return replace(workbook, cells=cells, book=book_cells)
 
 
-def _guarded(cells: Sequence[Cell]) -> list[Cell]:
-    return [
-        replace(cell, source=_with_guard(cell.source)) if cell.module == "__main__" else cell
-        for cell in cells
-    ]
-
-
-def _with_guard(source: str) -> str:
+def _with_guard(source: str, template: str) -> str:
     try:
         statements = ast.parse(source).body
     except SyntaxError:  # loading the package reports it, with the cell's name
@@ -57,6 +73,6 @@ def _with_guard(source: str) -> str:
             has_docstring = ast.get_docstring(node) is not None
             position = first.end_lineno if has_docstring and first.end_lineno else first.lineno - 1
             indent = lines[first.lineno - 1][: first.col_offset]
-            guard = textwrap.indent(GUARD.format(config=node.args.args[0].arg), indent)
-            lines[position:position] = guard.splitlines()
+            guard = template.format(config=node.args.args[0].arg)
+            lines[position:position] = textwrap.indent(guard, indent).splitlines()
     return "\n".join(lines)

@@ -36,6 +36,7 @@ from tests.support.tools import code, write_notebook
 from tests.support.trials import evenly_spaced
 
 RELEASES = [each.release for each in editions.released()]
+OWN_NAMESPACE = "--leader-elect-resource-namespace=mine"
 SIGNATURE = "def parse_flags("
 
 
@@ -498,6 +499,7 @@ def test_no_download_can_take_the_clusters_lease(tmp_path, download, release, ow
     current = run_command(wheel.package_files(read_cells()), tmp_path / "current", "my_manager")
     assert run("my_manager") == current and "at the front" in current
     assert "cannot use the kubeconfig" in run("my_manager", "--leader-elect-resource-name=mine")
+    assert "cannot use the kubeconfig" in run("my_manager", OWN_NAMESPACE)
     assert "cannot use the kubeconfig" in run("my_manager.operator")
 
 
@@ -508,6 +510,20 @@ def test_a_wheel_that_falls_back_to_its_edition_cannot_take_the_clusters_lease(t
     output, files = download()
     assert "your earlier edition" in output
     assert "at the front" in run_command(files, tmp_path / "wheel", "my_manager")
+
+
+@pytest.mark.parametrize("has_own_lease", [False, True])
+def test_the_first_edition_cannot_take_the_clusters_lease(tmp_path, download, has_own_lease):
+    released_notebooks(tmp_path, release=RELEASES[0])
+    change(tmp_path, '"--kubeconfig is required;', '"My flag --kubeconfig is required;')
+    change(tmp_path, '"Connected. Note', '"Mine. Note')
+    if has_own_lease:
+        change(tmp_path, '"namespace": "kube-system"', '"namespace": "mine"')
+    output, files = download()
+    assert "your earlier edition" in output
+    run = partial(run_command, files, tmp_path / "wheel", "my_manager")
+    assert ("cannot use the kubeconfig" if has_own_lease else "in the current chapters") in run()
+    assert "cannot use the kubeconfig" in run("--leader-elect=false")
 
 
 def test_in_a_clone_an_unreadable_notebook_can_be_moved_away(tmp_path, monkeypatch, download):
