@@ -58,7 +58,15 @@ def choose(name: str = DEFAULT_NAME, version: str | None = None) -> Distribution
         version = f"{now.year}.{now.month}.{now.day}.{int(f'{now:%H%M%S}')}"
     elif not (isinstance(version, str) and re.fullmatch(VERSION, version, re.ASCII)):
         raise ValueError(f"version: got {version!r}; use a version such as '1.2.0' or '1.2.0rc1'")
-    return Distribution(name, version)
+    return Distribution(name, _normalized(version))
+
+
+def _normalized(version: str) -> str:
+    """Drop the leading zeros of each number, as pip does. A local label such as ``0a1`` is text."""
+    public, plus, local = version.partition("+")
+    public = re.sub(r"\d+", lambda number: str(int(number[0])), public)
+    labels = [str(int(label)) if label.isdigit() else label for label in local.split(".")]
+    return public + plus + ".".join(labels)
 
 
 def _problem_with(name: object) -> str | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib
+import os
 import re
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
@@ -90,6 +91,7 @@ def build(
     files |= {name: wheel.license_text(name).encode() for name in wheel.LICENSES}
     files |= {f"notebooks/{name}": content for name, content in (notebooks or {}).items()}
     files[f"wheels/{library.NAME}"] = library.build()
+    directory = Path(os.path.expanduser(directory))
     directory.mkdir(parents=True, exist_ok=True)
     path = directory / f"{values['name']}.zip"
     content = {f"{path.stem}/{name}": data for name, data in sorted(files.items())}
