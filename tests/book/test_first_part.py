@@ -15,7 +15,9 @@ from kcm_book.page_lists import HOUSE_PAGES
 from kcm_lite import Cluster, workload
 from kcm_lite.notebook.package import loading
 from kcm_lite.notebook.rules.catalog import CHAPTERS
+from kcm_lite.workbook import aliases
 from kcm_lite.workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
+from kcm_lite.workbook.modules import assemble
 from tests.book.support import ROOT, execute, printed, read, solve_exercises, tagged
 
 pytestmark = pytest.mark.slow
@@ -38,6 +40,8 @@ def imports_and_other_lines(source):
 def test_every_line_is_in_a_cell(module):
     header, source = FILES[module].split("\n", 1)
     shown = "\n".join(cell.source for cell in EXPORTED if cell.module == module)
+    if module == "__init__":  # no lesson needs these
+        shown += f"\n{aliases.source(assemble(EXPORTED))}"
     assert header.startswith("# Generated from")
     assert imports_and_other_lines(source) - imports_and_other_lines(shown) == set()
 

@@ -20,9 +20,9 @@ def test_no_path_starts_with_an_underscore():
 
 
 def test_no_modules_import_each_other_in_a_cycle():
-    """Imports for types and inside functions count too. The root only lists its lazy names."""
+    """Imports for types and inside functions count too. The root and mini only list lazy names."""
     graph = grimp.build_graph("kcm_lite", cache_dir=None)
-    modules = graph.find_descendants("kcm_lite")
+    modules = graph.find_descendants("kcm_lite") - {"kcm_lite.mini"}
     imports = {name: graph.find_modules_directly_imported_by(name) & modules for name in modules}
     assert any(imports.values())
     TopologicalSorter(imports).prepare()

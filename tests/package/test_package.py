@@ -38,8 +38,13 @@ def test_type_checkers_see_the_same_names_in_the_same_modules() -> None:
         if isinstance(node, ast.ImportFrom)
         for alias in node.names
     }
+    assert seen.pop("mini") == "kcm_lite"
     assert seen == kcm_lite._HOME
     assert {*seen, "__version__"} == {*kcm_lite.__all__}
+
+
+def test_the_small_manager_needs_no_import_of_its_own() -> None:
+    assert python("import kcm_lite; print(kcm_lite.mini.Controller.__name__)") == "Controller\n"
 
 
 def test_an_unknown_name_is_an_error() -> None:

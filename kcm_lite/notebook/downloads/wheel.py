@@ -12,6 +12,7 @@ from kcm_lite.notebook.downloads.distribution import Distribution, choose
 from kcm_lite.notebook.package import imports, loading
 from kcm_lite.util.files import write_file
 from kcm_lite.workbook import editions
+from kcm_lite.workbook.aliases import assemble_package
 from kcm_lite.workbook.cells import FOLDER, OPERATOR_CHAPTERS, Cell, CellError
 from kcm_lite.workbook.modules import Import, assemble, defined_names
 
@@ -94,7 +95,7 @@ def _check_new_name(cells: Sequence[Cell], package: str) -> None:
 
 def check_imports(cells: Sequence[Cell]) -> None:
     """Loading the package misses an import that is in a function, or that a browser cannot run."""
-    modules = assemble(cells)
+    modules = assemble_package(cells)
     in_init = modules["__init__"].statements if "__init__" in modules else []
     known = set(modules).union(*(defined_names(statement.node) for statement in in_init))
     for statement in (s for module in modules.values() for s in module.statements if s.imports):
@@ -119,7 +120,7 @@ def _unguarded_imports(node: ast.AST) -> Iterator[Import]:
 
 def package_files(cells: Sequence[Cell], package: str = loading.NAME) -> dict[str, bytes]:
     """Return the files of the package."""
-    modules = sorted(assemble(cells).items())
+    modules = sorted(assemble_package(cells).items())
     files = {f"{name}.py": HEADER + module.source() for name, module in modules}
     files.setdefault("__init__.py", HEADER)
     files["py.typed"] = ""

@@ -24,6 +24,7 @@ from kcm_lite.notebook.live.source import undefined_globals
 from kcm_lite.notebook.package import bindings, toolkit, traps
 from kcm_lite.notebook.package.patches import Patch, Snapshot, is_simple
 from kcm_lite.util.spelling import SIMILAR_IDENTIFIER, closest
+from kcm_lite.workbook import aliases
 from kcm_lite.workbook.cells import Cell, CellError
 from kcm_lite.workbook.modules import (
     Module,
@@ -343,6 +344,8 @@ class _Loader(importlib.abc.Loader):
         module.__file__ = f"<{NAME}/{name}.py>"  # inspect looks there for the source of a class
         register(module.__file__, source.source())
         values = {e.name: e.value for e in self.experiments if e.origin and e.origin.module == name}
+        if name == "__init__":
+            exec(compile(aliases.source(self.modules), "<aliases>", "exec"), namespace)
         for cell, node in source.imports():
             try:
                 exec(_compile_node(cell, node), namespace)
@@ -424,7 +427,8 @@ def _import_all(loader: _Loader) -> dict[str, Any]:
         for key, value in namespace.items():
             # Python adds the submodules to the package, where one could hide a function.
             is_submodule = isinstance(value, ModuleType) and value.__name__.startswith(f"{NAME}.")
-            if not key.startswith("__") and not is_submodule:
+            is_helper = name == "__init__" and key in aliases.HELPERS
+            if not (key.startswith("__") or is_submodule or is_helper):
                 names[key] = value
     return names
 

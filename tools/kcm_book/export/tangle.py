@@ -40,8 +40,8 @@ import yaml
 from ruff import find_ruff_bin
 
 from kcm_lite.workbook import cells as workbook
+from kcm_lite.workbook.aliases import assemble_package
 from kcm_lite.workbook.directives import EXPORT
-from kcm_lite.workbook.modules import assemble
 
 PACKAGE = "kcm_lite"
 GENERATED = re.compile(r"^# Generated from .*tangle\.py; edit ", re.MULTILINE)
@@ -413,7 +413,7 @@ def mini_modules(root: Path) -> dict[Path, str]:
         return {}
     try:
         cells = workbook.read_cells(root / "book")
-        modules = assemble(
+        modules = assemble_package(
             c for c in cells if c.chapter in workbook.MANAGER_CHAPTERS and not c.target
         )
     except SyntaxError as error:
