@@ -6,16 +6,16 @@ import subprocess
 import sys
 from collections import defaultdict
 from importlib import import_module
+from itertools import product
 
 import pytest
+import yaml
 
 from kcm_lite import Sandbox, workload
-from kcm_lite.mini.client import API_VERSIONS
-from kcm_lite.mini.controller import Controller
-from kcm_lite.mini.informer import Informer
-from kcm_lite.mini.manager import run
+from kcm_lite.mini import API_VERSIONS, Controller, Informer, run
 from tests.book import guides
 from tests.book.support import read
+from tests.fidelity.controllers.managers import MINI_RULES
 from tests.support.controlplane import control_plane
 from tests.support.programs import require
 
@@ -52,6 +52,19 @@ def test_a_percentage_changes_the_budget_and_a_typo_does_not_delete_it(monkeypat
             assert sandbox.read("poddisruptionbudget/web")["spec"]["maxUnavailable"] == expected
 
 
+def test_the_api_page_has_the_rules_with_which_the_three_controllers_pass_their_stories():
+    (text,) = [
+        t for language, t in guides.blocks("reference/api/small_manager.md") if language == "yaml"
+    ]
+    shown = {
+        each
+        for rule in yaml.safe_load(text)["rules"]
+        for each in product(rule["apiGroups"], rule["resources"], rule["verbs"])
+    }
+    for group, resources, verbs in MINI_RULES:
+        assert set(product([group], resources.split(), verbs.split())) <= shown
+
+
 def test_the_files_and_commands_work(folder):
     guides.follow(PAGE, folder)
 
@@ -72,15 +85,45 @@ def test_the_command_works_on_a_real_api_server(folder):
         assert controller.wait(60) == 0
 
 
-def test_the_top_of_the_api_page_has_real_names_and_all_that_the_guide_imports():
+@pytest.mark.parametrize(
+    ("file", "namespace"), [("cluster-role.yaml", "kube-public"), ("role.yaml", "team-a")]
+)
+def test_the_roles_work_as_printed(folder, file, namespace):
+    require("kubectl")
+    for step in guides.steps(PAGE):
+        if isinstance(step, guides.File):
+            step.run(folder)
+    session = next(text for _, text in guides.blocks(PAGE) if f"-f {file}" in text)
+    setup, flags = session.split("python command.py")
+    use = next(text for _, text in guides.blocks(PAGE) if "kubectl annotate" in text)
+    use = use.replace("kubectl ", f"kubectl -n {namespace} ").replace("demo.", "")
+    use += f"""
+        kubectl -n {namespace} annotate deployment web --overwrite example.com/max-unavailable=3
+        kubectl -n {namespace} wait pdb/web --for=jsonpath={{.spec.maxUnavailable}}=3
+        kubectl -n {namespace} annotate deployment web example.com/max-unavailable-
+        kubectl -n {namespace} wait pdb/web --for=delete
+    """
+    command = [sys.executable, "command.py", *flags.replace("\\", "").split()]
+    with control_plane(folder, "--enable-admission-plugins=OwnerReferencesPermissionEnforcement"):
+        guides.Command(f"set -e\ncp kubeconfig demo.kubeconfig\n{setup}", "").run(folder)
+        with subprocess.Popen(command, cwd=folder, stderr=subprocess.PIPE, text=True) as controller:
+            try:
+                guides.Command(f"set -e\n{use}", "... web N/A 2 ...").run(folder)
+            finally:
+                controller.send_signal(signal.SIGTERM)
+            log = controller.communicate(timeout=60)[1]
+    assert controller.returncode == 0 and "Released the Lease" in log and "forbidden" not in log
+
+
+def test_the_top_of_the_api_page_has_real_names_and_all_that_the_guide_uses():
     page = (guides.BOOK / "reference/api/small_manager.md").read_text(encoding="utf-8")
     names = re.findall(r"(?m)^\| `(\w+).*?` \| \[`(\w+)`\]", page)
     attributes = re.findall(r"(?m)^\| `(controller|informer)\.(\w+)`", page)
     assert len(names) >= 10 and len(attributes) >= 5
     for name, module in names:
         assert hasattr(import_module(f"kcm_lite.mini.{module}"), name)
-    imports = re.findall(r"(?m)^from kcm_lite\.mini\.(\w+) import (.+)", "\n".join(CELLS))
-    assert {(name, module) for module, line in imports for name in line.split(", ")} <= set(names)
+    used = set(re.findall(r"\bmini\.(\w+)", "\n".join(CELLS)))
+    assert len(used) >= 5 and used <= {name for name, _ in names}
     controller = Controller(None, defaultdict(Informer), "Pod", None)
     for owner, name in attributes:
         assert hasattr(controller if owner == "controller" else Informer(), name)
