@@ -39,7 +39,6 @@ else:
         "workqueue": ["WorkQueue"],
     }
     _HOME = {name: home for home, names in _HOMES.items() for name in names}
-    __all__ = ["log", *_HOME]
 
     def __getattr__(name):
         if name not in _HOME:
@@ -48,5 +47,7 @@ else:
 
     def __dir__():
         return sorted({*globals(), *_HOME})
+
+    __all__ = ["log", *_HOME]
 
 log = logging.getLogger("controller-manager")

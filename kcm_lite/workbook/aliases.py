@@ -38,7 +38,7 @@ else:
 {homes}
     }}
     _HOME = {{name: home for home, names in _HOMES.items() for name in names}}
-{all}
+
     def __getattr__(name):
         if name not in _HOME:
             raise AttributeError(f"module {{__name__!r}} has no attribute {{name!r}}")
@@ -46,13 +46,14 @@ else:
 
     def __dir__():
         return sorted({{*globals(), *_HOME}})
-"""
+
+{all}"""
 HELPERS = ("import_module", "TYPE_CHECKING", "_HOMES", "_HOME")
 """The template's own variables, which a notebook must not get."""
 
 
 def source(modules: dict[str, Module]) -> str:
-    """Return the exported cell that offers the names of some modules. It is empty without any."""
+    """Return the exported cell that offers the names of some modules. It can be empty."""
     taken = _names_in(modules.get("__init__", Module())).union(modules)
     imports, homes = [], []
     for home, names in NAMES.items():
