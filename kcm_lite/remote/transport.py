@@ -19,7 +19,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cached_property, partial
 from operator import attrgetter
-from typing import Any
+from typing import Any, Self
 from weakref import WeakSet
 
 import aiohttp
@@ -158,7 +158,7 @@ class HttpTransport:
         for session in self._sessions.values():
             await session.close()
 
-    async def __aenter__(self) -> HttpTransport:
+    async def __aenter__(self) -> Self:
         """Return the transport. Its connections are closed when the block exits."""
         return self
 
