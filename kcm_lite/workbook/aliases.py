@@ -29,8 +29,7 @@ TEMPLATE = """\
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-# The names that a new controller needs. Each is imported on first use, because the
-# modules import `log` from this file.
+# These names are imported on first use, because their modules need `log` from here.
 if TYPE_CHECKING:
 {imports}
 else:

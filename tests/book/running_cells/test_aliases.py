@@ -15,6 +15,7 @@ from kcm_lite import mini
 from kcm_lite.notebook.downloads import distribution, wheel
 from kcm_lite.notebook.package import loading
 from kcm_lite.workbook.cells import FOLDER, MANAGER_CHAPTERS, Cell, read_cells
+from tests.book.running_cells.test_analysis import ask, offered
 
 MANAGER = [cell for cell in read_cells() if cell.module and cell.chapter in MANAGER_CHAPTERS]
 PAGE = (FOLDER / "reference/api/small_manager.md").read_text(encoding="utf-8")
@@ -101,3 +102,9 @@ def test_an_alias_follows_a_patch():
     assert mini.key_of is not len
     with patch("kcm_lite.mini.objects.key_of", len):
         assert mini.key_of is len
+
+
+def test_the_sites_editor_knows_the_aliases():
+    assert {"Controller", "run"} <= offered("from my_manager import $", cell="closing-scratch")
+    code = "from my_manager import key_of\nkey_of$"
+    assert ask("describe", code, cell="closing-scratch")["place"]["module"] == "objects"

@@ -17,11 +17,13 @@ from kcm_book.browser.analysis.context import Context
 from kcm_book.browser.analysis.libraries import Loaded
 from kcm_book.browser.analysis.repair import statements_in
 from kcm_book.browser.analysis.scopes import Binding, Function, Scope, class_members
+from kcm_lite.workbook import aliases
 from kcm_lite.workbook.modules import Definition
 
 BUILTINS = Loaded("builtins", builtins)
 PACKAGE = Scope()
-"""Stands for ``my_manager``, whose members are its modules."""
+"""Stands for ``my_manager``, whose members are its modules and its aliases."""
+HOMES = {name: home for home, names in aliases.NAMES.items() for name in names}
 LITERALS: dict[type[ast.expr], type] = {
     ast.Dict: dict,
     ast.DictComp: dict,
@@ -95,7 +97,8 @@ class Inference:
         """Return the names of a value's attributes, with their bindings if they have source."""
         found: dict[str, Binding | None] = {}
         if value is PACKAGE:
-            return dict.fromkeys(self._context.module_names())
+            offered = [name for name in HOMES if self.member(PACKAGE, name)]
+            return dict.fromkeys([*self._context.module_names(), *offered])
         for namespace in self._namespaces(value):
             if isinstance(namespace, Loaded):
                 found = dict.fromkeys(dir(namespace.value)) | found
@@ -106,7 +109,8 @@ class Inference:
     def member(self, value: Value, name: str) -> Symbol | None:
         """Return the definition of one attribute."""
         if value is PACKAGE:
-            return self._context.module(name) or self.member(self._context.module("__init__"), name)
+            home = self._context.module(HOMES.get(name, "__init__"))
+            return self._context.module(name) or self.member(home, name)
         for namespace in self._namespaces(value):
             if isinstance(namespace, Loaded):
                 if found := libraries.member(namespace, name):
