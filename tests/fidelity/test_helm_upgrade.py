@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import subprocess
 import time
 
@@ -337,3 +338,61 @@ def test_a_key_that_leaves_string_data_is_kept(tool, control_plane, namespace, t
     assert helm(client, namespace, "upgrade", [new], tmp_path) == 0
     assert "b" in client.request("GET", f"{collection_of(new, namespace)}/a").json()["data"]
     assert "unchanged: Secret/a" in upgrade([old], [new], "--apply-with", tool).out
+
+
+def claim(name):
+    storage = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    return manifest("v1", "PersistentVolumeClaim", name, spec=storage)
+
+
+@pytest.mark.parametrize("case", ["same chart", "renamed", "mixed", "takeover"])
+def test_only_the_objects_of_the_release_are_deleted(case, control_plane, namespace, tmp_path):
+    client = prepared(control_plane, namespace)
+    env = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "KUBECONFIG": str(client.kubeconfig)}
+
+    def run(verb, release, *options):
+        """Return the exit status of an installation or an upgrade, and the rendered chart."""
+        words = [release, release, f"--namespace={namespace}", *options]
+        text = subprocess.check_output([require("helm"), "template", *words], env=env, text=True)
+        return subprocess.run([require("helm"), verb, *words], env=env).returncode, text
+
+    def chart(folder, name, documents):
+        save(f"{folder}/Chart.yaml", [{"apiVersion": "v2", "name": name, "version": "1.0.0"}])
+        save(f"{folder}/templates/all.yaml", documents)
+
+    def plain(documents):
+        return "".join(f"---\n{json.dumps(each)}\n" for each in documents)
+
+    quota = manifest("v1", "ResourceQuota", spec={"hard": {"pods": "2"}})
+    beside = [quota, claim("by-hand")]
+    for document in beside:
+        client.create(document, namespace)
+    chart("shop", "shop", [BEFORE])
+    chart("shop/charts/cache", "cache", [claim("of-subchart")])
+    chart("db", "db", [claim("of-db")])
+    optional = f"{{{{- if .Values.claim }}}}\n{json.dumps(claim('optional'))}\n{{{{- end }}}}"
+    parts = json.dumps(config_map("first")), optional, json.dumps(config_map("last"))
+    (tmp_path / "shop/templates/optional.yaml").write_text("\n---\n".join(parts))
+    installed = [run("install", "shop", "--set=claim=true")]
+    installed += [] if case == "renamed" else [run("install", "db")]
+    assert not any(code for code, _ in installed)
+
+    shutil.rmtree("shop/charts")
+    taken = [claim("by-hand")] if case == "takeover" else []
+    chart("shop", "store" if case == "renamed" else "shop", [AFTER, *taken])
+    failed, new = run("upgrade", "shop", "--set=claim=false")
+    assert failed == bool(taken)
+    real = client.request("GET", collection_of(claim(""), namespace)).json()["items"]
+    gone = {c["metadata"]["name"] for c in real if "deletionTimestamp" in c["metadata"]}
+    assert gone == (set() if failed else {"optional", "of-subchart"})
+    assert client.request("GET", f"{collection_of(quota, namespace)}/a").status == 200
+
+    (tmp_path / "old.yaml").write_text("".join(text for _, text in installed) + plain(beside))
+    (tmp_path / "new.yaml").write_text(new + plain(beside if case == "mixed" else []))
+    report = simulate([], "old.yaml", "--apply", "new.yaml")
+    if case == "mixed":
+        assert report.code == 2
+        report = simulate([], "old.yaml", "--apply", "new.yaml", "--apply-with", "helm")
+    result = report.data["changes"][0]["helm"]
+    assert (report.code, result["status"]) == (1, "failed" if failed else "deployed")
+    assert {entry["subject"].partition("/")[2] for entry in result["deleted"]} == gone

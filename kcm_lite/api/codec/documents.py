@@ -37,11 +37,6 @@ class Part:
         before = self._text[self._start : self._content].replace("\ufeff", "")
         return before + self._text[self._content : self._end].removesuffix("\ufeff")
 
-    def last_line_with(self, prefix: str) -> str:
-        """Return the file's last line with a prefix up to the end of this part, if there is one."""
-        start = self._text.rfind(prefix, 0, self._end)
-        return self._text[start : self._text.find("\n", start)] if start >= 0 else ""
-
     def __len__(self) -> int:
         return self._end - self._start
 

@@ -63,6 +63,13 @@ EVENTS = {
     *("pre-delete", "post-delete", "test", "test-success"),
 }
 
+CONTENTS = {
+    "PersistentVolumeClaim": "by default its data",
+    "Namespace": "everything in it, including objects outside the manifests",
+    "CustomResourceDefinition": "its custom resources, including those outside the manifests",
+}
+"""The kinds whose deletion destroys more than a manifest can restore."""
+
 Steps = Generator[None, None, str]
 """Yields whenever Helm waits, and returns an error message or an empty string."""
 
@@ -123,6 +130,11 @@ def release_of(annotations: Mapping[str, str]) -> tuple[str, str] | None:
     """Return the name and namespace of the release that owns an object, if one does."""
     name = annotations.get(RELEASE_NAME)
     return (name, annotations.get(RELEASE_NAMESPACE, "")) if name else None
+
+
+def is_kept(annotations: Mapping[str, str]) -> bool:
+    """Return whether Helm keeps an object that leaves its release."""
+    return annotations.get("helm.sh/resource-policy") == "keep"
 
 
 def is_hook(document: Document) -> bool:
@@ -402,7 +414,7 @@ class _Helm:
         errors = []
         for key in removed:
             obj = stored(self.cluster, key)
-            if obj and obj.metadata.annotations.get("helm.sh/resource-policy") == "keep":
+            if obj and is_kept(obj.metadata.annotations):
                 self.operation.kept.append(key)
             elif error := self._delete(key):
                 errors.append(error)

@@ -4,19 +4,13 @@ from __future__ import annotations
 
 from kcm_lite.api.batch import CronJob
 from kcm_lite.api.objects.paths import value_at
+from kcm_lite.sim.actions.helm import CONTENTS
 from kcm_lite.sim.manifests.acceptances import Ref
 from kcm_lite.whatif.findings.finding import Finding, Found, subject_of
 from kcm_lite.whatif.findings.versions import Upgrade, Version, repository_of
 
 DATA_LOSS = "data-loss"
 CLAIM = "PersistentVolumeClaim"
-
-CONTENTS = {
-    CLAIM: "by default its data",
-    "Namespace": "everything in it, including objects outside the manifests",
-    "CustomResourceDefinition": "its custom resources, including those outside the manifests",
-}
-"""The kinds whose deletion destroys more than a manifest can restore."""
 
 
 def lost_data(upgrade: Upgrade) -> Found:

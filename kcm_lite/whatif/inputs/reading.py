@@ -41,6 +41,7 @@ from kcm_lite.whatif.inputs.plan import apply_what_if
 from kcm_lite.whatif.inputs.questions import Options, WhatIf, validate_apply
 from kcm_lite.whatif.inputs.sources import Sources, read_sources
 from kcm_lite.whatif.inputs.upgrade import (
+    check_tool_is_clear,
     read_upgrade,
     secret_warnings,
     tool_warnings,
@@ -63,7 +64,7 @@ def read_input(options: Options) -> WhatIfScenario:
     scenario = replace(nodes.scenario, live=bool(existing.exported))
     gates = release_arguments(scenario.release)["gates"]
     objects, notes = adapted([*nodes.inferred, *existing.manifests], nodes.names, gates)
-    upgrade = _upgrade(sources, existing) if options.apply else None
+    upgrade = _upgrade(sources, existing, options) if options.apply else None
     if not sources.has_scenario:
         scenario = _with_what_if(scenario, objects, existing, upgrade, options)
         broken, failure_notes = _exported_failures(existing, options.questions)
@@ -96,7 +97,7 @@ def read_input(options: Options) -> WhatIfScenario:
     return WhatIfScenario(**vars(scenario), context=context)
 
 
-def _upgrade(sources: Sources, existing: Existing) -> Release:
+def _upgrade(sources: Sources, existing: Existing, options: Options) -> Release:
     """Return the release that ``--apply`` describes."""
     release = read_upgrade(
         sources.new_paths,
@@ -107,6 +108,8 @@ def _upgrade(sources: Sources, existing: Existing) -> Release:
     )
     if sources.uses_helm:
         return with_helm(release, existing.items, server_side=sources.tool == "helm")
+    if not options.apply_with:
+        check_tool_is_clear(release, existing.items)
     return release
 
 

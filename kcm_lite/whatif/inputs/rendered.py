@@ -7,23 +7,60 @@ their ``templates`` or ``crds`` folder.
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from bisect import bisect_left
+from collections.abc import Iterable, Sequence
+from functools import lru_cache
 
 from kcm_lite.api.codec.yaml import Document
 
-_SOURCE = re.compile(r"^# Source: (?:[^/\n]+/(?:charts/[^/\n]+/)*)?(templates|crds)/", re.MULTILINE)
+_SOURCE = re.compile(
+    r"^\ufeff?# Source: (?:(?P<chart>[^/\n]+)/(?:charts/[^/\n]+/)*)?(?P<folder>templates|crds)/",
+    re.MULTILINE,
+)
+_NO_CONTENT = re.compile(r"(?:[\s\ufeff]+|#[^\n]*|---)*")  # blank lines, comments and separators
+
+
+@lru_cache(maxsize=1)  # so that a file is not searched again for each of its documents
+def _comments(text: str) -> list[re.Match[str]]:
+    return [*_SOURCE.finditer(text)]
+
+
+def _comment_of(document: Document) -> re.Match[str] | None:
+    """Return a document's own comment, or the one that it inherits."""
+    if document._node is None:
+        return None
+    part = document._node.part
+    comments = _comments(part._text)
+    index = bisect_left(comments, part._start, key=re.Match.start)
+    if index < len(comments) and comments[index].start() < part._end:
+        return comments[index]
+    if index == 0:
+        return None
+    above = comments[index - 1]
+    # Helm copies a file in crds as it is, so one comment covers all of its documents.
+    if above["folder"] == "crds":
+        return above
+    # If a condition leaves a document empty, Helm prints a separator after the next comment.
+    gap = _NO_CONTENT.match(part._text, above.start())
+    return above if gap and gap.end() >= part._start else None
 
 
 def source_folder(document: Document) -> str:
     """Return ``templates`` or ``crds``, or an empty string if a document has no such comment."""
-    if document._node is None:
-        return ""
-    part = document._node.part
-    if own := _SOURCE.search(str(part)):
-        return own[1]
-    # Helm copies a file in crds as it is, so one comment covers all of its documents.
-    above = _SOURCE.match(part.last_line_with("# Source: "))
-    return "crds" if above and above[1] == "crds" else ""
+    comment = _comment_of(document)
+    return comment["folder"] if comment else ""
+
+
+def source_chart(document: Document) -> str:
+    """Return the top-level chart that a document's comment names, or an empty string."""
+    comment = _comment_of(document)
+    return (comment and comment["chart"]) or ""
+
+
+def upgraded_charts(old: Iterable[Document], new: Iterable[Document]) -> set[str]:
+    """Return the old charts that the new version names too, or all of them, as after a rename."""
+    charts = {source_chart(document) for document in old if source_folder(document)}
+    return charts.intersection(filter(None, map(source_chart, new))) or charts
 
 
 def default_tool(documents: Sequence[Document]) -> str:

@@ -13,9 +13,11 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.sim.actions.helm import (
+    CONTENTS,
     annotations_of,
     install_rank,
     is_hook,
+    is_kept,
     release_of,
     runs_at,
 )
@@ -31,7 +33,7 @@ from kcm_lite.sim.actions.release import (
 )
 from kcm_lite.sim.actions.running import ABSENT
 from kcm_lite.sim.actions.serverside import why_not_on_server
-from kcm_lite.sim.input.check import BadInput
+from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.manifests.exported import owners_of
 from kcm_lite.sim.manifests.files import HELM_HOOK
 from kcm_lite.sim.manifests.reading import (
@@ -46,6 +48,7 @@ from kcm_lite.sim.manifests.reading import (
 from kcm_lite.sim.manifests.rejections import QUOTE
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.whatif.inputs.helmchecks import already_unnamed, unknown_kinds, unowned_namespaces
+from kcm_lite.whatif.inputs.rendered import source_chart, source_folder, upgraded_charts
 
 NOT_RELEASED = {"Node", "Event"}
 """Kinds that describe the cluster, so nobody expects them in the new manifests."""
@@ -119,18 +122,15 @@ def read_upgrade(
 def with_helm(release: Release, running: Sequence[Item], *, server_side: bool) -> Release:
     """Return a release that Helm applies, given the old objects and hooks.
 
-    An export can contain other releases, and objects that Helm does not manage.
+    The old objects can include other releases, and objects that Helm does not manage.
     """
     new = {_identity(obj): obj for obj, document in release.items if not is_hook(document)}
     old = {_identity(obj): (obj, d) for obj, d in running if not is_hook(d) and not owners_of(obj)}
     owner = _upgraded_release(old, release)
-    members = {
-        key: obj
-        for key, (obj, d) in old.items()
-        if not is_export(d.raw) or (owner and release_of(annotations_of(d)) == owner)
-    }
+    own = [*_in_release(running, release, owner)]
+    members = {_identity(obj): (obj, d) for obj, d in own if not is_hook(d) and not owners_of(obj)}
     notes = release.notes
-    for obj, d in running if server_side else ():
+    for obj, d in own if server_side else ():
         if why := why_not_on_server(obj, d.raw):
             server_side = False
             notes += (
@@ -143,11 +143,11 @@ def with_helm(release: Release, running: Sequence[Item], *, server_side: bool) -
     exported = {d.raw["kind"] for _, d in running if is_export(d.raw)}
     plan = HelmPlan(
         install_hooks=tuple(item for item in running if is_rendered_hook(item[1])),
-        previous={key_of(obj): d for obj, d in old.values() if not is_export(d.raw)},
+        previous={key_of(obj): d for obj, d in members.values() if not is_export(d.raw)},
         owner=owner,
         server_side=server_side,
         added=tuple(key_of(obj) for key, obj in new.items() if key not in members),
-        removed=tuple(map(key_of, sorted((members[key] for key in removed), key=install_rank))),
+        removed=tuple(map(key_of, sorted((members[key][0] for key in removed), key=install_rank))),
         absent=tuple(o for o in release.objects if not exported or key_of(o)[1] in exported),
         obstacles=(
             *unknown_kinds(running, release.items),
@@ -168,6 +168,50 @@ def with_helm(release: Release, running: Sequence[Item], *, server_side: bool) -
         )
     others = tuple(key for key in release.omitted if key in old and key not in members)
     return replace(release, notes=notes, omitted=others, helm=plan)
+
+
+def _in_release(
+    running: Sequence[Item], new: Release, owner: tuple[str, str] | None
+) -> Iterator[Item]:
+    """Yield the old objects and hooks that belong to the upgraded release.
+
+    Args:
+        owner: The release's name and namespace, if an export shows them.
+    """
+    charts = upgraded_charts((d for _, d in running if not is_export(d.raw)), new.documents)
+    # A document without Helm's comment belongs to the release if the new version applies it too.
+    applied = {_identity(obj) for obj, d in new.items if not (charts and source_folder(d))}
+    for obj, d in running:
+        is_owned = owner is not None and release_of(annotations_of(d)) == owner
+        if is_export(d.raw):
+            is_member = is_owned
+        elif source_folder(d):
+            is_member = source_chart(d) in charts
+        else:
+            is_member = is_owned or _identity(obj) in applied or not (charts or owner)
+        if is_member:
+            yield obj, d
+
+
+def check_tool_is_clear(release: Release, running: Sequence[Item]) -> None:
+    """Ask for ``--apply-with`` if only some documents are rendered, and Helm would destroy data.
+
+    Raises:
+        BadInput: Helm would delete a PVC, a Namespace or a CRD that kubectl keeps.
+    """
+    if not any(map(source_folder, release.documents)):
+        return
+    omitted = {*release.omitted}
+    for obj, d in _in_release(running, release, None):
+        _, kind, _, name = key = _identity(obj)
+        is_deleted = key in omitted and not is_hook(d) and not is_kept(annotations_of(d))
+        if is_deleted and kind in CONTENTS and source_folder(d):
+            text = (
+                f"{kind}/{name} ({d.where}) has left the chart, so Helm would delete it, but "
+                "kubectl would keep it; only some new documents have a # Source: comment, "
+                "so pass --apply-with helm or --apply-with kubectl"
+            )
+            raise BadInput([Problem(UPGRADE, text)])
 
 
 def _upgraded_release(old: Mapping[Key, Item], new: Release) -> tuple[str, str] | None:

@@ -74,7 +74,6 @@ TEMPLATE = "# Source: shop/templates/all.yaml"
         ([TEMPLATE, TEMPLATE], [], True),
         ([TEMPLATE, "# Source: shop/charts/db/crds/a.yaml"], [], True),
         ([TEMPLATE, TEMPLATE], ["--apply-with", "kubectl"], False),
-        ([TEMPLATE, ""], [], False),
         (["# Source: https://example.com/templates/a.yaml"] * 2, [], False),
     ],
 )
@@ -91,9 +90,9 @@ def test_a_rendered_chart_follows_helms_rules(comments, options, is_helm, capsys
     assert (code, "with Helm" in out) == (int(is_helm), is_helm)
 
 
-@pytest.mark.parametrize(("folder", "code"), [("crds", 1), ("templates", 0)])
+@pytest.mark.parametrize(("folder", "code"), [("crds", 1), ("templates", 2)])
 def test_one_comment_covers_the_documents_of_a_file_of_crds(folder, code):
-    widgets = json.dumps(crd("shop", {}))
+    widgets = "\n---\n".join(json.dumps(crd(prefix, {})) for prefix in ("shop", "store"))
     definition = f"---\n# Source: shop/{folder}/widget.yaml\n---\n{widgets}\n"
     for name, objects in ("old.yaml", (OLD, CLAIM)), ("new.yaml", (NEW,)):
         templates = "".join(f"---\n{TEMPLATE}\n{json.dumps(raw)}\n" for raw in objects)
